@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -155,6 +156,7 @@ func (r *run) isStopped() bool { return r.findings.failure != nil && !r.findings
 
 // afterEvent runs after every event and stops the simulation at the first fatal failure.
 func (r *run) afterEvent(w *netsim.World[Packet]) error {
+	runState[protocol.Observer](r).Sync(w)
 	if w.Events() > r.scenario.MaxEvents {
 		r.findings.nonFatal = false
 		r.checkRules(atOverrun, observation{})

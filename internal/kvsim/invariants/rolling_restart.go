@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -55,7 +56,10 @@ func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 }
 
 // End implements netsim.ProcessEndHandler.
-func (s *server) End() { s.stopping.endedAt = s.run.world.Now() }
+func (s *server) End() {
+	s.stopping.endedAt = s.run.world.Now()
+	runState[protocol.Observer](s.run).Sync(s.run.world)
+}
 
 // advanceRestart reports the readiness probes, and exits a stopping process once it may end.
 func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {

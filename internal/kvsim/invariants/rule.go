@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
 )
 
 // rule is a property that must hold in every run. To add one, define it in the rules_*.go file of its group, and add
@@ -179,7 +180,7 @@ var groupOrder = []ruleGroup{
 }
 
 // lastRules names the rules that are checked after all groups, as existing capsules expect.
-var lastRules = []string{"token.of_nobody_has_no_effect", "administration", "linearizability", "audit.key_counts_are_right"}
+var lastRules = []string{"token.of_nobody_has_no_effect", "administration", "linearizability", "audit.key_counts_are_right", protocol.RuleName}
 
 // rank returns the key by which rules is sorted.
 func (r *rule) rank() int {

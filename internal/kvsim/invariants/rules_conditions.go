@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -89,3 +90,22 @@ func (r *run) conditionalAccesses() (all []lab.Access) {
 	}
 	return all
 }
+
+var _ = conditionsRules.define(rule{
+	name: protocol.RuleName, spec: 22, scenario: "contended", at: atEnd, needsHonestDisk: true, description: protocol.Description,
+	updates: stateUpdates{
+		atRestored: func(r *run, o *observation) {
+			runState[protocol.Observer](r).Boot(r.world.Now(), o.server.index, o.server.durable)
+		},
+		atStep: func(r *run, o *observation) {
+			s := o.server
+			runState[protocol.Observer](r).Observe(protocol.StepOf(r.world.Now(), s.index, s.machine, r.received, &r.output))
+		},
+	},
+	check: func(r *run, _ *observation) error {
+		if v := runState[protocol.Observer](r).Violation(); v != nil {
+			return v.Failure(r.names)
+		}
+		return nil
+	},
+})

@@ -3,7 +3,9 @@ package invariants
 import (
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
 )
 
 // expectUnwrittenValue makes all conditional writes expect a value that no client has written.
@@ -28,3 +30,14 @@ func replaceCondition(status wire.Status, e valueCondition) injector {
 		return replace(&r.opStates[o.number].expects, e)
 	}
 }
+
+// Package protocol tests each of its checks. Here all voters claim to lead the same term.
+var _ = injectAfterRun(protocol.RuleName, func(_ *testing.T, r *run) {
+	c := r.oracle.newest
+	for _, voter := range c.Logs[0].Voters {
+		claim := &wire.LogAppend{LogHeader: wire.LogHeader{Log: c.Logs[0].Replica, Term: 1}}
+		runState[protocol.Observer](r).Observe(protocol.Step{
+			Incarnation: voter, Configuration: c, Output: &core.Output{Sends: []core.OutgoingMessage{{Message: &wire.Message{Body: claim}}}},
+		})
+	}
+})

@@ -35,7 +35,8 @@ type run struct {
 	disks       []diskSummary        // by node
 	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction was sent
 	losses      []diskLoss
-	discarder   string // a node that has concluded that its disk lost synced data, which no generated fault causes
+	nodeChecks
+	discarder string // a node that has concluded that its disk lost synced data, which no generated fault causes
 }
 
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
@@ -161,7 +162,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 			if hasZones {
 				config.Location.Zone = fmt.Sprint(r.zoneOf(int(b.ID)))
 			}
-			return shell.Boot(b, config, func(n *shell.Node) { r.afterStep(int(b.ID), n) })
+			return r.bootNode(b, config)
 		},
 	}
 }
@@ -192,6 +193,7 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
 	if r.discarder != "" {
 		return fmt.Errorf("%s discarded its data, because it concluded that its disk had lost synced writes", r.discarder)
 	}
+	r.logs.Sync(w)
 	r.noteLosses()
 	r.noteDisksAtTransactions()
 	return nil
@@ -228,8 +230,10 @@ func (r *run) check(violation error) *lab.Failure {
 	if v == nil {
 		v = r.checkLiveness()
 	}
-	if v == nil {
-		return nil
+	if v == nil || v.Undecided {
+		if f := r.internalFailure(); f != nil || v == nil {
+			return f
+		}
 	}
 	f := &lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation}
 	if v.Undecided {

@@ -1,12 +1,13 @@
 // Package mixed defines the scenarios that test the store as a black box. Clients mix every kind of write on a few
 // keys (package workload) while faults are injected (package faults), and the history is checked against the store's
-// guarantees (package oracle). Only the facts about the faults, such as which disks
-// held a write, come from inside the nodes.
+// guarantees (package oracle). The oracle learns only facts about the faults from inside the nodes, such as which
+// disks held a write. The nodes' state and their shard logs (package protocol) are checked separately.
 //
 //	scenario.go  the scenarios, and the settings of the nodes
 //	cluster.go   the size, regions and hosts of the cluster
 //	run.go       running a case
 //	disks.go     which writes were on destroyed disks only
+//	nodes.go     the checks of the nodes' state, and of their shard logs
 //	liveness.go  which operations had to succeed
 //	trace.go     the failure trace
 package mixed

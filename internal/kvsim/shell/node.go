@@ -93,11 +93,14 @@ func AppendPacket(buf []byte, p Packet) []byte {
 // Node is a store node in the simulator, from one start of its process until that process ends.
 type Node struct {
 	Machine *core.Machine
+	Config  core.Config // of Machine
+	OnEnd   func()      // if not nil, is called when the process ends
 
 	names    []string
 	observe  func(n *Node)
 	clients  map[core.RequestID]netsim.NodeID // of the pending requests
 	durable  core.Position
+	received *wire.Message // in the latest step, or nil
 	output   core.Output
 	scratch  []byte
 	stopping bool
@@ -106,6 +109,9 @@ type Node struct {
 
 // Probes returns the coverage probes of the machine's latest step.
 func (n *Node) Probes() []core.Probe { return n.output.Probes }
+
+// LastStep returns the message that the machine has received in its latest step, if any, and that step's output.
+func (n *Node) LastStep() (*wire.Message, *core.Output) { return n.received, &n.output }
 
 // completionTimeout is Pages.CompletionTimeout for a Node. It is shorter than in production, like the other timeouts of
 // nodes and clients.
@@ -118,6 +124,7 @@ func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *
 		Machine: NewMachine(boot, &config), names: boot.Names, observe: observe, durable: core.Position(boot.Position),
 		clients: make(map[core.RequestID]netsim.NodeID),
 	}
+	n.Config = config // as NewMachine has completed it
 	n.pages = Pages{Machine: n.Machine, Step: n.step, Respond: n.respond, CompletionTimeout: completionTimeout}
 	return n
 }
@@ -162,6 +169,13 @@ func (n *Node) Stop(now netsim.Clock, out *Outbox) {
 	n.step(now, core.Input{Kind: core.InputStop}, out)
 }
 
+// End implements netsim.ProcessEndHandler.
+func (n *Node) End() {
+	if n.OnEnd != nil {
+		n.OnEnd()
+	}
+}
+
 // Receive implements netsim.Node.
 func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, p Packet, out *Outbox) {
 	switch {
@@ -204,6 +218,7 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *Outbox) {
 	input.Durable, input.Full, input.Memory = n.durable, out.DiskFull(), MemoryOf(out)
 	input.Snapshotting = n.pages.pausesCollection(now)
 	o := &n.output
+	n.received = input.Message
 	n.Machine.Step(input, o)
 	if len(o.Records) > 0 {
 		n.scratch = AppendRecords(n.scratch[:0], o)
