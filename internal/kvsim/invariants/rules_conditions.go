@@ -92,7 +92,7 @@ func (r *run) conditionalAccesses() (all []lab.Access) {
 }
 
 var _ = conditionsRules.define(rule{
-	name: protocol.RuleName, spec: 22, scenario: "contended", at: atEnd, needsHonestDisk: true, description: protocol.Description,
+	name: protocol.RuleName, spec: 22, scenario: "contended", at: atEnd, severity: severityMinor, description: protocol.Description,
 	updates: stateUpdates{
 		atRestored: func(r *run, o *observation) {
 			runState[protocol.Observer](r).Boot(r.world.Now(), o.server.index, o.server.durable)
@@ -103,7 +103,7 @@ var _ = conditionsRules.define(rule{
 		},
 	},
 	check: func(r *run, _ *observation) error {
-		if v := runState[protocol.Observer](r).Violation(); v != nil {
+		if v := runState[protocol.Observer](r).Violation(); v != nil && (!r.impact.diskLied || v.At < r.impact.diskLiedAt) {
 			return v.Failure(r.names)
 		}
 		return nil

@@ -17,7 +17,7 @@ const (
 	recoveryCheckInterval = 1021
 )
 
-// nodeChecks is the state of the checks that look inside the nodes. They have the names of the same invariants.
+// nodeChecks is the state of the checks that look inside the nodes.
 type nodeChecks struct {
 	logs          protocol.Observer
 	steps         uint64

@@ -26,14 +26,19 @@ type command struct {
 	key       string
 	barriers  int          // how many the process had begun when it arrived
 	committed []causal.Dot // the last committed entry of each log of its key at that time
-	isSole    bool         // the process has been a quorum of such a log by itself, which needs no messages
+	isSole    bool         // the process has been the only voter of such a log, which needs no messages
 }
 
-// barrier is a barrier that a process has begun, with the responses to it.
-type barrier struct {
+type barrierID struct {
 	log          *log
 	term, number uint64
-	responses    map[view.IncarnationID][]causal.Coverage // the applied vector in each response of a voter
+}
+
+// barrier is a barrier that a process has begun in an open log, with the responses to it.
+type barrier struct {
+	log       *log
+	slots     *shard.Set
+	responses map[view.IncarnationID][]causal.Coverage // the applied vector in each response of a voter
 }
 
 // needsBarrier reports whether f is a command that reads keys which plain writes can change.
@@ -60,27 +65,18 @@ func (s *stepChecker) noteReceived(m *wire.Message) {
 			setEntry(&s.commands, id, c)
 		}
 	case *wire.LogAck:
-		if b := s.findBarrier(s.logOf(body.Log), body.Term, body.Barrier); b != nil {
+		if b := s.barrierOf[barrierID{s.logOf(body.Log), body.Term, body.Barrier}]; b != nil {
 			setEntry(&b.responses, m.From, append(b.responses[m.From], body.Have))
 		}
 	}
 }
 
-func (s *stepChecker) findBarrier(l *log, term, number uint64) *barrier {
-	for i := len(s.barriers) - 1; i >= 0 && number != 0 && s.barriers[i].number >= number; i-- {
-		if b := &s.barriers[i]; b.log == l && b.term == term && b.number == number {
-			return b
-		}
-	}
-	return nil
-}
-
-// noteSoleQuorums marks the commands for which this node needs no other voter.
-func (s *stepChecker) noteSoleQuorums() {
-	for i := 0; i < len(s.Configuration.Logs) && len(s.commands) > 0; i++ {
-		if l := s.logOf(s.Configuration.Logs[i].Replica); l.isQuorum(s.Configuration, func(v view.IncarnationID) bool { return v == s.Incarnation }) {
+// noteSoleVoters marks the commands for which this node needs no other voter.
+func (s *stepChecker) noteSoleVoters() {
+	for i := range s.Configuration.Logs {
+		if config := &s.Configuration.Logs[i]; len(config.Voters) == 1 && config.Voters[0] == s.Incarnation {
 			for _, c := range s.commands {
-				c.isSole = true
+				c.isSole = c.isSole || config.Slots.Has(shard.SlotOf(c.key))
 			}
 		}
 	}
@@ -91,8 +87,11 @@ func (s *stepChecker) checkSent(m *wire.Message) error {
 	switch body := m.Body.(type) {
 	case *wire.LogAppend:
 		l := s.logOf(body.Log)
-		if body.Barrier != 0 && s.findBarrier(l, body.Term, body.Barrier) == nil {
-			s.barriers = append(s.barriers, barrier{log: l, term: body.Term, number: body.Barrier})
+		id, config := barrierID{l, body.Term, body.Barrier}, s.Configuration.Log(body.Log)
+		if body.Barrier != 0 && s.barrierOf[id] == nil && config != nil && config.Stage == view.Serving {
+			b := &barrier{log: l, slots: &config.Slots}
+			s.barriers = append(s.barriers, b)
+			setEntry(&s.barrierOf, id, b)
 		}
 		return s.checkLeader(l, body.Term)
 	case *wire.Forward: // its next node is checked instead
@@ -117,7 +116,7 @@ func (s *stepChecker) checkResponse(c *command) error {
 	slot := shard.SlotOf(c.key)
 	have := s.Applied.At(slot)
 	isApplied := func(need causal.Vector) bool {
-		_, isMissing := s.Configuration.Missing(slot, have, need)
+		_, isMissing := s.Configuration.Missing(slot, have, slices.DeleteFunc(need.Clone(), s.hasUnknownFinal))
 		return !isMissing || have == nil // it may have handed over the slot since it evaluated the command
 	}
 	for _, dot := range c.committed {
@@ -125,12 +124,23 @@ func (s *stepChecker) checkResponse(c *command) error {
 			return s.logOf(dot.Replica).errorf("%s responds to a command on %q without entry %s, which was committed before the command arrived", s.Incarnation, c.key, name(dot.Seq))
 		}
 	}
-	if c.isSole || slices.ContainsFunc(s.barriers[c.barriers:], func(b barrier) bool {
-		return b.log.isQuorum(s.Configuration, func(v view.IncarnationID) bool {
+	if c.isSole || slices.ContainsFunc(s.barriers[c.barriers:], func(b *barrier) bool {
+		return b.slots.Has(slot) && b.log.isQuorum(s.Configuration, func(v view.IncarnationID) bool {
 			return v == s.Incarnation || slices.ContainsFunc(b.responses[v], func(theirs causal.Coverage) bool { return isApplied(theirs.At(slot)) })
 		})
 	}) {
 		return nil
 	}
 	return fmt.Errorf("%s responds to a command on %q, but has completed no barrier that began after the command arrived", s.Incarnation, c.key)
+}
+
+// hasUnknownFinal reports whether a write belongs to a dead replica id whose final is being determined. A lower final
+// may have been in force when a command was evaluated (SPEC §13).
+func (s *stepChecker) hasUnknownFinal(dot causal.Dot) bool {
+	for a := range s.Configuration.Writers {
+		if a.Replica == dot.Replica {
+			return a.Dead && !a.Fixed
+		}
+	}
+	return false
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -21,6 +22,7 @@ func TestBarriers(t *testing.T) {
 			have := causal.Coverage{{Slots: s.log().Slots, Vector: causal.Vector{{Replica: writer, Seq: 1}}}}
 			s.receive(1, 2, &wire.LogAck{LogHeader: header(1), Barrier: 1, Have: have})
 		},
+		"close":   func(s *script) { s.log().Stage = view.Closed },
 		"fetch":   func(s *script) { s.apply(1, writer, 1) },
 		"commit":  func(s *script) { s.replicate(entry(1, 1, nil), 1, 2) },
 		"apply":   func(s *script) { s.apply(1, scriptedLog, entry(1, 1, nil).ID) },
@@ -31,6 +33,7 @@ func TestBarriers(t *testing.T) {
 		"command barrier ack respond":                  "",
 		"command reject":                               "",
 		"command relay command respond":                "",
+		"command close barrier ack respond":            noBarrier,
 		"command respond":                              noBarrier,
 		"command barrier respond":                      noBarrier,
 		"barrier command ack respond":                  noBarrier,

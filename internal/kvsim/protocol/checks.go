@@ -23,9 +23,10 @@ func (s *stepChecker) check() error {
 		}
 		s.noteReceived(m)
 	}
-	s.noteSoleQuorums()
+	s.noteSoleVoters()
+	records := decodeRecords(s.Output.Records)
 	for i := 0; i < len(s.Configuration.Logs) && len(s.Output.Records) > 0; i++ {
-		if err := s.checkRecords(&s.Configuration.Logs[i]); err != nil {
+		if err := s.checkRecords(&s.Configuration.Logs[i], records); err != nil {
 			return err
 		}
 	}
@@ -70,8 +71,9 @@ func (s *stepChecker) whenDurable(record func() error) {
 func (s *stepChecker) checkReceived(m *wire.Message) error {
 	switch body := m.Body.(type) {
 	case *wire.LogVote:
-		if l := s.logOf(body.Log); body.Granted && l.votes[voterTerm{m.From, body.Term}] != m.To {
-			return l.errorf("voter %s has granted a vote in term %d that is not on its disk", m.From, body.Term)
+		l := s.logOf(body.Log)
+		if vote := l.votes[voterTerm{m.From, body.Term}]; body.Granted && vote != m.To || !body.Response && vote != m.From {
+			return l.errorf("voter %s has sent a vote in term %d that is not on its disk", m.From, body.Term)
 		}
 	case *wire.LogAck:
 		if l := s.logOf(body.Log); !l.committed[body.Match] && !l.holds(m.From, body.Match) {
@@ -101,14 +103,13 @@ func (s *stepChecker) checkLeader(l *log, term uint64) error {
 }
 
 // checkRecords checks the votes and entries that this step has written to a log, and the entries that it has applied.
-func (s *stepChecker) checkRecords(config *view.ShardLog) error {
+func (s *stepChecker) checkRecords(config *view.ShardLog, records []logRecord) error {
 	l, self := s.logOf(config.Replica), s.Incarnation
 	first := cmp.Or(s.terms[l], l.terms[self]) // the step has passed through the terms from first to term
 	term := first
-	for _, record := range s.Output.Records {
-		r, ok := decodeRecord(record)
+	for _, r := range records {
 		switch {
-		case !ok || r.replica != l.replica:
+		case r.replica != l.replica:
 		case r.entry == nil:
 			term = r.term
 			setEntry(&s.terms, l, term)
@@ -130,7 +131,7 @@ func (s *stepChecker) checkRecords(config *view.ShardLog) error {
 			}
 		}
 	}
-	if config.Fixed && !config.Dead {
+	if len(config.Finals) == 1 && !config.Dead { // it is sealed
 		if id := l.commandAfter(config.Finals[0].Seq); id != 0 {
 			return l.errorf("its final is %s, but the later entry %s is committed and writes keys", name(config.Finals[0].Seq), name(id))
 		}

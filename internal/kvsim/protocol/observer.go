@@ -1,7 +1,6 @@
 // Package protocol checks the safety of the shard logs (SPEC §22) and of the transactions on them (§24) in a simulated
-// run. It derives everything from the records that nodes write and the messages that they exchange, and never asks a
-// node whether an entry is committed. So it detects a mistake when it is made, not when further faults turn it into a
-// wrong response.
+// run. It derives votes and commits from the records that nodes write, and checks their messages and applied vectors
+// against those. So it detects a mistake when it is made, not when further faults turn it into a wrong response.
 //
 // An entry is committed once a majority has durably appended it, or a later entry, in that entry's own term. The checks
 // assume that a disk keeps what it has reported as durable.
@@ -34,7 +33,7 @@ const (
 	Description = "A term of a shard log has one leader, which a quorum has durably elected and which has all committed entries. " +
 		"A node applies only committed entries, which form one sequence with increasing times, and acknowledges only durable ones " +
 		"whose dependencies it has. No command follows a seal, or precedes the final of an earlier log. " +
-		"A leader responds to a command only after a barrier. An attempt of a transaction writes all of its keys or none."
+		"A leader responds to a command only after a barrier. An intent of a transaction is written if its attempt has committed, and only then."
 )
 
 // Observer follows the shard logs of one run. The zero Observer is ready to use.
@@ -80,12 +79,13 @@ type logID struct {
 
 // process is the state of a node that a crash loses.
 type process struct {
-	terms    map[*log]uint64 // the terms that it has entered, durably or not
-	applied  map[*log]uint64 // the last entry that it has applied before that was known to be committed
-	commands map[commandID]*command
-	arrived  map[commandID]bool // also those that have ended, so as to ignore duplicates
-	barriers []barrier          // in the order in which they began
-	pending  []pendingFact      // in the order of their positions
+	terms     map[*log]uint64 // the terms that it has entered, durably or not
+	applied   map[*log]uint64 // the last entry that it has applied before that was known to be committed
+	commands  map[commandID]*command
+	arrived   map[commandID]bool // also those that have ended, so as to ignore duplicates
+	barriers  []*barrier         // in the order in which they began
+	barrierOf map[barrierID]*barrier
+	pending   []pendingFact // in the order of their positions
 }
 
 // pendingFact is what a record will prove once it is durable.
@@ -157,19 +157,23 @@ type logRecord struct {
 	vote    view.IncarnationID
 }
 
-// decodeRecord decodes r, and reports whether it writes the state of a shard log.
-func decodeRecord(r core.Record) (decoded logRecord, ok bool) {
-	if r.Key[0] != 'h' || len(r.Value) == 0 {
-		return decoded, false
+// decodeRecords returns those of records that write the state of a shard log.
+func decodeRecords(records []core.Record) (all []logRecord) {
+	for _, r := range records {
+		if r.Key[0] != 'h' || len(r.Value) == 0 {
+			continue
+		}
+		key, value := codec.NewReader(r.Key[1:]), codec.NewReader(r.Value)
+		decoded := logRecord{replica: causal.ReplicaID(key.Uint())}
+		if key.Remaining() > 0 {
+			decoded.entry = wire.ReadLogEntry(&value)
+		} else {
+			decoded.term, decoded.vote = value.Uint(), view.IncarnationID(value.Fixed64())
+		}
+		if err := value.Close(); err != nil {
+			panic(fmt.Errorf("protocol: record %q: %w", r.Key, err))
+		}
+		all = append(all, decoded)
 	}
-	key, value := codec.NewReader(r.Key[1:]), codec.NewReader(r.Value)
-	if decoded.replica = causal.ReplicaID(key.Uint()); key.Remaining() > 0 {
-		decoded.entry = wire.ReadLogEntry(&value)
-	} else {
-		decoded.term, decoded.vote = value.Uint(), view.IncarnationID(value.Fixed64())
-	}
-	if err := value.Close(); err != nil {
-		panic(fmt.Errorf("protocol: record %q: %w", r.Key, err))
-	}
-	return decoded, true
+	return all
 }

@@ -208,6 +208,7 @@ func TestObserver(t *testing.T) {
 			s.vote(3, 2, 2)
 			s.receive(2, 3, &wire.LogVote{LogHeader: header(2), Response: true, Granted: true})
 		}, "not on its disk"},
+		{"campaign before the sync", 3, func(s *script) { s.vote(3, 2, 3); s.receive(2, 3, &wire.LogVote{LogHeader: header(2)}) }, "not on its disk"},
 		{"entry before the sync", 3, func(s *script) {
 			s.append(1, first)
 			s.receive(2, 1, &wire.LogAppend{LogHeader: header(1), Entry: first})
