@@ -95,7 +95,10 @@ func TestLostWriteExemption(t *testing.T) {
 func TestDiscardedDataIsReported(t *testing.T) {
 	r := replay(t, "at 2s for 3s false-sync n3\nat 4s for 1s crash n3", `at 3s A-0 n3 write n0 put 10000000000000 within 1s`)
 	if r.Failure == nil || !strings.Contains(r.Failure.Explanation, "n3 discarded its data") {
-		t.Errorf("got %v %+v, want a violation", r.Verdict, r.Failure)
+		t.Fatalf("got %v %+v, want a violation", r.Verdict, r.Failure)
+	}
+	if last := r.Story[len(r.Story)-1]; last.Mark == "" || !strings.Contains(last.Text, "n3 discarded its data") {
+		t.Errorf("the trace ends with %+v, not with the violation", last)
 	}
 }
 

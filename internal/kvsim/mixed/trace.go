@@ -40,7 +40,14 @@ func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
 		trace = slices.DeleteFunc(trace, func(s lab.TraceEntry) bool { return s.At > f.At })
 	}
 	slices.SortStableFunc(trace, func(a, b lab.TraceEntry) int { return cmp.Compare(a.At, b.At) })
-	return trace
+	if f == nil || f.Kind != lab.KindPanic && f.Kind != lab.KindInvariant {
+		return trace
+	}
+	first, _, _ := strings.Cut(f.Explanation, "\n") // no response shows such a failure
+	if f.Kind == lab.KindPanic {
+		return append(trace, lab.TraceEntry{At: f.At, Text: "panic: " + first, Mark: "unexpected panic"})
+	}
+	return append(trace, lab.TraceEntry{At: f.At, Text: first, Mark: "violates " + f.Name})
 }
 
 func describeRequest(call *oracle.Call, a *workload.Attempt) string {
