@@ -15,7 +15,7 @@ import (
 func capsuleOf(t *testing.T, program program) string {
 	t.Helper()
 	dir := t.TempDir()
-	stdout, _, code := start(t, program, "sweep", "--seeds", "1..60", "--first-failure", "--workers", "1", "--capsules", dir)
+	stdout, _, code := start(t, program, "sweep", "--scenario", "standard", "--seeds", "1..60", "--first-failure", "--workers", "1", "--capsules", dir)
 	if code != command.ExitViolated {
 		t.Fatalf("exit code %d", code)
 	}

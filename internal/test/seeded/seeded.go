@@ -6,7 +6,7 @@
 //	NETSIM_SEED=7     only this seed; for rapid, the first seed
 //	NETSIM_SEEDS=500  this many seeds in each test that calls Seeds or Check
 //
-// The flags -rapid.seed and -rapid.checks override them. Pass -count=1, or go test may print a cached result.
+// For rapid, the flag -rapid.seed overrides the first two. Pass -count=1, or go test may print a cached result.
 package seeded
 
 import (
@@ -91,8 +91,10 @@ func Seeds(t testing.TB, n uint64) iter.Seq[uint64] {
 func Check(t *testing.T, property func(*rapid.T)) {
 	t.Helper()
 	checks := flag.Lookup("rapid.checks")
-	if count, ok := number("NETSIM_SEEDS"); ok && checks.Value.String() == checks.DefValue {
+	if count, ok := number("NETSIM_SEEDS"); ok {
+		before, _ := strconv.ParseUint(checks.Value.String(), 10, 64) // the flag has validated it
 		setFlag(checks.Name, max(1, count))
+		t.Cleanup(func() { setFlag(checks.Name, before) })
 	}
 	seed := flag.Lookup("rapid.seed").Value
 	t.Logf("first seed %v", seed)

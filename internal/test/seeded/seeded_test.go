@@ -2,6 +2,7 @@ package seeded
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -60,9 +61,9 @@ func TestFailureLogsCommand(t *testing.T) {
 			}
 		})
 		test.Wait()
-		const want = "NETSIM_SEED=4 go test ./internal/test/seeded -count=1 -run '^TestFailureLogsCommand$'\n"
-		if !strings.HasSuffix(r.log.String(), want) {
-			t.Errorf("fatal: %t; the log is %q, want it to end with %q", isFatal, &r.log, want)
+		want := regexp.MustCompile(`NETSIM_SEED=4 .*go test .*\./internal/test/seeded -count=1 -run '\^TestFailureLogsCommand\$'\n$`)
+		if !want.MatchString(r.log.String()) {
+			t.Errorf("fatal: %t; the log is %q, want a match of %s", isFatal, &r.log, want)
 		}
 	}
 }

@@ -72,7 +72,7 @@ combine the outputs with merge.`,
 	}
 	c.addRunFlags(command)
 	if flag := command.Flags().Lookup("scenario"); c.SweepScenario != "" {
-		flag.Usage += fmt.Sprintf(" (default %q, but %q for a single seed)", c.SweepScenario, flag.DefValue)
+		flag.Usage += fmt.Sprintf("\n(default %q, but %q for a single seed)", c.SweepScenario, flag.DefValue)
 		flag.DefValue = "" // which the help omits
 	}
 	c.addShowFlag(command)
