@@ -281,7 +281,7 @@ func TestBadUsage(t *testing.T) {
 		{"run", "--seed", "1", "--trace", filepath.Join(t.TempDir(), "no", "such", "folder")},
 		{"run", "--seed", "1", "--scenario", "none"}, {"--scenario", "none"},
 		{"sweep", "--seeds", "5..1"}, {"sweep", "--seeds", "1..x"}, {"sweep", "--seeds", ".."}, {"sweep", "--seeds", "0..18446744073709551615"},
-		{"sweep", "--workers", "0", "--seeds", "1..2"}, {"--workers", "-1"}, {"--workers", "many"}, {"--seed", "x"}, {"sweep", "1..5"},
+		{"sweep", "--workers", "0", "--seeds", "1..2"}, {"--workers", "-1"}, {"--workers", "many"}, {"--seed", "x"}, {"--trace", "file"}, {"sweep", "1..5"},
 	} {
 		stdout, stderr, code := start(t, binary, args...)
 		if code != command.ExitUsage || stdout != "" || !strings.HasPrefix(stderr, "simulate: ") || !strings.Contains(stderr, "--help") {

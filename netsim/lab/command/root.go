@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -154,6 +155,9 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 			if command.Flags().Changed("seed") {
 				return run.RunE(command, args)
 			}
+			if command.Flags().Changed("trace") {
+				return errors.New("--trace needs --seed")
+			}
 			return sweep.RunE(command, args)
 		},
 		PersistentPreRunE: func(command *cobra.Command, _ []string) error {
@@ -178,6 +182,7 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	seed := *run.Flags().Lookup("seed") // a copy, because it is optional here
 	seed.Annotations, seed.Usage = nil, "run only the seed `N`, like the command run"
 	root.Flags().AddFlag(&seed)
+	root.Flags().AddFlag(run.Flags().Lookup("trace"))
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(run, sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c), newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))
 	root.AddCommand(p.More...)
