@@ -132,6 +132,14 @@ func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 	}
 }
 
+// endedBeforeRejection reports whether an audit write may be rejected because a change of owners is stuck, and the run
+// has ended before the node's timeout could cause that rejection.
+func (r *run) endedBeforeRejection(number int32) bool {
+	plan, f := &r.plan[number], &r.opStates[number]
+	return plan.Op.Writes() && f.process != nil && f.invoked+netsim.Time(f.process.settings.ForwardTimeout) > r.scenario.End &&
+		r.isConfigChangeStuck() && r.mayAuditWriteFail(plan, wire.StatusNoMajority)
+}
+
 // forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's
 // sequence number, and the owner must persist the write. Each may wait for the sync in progress and for the next one.
 const forwardSyncs = 4

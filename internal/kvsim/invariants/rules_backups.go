@@ -114,7 +114,7 @@ var _ = backupsRules.define(rule{
 		for i := range r.servers {
 			if from, to := r.importRange(i); from < to && r.hasRestored(i) {
 				for number := from; number < to; number++ {
-					if err := r.checkImportIsPresent(&r.plan[number]); err != nil && !r.isKeyStuck(r.plan[number].Key) && !r.mayReplicasDisagree(r.plan[number].Key) {
+					if err := r.checkImportIsPresent(&r.plan[number]); err != nil && !r.mayReplicasDisagree(r.plan[number].Key) {
 						return err
 					}
 				}
@@ -136,8 +136,9 @@ func (r *run) checkImportIsPresent(o *Operation) error {
 			return nil // the lost write may have superseded the import
 		}
 	}
+	slot := shard.SlotOf(o.Key)
 	for i, s := range r.servers {
-		if !r.isMember(i) || !isSlotAssigned(s.machine, shard.SlotOf(o.Key)) {
+		if !r.isMember(i) || !isSlotAssigned(s.machine, slot) || !new(r.settledSlotsOf(s)).Has(slot) {
 			continue
 		}
 		v := s.machine.Lookup(o.Key)

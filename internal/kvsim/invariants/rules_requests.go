@@ -145,6 +145,8 @@ var _ = requestsRules.define(rule{
 			return nil
 		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.hasLostQuorum() && r.mayAuditWriteFail(plan, wire.StatusUnconfirmed):
 			return nil // the wait for a lost replica outlasts the run
+		case o.response == nil && r.endedBeforeRejection(o.number):
+			return nil
 		case o.response == nil && !(r.scenario.VariesSettings && r.mayAuditWriteFail(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			waited := r.opStates[o.number].returned - r.opStates[o.number].invoked
 			return fmt.Errorf("%s did not respond to the request for %s within %s, although all faults have ended", node, describeQuery(plan), formatSeconds(waited))
