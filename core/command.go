@@ -1,23 +1,26 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// command is the evaluation of one call at the leader. It reads the store together with the unapplied entries, and
-// collects the versions to write. Nothing changes until submit adds them to the log.
+// command is the evaluation of one call at the leader. It reads the store together with the unapplied entries, adds its
+// writes to a batch, and ends with a verdict, on which the commandQueue acts.
 type command struct {
-	*Machine
-	log  *shardLog
-	call *call
+	*changeEvaluator
+	contests *contests
+	batch    shardlog.Batch
+	call     *call
 
 	time    hlc.Time       // the timestamp of its writes, and the time at which it judges expiry
 	context causal.Context // the request's dependencies, and the versions that it has read
@@ -26,9 +29,25 @@ type command struct {
 	tables       map[shard.Slot]*store.TransactionTable // the tables that it changes
 	changedSlots []shard.Slot                           // the keys of tables
 
+	verdict       verdict
+	result        callResult // for verdictReject and verdictResult
+	missing       causal.Dot // for verdictMissing
+	missingSlot   shard.Slot
 	readUnapplied bool // its result rests on an entry that may not be committed
 	needsEntry    bool // it needs an entry even if it writes nothing
+	unlocked      bool // it has removed an intent, for which other commands may be waiting
 }
+
+// verdict is how the evaluation of a command ends.
+type verdict uint8
+
+const (
+	verdictWait    verdict = iota // it waits for its turn on a contended key
+	verdictLocked                 // it waits for a transaction to release a key
+	verdictMissing                // it waits for a write that must be fetched
+	verdictReject                 // it has had no effect, and gets its response at once
+	verdictResult                 // it gets its response once its entry is committed
+)
 
 // commandWrite is a version that a command writes, without dot and context.
 type commandWrite struct {
@@ -36,16 +55,11 @@ type commandWrite struct {
 	at hlc.Time // its timestamp, if that is the earlier one of a transaction's commit
 }
 
-// evaluateCommand runs the command c at the leader of l. c keeps waiting if a key is locked or contended.
-func (m *Machine) evaluateCommand(l *shardLog, c *call) {
-	cmd := command{Machine: m, log: l, call: c, time: m.minTimestamp(c), context: c.context.Clone()}
-	c.locked = false
-	switch {
-	case c.step == nil:
+func (cmd *command) run() {
+	switch step := cmd.call.step; {
+	case step == nil:
 		cmd.writeIfConditionHolds()
-	case c.step.Change.IsQueueing():
-		m.waitForLease(c)
-	case c.step.Kind == hidden.Apply:
+	case step.Kind == hidden.Apply:
 		cmd.applyChange()
 	default:
 		cmd.runTransactionStep()
@@ -56,17 +70,15 @@ func (m *Machine) evaluateCommand(l *shardLog, c *call) {
 func (cmd *command) lookup(key string) *store.Version {
 	v, position := cmd.store.Lookup(key)
 	cmd.call.after = max(cmd.call.after, Position(position))
-	if unapplied, ok := cmd.log.overlay[key]; ok {
-		cmd.readUnapplied = true
-		return mergeOptional(v, unapplied.Version)
-	}
-	return v
+	unapplied := cmd.batch.Unapplied(key)
+	cmd.readUnapplied = cmd.readUnapplied || unapplied != nil
+	return mergeOptional(v, unapplied)
 }
 
-// mergeOptional is like store.MergeVersions, but here may be nil.
+// mergeOptional is like store.MergeVersions, but either version may be nil.
 func mergeOptional(here, v *store.Version) *store.Version {
-	if here == nil {
-		return v
+	if here == nil || v == nil {
+		return cmp.Or(here, v)
 	}
 	return store.MergeVersions(here, v)
 }
@@ -84,29 +96,37 @@ func (cmd *command) read(key string) *store.Version {
 	v.Context.MergeInto(&cmd.context)
 	cmd.context.Clock = max(cmd.context.Clock, v.ObservedTime())
 	// Once an entry after the expiry is committed, the clock of every later leader is past it too.
-	cmd.needsEntry = cmd.needsEntry || v.Deleted && v.Expires() > cmd.log.lastTime
+	cmd.needsEntry = cmd.needsEntry || v.Deleted && v.Expires() > cmd.batch.CommittedTime()
 	return v
 }
 
 // isLocked reports whether a transaction holds an intent on key. The call then keeps waiting, unless it is the first
 // attempt of another transaction, which is rejected so that it releases its own locks.
 func (cmd *command) isLocked(key string) bool {
-	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && len(cmd.log.overlay) == 0 {
+	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() {
 		return false
 	}
 	c, slot := cmd.call, shard.SlotOf(key)
 	locks := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
-	c.locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return locks(&v) }) ||
+	locked := slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return locks(&v) }) ||
 		slices.ContainsFunc(cmd.store.OpenTransactionsInSlot(slot), func(v *store.Version) bool { return locks(v) && hidden.IntentOf(v).Arbiter == 0 })
 	switch {
-	case !c.locked:
+	case !locked:
 	case c.step != nil && c.step.Kind == hidden.Lock && !c.step.Waits:
-		cmd.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
-	case !c.wasLocked:
-		cmd.probe(ProbeKeyLocked)
-		c.wasLocked = true
+		cmd.reject(callResult{status: wire.StatusBusy, reason: keyLocked})
+	default:
+		cmd.verdict = verdictLocked
 	}
-	return c.locked
+	return locked
+}
+
+// rejectIfMemoryShort rejects the command if memory is too short for a change, and reports whether it did.
+func (cmd *command) rejectIfMemoryShort(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+	lacks := cmd.lacksMemoryFor(cmd.call, change, current, effect)
+	if lacks {
+		cmd.reject(cmd.collector.resultForLowMemory())
+	}
+	return lacks
 }
 
 // evaluate returns the version that a change writes if its key has the version current, and the change's effect.
@@ -135,7 +155,7 @@ func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Ve
 	cmd.advanceForLeases(*change)
 	current = cmd.read(change.Key)
 	next, effect := cmd.evaluate(change, current)
-	if effect.Status == wire.StatusUnmet && effect.Value != nil && cmd.contests.queuesLoser(cmd.call, current.Dot) || cmd.rejectIfMemoryShort(cmd.call, change, current, &effect) {
+	if effect.Status == wire.StatusUnmet && effect.Value != nil && cmd.contests.queuesLoser(cmd.call, current.Dot) || cmd.rejectIfMemoryShort(change, current, &effect) {
 		return nil, effect, false
 	}
 	if effect.Failed() {
@@ -159,9 +179,9 @@ func (cmd *command) writeIfConditionHolds() {
 		return
 	}
 	if written := cmd.appendWrites(); len(written) > 0 {
-		current = &written[0]
+		current = &written[0].Version
 	}
-	cmd.submit(cmd.resultForLookup(effect.Status, current, 0))
+	cmd.submit(cmd.collector.resultForLookup(effect.Status, current, 0))
 }
 
 // applyChange runs a write of one key that may have an idempotency key.
@@ -174,13 +194,13 @@ func (cmd *command) applyChange() {
 	if !ok {
 		return
 	}
-	r := cmd.resultForLookup(statusOfEffect(&effect), current, 0)
+	r := cmd.collector.resultForLookup(statusOfEffect(&effect), current, 0)
 	if c.step.ID != (hidden.ID{}) {
 		cmd.writes = append(cmd.writes, commandWrite{Version: newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief))})
 		cmd.noteSender()
 	}
 	if written := cmd.appendWrites(); len(written) > 0 {
-		r = resultForVersion(r.status, &written[0], 0)
+		r = resultForVersion(r.status, &written[0].Version, 0)
 	}
 	r.value, r.expires = encodeSingleKeyOutcome(&effect, false), 0
 	cmd.submit(r)
@@ -196,7 +216,7 @@ func (cmd *command) replayReceipt() bool {
 	}
 	r, found := cmd.resultFromReceipt(c, cmd.lookup(c.key), cmd.lookup)
 	if found {
-		cmd.needsEntry = r.dot.Replica != cmd.log.id // a write with w=1 may be on this node alone
+		cmd.needsEntry = r.dot.Replica != cmd.firstDot().Replica // a write with w=1 may be on this node alone
 		cmd.submit(r)
 	}
 	return found
@@ -212,74 +232,55 @@ func (cmd *command) rejectIfOutdated() bool {
 	if isRecent && step.Digest != (hidden.Digest{}) {
 		return false
 	}
-	cmd.respond(cmd.call, callResult{status: wire.StatusBusy, clock: cmd.time, reason: "The write was delayed for too long" + nothingWritten})
+	cmd.reject(callResult{status: wire.StatusBusy, clock: cmd.time, reason: "The write was delayed for too long" + nothingWritten})
 	return true
 }
 
 // firstDot returns the dot of the command's first write, which also identifies the command itself.
-func (cmd *command) firstDot() causal.Dot {
-	return causal.Dot{Replica: cmd.log.id, Seq: cmd.log.nextSeq}
-}
+func (cmd *command) firstDot() causal.Dot { return cmd.batch.NextDot() }
 
-// contextAt returns the command's context, with the time t and the log's writes up to seq.
-func (cmd *command) contextAt(t hlc.Time, seq uint64) causal.Context {
+// contextAt returns the command's context, with the time t and the log's writes up to last.
+func (cmd *command) contextAt(t hlc.Time, last causal.Dot) causal.Context {
 	epoch := cmd.configuration.Epoch
-	vector := cmd.context.Vector.Clone().Raise(causal.Dot{Replica: cmd.log.id, Seq: seq})
+	vector := cmd.context.Vector.Clone().Raise(last)
 	return causal.Context{Epoch: epoch, Clock: t, Vector: cmd.configuration.RemoveRetiredReplicas(vector, epoch)}
 }
 
-// appendWrites adds the command's writes and changed tables to the entry that is being built, and returns them as
-// versions. Each depends on all of them, so that a reader sees all or none.
-func (cmd *command) appendWrites() []store.Version {
-	l, c := cmd.log, cmd.call
+// appendWrites adds the command's writes and changed tables to the batch, and returns them. Each depends on all of
+// them, so that a reader sees all or none.
+func (cmd *command) appendWrites() []commandWrite {
 	for _, slot := range cmd.changedSlots {
 		cmd.writes = append(cmd.writes, commandWrite{Version: store.Version{Key: store.TransactionTableKey(slot), Value: cmd.tables[slot].Encode()}})
 	}
 	if len(cmd.writes) == 0 {
 		return nil
 	}
-	seq := cmd.logs.reserveSeqs(l, len(cmd.writes), cmd.time)
-	context := cmd.contextAt(cmd.time, l.building.ID)
-	first, packed := len(l.building.Versions), causal.Pack(context)
-	for _, w := range cmd.writes {
-		v := &w.Version
-		if v.Dot, v.Context = (causal.Dot{Replica: l.id, Seq: seq}), packed; w.at != 0 {
+	last := cmd.firstDot()
+	last.Seq += uint64(len(cmd.writes)) - 1
+	context := cmd.contextAt(cmd.time, last)
+	packed := causal.Pack(context)
+	for i := range cmd.writes {
+		w := &cmd.writes[i]
+		if w.Context = packed; w.at != 0 {
 			context.Clock = w.at
-			v.Context = causal.Pack(context)
+			w.Context = causal.Pack(context)
 		}
-		l.building.Versions = append(l.building.Versions, *v)
-		l.overlay[v.Key] = overlayVersion{Version: mergeOptional(l.overlay[v.Key].Version, v), seq: seq}
-		cmd.leases.noteWrite(v.Key)
-		if c.step == nil {
-			cmd.reportAcceptedWrite(c, v.Dot)
+		if cmd.batch.Add(cmd.time, &w.Version); cmd.call.step == nil {
+			cmd.reportAcceptedWrite(cmd.call, w.Dot)
 		} else {
-			cmd.out.Accepted = append(cmd.out.Accepted, AcceptedWrite{Dot: v.Dot, Life: cmd.identity.Life, Made: v})
+			cmd.out.Accepted = append(cmd.out.Accepted, AcceptedWrite{Dot: w.Dot, Life: cmd.identity.Life, Made: &w.Version})
 		}
-		seq++
 	}
-	return l.building.Versions[first:]
+	return cmd.writes
 }
 
-// submit responds with r once everything that the command has read or written is committed.
+// submit ends the command with the result r, which is valid once everything that it has read or written is committed.
 func (cmd *command) submit(r callResult) {
-	l, c := cmd.log, cmd.call
 	if cmd.needsEntry && len(cmd.writes) == 0 {
-		cmd.logs.reserveSeqs(l, 1, cmd.time)
+		cmd.batch.AddEmpty(cmd.time)
 	}
-	r.after = c.after
-	c.decided, c.result, c.since, c.log = true, r, cmd.mono, l
-	if !cmd.readUnapplied && !cmd.needsEntry && len(cmd.writes) == 0 {
-		cmd.logs.finish(c, 0)
-		return
-	}
-	c.entry = l.nextSeq - 1
-	if c.made() || c.wasLocked { // the wait for a leader or a lock may have taken all its time
-		c.deadline = min(c.maxDeadline, c.deadline+cmd.config.ForwardTimeout/6)
-	}
-	if c.made() { // it can no longer be rejected, so it may use the part of the timeout that was reserved for a rejection
-		c.deadline = min(c.maxDeadline, max(c.deadline, cmd.mono+cmd.config.ForwardTimeout*2/5))
-	}
-	if c.isForwardedByMember() { // now, so that the response needs no sync after the commit
-		c.dedupRecordAt = cmd.dedup.persistAccepted(c.forwarder, c.counter)
-	}
+	cmd.verdict, cmd.result = verdictResult, r
 }
+
+// reject ends the command without an effect.
+func (cmd *command) reject(r callResult) { cmd.verdict, cmd.result = verdictReject, r }

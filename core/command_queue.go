@@ -1,11 +1,11 @@
 package core
 
 import (
-	"fmt"
 	"slices"
-	"strings"
+	"time"
 
-	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -16,7 +16,42 @@ import (
 // Condition is the precondition of a write.
 type Condition = wire.Condition
 
-const nothingWritten = ". Nothing was written"
+// commandQueue holds the commands that wait at this node, and drives the shard logs for them.
+type commandQueue struct {
+	*replicaState
+	host interface {
+		routeCall(*call)
+		respond(*call, callResult)
+		respondWhenConfirmed(*call, callResult)
+		canAcceptWrites() bool
+		resumeAfterCommit(log causal.ReplicaID)
+	}
+	logs      *shardlog.Logs
+	waiting   *callList // calls that wait for a leader, a barrier, a lock or a commit
+	contests  *contests
+	leases    *leaseQueues
+	dedup     *forwardDeduplicator
+	evaluator *changeEvaluator
+	transfers *transferManager
+	raft      *configLog
+
+	unblocked bool // a waiting command may be able to run
+	ready     shardlog.Ready
+}
+
+// commandState is the state of a call that is a command.
+type commandState struct {
+	barrier   uint64           // the first barrier that began after its arrival; zero if it needs none
+	decided   bool             // it has been evaluated; see call.result
+	log       causal.ReplicaID // the log in which it was evaluated
+	entry     uint64           // the result is valid once this sequence number of the log is committed; zero if it is already
+	locked    bool             // an intent blocked its last evaluation
+	wasLocked bool             // an intent has blocked it at some time
+
+	contest     *contest      // the contention queue that it is in, or nil
+	queuedUntil time.Duration // when it leaves that queue at the latest
+	wasQueued   bool          // a call is queued at most once
+}
 
 // awaitsLeader reports whether c, an element of the list of waiting commands, has yet to be evaluated. c may be nil.
 func (c *call) awaitsLeader() bool {
@@ -27,180 +62,224 @@ func (c *call) awaitsLeader() bool {
 func (c *call) made() bool { return c.decided && c.result.isWrite() }
 
 // discardResult forgets the evaluation of the command c.
-func (c *call) discardResult() { c.decided, c.result, c.log, c.entry = false, callResult{}, nil, 0 }
+func (c *call) discardResult() { c.decided, c.result, c.log, c.entry = false, callResult{}, 0, 0 }
 
-// forwardsToLeader passes a command to the voter that leads the shard's log or should campaign, unless that is this
-// node. It reports whether it did. A command that was already forwarded to a presumed leader is sent back instead.
-func (m *Machine) forwardsToLeader(c *call) bool {
-	l := m.logs.open
-	if l == nil || l.role == roleLeader {
-		return false
+// isLeading reports whether this node evaluates the commands of its shard.
+func (q *commandQueue) isLeading() bool {
+	return q.logs.Open() != nil && q.logs.Open().IsLeader() && !q.readOnly && !q.stopRequested
+}
+
+// unblock makes the leader evaluate the waiting commands again, because an obstacle may be gone.
+func (q *commandQueue) unblock() { q.unblocked = true }
+
+// input describes this node and its waiting commands to the logs.
+func (q *commandQueue) input() shardlog.Input {
+	in := shardlog.Input{
+		Now: q.mono, Wall: q.wall, Durable: shardlog.Position(q.durable), ReadOnly: q.readOnly, Stopping: q.stopRequested,
+		Waiting: q.waiting.len() > 0,
 	}
-	leader := m.logs.availableLeader(l)
-	switch {
-	case leader >= 0 && c.isForwardedByMember() && (c.noWait || c != &m.current):
-		if from := m.configuration.MemberOf(c.forwarder); c.noWait && from >= 0 {
-			m.logs.sendLeaderHint(l, from)
+	for _, c := range slices.Backward(q.waiting.calls) {
+		if !c.awaitsLeader() {
+			continue
 		}
-		m.respond(c, callResult{status: wire.StatusMoved})
-	case leader >= 0:
-		m.probe(ProbeConditionHandedOn)
-		m.forwardToMember(c, leader, true)
-	case c.isForwardedByMember() || l.role == roleCandidate || m.logs.preferredCandidate(l) == m.self || !m.logs.isQuorumAvailable(l.ShardLog):
-		return false
-	default:
-		m.forwardToMember(c, m.logs.preferredCandidate(l), false)
+		if in.Unevaluated, in.WantsBarrier = true, max(in.WantsBarrier, c.barrier); c.barrier == q.logs.NextBarrier() {
+			break
+		}
 	}
-	return true
+	return in
 }
 
-// submitCommand makes a command wait for the log, or rejects it if the log cannot commit.
-func (m *Machine) submitCommand(c *call) {
-	if reason := m.logs.obstacle(); reason != "" {
-		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason + nothingWritten})
-		return
-	}
-	if c.barrier == 0 && c.needsBarrier() {
-		c.barrier = m.logs.lastBarrier + 1
-	}
-	m.logs.evaluate = true
-	if c.state == callAwaitingVotes {
-		return
-	}
-	m.out.Queued = m.logs.isLeading()
-	wait := m.config.ForwardTimeout * 3 / 5 // less than the timeout of a node that has forwarded the command
-	if c = m.suspendCall(c, callAwaitingVotes, wait, m.config.HeartbeatInterval/4); c != nil {
-		c.deadline = min(c.maxDeadline, m.mono+wait)
-		m.waiting.deciding.add(c)
+// adopt passes a new configuration to the logs, and gives up the commands of those that have ended.
+func (q *commandQueue) adopt() {
+	q.logs.Adopt(q.mono, q.configuration, q.identity.Life)
+	q.unblock()
+	for _, c := range q.waiting.all() {
+		if c.entry != 0 && q.logs.Find(c.log) == nil {
+			q.abandon(c)
+		}
 	}
 }
 
-// needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a
-// transaction read only state written by the log, and their results never change once they are committed.
-func (c *call) needsBarrier() bool {
-	return c.step == nil || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
-		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
+// receive passes a message to its log.
+func (q *commandQueue) receive(from view.IncarnationID, epoch uint64, m shardlog.Message) {
+	if q.stage != stageMember {
+		q.probe(ProbeMandateForeign)
+		return
+	}
+	q.logs.Receive(q.input(), from, epoch, m, &q.ready)
+	q.settle()
+}
+
+// advance does all the work that the logs can do now. It runs at the end of a Step.
+func (q *commandQueue) advance() {
+	for q.isActive() && q.logs.Advance(q.input(), &q.ready) {
+		switch q.settle(); {
+		case q.ready.Evaluate:
+			q.evaluateWaiting()
+		case q.ready.Forward:
+			for _, c := range q.waiting.all() {
+				if c.awaitsLeader() {
+					q.host.routeCall(c)
+				}
+			}
+		}
+	}
+}
+
+func (q *commandQueue) isActive() bool { return q.configuration != nil && q.stage == stageMember }
+
+// nextWakeTime returns the time at which a log next has work, or latest if that is earlier.
+func (q *commandQueue) nextWakeTime(latest time.Duration) time.Duration {
+	if !q.isActive() {
+		return latest
+	}
+	return q.logs.NextWakeTime(latest)
+}
+
+// settle ends the wait of the commands whose entries q.ready decides.
+func (q *commandQueue) settle() {
+	r := &q.ready
+	if r.Confirmed || len(r.Committed) > 0 {
+		q.unblock()
+	}
+	if len(r.Committed) == 0 && r.Skipped == 0 {
+		return
+	}
+	for _, c := range q.waiting.all() {
+		if c.log != r.Log || c.entry == 0 || !c.isWaiting() {
+			continue
+		}
+		switch r.Outcome(c.entry) {
+		case shardlog.Committed:
+			q.finish(c, Position(r.After))
+		case shardlog.Replaced: // its result rests on an entry that was not committed
+			c.discardResult()
+			q.host.routeCall(c)
+		case shardlog.Unknown:
+			q.abandon(c)
+		case shardlog.Undecided:
+		}
+	}
+	if len(r.Committed) > 0 {
+		q.host.resumeAfterCommit(r.Log)
+	}
+}
+
+// resumeAfterCommit resumes the replicated writes and the requests that may have been waiting for an entry of a log.
+func (m *Machine) resumeAfterCommit(log causal.ReplicaID) {
+	m.applyBufferedBatches()
+	m.wakeCallsWaitingFor(log)
+}
+
+// evaluateWaiting runs the waiting commands whose barrier is complete, and appends their effects to the log.
+func (q *commandQueue) evaluateWaiting() {
+	for q.unblocked && q.host.canAcceptWrites() {
+		batch, ok := q.logs.Begin()
+		if !ok {
+			return
+		}
+		q.unblocked = false
+		for _, c := range q.waiting.all() {
+			if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
+				continue
+			}
+			if q.evaluate(batch, c); batch.Full() {
+				q.unblock()
+				break
+			}
+		}
+		batch.Append(&q.ready)
+		q.settle()
+	}
+}
+
+// evaluate runs the command c, and acts on its verdict.
+func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
+	if c.locked = false; c.step != nil && c.step.Change.IsQueueing() {
+		q.leases.wait(c)
+		return
+	}
+	cmd := command{changeEvaluator: q.evaluator, contests: q.contests, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone()}
+	if cmd.run(); cmd.unlocked {
+		q.unblock()
+	}
+	for i := range cmd.writes {
+		q.leases.noteWrite(cmd.writes[i].Key)
+	}
+	switch cmd.verdict {
+	case verdictLocked:
+		if c.locked = true; !c.wasLocked {
+			q.probe(ProbeKeyLocked)
+			c.wasLocked = true
+		}
+	case verdictMissing:
+		q.transfers.startRepair(cmd.missing, cmd.missingSlot, -1)
+	case verdictReject:
+		q.host.respond(c, cmd.result)
+	case verdictResult:
+		q.awaitCommit(c, &cmd)
+	case verdictWait:
+	}
+}
+
+// awaitCommit responds with the result of cmd once everything that it has read or written is committed.
+func (q *commandQueue) awaitCommit(c *call, cmd *command) {
+	next := cmd.batch.NextDot()
+	c.decided, c.result, c.since, c.log = true, cmd.result, q.mono, next.Replica
+	c.result.after = c.after
+	if !cmd.readUnapplied && !cmd.needsEntry && len(cmd.writes) == 0 {
+		q.finish(c, 0)
+		return
+	}
+	c.entry = next.Seq - 1
+	if c.made() || c.wasLocked { // the wait for a leader or a lock may have taken all its time
+		c.deadline = min(c.maxDeadline, c.deadline+q.config.ForwardTimeout/6)
+	}
+	if c.made() { // it can no longer be rejected, so it may use the part of the timeout that was reserved for a rejection
+		c.deadline = min(c.maxDeadline, max(c.deadline, q.mono+q.config.ForwardTimeout*2/5))
+	}
+	q.persistIfForwarded(c)
+}
+
+// persistIfForwarded records now that a forwarded command was accepted, so that its response needs no further sync.
+func (q *commandQueue) persistIfForwarded(c *call) {
+	if c.isForwardedByMember() {
+		c.dedupRecordAt = q.dedup.persistAccepted(c.forwarder, c.counter)
+	}
 }
 
 // finish responds to a command whose result is committed. The response waits until after is durable.
-func (s *shardLogs) finish(c *call, after Position) {
+func (q *commandQueue) finish(c *call, after Position) {
 	c.entry, c.result.after = 0, max(c.result.after, after)
-	s.host.respondWhenConfirmed(c, c.result)
-}
-
-// retry evaluates a command again, because its result rests on an entry that was not committed.
-func (s *shardLogs) retry(c *call) {
-	c.discardResult()
-	s.host.routeCall(c)
+	q.host.respondWhenConfirmed(c, c.result)
 }
 
 // abandon gives up a command whose entry may or may not be committed.
-func (s *shardLogs) abandon(c *call) {
+func (q *commandQueue) abandon(c *call) {
 	if c.made() {
-		s.giveUp(c)
+		q.giveUp(c)
 	} else {
 		c.discardResult() // its timer routes it again
 	}
 }
 
 // giveUp responds to a command that cannot wait any longer.
-func (s *shardLogs) giveUp(c *call) {
+func (q *commandQueue) giveUp(c *call) {
 	switch {
 	case c.made() && c.contest != nil: // it is committed
 		c.contest = nil
-		s.host.respondWhenConfirmed(c, c.result)
+		q.host.respondWhenConfirmed(c, c.result)
 	case c.made():
-		s.probe(ProbeConditionUnknown)
-		s.host.respond(c, callResult{status: wire.StatusUnknown})
+		q.probe(ProbeConditionUnknown)
+		q.host.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
-		s.host.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
+		q.host.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
 	default:
-		s.host.respond(c, callResult{status: wire.StatusNoMajority, reason: s.describeDelay() + nothingWritten})
+		q.host.respond(c, callResult{status: wire.StatusNoMajority, reason: q.describeDelay() + nothingWritten})
 	}
 }
-
-const keyLocked = "A transaction has locked the key" + nothingWritten
 
 // hasUncommittedWrites reports whether a command that this node has logged is waiting for its commit.
-func (s *shardLogs) hasUncommittedWrites() bool {
-	return slices.ContainsFunc(s.commands.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
-}
-
-// obstacle returns the reason why the commands of this node's shard cannot commit now, or "" if they may.
-func (s *shardLogs) obstacle() string {
-	switch {
-	case !s.configuration.HasShardLogs():
-		return reasonUpgrading
-	case s.open == nil:
-		return reasonOwnersChanging
-	case !s.isQuorumAvailable(s.open.ShardLog):
-		return fmt.Sprintf("A conditional write needs more than half of the %s of its key; unavailable: %s",
-			formatCount(len(s.open.Voters), "replica"), s.unavailableVoters(s.open.ShardLog))
-	}
-	for i := range s.configuration.Logs {
-		if l := &s.configuration.Logs[i]; s.awaitsSealOf(l) && !s.isQuorumAvailable(l) {
-			return s.describeHandover(l)
-		}
-	}
-	return ""
-}
-
-const (
-	bringBack            = ": bring each such node back, or delete it"
-	reasonOwnersChanging = "The replicas of the key are changing"
-	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
-)
-
-// describeDelay returns the reason why a command has timed out.
-func (s *shardLogs) describeDelay() string {
-	if reason := s.obstacle(); reason != "" { // there may be no open log
-		return reason
-	}
-	if away := s.unavailableVoters(s.open.ShardLog); away != "" && s.open.needsFirstEntry() {
-		return "The upgrade of the key's shard needs " + away + bringBack
-	}
-	if l := s.awaitedPredecessor(s.open); l != nil {
-		return s.describeHandover(l)
-	}
-	return "A quorum of the key's replicas did not respond in time"
-}
-
-// describeHandover returns the reason why commands wait for the closed log l.
-func (s *shardLogs) describeHandover(l *view.ShardLog) string {
-	const needs = "The replicas of the key have changed, and the handover needs "
-	if hasMajority, missing := s.raft.majorityStatus(); !hasMajority && !l.Fixed { // deleting a voter would need that quorum too
-		return needs + "a quorum of the cluster's voters; unavailable: " + missing
-	}
-	if away := s.unavailableVoters(l); away != "" {
-		return needs + away + bringBack
-	}
-	return reasonOwnersChanging
-}
-
-// awaitsSealOf reports whether the open log is waiting for the voters of l to seal it.
-func (s *shardLogs) awaitsSealOf(l *view.ShardLog) bool {
-	return s.open != nil && l.Stage == view.Closed && !l.Fixed && !l.Dead && l.Slots.Intersects(&s.open.Slots)
-}
-
-// isHandoverInProgress reports whether the open log is waiting for a seal that the nodes which are up can commit and
-// record. Stopping one of them might prevent that.
-func (s *shardLogs) isHandoverInProgress() bool {
-	for i := range s.configuration.Logs {
-		if l := &s.configuration.Logs[i]; s.awaitsSealOf(l) && !s.readOnly && s.isQuorumAvailable(l) {
-			hasMajority, _ := s.raft.majorityStatus()
-			return hasMajority
-		}
-	}
-	return false
-}
-
-// unavailableVoters lists the addresses of the members that vote in l and are unavailable.
-func (s *shardLogs) unavailableVoters(l *view.ShardLog) string {
-	var addresses []string
-	for i, member := range s.configuration.Members {
-		if slices.Contains(l.Voters, member.Life) && !s.isVoterAvailable(member.Life) {
-			addresses = append(addresses, s.addressOf(i))
-		}
-	}
-	return strings.Join(addresses, ", ")
+func (q *commandQueue) hasUncommittedWrites() bool {
+	return slices.ContainsFunc(q.waiting.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
 }

@@ -61,7 +61,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.updateOwnAssignments()
 	m.updateHeldSlots(old)
 	m.updateReplicationPeers(m.store.Applied().Slots())
-	m.logs.adopt()
+	m.commands.adopt()
 	m.rebuildReplicationStreams()
 	if old == nil {
 		m.clocks.requireClockConfirmation()

@@ -20,8 +20,8 @@ type contests struct {
 		routeCall(*call)
 		respondWhenConfirmed(*call, callResult)
 	}
-	logs    *shardLogs
-	waiting *waitingCalls
+	commands *commandQueue
+	waiting  *waitingCalls
 
 	all   []*contest // one for each key on which a condition failed recently
 	byKey map[string]*contest
@@ -86,7 +86,7 @@ func (d *contests) noteWrite(key string) {
 // queuesWinner is called when the result of c is final. It reports whether the response was queued until no loser is
 // waiting. A winner that got its response immediately would compete with the loser whose turn it is.
 func (d *contests) queuesWinner(c *call) bool {
-	if !c.decided || c.wasQueued && c.made() || !d.logs.isLeading() {
+	if !c.decided || c.wasQueued && c.made() || !d.commands.isLeading() {
 		return false
 	}
 	k := d.byKey[c.key]
@@ -154,7 +154,7 @@ func (d *contests) look(c *call) {
 // advance gives each free turn to the loser that arrived first, and responds to the winners of keys that have no
 // losers left. All contests end when this node stops leading. It reports whether it may have resumed any calls.
 func (d *contests) advance() bool {
-	over := len(d.byKey) > 0 && !d.logs.isLeading()
+	over := len(d.byKey) > 0 && !d.commands.isLeading()
 	if !d.news && !over {
 		return false
 	}

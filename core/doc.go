@@ -23,7 +23,7 @@
 //
 // # Reading order
 //
-// Four types hold the shared state: nodeEnv, journal, placement and replicaState. Components such as shardLogs and
+// Four types hold the shared state: nodeEnv, journal, placement and replicaState. Components such as commandQueue and
 // transferManager keep their own state, and see only the parts that Machine.reset gives them. Machine routes requests
 // and messages. Section numbers such as §8 refer to SPEC.md.
 //
@@ -67,12 +67,10 @@
 //
 // Conditional writes and transactions:
 //
-//	shard_log.go                the Raft log of a shard: its state, and its messages
-//	shard_log_election.go       terms, campaigns and votes
-//	shard_log_leader.go         barriers, appending and committing entries, and the seal
-//	shard_log_follower.go       accepting entries
-//	shard_log_apply.go          applying and persisting entries
-//	command_queue.go            routing commands to the leader, and their wait there
+//	shard_log_replica.go        the store, disk and peers under the shard logs
+//	command_routing.go          sending commands to the leader
+//	command_queue.go            their wait there; driving the logs
+//	command_obstacles.go        why a shard's commands cannot commit
 //	counter_reset.go            plain resets that run as commands while there is a quorum
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
 //	contention_queue.go         fairness for the clients of a contended key
@@ -118,7 +116,7 @@
 //	shutdown.go        graceful shutdown (CanExit)
 //	deprecated.go      former names, kept for compatibility
 //
-// Four packages work without the machine: view (membership and slot ownership), consensus (Raft), store (the local store)
-// and forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and
-// testdata/README.md lists their commands.
+// Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
+// internal/shardlog (the shard logs), store (the local store) and forming (bootstrap). The scripts in testdata show the
+// protocol by example. script_test.go runs them, and testdata/README.md lists their commands.
 package core

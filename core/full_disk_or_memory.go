@@ -113,15 +113,15 @@ func (m *Machine) rejectWriteDiskFull(c *call, member int) {
 	m.respond(c, callResult{status: wire.StatusFull, reason: m.describeOutOfSpace(member) + "; nothing was written. Writes resume once there is free space"})
 }
 
-// rejectWriteLowMemory rejects a PUT because memory is short. If a member delays the removal of tombstones, the message
+// resultForLowMemory rejects a write because memory is short. If a member delays the removal of tombstones, the message
 // begins with it, because deleting keys would then free little memory.
-func (m *Machine) rejectWriteLowMemory(c *call) {
-	reason := m.describeOutOfSpace(m.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
-	if address, why := m.collector.findDelayingMember(); address != "" {
+func (c *tombstoneCollector) resultForLowMemory() callResult {
+	reason := c.describeOutOfSpace(c.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
+	if address, why := c.findDelayingMember(); address != "" {
 		reason = fmt.Sprintf("While %s %s, %s cannot remove %s. %s",
-			address, why, m.config.Address, formatCount(int(m.store.Tombstones()), "tombstone"), reason)
+			address, why, c.config.Address, formatCount(int(c.store.Tombstones()), "tombstone"), reason)
 	}
-	m.respond(c, callResult{status: wire.StatusFull, reason: reason})
+	return callResult{status: wire.StatusFull, reason: reason}
 }
 
 // describeOutOfSpace returns a message saying that a member's disk is full or hangs. If the member is this node, the

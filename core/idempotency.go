@@ -63,7 +63,7 @@ func secondsOf(d time.Duration) uint32 {
 // findReceipt returns the receipt for the idempotency key of c, and the version that holds it, which is nil if there is
 // none. current is the version of the written key, or nil. A receipt from before the upgrade does not name its client,
 // so it applies to all clients.
-func (m *Machine) findReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (receipt hidden.Receipt, kept *store.Version) {
+func (ev *changeEvaluator) findReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (receipt hidden.Receipt, kept *store.Version) {
 	if v := lookup(hidden.ReceiptKey(c.slot, recordID(c.step, lookup))); v != nil && !v.Deleted {
 		receipt, kept = hidden.ReadReceipt(v.Value), v
 	} else if c.step.OldID != (hidden.ID{}) {
@@ -71,7 +71,7 @@ func (m *Machine) findReceipt(c *call, current *store.Version, lookup func(key s
 			receipt, kept = hidden.ReadReceipt(v.Value), v
 		}
 	}
-	if inherited, ok := hidden.Find(m.inheritedReceipts(current), cmp.Or(c.step.OldID, c.step.ID)); ok && !receipt.Wrote() {
+	if inherited, ok := hidden.Find(ev.inheritedReceipts(current), cmp.Or(c.step.OldID, c.step.ID)); ok && !receipt.Wrote() {
 		return inherited, current
 	}
 	return receipt, kept
@@ -79,15 +79,15 @@ func (m *Machine) findReceipt(c *call, current *store.Version, lookup func(key s
 
 // resultFromReceipt returns the response to c if its idempotency key has been used. The arguments are those of
 // findReceipt.
-func (m *Machine) resultFromReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (r callResult, found bool) {
-	receipt, kept := m.findReceipt(c, current, lookup)
+func (ev *changeEvaluator) resultFromReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (r callResult, found bool) {
+	receipt, kept := ev.findReceipt(c, current, lookup)
 	switch {
 	case kept == nil:
 		return r, false
 	case receipt.Print != c.step.Print || receipt.Digest.Contradicts(c.step.Digest):
 		return callResult{status: wire.StatusReused, reason: reused}, true
 	}
-	m.probe(ProbeWriteReplayed)
+	ev.probe(ProbeWriteReplayed)
 	r = callResult{status: statusOfEffect(&receipt.Effect), context: kept.Context, joined: true, clock: receipt.Clock, dot: kept.Dot}
 	if receipt.Large && !receipt.Effect.Failed() {
 		restoreHolder(&receipt.Effect, &c.step.Change)
@@ -102,13 +102,13 @@ func (m *Machine) resultFromReceipt(c *call, current *store.Version, lookup func
 
 // inheritedReceipts returns the receipts in the metadata of v, which may be nil, unless they have all expired. Release
 // 0.4.0 kept a receipt there until a quorum had confirmed its write, so later versions of the key must carry it on.
-func (m *Machine) inheritedReceipts(v *store.Version) []byte {
+func (ev *changeEvaluator) inheritedReceipts(v *store.Version) []byte {
 	if v == nil || len(v.Notes) == 0 {
 		return nil
 	}
 	list := v.Metadata().Receipts
 	for _, first, rest := hidden.Next(list); len(first) > 0; _, first, rest = hidden.Next(rest) {
-		if m.clocks.timeForExpiry().Millis()-hidden.ReadReceipt(first).Clock.Millis() <= m.config.RepeatWindow.Milliseconds() {
+		if ev.clocks.timeForExpiry().Millis()-hidden.ReadReceipt(first).Clock.Millis() <= ev.config.RepeatWindow.Milliseconds() {
 			return list
 		}
 	}

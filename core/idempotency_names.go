@@ -71,7 +71,7 @@ func (cmd *command) noteSender() {
 	}
 	current := cmd.lookup(s.NamesKey())
 	// The next leader may not have a version that a plain write has made.
-	if next, needed := renewedNames(s, current, cmd.time, cmd.config.RepeatWindow); needed || current.Dot.Replica != cmd.log.id {
+	if next, needed := renewedNames(s, current, cmd.time, cmd.config.RepeatWindow); needed || current.Dot.Replica != cmd.firstDot().Replica {
 		cmd.writes = append(cmd.writes, commandWrite{Version: next})
 	}
 }

@@ -179,7 +179,7 @@ func (m *Machine) submitInternalCall(c call) {
 // other calls, whose results can in turn resume tasks.
 func (m *Machine) runInternalTasks() {
 	for more := true; more; {
-		m.logs.advance()
+		m.commands.advance()
 		more = m.contests.advance()
 		m.lister.pollWatchesIfChanged()
 		more = m.releaseHeld() || more

@@ -29,7 +29,7 @@ func (m *Machine) Check() error {
 		return err
 	}
 	return cmp.Or(
-		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.checkEntries(), m.contests.check(),
+		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.Check(), m.contests.check(),
 		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
 		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkNoReuseAfterRestart(),
 		m.advertised.checkNotAheadOfAppliedWrites(m.store.Applied(), m.position, m.durable, m.isRetired),
@@ -71,7 +71,7 @@ func (m *Machine) CheckRestored(next *Machine) error {
 	case m.counters.reserved != next.counters.last:
 		return fmt.Errorf("counters for forwarded requests are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
 	}
-	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next), m.logs.checkRestored(&next.logs))
+	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next), m.logs.CheckRestored(next.logs))
 }
 
 func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {

@@ -16,13 +16,21 @@ import (
 
 // leaseQueues holds the queues of a leader.
 type leaseQueues struct {
+	*replicaState
+	host interface {
+		respond(*call, callResult)
+		removeWaitingCall(*call)
+	}
+	commands *commandQueue
+	tasks    *taskRunner
+
 	byKey   map[string]*leaseQueue
 	waiters int // in all queues
 }
 
 // leaseQueue holds the clients that wait for one key.
 type leaseQueue struct {
-	*Machine
+	node    *leaseQueues
 	key     string
 	waiters []*leaseWaiter // sorted by ticket
 	last    uint64         // the highest ticket so far
@@ -36,36 +44,34 @@ type leaseWaiter struct {
 	notified bool          // it has been sent "ready", and the key has been absent since
 }
 
-// waitForLease handles a wire.Wait or wire.Leave at the leader.
-func (m *Machine) waitForLease(c *call) {
-	q := m.leases.byKey[c.key]
+// wait handles a wire.Wait or wire.Leave at the leader.
+func (l *leaseQueues) wait(c *call) {
+	q := l.byKey[c.key]
 	if q == nil {
-		q = &leaseQueue{Machine: m, key: c.key}
-		m.leases.byKey[c.key] = q
-		m.tasks.schedule(m.config.HeartbeatInterval/4, q.tick)
+		q = &leaseQueue{node: l, key: c.key}
+		l.byKey[c.key] = q
+		l.tasks.schedule(l.config.HeartbeatInterval/4, q.tick)
 	}
 	change := &c.step.Change
-	w := &leaseWaiter{ticket: change.Ticket, request: c, until: m.mono + min(m.config.RetryInterval, m.config.ForwardTimeout/2)}
+	w := &leaseWaiter{ticket: change.Ticket, request: c, until: l.mono + min(l.config.RetryInterval, l.config.ForwardTimeout/2)}
 	// A client that cannot use its turn, for example because another shard is down, must not block the others. Nor
 	// must a ticket from the distant future exhaust the tickets.
-	if at, found := q.find(w.ticket); w.ticket == 0 || w.ticket > 2*uint64(m.minTimestamp(c)) || found && q.waiters[at].notified {
-		w.ticket = min(max(uint64(m.minTimestamp(c)), q.last+1), wire.MaxTicket)
+	if at, found := q.find(w.ticket); w.ticket == 0 || w.ticket > 2*uint64(l.minTimestamp(c)) || found && q.waiters[at].notified {
+		w.ticket = min(max(uint64(l.minTimestamp(c)), q.last+1), wire.MaxTicket)
 	}
 	q.remove(func(old *leaseWaiter) bool { return old.ticket == change.Ticket })
 	switch {
 	case change.Action == wire.Leave:
 		q.respondTo(w)
-	case m.leases.waiters >= m.config.MaxWaiting/2: // leave room for the holders' requests
-		m.respond(c, callResult{status: wire.StatusOverloaded})
+	case l.waiters >= l.config.MaxWaiting/2: // leave room for the holders' requests
+		l.host.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	default:
-		m.removeWaitingCall(c)       // the queue has its own timer
-		if c.isForwardedByMember() { // now, so that the response needs no sync
-			c.dedupRecordAt = m.dedup.persistAccepted(c.forwarder, c.counter)
-		}
+		l.host.removeWaitingCall(c) // the queue has its own timer
+		l.commands.persistIfForwarded(c)
 		at, _ := q.find(w.ticket)
 		q.waiters, q.last = slices.Insert(q.waiters, at, w), max(q.last, w.ticket)
-		m.leases.waiters++
+		l.waiters++
 	}
 	if q.notifyFirst(); w.ticket != change.Ticket {
 		q.respondTo(w) // the client needs its ticket to leave, and after a failover
@@ -75,7 +81,7 @@ func (m *Machine) waitForLease(c *call) {
 // noteWrite is called when a command has written key.
 func (l *leaseQueues) noteWrite(key string) {
 	if q := l.byKey[key]; q != nil {
-		q.tasks.enqueue(q.notifyFirst)
+		l.tasks.enqueue(q.notifyFirst)
 	}
 }
 
@@ -86,11 +92,12 @@ func (q *leaseQueue) find(ticket uint64) (at int, found bool) {
 // notifyFirst notifies the first client if the key is absent. It does not wait for the commit of a release, because the
 // acquisition follows it in the log.
 func (q *leaseQueue) notifyFirst() {
-	if len(q.waiters) == 0 || !q.logs.isLeading() {
+	if len(q.waiters) == 0 || !q.node.commands.isLeading() {
 		return
 	}
-	cmd := command{Machine: q.Machine, log: q.logs.open, call: new(call)}
-	if v := cmd.lookup(q.key); v != nil && !v.Deleted && !v.ExpiredBy(q.minTimestamp(cmd.call)) {
+	stored, _ := q.node.store.Lookup(q.key)
+	v := mergeOptional(stored, q.node.commands.logs.Open().Unapplied(q.key))
+	if v != nil && !v.Deleted && !v.ExpiredBy(q.node.minTimestamp(new(call))) {
 		q.remove(func(w *leaseWaiter) bool { return w.notified }) // one that has lost a race returns with its ticket
 	} else if first := q.waiters[0]; first.request != nil {
 		first.notified = true
@@ -108,8 +115,8 @@ func (q *leaseQueue) respondTo(w *leaseWaiter) {
 	if w.notified {
 		effect.Status = wire.StatusNotFound
 	}
-	q.respond(w.request, callResult{status: effect.Status, value: encodeSingleKeyOutcome(&effect, false)})
-	w.request, w.until = nil, q.mono+q.config.HeartbeatInterval
+	q.node.host.respond(w.request, callResult{status: effect.Status, value: encodeSingleKeyOutcome(&effect, false)})
+	w.request, w.until = nil, q.node.mono+q.node.config.HeartbeatInterval
 }
 
 // remove removes the clients for which drop returns true, and responds to their requests.
@@ -119,7 +126,7 @@ func (q *leaseQueue) remove(drop func(*leaseWaiter) bool) {
 			return false
 		}
 		q.respondTo(w)
-		q.leases.waiters--
+		q.node.waiters--
 		return true
 	})
 }
@@ -127,17 +134,17 @@ func (q *leaseQueue) remove(drop func(*leaseWaiter) bool) {
 // tick drops silent clients, ends long requests, and notices a key that has expired or was deleted by a plain write. It
 // runs until the queue is empty, or this node no longer leads the key's shard.
 func (q *leaseQueue) tick() {
-	ended := q.tasks.abandoned || !q.logs.isLeading() || !q.logs.open.Slots.Has(shard.SlotOf(q.key))
-	q.remove(func(w *leaseWaiter) bool { return ended || w.request == nil && w.until <= q.mono })
+	ended := q.node.tasks.abandoned || !q.node.commands.isLeading() || !q.node.commands.logs.Open().Slots.Has(shard.SlotOf(q.key))
+	q.remove(func(w *leaseWaiter) bool { return ended || w.request == nil && w.until <= q.node.mono })
 	q.notifyFirst()
 	for _, w := range q.waiters {
-		if w.until <= q.mono {
+		if w.until <= q.node.mono {
 			q.respondTo(w)
 		}
 	}
 	if len(q.waiters) == 0 {
-		delete(q.leases.byKey, q.key)
+		delete(q.node.byKey, q.key)
 	} else {
-		q.tasks.schedule(q.config.HeartbeatInterval/4, q.tick)
+		q.node.tasks.schedule(q.node.config.HeartbeatInterval/4, q.tick)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -39,7 +40,9 @@ type Machine struct {
 	administration adminHandler
 	discovery      peerDiscovery
 	clocks         clockTracker
-	logs           shardLogs
+	logs           *shardlog.Logs
+	commands       commandQueue
+	evaluator      changeEvaluator
 	contests       contests
 	leases         leaseQueues
 	confirmer      writeConcernTracker
@@ -133,13 +136,13 @@ func (m *Machine) reset(e nodeEnv) {
 		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
 		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
 		clocks:         clockTracker{replicaState: state},
-		logs:           shardLogs{replicaState: state, host: m, commands: &m.waiting.deciding, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks},
-		contests:       contests{nodeEnv: env, host: m, logs: &m.logs, waiting: &m.waiting, byKey: make(map[string]*contest)},
-		leases:         leaseQueues{byKey: make(map[string]*leaseQueue)},
+		evaluator:      changeEvaluator{replicaState: state, collector: &m.collector, clocks: &m.clocks},
+		contests:       contests{nodeEnv: env, host: m, commands: &m.commands, waiting: &m.waiting, byKey: make(map[string]*contest)},
+		leases:         leaseQueues{replicaState: state, host: m, commands: &m.commands, tasks: &m.tasks, byKey: make(map[string]*leaseQueue)},
 		confirmer:      writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
 		lister:         keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
 		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector},
-		collector:      tombstoneCollector{replicaState: state, logs: &m.logs, imports: &m.imports},
+		collector:      tombstoneCollector{replicaState: state, imports: &m.imports},
 		expirer:        keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
 		imports:        backupImporter{journal: journal, submit: m.importKey},
 		tasks:          newTaskRunner(env, m.submitInternalCall),
@@ -151,6 +154,12 @@ func (m *Machine) reset(e nodeEnv) {
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
 	state.nodeEnv, state.journal, state.placement, state.store = env, journal, placement, store.New()
+	m.logs = newShardLogs(&logReplica{replicaState: state, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks})
+	m.commands = commandQueue{
+		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
+		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft,
+	}
+	m.collector.logs = m.logs
 	m.store.SetLimits(m.config.Limits.storeLimits())
 	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot must match no transfer: that boot's data may be lost
 }
@@ -193,7 +202,7 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.stopRequested = true
 	}
 	if m.stopRequested {
-		m.logs.advance() // the shutdown may be waiting for a commit
+		m.commands.advance() // the shutdown may be waiting for a commit
 		m.contests.advance()
 	}
 	m.beginShutdownIfRequested()

@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -62,7 +63,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	m.dispatchMessage(from, message)
 	if caughtUp {
 		m.transfers.resendPulls(from)
-		m.logs.resendSoon()
+		m.logs.ResendSoon(m.mono)
 	}
 }
 
@@ -88,8 +89,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveNotice(from, body)
 	case *wire.Release:
 		m.raft.receiveRelease(from, body)
-	case interface{ Header() *wire.LogHeader }:
-		m.logs.receive(from, message.Epoch, body.Header(), message.Body)
+	case shardlog.Message:
+		m.commands.receive(message.From, message.Epoch, body)
 	case *wire.Raft:
 		m.receiveRaft(message.From, body)
 	case *wire.Propose:

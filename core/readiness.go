@@ -45,7 +45,7 @@ func (m *Machine) updateVotingReadiness() {
 			return
 		}
 	}
-	m.votingReady = !m.logs.isHandoverInProgress()
+	m.votingReady = !m.commands.isHandoverInProgress()
 }
 
 // isCopyingOwnShard reports whether this node is still fetching the data of the shard that it is assigned to. Slots

@@ -155,7 +155,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	case recordLeaseVote:
 		r.Raw(r.Remaining())
 	case recordShardLog:
-		m.logs.restore(&id, &r)
+		m.logs.Restore(&id, &r)
 	case recordCounters:
 		m.counters.reserved = r.Uint()
 	case recordExecutedForward:

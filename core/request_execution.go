@@ -143,11 +143,11 @@ func (m *Machine) executeCall(c *call) {
 		m.probe(ProbeImportSuperseded)
 		m.respondWhenConfirmed(c, resultForVersion(wire.StatusAnswered, current, after))
 	case c.op == wire.OpPut && m.memory != MemoryFree:
-		m.rejectWriteLowMemory(c)
+		m.respond(c, m.collector.resultForLowMemory())
 	case c.op == wire.OpPut:
 		m.executeWrite(c, current)
 	case !c.isImport() && (current == nil || current.Deleted): // an import writes its tombstone regardless, since an older value may still arrive
-		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, current, after))
+		m.respondWhenConfirmed(c, m.collector.resultForLookup(wire.StatusNotFound, current, after))
 	case c.op == wire.OpDelete:
 		m.executeWrite(c, current)
 	default:
@@ -166,19 +166,19 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 		status = wire.StatusCreated
 	}
 	v, position := m.createVersion(c, store.Version{
-		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: m.inheritedReceipts(current)}.Encode(),
+		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: m.evaluator.inheritedReceipts(current)}.Encode(),
 	})
 	m.reportAcceptedWrite(c, v.Dot)
 	m.respondWhenConfirmed(c, resultForVersion(status, &v, position))
 }
 
 // reportAcceptedWrite adds the write that was made for the client request c to Output.Accepted.
-func (m *Machine) reportAcceptedWrite(c *call, dot causal.Dot) {
-	accepted := AcceptedWrite{Dot: dot, Life: m.identity.Life, Request: c.request}
+func (e *nodeEnv) reportAcceptedWrite(c *call, dot causal.Dot) {
+	accepted := AcceptedWrite{Dot: dot, Life: e.identity.Life, Request: c.request}
 	if c.isForwardedByMember() {
 		accepted.Life, accepted.Request = cmp.Or(c.client, c.forwarder), RequestID(c.origin)
 	}
-	m.out.Accepted = append(m.out.Accepted, accepted)
+	e.out.Accepted = append(e.out.Accepted, accepted)
 }
 
 // createVersion gives v this replica's next dot (replica id and sequence number), a timestamp and the causal context of

@@ -59,19 +59,8 @@ type call struct {
 	dedupRecordAt Position           // position of its deduplication record; zero if that is persisted with the reply
 	hold          *hold              // nil unless the call has waited for a transaction's intent
 
-	// State of a command.
-	barrier   uint64    // the first barrier that began after its arrival; zero if it needs none
-	decided   bool      // it has been evaluated; see result
-	log       *shardLog // the log in which it was evaluated
-	entry     uint64    // the result is valid once this sequence number of the log is committed; zero if it is already
-	locked    bool      // an intent blocked its last evaluation
-	wasLocked bool      // an intent has blocked it at some time
-	reset     resetMode
-
-	// State of a conditional write to a contended key.
-	contest     *contest      // the contention queue that it is in, or nil
-	queuedUntil time.Duration // when it leaves the queue at the latest
-	wasQueued   bool          // a call is queued at most once
+	commandState
+	reset resetMode
 }
 
 // isForwardedByMember reports whether another member forwarded the call.
@@ -171,9 +160,9 @@ func resultForVersion(status Status, v *store.Version, after Position) callResul
 // removal still serves an older version. So the result's causal context gets the configuration epoch in which
 // tombstones were last collected. The removed node does not have that epoch, so it makes the client's next request wait
 // instead of serving the old version (§18).
-func (m *Machine) resultForLookup(status Status, v *store.Version, after Position) callResult {
+func (c *tombstoneCollector) resultForLookup(status Status, v *store.Version, after Position) callResult {
 	if v == nil {
-		return callResult{status: status, context: m.collector.absence, after: after}
+		return callResult{status: status, context: c.absence, after: after}
 	}
 	return resultForVersion(status, v, after)
 }
@@ -322,7 +311,7 @@ func (m *Machine) timeOutCall(c *call) {
 	case c.state == callWatching:
 		m.lister.pollWatch(c)
 	case c.state == callAwaitingVotes:
-		m.logs.giveUp(c)
+		m.commands.giveUp(c)
 	case c.state == callParked:
 		m.probe(ProbeUnsatisfied)
 		m.respond(c, callResult{status: wire.StatusUnsatisfied})

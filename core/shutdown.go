@@ -19,7 +19,7 @@ import (
 // and waiting calls that have not run are rejected so that they can be retried elsewhere. A peer would take over the
 // shard's log at once, so the shutdown first waits until the commands that this node has logged are committed.
 func (m *Machine) beginShutdownIfRequested() {
-	if !m.stopRequested || m.stopping || m.logs.hasUncommittedWrites() {
+	if !m.stopRequested || m.stopping || m.commands.hasUncommittedWrites() {
 		return
 	}
 	m.stopping, m.nextHeartbeat, m.stoppedAt = true, m.mono, m.mono
@@ -94,7 +94,7 @@ func (m *Machine) needsStoppingMember(member int) bool {
 	waits := func(c *call) bool {
 		return c.lastForwardTarget() == life || c.state == callAwaitingVotes && c.decided && c.since <= since
 	}
-	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.logs.isHandoverInProgress()
+	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.commands.isHandoverInProgress()
 }
 
 // UnreplicatedWarning returns a warning if stopping this node would make some writes unavailable, because no other

@@ -181,7 +181,8 @@ func (tm *transferManager) installTransfer(t *stateTransfer) {
 // resumeAfterTransfer resumes everything that may have been waiting for a state transfer: this node's progress report
 // to the Raft log, buffered replicated writes, and client requests.
 func (m *Machine) resumeAfterTransfer() {
-	m.raft.nextReport, m.logs.evaluate = m.mono, true
+	m.raft.nextReport = m.mono
+	m.commands.unblock()
 	m.applyBufferedBatches()
 	for _, list := range m.waiting.missing {
 		m.wakeCallsWaitingFor(list.replica)

@@ -58,8 +58,8 @@ func (m *Machine) Replica() causal.ReplicaID { return m.replica }
 
 // LeadsLog returns the shard log whose commands this node evaluates, and its term. Both are zero if there is none.
 func (m *Machine) LeadsLog() (log causal.ReplicaID, term uint64) {
-	if l := m.logs.open; m.configuration != nil && m.logs.isLeading() {
-		return l.id, l.term
+	if l := m.logs.Open(); m.configuration != nil && m.commands.isLeading() {
+		return l.Replica, l.Term()
 	}
 	return 0, 0
 }
@@ -152,7 +152,7 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)
-		f.LeadsShard = m.logs.isLeading()
+		f.LeadsShard = m.commands.isLeading()
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {
@@ -196,9 +196,9 @@ func (m *Machine) UnconfirmedWriteCount(member int) uint64 {
 		if a := &m.recipients[i]; a.member == member {
 			peerHas := m.peers[member].have.MinVector(&a.slots)
 			count := m.lastWriteSeq - min(m.lastWriteSeq, peerHas.Get(m.replica))
-			if l := m.logs.open; m.logs.isLeading() {
-				confirmed := max(peerHas.Get(l.id), l.term*wire.IDsPerTerm) // sequence numbers have gaps between terms
-				count += l.applied - min(l.applied, confirmed)
+			if l := m.logs.Open(); m.commands.isLeading() {
+				confirmed := max(peerHas.Get(l.Replica), l.Term()*wire.IDsPerTerm) // sequence numbers have gaps between terms
+				count += l.LastApplied() - min(l.LastApplied(), confirmed)
 			}
 			return count
 		}

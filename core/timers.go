@@ -74,7 +74,7 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if m.raft.Log != nil && !m.readOnly && m.raft.HasReady() { // a shard log has proposed its seal
 		next = m.mono
 	}
-	next = m.logs.nextWakeTime(next)
+	next = m.commands.nextWakeTime(next)
 	next = m.tasks.nextRunTime(min(next, m.expirer.nextExpiryTime()))
 	if m.collector.canDropTombstones() {
 		next = min(next, m.collector.due)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -22,7 +23,7 @@ import (
 type tombstoneCollector struct {
 	*replicaState
 	imports *backupImporter
-	logs    *shardLogs
+	logs    *shardlog.Logs
 
 	watermark        causal.Context // persisted; all replicas durably cover its vector; zero if none yet
 	watermarkSavedAt Position       // position of the watermark's record
@@ -73,9 +74,9 @@ func (c *tombstoneCollector) canPromiseTimestamp() bool {
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
 	if first := c.firstIntent(); first != 0 {
-		return c.logs.promisedTimestamp(first - 1)
+		return c.logs.PromisedTime(first - 1)
 	}
-	return c.logs.promisedTimestamp(c.clock.Highest())
+	return c.logs.PromisedTime(c.clock.Highest())
 }
 
 // advanceWatermark advances the time up to which tombstones may be garbage collected, if possible, and starts dropping

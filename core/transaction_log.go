@@ -20,9 +20,9 @@ import (
 // runTransactionStep runs a step on several keys, or on a decision.
 func (cmd *command) runTransactionStep() {
 	step := cmd.call.step
-	isElsewhere := func(key string) bool { return !cmd.log.Slots.Has(shard.SlotOf(key)) }
+	isElsewhere := func(key string) bool { return !cmd.batch.Slots().Has(shard.SlotOf(key)) }
 	if slices.ContainsFunc(step.Keys, isElsewhere) || slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return isElsewhere(c.Key) }) {
-		cmd.respond(cmd.call, callResult{status: wire.StatusBusy, reason: "A reshard has moved some of the keys" + nothingWritten})
+		cmd.reject(callResult{status: wire.StatusBusy, reason: "A reshard has moved some of the keys" + nothingWritten})
 		return
 	}
 	kind := step.Kind
@@ -41,7 +41,7 @@ func (cmd *command) runTransactionStep() {
 	case hidden.Finish:
 		cmd.finishInLog()
 	default:
-		cmd.respond(cmd.call, callResult{status: wire.StatusInvalid, reason: malformedStep})
+		cmd.reject(callResult{status: wire.StatusInvalid, reason: malformedStep})
 	}
 }
 
@@ -86,13 +86,13 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 			cmd.probe(ProbeConditionUnmet)
 			return nil, wire.Outcome{Failed: i, Effects: []wire.Effect{effect}}, true
 		}
-		if cmd.rejectIfMemoryShort(cmd.call, &step.Changes[i], current, &effect) {
+		if cmd.rejectIfMemoryShort(&step.Changes[i], current, &effect) {
 			return nil, outcome, false
 		}
 		next, outcome.Effects = append(next, withTransactionID(v, step.Attempt.Nonce)), append(outcome.Effects, effect)
 	}
 	if size := versionBytes(next); size > cmd.config.Limits.CommandBytes {
-		cmd.respond(cmd.call, callResult{status: wire.StatusInvalid, reason: fmt.Sprintf(
+		cmd.reject(callResult{status: wire.StatusInvalid, reason: fmt.Sprintf(
 			"The transaction would write %d bytes to one shard; the limit is %d%s", size, cmd.config.Limits.CommandBytes, nothingWritten)})
 		return nil, outcome, false
 	}
@@ -100,7 +100,7 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 	for i := range next {
 		slot := shard.SlotOf(next[i].Key)
 		if missing, ok := cmd.configuration.Missing(slot, cmd.store.Applied().At(slot).Clone().Raise(cmd.firstDot()), cmd.context.Vector); ok {
-			cmd.transfers.startRepair(missing, slot, -1)
+			cmd.verdict, cmd.missing, cmd.missingSlot = verdictMissing, missing, slot
 			return nil, outcome, false
 		}
 	}
@@ -134,7 +134,7 @@ func (cmd *command) transact() {
 		}
 	}
 	if d.Context = cmd.context; hasID || len(cmd.writes) > 0 {
-		d.Context = cmd.contextAt(cmd.time, cmd.log.nextSeq)
+		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
 	}
 	if hasID {
 		cmd.keepOutcome(withoutLargeValue(d))
@@ -152,13 +152,13 @@ func (cmd *command) lock() {
 		return
 	}
 	if !cmd.hasRoomForIntents(versionBytes(next)) {
-		cmd.respond(cmd.call, callResult{status: wire.StatusBusy, reason: "Other large transactions are in progress" + nothingWritten})
+		cmd.reject(callResult{status: wire.StatusBusy, reason: "Other large transactions are in progress" + nothingWritten})
 		return
 	}
 	r := callResult{status: wire.StatusUnmet, context: causal.Pack(cmd.context), joined: true, value: wire.AppendOutcome(nil, &outcome)}
 	if next != nil {
 		var slots shard.Set
-		r.status, r.dot, r.context = wire.StatusCreated, cmd.firstDot(), causal.Pack(cmd.contextAt(cmd.time, cmd.log.nextSeq))
+		r.status, r.dot, r.context = wire.StatusCreated, cmd.firstDot(), causal.Pack(cmd.contextAt(cmd.time, cmd.firstDot()))
 		for i := range next {
 			key, intent := next[i].Key, hidden.Intent{Attempt: step.Attempt}
 			if intent.Writes = step.Changes[i].Action != wire.Check; intent.Writes {
@@ -180,13 +180,10 @@ func (cmd *command) hasRoomForIntents(size int) bool {
 	if size <= cmd.config.ChunkBytes {
 		return true
 	}
-	for _, v := range cmd.store.OpenTransactions(&cmd.log.Slots) {
+	for _, v := range cmd.store.OpenTransactions(cmd.batch.Slots()) {
 		size += len(v.Value)
 	}
-	for _, e := range cmd.log.entries {
-		size += versionBytes(e.Versions)
-	}
-	return size <= cmd.config.Limits.CommandBytes
+	return size+cmd.batch.UnappliedBytes() <= cmd.config.Limits.CommandBytes
 }
 
 // replayDecision responds with the verdict that is recorded under a decision's key, and reports whether there is one.
@@ -224,9 +221,9 @@ func (cmd *command) decideInLog() {
 	case cmd.rejectIfUsedBySingleWrite(earlier):
 		return
 	default:
-		d.Context = cmd.contextAt(cmd.time, cmd.log.nextSeq)
+		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
 		d.Keys = slices.DeleteFunc(slices.Clone(d.Keys), func(key string) bool {
-			isHere := cmd.log.Slots.Has(shard.SlotOf(key))
+			isHere := cmd.batch.Slots().Has(shard.SlotOf(key))
 			if isHere {
 				cmd.resolveIntent(key, d.Attempt.Nonce, cmd.time)
 			}
@@ -282,7 +279,7 @@ func (cmd *command) resolveIntent(key string, nonce uint64, at hlc.Time) {
 		cmd.writes = append(cmd.writes, commandWrite{Version: intent.Next, at: at})
 	}
 	cmd.changeTable(key).Remove(intentKey)
-	cmd.logs.evaluate = true // commands may be waiting for the lock
+	cmd.unlocked = true
 }
 
 // resolve removes the intents of a transaction in this shard. The response depends on their removal, even if that was
@@ -297,7 +294,7 @@ func (cmd *command) resolve() {
 	if cmd.needsEntry = true; len(cmd.writes) > 0 {
 		last.Seq--
 	}
-	cmd.submit(callResult{status: wire.StatusDeleted, dot: last, context: causal.Pack(cmd.contextAt(cmd.time, last.Seq))})
+	cmd.submit(callResult{status: wire.StatusDeleted, dot: last, context: causal.Pack(cmd.contextAt(cmd.time, last))})
 }
 
 // finishInLog moves a commit out of the table. The request depends on the removal of all its intents.

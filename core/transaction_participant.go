@@ -128,7 +128,7 @@ func (m *Machine) decide(c *call) {
 func (m *Machine) finish(c *call) {
 	d, current, position := m.decisionAt(c.key)
 	if d.Verdict != hidden.Committed || current.TTL != 0 {
-		m.respond(c, m.resultForLookup(wire.StatusNotFound, current, position))
+		m.respond(c, m.collector.resultForLookup(wire.StatusNotFound, current, position))
 		return
 	}
 	c.addDependencies(current.Context)
@@ -143,7 +143,7 @@ func (m *Machine) settle(c *call) {
 	key := hidden.IntentKey(c.key, c.step.Attempt.Nonce)
 	held, position := m.store.Lookup(key)
 	if held == nil || held.Deleted {
-		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, held, Position(position)))
+		m.respondWhenConfirmed(c, m.collector.resultForLookup(wire.StatusNotFound, held, Position(position)))
 		return
 	}
 	c.addDependencies(held.Context)

@@ -174,7 +174,8 @@ func (m *Machine) releaseHeld() bool {
 	if m.configuration == nil || m.seenIntentChanges == m.store.TransactionChangeCount() && !m.intentWaitProgressed {
 		return false
 	}
-	m.seenIntentChanges, m.intentWaitProgressed, m.logs.evaluate = m.store.TransactionChangeCount(), false, true
+	m.seenIntentChanges, m.intentWaitProgressed = m.store.TransactionChangeCount(), false
+	m.commands.unblock()
 	for _, c := range m.waiting.ahead.all() {
 		if !c.isWaiting() || c.hold == nil || !c.hold.waits {
 			continue

@@ -115,7 +115,7 @@ func (cmd *command) confirmInheritedDecision(key string) {
 func (m *Machine) rescueInheritedReceipts() {
 	for _, v := range m.collector.droppedWithMetadata {
 		slot := shard.SlotOf(v.Key)
-		for id, receipt, rest := hidden.Next(m.inheritedReceipts(v)); len(receipt) > 0 && m.servesSlot(slot); id, receipt, rest = hidden.Next(rest) {
+		for id, receipt, rest := hidden.Next(m.evaluator.inheritedReceipts(v)); len(receipt) > 0 && m.servesSlot(slot); id, receipt, rest = hidden.Next(rest) {
 			key := hidden.ReceiptKey(slot, id)
 			if kept, _ := m.store.Lookup(key); kept != nil && !kept.Deleted && new(hidden.ReadReceipt(kept.Value)).Wrote() {
 				continue

@@ -40,7 +40,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	current, after := m.expirer.lookupWithExpiry(c)
 	if hasID {
 		lookup := func(key string) *store.Version { v, _ := m.store.Lookup(key); return v }
-		if r, found := m.resultFromReceipt(c, current, lookup); found {
+		if r, found := m.evaluator.resultFromReceipt(c, current, lookup); found {
 			r.after = m.latestPosition()
 			m.respondWhenConfirmed(c, r)
 			return
@@ -50,15 +50,16 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	if c.step.Kind == hidden.Apply && !merges && m.promoteCounterReset(c, current) {
 		return
 	}
-	next, effect := m.evaluateChange(change, current, merge.Mark{Author: m.replica, Seq: m.lastWriteSeq + 1, Time: m.minTimestamp(c)})
+	next, effect := m.evaluator.evaluateChange(change, current, merge.Mark{Author: m.replica, Seq: m.lastWriteSeq + 1, Time: m.minTimestamp(c)})
 	writes := isWriteStatus(effect.Status)
-	if m.rejectIfMemoryShort(c, change, current, &effect) {
+	if m.lacksMemoryFor(c, change, current, &effect) {
+		m.respond(c, m.collector.resultForLowMemory())
 		return
 	}
 	if current != nil && (merges || !writes && c.step.Kind == hidden.Apply) {
 		c.addDependencies(current.Context)
 	}
-	r := m.resultForLookup(statusOfEffect(&effect), current, after)
+	r := m.collector.resultForLookup(statusOfEffect(&effect), current, after)
 	var versions []store.Version
 	if c.step.Kind == hidden.Prepare && !effect.Failed() {
 		intent := hidden.Intent{Attempt: c.step.Attempt, Writes: true, Next: withTransactionID(next, c.step.Attempt.Nonce)}
@@ -82,20 +83,19 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	m.respondWhenConfirmed(c, r)
 }
 
-// rejectIfMemoryShort rejects c if memory is short and its change would add data, and reports whether it did.
-// Deletions, removals from a set and renewals of a lease add none.
-func (m *Machine) rejectIfMemoryShort(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
-	if m.memory == MemoryFree || effect.Status != wire.StatusCreated && effect.Status != wire.StatusReplaced {
+// lacksMemoryFor reports whether memory is short, and the change of c would add data. Deletions, removals from a set
+// and renewals of a lease add none.
+func (e *nodeEnv) lacksMemoryFor(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+	if e.memory == MemoryFree || effect.Status != wire.StatusCreated && effect.Status != wire.StatusReplaced {
 		return false
 	}
-	if effect.Status == wire.StatusReplaced && (m.memory == MemoryShort || c.condition.Asked) { // full replicas drop plain writes
+	if effect.Status == wire.StatusReplaced && (e.memory == MemoryShort || c.condition.Asked) { // full replicas drop plain writes
 		removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
 		renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
 		if removes || renews {
 			return false
 		}
 	}
-	m.rejectWriteLowMemory(c)
 	return true
 }
 
@@ -105,9 +105,16 @@ func (c *call) addDependencies(context causal.Packed) {
 	context.MergeInto(&c.context)
 }
 
+// changeEvaluator computes the effect of a change, for plain writes and for commands. It changes no state.
+type changeEvaluator struct {
+	*replicaState
+	collector *tombstoneCollector
+	clocks    *clockTracker
+}
+
 // evaluateChange returns the version that a change writes if its key has the version current, and the effect to report
 // to the client. mark identifies the change, and holds its timestamp.
-func (m *Machine) evaluateChange(change *wire.Change, current *store.Version, mark merge.Mark) (next store.Version, effect wire.Effect) {
+func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Version, mark merge.Mark) (next store.Version, effect wire.Effect) {
 	exists, failure := current != nil && !current.Deleted, wire.Effect{Status: wire.StatusUnmet}
 	next, effect.Status = store.Version{Key: change.Key, Value: change.Value, TTL: change.TTL}, wire.StatusCreated
 	if exists {
@@ -134,7 +141,7 @@ func (m *Machine) evaluateChange(change *wire.Change, current *store.Version, ma
 		if failure.Expires != 0 && !change.Refresh {
 			effect.Expires = failure.Expires
 		}
-		if failure.Status = m.applyCounterOrSetChange(change, current, &next, mark, &effect); failure.Status != 0 {
+		if failure.Status = ev.applyCounterOrSetChange(change, current, &next, mark, &effect); failure.Status != 0 {
 			return next, failure
 		}
 		if change.Action == wire.Add {
@@ -144,7 +151,7 @@ func (m *Machine) evaluateChange(change *wire.Change, current *store.Version, ma
 	default:
 		return next, failure
 	}
-	if receipts := m.inheritedReceipts(current); receipts != nil {
+	if receipts := ev.inheritedReceipts(current); receipts != nil {
 		notes := next.Metadata()
 		notes.Receipts = receipts
 		next.Notes = notes.Encode()
@@ -166,22 +173,22 @@ func statusOfEffect(effect *wire.Effect) Status {
 // If effect.Expires is not zero, next expires at that time, and has no state. Replicas reach an expiry at different
 // moments, so they could not agree on which concurrent updates it has removed. Instead, only commands update such a key,
 // and each replaces the whole value.
-func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark, effect *wire.Effect) Status {
+func (ev *changeEvaluator) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark, effect *wire.Effect) Status {
 	expires := effect.Expires
 	if expires != 0 && mark.Author != merge.Decided {
 		return wire.StatusUnfit // the coordinator sends it again as a command
 	}
 	now := mark.Time
-	if change.Action == wire.Add || !m.configuration.HasShardLogs() {
+	if change.Action == wire.Add || !ev.configuration.HasShardLogs() {
 		mark.Time = 0
 	}
-	state, ok := m.crdtStateOf(current, change.Action)
+	state, ok := ev.crdtStateOf(current, change.Action)
 	kind := state.Kind()
 	if change.Action == wire.Amend {
 		if !ok || kind == merge.Counter {
 			return wire.StatusUnfit
 		}
-		if len(change.Remove) > 0 && m.configuration.HasShardLogs() { // release 0.4.0 would return it as the key's value
+		if len(change.Remove) > 0 && ev.configuration.HasShardLogs() { // release 0.4.0 would return it as the key's value
 			effect.Value = strconv.AppendInt(nil, int64(state.Count(change.Remove)), 10)
 		}
 		state.Amend(mark, change.Insert, change.Remove)
@@ -202,7 +209,7 @@ func (m *Machine) applyCounterOrSetChange(change *wire.Change, current, next *st
 		next.Value = state.Value()
 		next.SetExpiry(now, expires)
 	}
-	if len(change.Insert) > 0 && len(next.Value) > m.config.MaxSetBytes {
+	if len(change.Insert) > 0 && len(next.Value) > ev.config.MaxSetBytes {
 		return wire.StatusUnfit
 	}
 	return 0
@@ -216,10 +223,10 @@ func isUsableAsCounter(sum int64, v *store.Version) bool {
 
 // crdtStateOf returns the version v as the state of a counter or set. ok is false if its value cannot be used as
 // either.
-func (m *Machine) crdtStateOf(v *store.Version, action wire.Action) (state merge.State, ok bool) {
+func (ev *changeEvaluator) crdtStateOf(v *store.Version, action wire.Action) (state merge.State, ok bool) {
 	switch {
 	case v == nil:
-		return merge.State{Since: m.collector.watermark.Clock}, true
+		return merge.State{Since: ev.collector.watermark.Clock}, true
 	case v.IsCounterOrSet() && !(v.Deleted && v.TTL != 0 && action == wire.Add): // a counter can replace an expired set
 		if state = v.State(); v.Deleted {
 			state.Elements = nil
@@ -228,7 +235,7 @@ func (m *Machine) crdtStateOf(v *store.Version, action wire.Action) (state merge
 		return state, true
 	case v.Deleted:
 		return merge.State{Floor: v.Rank()}, true
-	case len(v.Value) > m.config.MaxSetBytes:
+	case len(v.Value) > ev.config.MaxSetBytes:
 		return state, false
 	default:
 		return merge.Found(v.Rank(), v.Value)

@@ -48,8 +48,8 @@ var fixedNumbers = []struct {
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
-	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"shard_log_election.go longestBackOff *"}},
-	{"the most voters of which two are a majority", []string{"shard_log_leader.go lead 3"}},
+	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
+	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
 	{"not a limit", []string{"view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 

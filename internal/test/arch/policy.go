@@ -95,6 +95,13 @@ var table = []packagePolicy{
 		never: portable,
 	},
 	{
+		// The shard log knows nothing of requests. Its tests use the simulator's public API.
+		packages: "./core/internal/shardlog", pure: true,
+		allow:     []string{"./core/causal", "./core/codec", "./core/hlc", "./core/shard", "./core/store", "./core/view", "./core/wire"},
+		testAllow: []string{"./netsim/..."},
+		never:     portable,
+	},
+	{
 		// These packages may import net/netip because they only compare addresses and never resolve them.
 		packages: "./core/...", pure: true, std: []string{"net/netip"},
 		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},

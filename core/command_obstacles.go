@@ -1,0 +1,93 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// The reasons why a command is rejected.
+const (
+	nothingWritten       = ". Nothing was written"
+	bringBack            = ": bring each such node back, or delete it"
+	keyLocked            = "A transaction has locked the key" + nothingWritten
+	reasonOwnersChanging = "The replicas of the key are changing"
+	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
+)
+
+// obstacle returns the reason why the commands of this node's shard cannot commit now, or "" if they may.
+func (q *commandQueue) obstacle() string {
+	switch open := q.logs.Open(); {
+	case !q.configuration.HasShardLogs():
+		return reasonUpgrading
+	case open == nil:
+		return reasonOwnersChanging
+	case !q.logs.IsQuorumAvailable(open.ShardLog):
+		return fmt.Sprintf("A conditional write needs more than half of the %s of its key; unavailable: %s",
+			formatCount(len(open.Voters), "replica"), q.unavailableVoters(open.ShardLog))
+	}
+	for i := range q.configuration.Logs {
+		if l := &q.configuration.Logs[i]; q.awaitsSealOf(l) && !q.logs.IsQuorumAvailable(l) {
+			return q.describeHandover(l)
+		}
+	}
+	return ""
+}
+
+// describeDelay returns the reason why a command has timed out.
+func (q *commandQueue) describeDelay() string {
+	if reason := q.obstacle(); reason != "" { // there may be no open log
+		return reason
+	}
+	open := q.logs.Open()
+	if away := q.unavailableVoters(open.ShardLog); away != "" && open.NeedsFirstEntry() {
+		return "The upgrade of the key's shard needs " + away + bringBack
+	}
+	if l := open.AwaitedPredecessor(); l != nil {
+		return q.describeHandover(l)
+	}
+	return "A quorum of the key's replicas did not respond in time"
+}
+
+// describeHandover returns the reason why commands wait for the closed log l.
+func (q *commandQueue) describeHandover(l *view.ShardLog) string {
+	const needs = "The replicas of the key have changed, and the handover needs "
+	if hasMajority, missing := q.raft.majorityStatus(); !hasMajority && !l.Fixed { // deleting a voter would need that quorum too
+		return needs + "a quorum of the cluster's voters; unavailable: " + missing
+	}
+	if away := q.unavailableVoters(l); away != "" {
+		return needs + away + bringBack
+	}
+	return reasonOwnersChanging
+}
+
+// awaitsSealOf reports whether the open log is waiting for the voters of l to seal it.
+func (q *commandQueue) awaitsSealOf(l *view.ShardLog) bool {
+	open := q.logs.Open()
+	return open != nil && l.Stage == view.Closed && !l.Fixed && !l.Dead && l.Slots.Intersects(&open.Slots)
+}
+
+// isHandoverInProgress reports whether the open log is waiting for a seal that the nodes which are up can commit and
+// record. Stopping one of them might prevent that.
+func (q *commandQueue) isHandoverInProgress() bool {
+	for i := range q.configuration.Logs {
+		if l := &q.configuration.Logs[i]; q.awaitsSealOf(l) && !q.readOnly && q.logs.IsQuorumAvailable(l) {
+			hasMajority, _ := q.raft.majorityStatus()
+			return hasMajority
+		}
+	}
+	return false
+}
+
+// unavailableVoters lists the addresses of the members that vote in l and are unavailable.
+func (pl *placement) unavailableVoters(l *view.ShardLog) string {
+	var addresses []string
+	for i, member := range pl.configuration.Members {
+		if slices.Contains(l.Voters, member.Life) && !pl.isVoterAvailable(i) {
+			addresses = append(addresses, pl.addressOf(i))
+		}
+	}
+	return strings.Join(addresses, ", ")
+}

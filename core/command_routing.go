@@ -1,0 +1,59 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// forwardsToLeader passes a command to the voter that leads the shard's log or should campaign, unless that is this
+// node. It reports whether it did. A command that was already forwarded to a presumed leader is sent back instead.
+func (m *Machine) forwardsToLeader(c *call) bool {
+	l := m.logs.Open()
+	if l == nil || l.IsLeader() {
+		return false
+	}
+	leader := l.AvailableLeader()
+	switch {
+	case leader != 0 && c.isForwardedByMember() && (c.noWait || c != &m.current):
+		if c.noWait && m.configuration.MemberOf(c.forwarder) >= 0 {
+			l.SendLeaderHint(c.forwarder)
+		}
+		m.respond(c, callResult{status: wire.StatusMoved})
+	case leader != 0:
+		m.probe(ProbeConditionHandedOn)
+		m.forwardToMember(c, m.configuration.MemberOf(leader), true)
+	case c.isForwardedByMember() || l.IsCandidate() || l.PreferredCandidate() == m.identity.Life || !m.logs.IsQuorumAvailable(l.ShardLog):
+		return false
+	default:
+		m.forwardToMember(c, m.configuration.MemberOf(l.PreferredCandidate()), false)
+	}
+	return true
+}
+
+// submitCommand makes a command wait for the log, or rejects it if the log cannot commit.
+func (m *Machine) submitCommand(c *call) {
+	if reason := m.commands.obstacle(); reason != "" {
+		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason + nothingWritten})
+		return
+	}
+	if c.barrier == 0 && c.needsBarrier() {
+		c.barrier = m.logs.NextBarrier()
+	}
+	m.commands.unblock()
+	if c.state == callAwaitingVotes {
+		return
+	}
+	m.out.Queued = m.commands.isLeading()
+	wait := m.config.ForwardTimeout * 3 / 5 // less than the timeout of a node that has forwarded the command
+	if c = m.suspendCall(c, callAwaitingVotes, wait, m.config.HeartbeatInterval/4); c != nil {
+		c.deadline = min(c.maxDeadline, m.mono+wait)
+		m.waiting.deciding.add(c)
+	}
+}
+
+// needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a
+// transaction read only state written by the log, and their results never change once they are committed.
+func (c *call) needsBarrier() bool {
+	return c.step == nil || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
+		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
+}

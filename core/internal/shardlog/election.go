@@ -1,0 +1,212 @@
+package shardlog
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// voterState is a candidate's or leader's record of one voter in the current term.
+type voterState struct {
+	granted, refused bool
+
+	match   uint64          // the voter durably holds the log up to this id
+	barrier uint64          // the last barrier that it has responded to
+	have    causal.Coverage // its applied vector in that response
+}
+
+func (v *voterState) record(ack *wire.LogAck) {
+	v.match = max(v.match, ack.Match)
+	if ack.Barrier != 0 && ack.Barrier >= v.barrier {
+		v.barrier, v.have = ack.Barrier, ack.Have
+	}
+}
+
+// enterTerm makes this node a follower in a later term, and persists its vote.
+func (l *Log) enterTerm(term uint64, vote view.IncarnationID) {
+	l.stepDown()
+	l.term, l.vote, l.leader, l.pending, l.ackDue, l.repairAt = term, vote, 0, nil, false, 0
+	l.persistVote()
+	l.backOff()
+}
+
+// backOff delays this node's next campaign if terms follow each other quickly. Otherwise candidates could depose each
+// other forever on disks whose syncs take longer than RetryInterval.
+func (l *Log) backOff() {
+	if l.in.Now-l.termBegan > 16*l.config.RetryInterval {
+		l.shortTerms = 0
+	}
+	if l.termBegan, l.shortTerms = l.in.Now, l.shortTerms+1; l.longestBackOff() > 0 {
+		l.rest = l.in.Now + l.jitter(l.longestBackOff())
+	}
+}
+
+// longestBackOff returns the upper bound of the delay before this node's next campaign, or zero if there is no delay.
+func (l *Log) longestBackOff() time.Duration {
+	if l.shortTerms <= 3 {
+		return 0
+	}
+	return l.config.RetryInterval / 4 << min(l.shortTerms-3, 5)
+}
+
+// stepDown makes a leader or candidate a follower. Its entries stay undecided, since the next leader may commit them.
+func (l *Log) stepDown() {
+	if l.role == leader {
+		l.replica.Note(SteppedDown)
+		l.leader, l.rest = 0, l.in.Now+l.jitter(l.config.HeartbeatInterval/4)
+	}
+	if l.role != follower {
+		l.role, l.due, l.voters, l.leaderState = follower, 0, nil, leaderState{}
+	}
+}
+
+func (n *node) jitter(most time.Duration) time.Duration {
+	return time.Duration(n.config.Random.Uint64() % uint64(most+1))
+}
+
+// AvailableLeader returns the presumed leader, if it is another node that can take commands; otherwise zero.
+func (l *Log) AvailableLeader() view.IncarnationID {
+	if l.leader != l.life && l.replica.Voter(l.leader).Available {
+		return l.leader
+	}
+	return 0
+}
+
+// PreferredCandidate returns the voter that should campaign if the log has no leader: the available one with the
+// lowest rank. Agreeing on one avoids split votes.
+func (l *Log) PreferredCandidate() view.IncarnationID { return l.firstVoterBesides(0) }
+
+// firstVoterBesides returns the available voter with the lowest rank, other than except.
+func (l *Log) firstVoterBesides(except view.IncarnationID) view.IncarnationID {
+	first, lowest := l.life, l.replica.Voter(l.life).Rank
+	for _, id := range l.Voters {
+		if v := l.replica.Voter(id); v.Available && v.Rank < lowest && id != except {
+			first, lowest = id, v.Rank
+		}
+	}
+	return first
+}
+
+// campaign is the last stage of a follower or candidate.
+func (l *Log) campaign() stage {
+	if l.campaignIfDue(); l.role == leader {
+		return (*Log).lead
+	}
+	return nil
+}
+
+// campaignIfDue starts or continues an election if the log needs a leader. A node that sees no quorum does not
+// campaign, so it cannot disturb the others when it returns from a partition.
+func (l *Log) campaignIfDue() {
+	now, isUrgent := l.in.Now, false
+	if l.AvailableLeader() == 0 {
+		isUrgent = l == l.open && l.in.Unevaluated || l.wanted || l.hasWork() && l.PreferredCandidate() == l.life
+	}
+	if !isUrgent && !l.hasWork() || l.in.Stopping || !l.isQuorumAvailable(l.ShardLog) {
+		l.due, l.wanted = 0, false
+		return
+	}
+	if isUrgent && l.role == follower || l.due == 0 && l.role == candidate {
+		l.due = max(now, l.rest)
+	} else if l.due == 0 {
+		l.due = now + l.config.RetryInterval + l.jitter(l.config.RetryInterval)
+	}
+	// A new term takes two syncs, which may be slow. So a candidate repeats its request until a voter refuses.
+	needsNewTerm := l.role == follower || slices.ContainsFunc(l.voters, func(v voterState) bool { return v.refused })
+	if needsNewTerm {
+		l.due = max(l.due, l.rest)
+	}
+	if now < l.due {
+		if isUrgent && needsNewTerm {
+			l.lookForLeader()
+		}
+		return
+	}
+	if needsNewTerm {
+		l.replica.Note(Campaigned)
+		l.enterTerm(l.term+1, l.life)
+		l.role, l.wanted, l.voters = candidate, false, make([]voterState, len(l.Voters))
+		l.voters[l.self].granted = true
+	}
+	l.due = now + l.config.RetryInterval/4 + l.jitter(l.config.RetryInterval/4)
+	for voter, id := range l.Voters {
+		if l.isPeerUp(id) && !l.voters[voter].granted {
+			l.replica.Send(id, l.savedAt, &wire.LogVote{LogHeader: l.header(), Last: l.lastID()})
+		}
+	}
+	l.countVotes()
+}
+
+// lookForLeader sends the other voters a hint that names no leader, to which a leader responds. An idle leader is
+// otherwise silent, so a voter that has missed its election would hold its commands until its back-off ends.
+func (l *Log) lookForLeader() {
+	if l.in.Now < l.nextLook {
+		return
+	}
+	l.nextLook = l.in.Now + l.config.RetryInterval/4
+	for _, id := range l.Voters {
+		if l.isPeerUp(id) {
+			l.replica.Send(id, l.savedAt, &wire.LogAck{LogHeader: l.header()})
+		}
+	}
+}
+
+// SendLeaderHint sends the log's current term and presumed leader to a member.
+func (l *Log) SendLeaderHint(to view.IncarnationID) {
+	l.replica.Send(to, l.savedAt, &wire.LogAck{LogHeader: l.header(), Leader: l.leader})
+}
+
+// receiveLeaderHint handles the message in which a voter names the leader of the current term, or zero.
+func (l *Log) receiveLeaderHint(from, named view.IncarnationID) {
+	switch {
+	case named != 0 && named != l.life:
+		l.role, l.leader = follower, named
+	case l.leader == from:
+		l.leader = 0 // after a split vote, two voters may each presume that the other has won
+	}
+}
+
+// receiveVote handles a request for a vote in the current term, or the response to one.
+func (l *Log) receiveVote(voter int, v *wire.LogVote) {
+	from := l.Voters[voter]
+	if v.Response {
+		if l.role == candidate {
+			l.advanceClock(v.Time) // the new leader's entries must be later than all committed ones
+			l.voters[voter].granted, l.voters[voter].refused = v.Granted, !v.Granted
+			l.countVotes()
+		}
+		if l.role != leader && v.Last > l.lastID() { // that voter may be unable to campaign itself
+			slot, _ := l.Slots.First()
+			l.replica.Fetch(causal.Dot{Replica: l.id, Seq: v.Last}, slot, from)
+			l.rest = max(l.rest, l.termBegan+l.longestBackOff()) // if it can, it should go first
+		}
+		return
+	}
+	granted := (l.vote == 0 || l.vote == from) && v.Last >= l.lastID()
+	if granted && l.vote == 0 {
+		l.vote, l.leader, l.due = from, cmp.Or(l.leader, from), 0
+		l.persistVote()
+	}
+	// Each new term restarts the back-off, so a candidate with a shorter log and faster timers could keep this node from
+	// ever campaigning. One voter therefore campaigns at once; several would split the vote.
+	if l.wanted = l.vote == 0 && l.leader == 0; l.wanted && l.longestBackOff() > 0 && l.firstVoterBesides(from) == l.life {
+		l.rest = 0
+	}
+	l.replica.Send(from, l.replica.Latest(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: l.replica.Clock().Highest(), Response: true, Granted: granted})
+}
+
+// countVotes makes a candidate the leader if a quorum has voted for it.
+func (l *Log) countVotes() {
+	if l.configuration.IsQuorum(l.ShardLog, func(voter int) bool { return l.voters[voter].granted }) {
+		l.role, l.leader, l.due, l.repairAt = leader, l.life, 0, 0
+		l.leaderState = leaderState{nextSeq: l.term*wire.IDsPerTerm + 1, overlay: make(map[string]overlayVersion)}
+		l.sendToFollowers(0, nil) // the other voters learn where to send commands
+		for _, e := range l.entries {
+			l.sendToFollowers(0, e)
+		}
+	}
+}
