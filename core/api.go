@@ -219,6 +219,7 @@ type Output struct {
 	Collected []CollectedTombstone // tombstones that were dropped
 	Probes    []Probe
 	Logs      []string      // occasional informational messages for the operator, one sentence each
+	Warnings  []string      // messages about a new Problem
 	Alarms    []string      // messages that require action by the operator
 	Queued    bool          // the request is a command that this node leads, and normally runs after one round trip
 	Forget    bool          // discard the records of all earlier Steps: a new incarnation has begun
@@ -240,7 +241,7 @@ func (o *Output) reset() {
 	clear(o.Collected)
 	o.Sends, o.Replies, o.Accepted, o.Probes, o.Records = o.Sends[:0], o.Replies[:0], o.Accepted[:0], o.Probes[:0], o.Records[:0]
 	o.Collected = o.Collected[:0]
-	o.Logs, o.Alarms, o.Queued, o.Forget, o.text = nil, nil, false, false, o.text[:0]
+	o.Logs, o.Warnings, o.Alarms, o.Queued, o.Forget, o.text = nil, nil, nil, false, false, o.text[:0]
 }
 
 // addToView adds addresses to c.View, the list of initial members, and sorts it. It does not modify the original slice.

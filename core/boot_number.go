@@ -32,7 +32,9 @@ func (pl *placement) raiseBootNumber(used uint64) {
 func (m *Machine) checkBootNumber(from int, s wire.Serial) bool {
 	p := &m.peers[from]
 	if s.Boot > p.boot {
-		p.beginBoot(s.Boot)
+		if p.beginBoot(s.Boot); m.monitor != nil {
+			m.monitor.Restarted(m.mono, from)
+		}
 	} else if s.Boot < p.boot && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
 		m.sendNotice(from, 0, false)
 	}

@@ -36,6 +36,7 @@ type cluster struct {
 	observe      func(format string, args ...any)
 	hooks        hooks
 	unnumbered   bool // deliver removes the serials of messages
+	relays       bool // messages follow their routes; otherwise a cut or held link cannot be bypassed
 }
 
 // hooks are optional callbacks for events in the cluster.
@@ -242,8 +243,13 @@ func (c *cluster) sync(name string) {
 
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.OutgoingMessage) bool {
-		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: wire.Append(nil, s.Message)}
-		if !e.in(c.cut) {
+		e, m := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body)}, *s.Message
+		if m.Route != nil && !c.relays {
+			if e.to, m.Route = c.addressOf(m.To), nil; e.kind == "heartbeat" || e.kind == "ping" {
+				return true // it has a direct copy
+			}
+		}
+		if e.data = wire.Append(nil, &m); !e.in(c.cut) {
 			c.inflight = append(c.inflight, e)
 		}
 		return true
@@ -258,6 +264,12 @@ func (c *cluster) flush(n *node) {
 		}
 		return true
 	})
+}
+
+// addressOf returns the name of the node that has had an incarnation.
+func (c *cluster) addressOf(id view.IncarnationID) string {
+	name, _, _ := strings.Cut(strings.TrimSuffix(c.incarnations[id], "'"), "#")
+	return name
 }
 
 // deliver delivers one message.

@@ -139,7 +139,7 @@ func (q *commandQueue) nextWakeTime(latest time.Duration) time.Duration {
 // settle ends the wait of the commands whose entries q.ready decides.
 func (q *commandQueue) settle() {
 	r := &q.ready
-	if r.Confirmed || len(r.Committed) > 0 {
+	if r.Unblocked || len(r.Committed) > 0 {
 		q.unblock()
 	}
 	if len(r.Committed) == 0 && r.Skipped == 0 {

@@ -13,6 +13,9 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 		return false
 	}
 	leader := l.AvailableLeader()
+	if leader == 0 && l.IsUnfit() {
+		leader = l.PreferredCandidate()
+	}
 	switch {
 	case leader != 0 && c.isForwardedByMember() && (c.noWait || c != &m.current):
 		if c.noWait && m.configuration.MemberOf(c.forwarder) >= 0 {

@@ -61,6 +61,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.updateOwnAssignments()
 	m.updateHeldSlots(old)
 	m.updateReplicationPeers(m.store.Applied().Slots())
+	m.rebuildMonitor()
 	m.commands.adopt()
 	m.rebuildReplicationStreams()
 	if old == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -257,6 +258,26 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 		return l.imports.inProgress
 	}
 	return l.peers[i].restoring || !l.peers[i].restoreStateKnown && l.detector.Up(i)
+}
+
+// mayLead reports whether this node runs the timers with which it leads and campaigns.
+func (l *configLog) mayLead() bool { return !l.readOnly && !l.stopping && !l.isUnfit(l.self) }
+
+// isUnfit reports whether a quorum of the voters would serve the log clearly better than a member does.
+func (l *configLog) isUnfit(member int) bool {
+	impairment := l.impairmentOf(member)
+	return impairment >= health.Margin && len(l.Status().Voters) > 0 && l.HasQuorum(func(id consensus.ID) bool {
+		i := l.configuration.MemberOf(view.IncarnationID(id))
+		return i >= 0 && l.isVoterAvailable(i) && l.impairmentOf(i)+health.Margin <= impairment
+	})
+}
+
+// replaceUnfitLeader starts an election without waiting for the timeout, if the leader has stopped its timers.
+func (l *configLog) replaceUnfitLeader() {
+	leader := l.Status().Leader
+	if member := l.configuration.MemberOf(view.IncarnationID(leader)); member >= 0 && l.monitor.Report(member) != nil && l.isUnfit(member) {
+		l.ExpectShutdown(leader)
+	}
 }
 
 // majorityStatus reports whether enough Raft voters appear to be up to commit an entry. missing lists the unavailable

@@ -7,58 +7,61 @@ type Probe string
 
 // The coverage probes for reads, writes and replication.
 const (
-	ProbeBadMAC             Probe = "token.bad_mac"                  // rejects a token that its cluster did not issue (§6)
-	ProbeFormLifeChanged    Probe = "form.life_changed_after_pledge" // casts a new bootstrap vote because a listed incarnation ended (§4)
-	ProbeForwardDuplicate   Probe = "forward.duplicate_rejected"     // ignores a forwarded write that has already run (§9)
-	ProbeForwardTooOld      Probe = "forward.counter_too_old"        // ignores a forwarded write too old to deduplicate
-	ProbeReplyEarlierLife   Probe = "forward.reply_to_earlier_life"  // drops a reply addressed to an earlier incarnation
-	ProbeReplyUnexpected    Probe = "forward.reply_unexpected"       // drops a reply that matches no forwarded request
-	ProbeForwardRetried     Probe = "forward.read_tried_elsewhere"   // retries a read at another owner
-	ProbeForwardUnknown     Probe = "forward.outcome_unknown"        // gives up on a forwarded write that may have run
-	ProbeForwardWaiting     Probe = "forward.waiting_notice"         // notifies the sender that its request is waiting
-	ProbeShardDown          Probe = "forward.shard_down"             // finds no owner that is up
-	ProbeParked             Probe = "wait.parked"                    // parks a request until a dependency arrives (§7)
-	ProbeParkedTwice        Probe = "wait.parked_for_another_dot"    // parks a request again, for its next dependency
-	ProbeUnsatisfied        Probe = "wait.unsatisfied"               // times out a parked request
-	ProbeOverloaded         Probe = "wait.overloaded"                // rejects a request because too many are waiting
-	ProbeProxied            Probe = "read.proxied"                   // also sends a waiting read to another replica
-	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // learns that the other replica lacks the dependency too
-	ProbeStreamGap          Probe = "stream.gap"                     // receives a batch out of order (§8)
-	ProbeStreamRepeated     Probe = "stream.repeated"                // receives a duplicate batch
-	ProbeStreamHeld         Probe = "stream.held_for_context"        // receives a write before its dependencies
-	ProbeStreamOverflow     Probe = "stream.buffer_full"             // receives a batch that does not fit the stream's buffer
-	ProbeSlotSet            Probe = "repl.slotset_mismatch"          // receives a batch, pull or part with the wrong slots or epoch
-	ProbePullOverwritten    Probe = "pull.overwritten_dependency"    // receives a newer version instead of the write that it pulled
-	ProbePullRestarted      Probe = "pull.source_restarted"          // restarts a transfer because the source restarted
-	ProbePullOtherSource    Probe = "import.source_changed"          // restarts a transfer from another source
-	ProbeInstallCovered     Probe = "install.skipped_covered"        // installs a transfer with versions that it already has
-	ProbeInstallOvertaken   Probe = "install.version_beyond_vector"  // extends a transfer because the source received newer versions
-	ProbeClockFloor         Probe = "hlc.floor_above_wall"           // gives a write a timestamp ahead of its wall clock
-	ProbeConcurrentResolved Probe = "lww.concurrent_loser_dropped"   // applies a write that loses to a concurrent one
-	ProbeForeignMessage     Probe = "message.foreign_or_stale"       // drops a message for another cluster or incarnation (§30)
-	ProbePeerDown           Probe = "view.peer_down"                 // suspects that a member is down (§4)
-	ProbePeerReturned       Probe = "view.peer_returned"             // hears from that member again
-	ProbeRollback           Probe = "rid.rollback_detected"          // learns that its disk lost durable data (§8)
-	ProbeImportSuperseded   Probe = "restore.newer_version_kept"     // skips an import because it has a newer version (§27)
-	ProbeImportFailed       Probe = "restore.tried_again"            // retries an import with an unknown outcome or without an owner
-	ProbeConfirming         Probe = "write.waits_for_copies"         // holds a response until the write concern is met (§7)
-	ProbeUnconfirmed        Probe = "write.unconfirmed"              // gives up on a write concern
-	ProbeCollected          Probe = "tombstone.dropped"              // drops tombstones (§18)
-	ProbeCopyWithheld       Probe = "copy.withheld"                  // withholds a transfer until the requester has the watermark
-	ProbeCopySplit          Probe = "copy.split"                     // leaves some slots of a large transfer to the next one (§8)
-	ProbeExpired            Probe = "key.expired"                    // removes expired values (§19)
-	ProbeForwardLate        Probe = "forward.late"                   // returns a late forwarded write to its sender (§9)
-	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§17)
-	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§22)
-	ProbeConditionAnew      Probe = "condition.written_anew"         // no longer reached
-	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has logged a command, and does not know whether it was committed
-	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a command to the leader of the shard's log
-	ProbeConditionQueued    Probe = "condition.queued"               // puts a request in a key's contention queue
-	ProbeTurnMissed         Probe = "condition.turn_missed"          // drains a contention queue because a client missed its turn
-	ProbeMandateSought      Probe = "mandate.sought"                 // campaigns in a shard's log
-	ProbeMandateLost        Probe = "mandate.lost"                   // stops leading a shard's log
-	ProbeMandateLevel       Probe = "mandate.owners_level"           // reports the seal of a closed log
-	ProbeMandateForeign     Probe = "mandate.of_other_owners"        // drops a message for a log that is sealed or unknown
+	ProbeBadMAC                Probe = "token.bad_mac"                  // rejects a token that its cluster did not issue (§6)
+	ProbeFormLifeChanged       Probe = "form.life_changed_after_pledge" // casts a new bootstrap vote because a listed incarnation ended (§4)
+	ProbeForwardDuplicate      Probe = "forward.duplicate_rejected"     // ignores a forwarded write that has already run (§9)
+	ProbeForwardTooOld         Probe = "forward.counter_too_old"        // ignores a forwarded write too old to deduplicate
+	ProbeReplyEarlierLife      Probe = "forward.reply_to_earlier_life"  // drops a reply addressed to an earlier incarnation
+	ProbeReplyUnexpected       Probe = "forward.reply_unexpected"       // drops a reply that matches no forwarded request
+	ProbeForwardRetried        Probe = "forward.read_tried_elsewhere"   // retries a read at another owner
+	ProbeForwardUnknown        Probe = "forward.outcome_unknown"        // gives up on a forwarded write that may have run
+	ProbeForwardWaiting        Probe = "forward.waiting_notice"         // notifies the sender that its request is waiting
+	ProbeShardDown             Probe = "forward.shard_down"             // finds no owner that is up
+	ProbeParked                Probe = "wait.parked"                    // parks a request until a dependency arrives (§7)
+	ProbeParkedTwice           Probe = "wait.parked_for_another_dot"    // parks a request again, for its next dependency
+	ProbeUnsatisfied           Probe = "wait.unsatisfied"               // times out a parked request
+	ProbeOverloaded            Probe = "wait.overloaded"                // rejects a request because too many are waiting
+	ProbeProxied               Probe = "read.proxied"                   // also sends a waiting read to another replica
+	ProbeProxyUncovered        Probe = "read.proxy_uncovered"           // learns that the other replica lacks the dependency too
+	ProbeStreamGap             Probe = "stream.gap"                     // receives a batch out of order (§8)
+	ProbeStreamRepeated        Probe = "stream.repeated"                // receives a duplicate batch
+	ProbeStreamHeld            Probe = "stream.held_for_context"        // receives a write before its dependencies
+	ProbeStreamOverflow        Probe = "stream.buffer_full"             // receives a batch that does not fit the stream's buffer
+	ProbeSlotSet               Probe = "repl.slotset_mismatch"          // receives a batch, pull or part with the wrong slots or epoch
+	ProbePullOverwritten       Probe = "pull.overwritten_dependency"    // receives a newer version instead of the write that it pulled
+	ProbePullRestarted         Probe = "pull.source_restarted"          // restarts a transfer because the source restarted
+	ProbePullOtherSource       Probe = "import.source_changed"          // restarts a transfer from another source
+	ProbeInstallCovered        Probe = "install.skipped_covered"        // installs a transfer with versions that it already has
+	ProbeInstallOvertaken      Probe = "install.version_beyond_vector"  // extends a transfer because the source received newer versions
+	ProbeClockFloor            Probe = "hlc.floor_above_wall"           // gives a write a timestamp ahead of its wall clock
+	ProbeConcurrentResolved    Probe = "lww.concurrent_loser_dropped"   // applies a write that loses to a concurrent one
+	ProbeForeignMessage        Probe = "message.foreign_or_stale"       // drops a message for another cluster or incarnation (§30)
+	ProbePeerDown              Probe = "view.peer_down"                 // suspects that a member is down (§4)
+	ProbePeerDeaf              Probe = "view.peer_deaf"                 // learns that a member cannot hear it, even through relays
+	ProbeRelayed               Probe = "message.relayed"                // passes on a message between two other members
+	ProbePeerReturned          Probe = "view.peer_returned"             // hears from that member again
+	ProbeRollback              Probe = "rid.rollback_detected"          // learns that its disk lost durable data (§8)
+	ProbeImportSuperseded      Probe = "restore.newer_version_kept"     // skips an import because it has a newer version (§27)
+	ProbeImportFailed          Probe = "restore.tried_again"            // retries an import with an unknown outcome or without an owner
+	ProbeConfirming            Probe = "write.waits_for_copies"         // holds a response until the write concern is met (§7)
+	ProbeUnconfirmed           Probe = "write.unconfirmed"              // gives up on a write concern
+	ProbeCollected             Probe = "tombstone.dropped"              // drops tombstones (§18)
+	ProbeCopyWithheld          Probe = "copy.withheld"                  // withholds a transfer until the requester has the watermark
+	ProbeCopySplit             Probe = "copy.split"                     // leaves some slots of a large transfer to the next one (§8)
+	ProbeExpired               Probe = "key.expired"                    // removes expired values (§19)
+	ProbeForwardLate           Probe = "forward.late"                   // returns a late forwarded write to its sender (§9)
+	ProbeClockOff              Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§17)
+	ProbeConditionUnmet        Probe = "condition.unmet"                // rejects a write because its condition fails (§22)
+	ProbeConditionAnew         Probe = "condition.written_anew"         // no longer reached
+	ProbeConditionUnknown      Probe = "condition.outcome_unknown"      // has logged a command, and does not know whether it was committed
+	ProbeConditionHandedOn     Probe = "condition.handed_on"            // passes a command to the leader of the shard's log
+	ProbeConditionQueued       Probe = "condition.queued"               // puts a request in a key's contention queue
+	ProbeTurnMissed            Probe = "condition.turn_missed"          // drains a contention queue because a client missed its turn
+	ProbeMandateSought         Probe = "mandate.sought"                 // campaigns in a shard's log
+	ProbeMandateLost           Probe = "mandate.lost"                   // stops leading a shard's log
+	ProbeLeadershipTransferred Probe = "mandate.transferred"            // passes its leadership to another voter
+	ProbeMandateLevel          Probe = "mandate.owners_level"           // reports the seal of a closed log
+	ProbeMandateForeign        Probe = "mandate.of_other_owners"        // drops a message for a log that is sealed or unknown
 )
 
 // The coverage probes for changes of membership and slot ownership.
@@ -120,10 +123,10 @@ func Probes() []Probe {
 		ProbeUnsatisfied, ProbeOverloaded, ProbeProxied, ProbeProxyUncovered, ProbeStreamGap,
 		ProbeStreamRepeated, ProbeStreamHeld, ProbeStreamOverflow, ProbeSlotSet, ProbePullOverwritten,
 		ProbePullRestarted, ProbePullOtherSource, ProbeInstallCovered, ProbeInstallOvertaken,
-		ProbeClockFloor, ProbeConcurrentResolved, ProbeForeignMessage, ProbePeerDown, ProbePeerReturned,
+		ProbeClockFloor, ProbeConcurrentResolved, ProbeForeignMessage, ProbePeerDown, ProbePeerDeaf, ProbeRelayed, ProbePeerReturned,
 		ProbeRollback, ProbeImportSuperseded, ProbeImportFailed, ProbeConfirming, ProbeUnconfirmed, ProbeCollected, ProbeCopyWithheld, ProbeCopySplit, ProbeExpired, ProbeForwardLate, ProbeClockOff,
 		ProbeConditionUnmet, ProbeConditionAnew, ProbeConditionUnknown, ProbeConditionHandedOn, ProbeConditionQueued, ProbeTurnMissed,
-		ProbeMandateSought, ProbeMandateLost, ProbeMandateLevel, ProbeMandateForeign,
+		ProbeMandateSought, ProbeMandateLost, ProbeLeadershipTransferred, ProbeMandateLevel, ProbeMandateForeign,
 		ProbeTokenNewer, ProbeForwardMoved, ProbeSlotsDropped, ProbeStreamEnded, ProbeStartedEmpty,
 		ProbeConfigurationHanded, ProbeJoined, ProbeExcluded, ProbeStartedOver, ProbeElsewhere, ProbeNoMajority,
 		ProbeAdministrationUnknown, ProbeProposedByPeer, ProbeReshardGivenUp, ProbeLeaverSilent, ProbeLeaverRedundant,

@@ -44,6 +44,8 @@
 //	message_dispatch.go  dispatch of peer messages; exchange of configurations
 //	heartbeat.go         heartbeats, periodic maintenance and failure detection
 //	sparse_heartbeats.go failure detection in a large cluster
+//	health.go            relaying around bad links, and announcing this node's health
+//	problems.go          the bad links, slow disks and failing shards that an operator should know of
 //	notice.go            the messages that report a node's clock and announce its shutdown
 //	boot_number.go       recognizing messages from an earlier process of a member
 //	coverage_probes.go   the rare events that the simulator and the metrics count
@@ -117,6 +119,7 @@
 //	deprecated.go      former names, kept for compatibility
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
-// internal/shardlog (the shard logs), store (the local store) and forming (bootstrap). The scripts in testdata show the
-// protocol by example. script_test.go runs them, and testdata/README.md lists their commands.
+// internal/shardlog (the shard logs), internal/health (links and disks), store (the local store) and forming
+// (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and testdata/README.md
+// lists their commands.
 package core

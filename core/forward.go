@@ -12,8 +12,9 @@ import (
 )
 
 // pickOwner picks another member that serves the call's shard and is up, preferably in the same zone or region. A key
-// always gets the same member while that member stays up, and each retry (counted by tries) gets the next one. A member
-// with a full disk gets no writes. Since it may lag, it gets reads only if no other owner is up.
+// always gets the same member unless that one is down or clearly worse than another, and each retry (counted by tries)
+// gets the next one. A member with a full disk gets no writes. Since it may lag, it gets reads only if no other owner is
+// up.
 //
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
@@ -23,19 +24,21 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	if c.condition.Asked {
 		start = max(0, slices.IndexFunc(members, pl.isInLeaderRegion)) // this owner usually leads the log
 	}
-	full = -1
+	owner, full = -1, -1
 	for i := range members {
 		member := members[(start+i)%len(members)]
 		switch {
 		case !pl.isPeerAvailable(member):
-		case !pl.peers[member].diskFull:
-			return member, full
-		case full < 0:
-			full = member
+		case pl.peers[member].diskFull:
+			if full < 0 && owner < 0 {
+				full = member
+			}
+		case owner < 0 || tries == 0 && pl.isWorseThan(owner, member):
+			owner = member
 		}
 	}
-	if c.op.Writes() {
-		return -1, full
+	if owner >= 0 || c.op.Writes() {
+		return owner, full
 	}
 	return full, full
 }

@@ -72,7 +72,7 @@ func (m *Machine) handleDroppedMessage(message *wire.Message) {
 		return
 	}
 	if from := m.configuration.MemberOf(message.From); from >= 0 && from != m.self {
-		m.markHeardFrom(from)
+		m.markHeardFrom(from, message)
 		if report, ok := message.Body.(*wire.DurabilityReport); ok && report.Asked {
 			m.collector.respondToReport(from, report)
 		}

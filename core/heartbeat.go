@@ -22,7 +22,7 @@ func (m *Machine) sendHeartbeats() {
 		}
 		return
 	}
-	if m.isSparse() {
+	if m.announcedHealth = m.ownHealth(); m.isSparse() {
 		m.sendSparseHeartbeats()
 	} else {
 		m.broadcast(m.currentHeartbeat())
@@ -31,6 +31,7 @@ func (m *Machine) sendHeartbeats() {
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
 	m.contests.forget()
+	m.problems.look()
 	m.rerouteListings()
 	if m.readOnly {
 		return
@@ -65,14 +66,14 @@ func (m *Machine) sendHeartbeats() {
 // newHeartbeat returns this node's heartbeat. The version vector in it names only durable writes, so the message need
 // not wait for the disk.
 func (m *Machine) newHeartbeat() *wire.Heartbeat {
-	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
+	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress, Health: m.ownHealth()}
 }
 
 // currentHeartbeat returns the heartbeat to send. It reuses the previous one, with its serial, if nothing has changed.
 func (m *Machine) currentHeartbeat() *wire.Heartbeat {
 	b, last := m.newHeartbeat(), m.heartbeat
 	if last == nil || last.Serial.Boot != m.serial.Boot || !last.Have.Equal(b.Have) ||
-		last.Copied != b.Copied || last.ToCopy != b.ToCopy || last.Full != b.Full || last.Restoring != b.Restoring {
+		last.Copied != b.Copied || last.ToCopy != b.ToCopy || last.Full != b.Full || last.Restoring != b.Restoring || last.Health != b.Health {
 		b.Serial, m.heartbeat = m.nextSerial(), b
 	}
 	return m.heartbeat
@@ -86,6 +87,11 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 		return
 	}
 	p.applyHeartbeat(heartbeat)
+	if m.monitor != nil {
+		m.monitor.SetReport(m.mono, from, heartbeat.Health)
+		m.updateHealth()
+		m.markUp(from) // it may no longer be deaf
+	}
 	m.confirmer.recheck = true
 	m.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
@@ -97,15 +103,39 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	}
 }
 
-// markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed
-// one, so no requests are forwarded to the member until a higher boot number shows that it has restarted. Without
-// boot numbers, a wire.Notice or a wire.Welcome shows that.
-func (m *Machine) markHeardFrom(from int) {
+// markHeardFrom records that a message arrived from a member. A distant member shows that it is up only by a response,
+// because nothing else tells whether it hears this node.
+func (m *Machine) markHeardFrom(from int, message *wire.Message) {
 	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
 		m.discovery.markClusterReached(m.addressOf(from))
 	}
 	p := &m.peers[from]
-	if p.awaited = false; m.detector.MarkHeardFrom(from, m.mono) {
+	if m.monitor == nil {
+		p.awaited = false
+		m.markUp(from)
+		return
+	}
+	_, isHeartbeat := message.Body.(*wire.Heartbeat)
+	if _, isReply := message.Body.(*wire.Reply); !isHeartbeat && m.isDistant(from) {
+		if isHeartbeat = isReply; !isReply {
+			m.checkDistantMember(from, message)
+			return
+		}
+	}
+	p.awaited = p.awaited && message.Route != nil
+	m.monitor.Hear(m.mono, from, message.Route == nil, isHeartbeat)
+	m.updateHealth()
+	m.markUp(from)
+}
+
+// markUp restarts the failure timeout of a member, unless it cannot hear this node. After the member's shutdown its
+// message may be a delayed one, so no requests are forwarded to the member until a higher boot number shows that it has
+// restarted. Without boot numbers, a wire.Notice or a wire.Welcome shows that.
+func (m *Machine) markUp(from int) {
+	if m.monitor != nil && m.monitor.IsDeaf(from) {
+		return
+	}
+	if p := &m.peers[from]; m.detector.MarkHeardFrom(from, m.mono) {
 		p.unverified, p.ackedStop = p.stopping && p.boot == 0, false
 		m.probe(ProbePeerReturned)
 		m.log("%s is up again", m.addressOf(from))

@@ -139,7 +139,7 @@ func (m *Machine) handleOwnDeletion(c *view.Configuration) {
 	}
 	m.config.addToView(memberAddresses(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
-	m.configuration, m.discovery.foreignPeers = nil, nil
+	m.configuration, m.monitor, m.discovery.foreignPeers = nil, nil, nil
 	m.raft.configLogState, m.transfers.incomingTransfers = configLogState{}, incomingTransfers{lastID: m.transfers.lastID}
 	m.nextHeartbeat = m.mono
 }

@@ -56,6 +56,7 @@ type Machine struct {
 	recoverer      recoverer
 	counters       requestNumberAllocator
 	dedup          forwardDeduplicator
+	problems       problemTracker
 
 	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
 	bootstrapper           *forming.Bootstrapper
@@ -70,6 +71,8 @@ type Machine struct {
 	nextConfigRequest      time.Duration          // earliest time to request a newer configuration again
 
 	heartbeat            *wire.Heartbeat // the last heartbeat sent
+	announcedHealth      *wire.Health    // the report that the neighbors were last sent
+	nextHealthAt         time.Duration   // earliest time to announce a new report
 	distant              distantChecks
 	waiting              waitingCalls
 	streams              []replicationStream // incoming replication streams, by replica id
@@ -150,6 +153,7 @@ func (m *Machine) reset(e nodeEnv) {
 		recoverer:      recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
 		counters:       requestNumberAllocator{journal: journal},
 		dedup:          forwardDeduplicator{journal: journal},
+		problems:       problemTracker{placement: placement, commands: &m.commands},
 		waiting:        newWaitingCalls(),
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
@@ -226,6 +230,9 @@ func (m *Machine) Step(input Input, output *Output) {
 	if m.dirty {
 		m.position++
 		m.dirty = false
+	}
+	if m.monitor != nil {
+		m.monitor.Wrote(m.mono, uint64(m.position), uint64(m.durable))
 	}
 	output.Position = m.position
 	m.dueAt = max(m.nextWakeTime(), Immediately)

@@ -12,6 +12,9 @@ import (
 // have lost their data, and from other non-members. Such a sender learns its status from the response to its next
 // Hello.
 func (m *Machine) receiveMessage(message *wire.Message) {
+	if m.relay(message) {
+		return
+	}
 	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && m.carriesValues(message.Body) {
 		m.handleDroppedMessage(message)
 		m.lister.trackDroppedWrites(message)
@@ -58,7 +61,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		}
 		return
 	}
-	m.markHeardFrom(from)
+	m.markHeardFrom(from, message)
 	caughtUp := m.syncConfigurationWith(from, message.Epoch)
 	m.dispatchMessage(from, message)
 	if caughtUp {

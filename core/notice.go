@@ -66,7 +66,9 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 		p.ackedStop = n.Parted && (p.ackedStop || m.wasSentAfterShutdownBegan(n.Sent))
 	}
 	if p.stopping != wasStopping {
-		p.stopsAt = m.mono
+		if p.stopsAt = m.mono; m.monitor != nil {
+			m.monitor.SetStopping(from, p.stopping)
+		}
 	}
 	if p.stopping && !wasStopping {
 		m.raft.ExpectShutdown(consensus.ID(m.incarnationOf(from)))

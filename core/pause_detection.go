@@ -18,6 +18,9 @@ func (m *Machine) detectPause(wall int64) {
 	}
 	m.pauseDelayUntil = m.mono + m.config.HeartbeatInterval/4
 	m.disk.since = 0 // the disk may have caught up during the pause
+	if m.monitor != nil {
+		m.monitor.Resume(m.mono)
+	}
 	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
 		// The pause was so long that the other members have treated this node as down, so contact them at once.
 		m.discovery.wasAway, m.nextHeartbeat = true, m.mono

@@ -17,6 +17,7 @@ type peerState struct {
 	nextConfigAt time.Duration // earliest time to send it the configuration again
 	nextFinalsAt time.Duration // the same for shareFinalsOfLogs
 	nextPongAt   time.Duration // earliest time to respond to its next ping
+	nextPingAt   time.Duration // earliest time to ping it because of a message
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 
 	awaited bool           // it has been sent a ping or a request, and has been silent since

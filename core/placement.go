@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -31,7 +32,8 @@ type placement struct {
 	others        []int              // other members that have an incarnation
 	peers         []peerState        // by member index
 	detector      *view.Detector
-	serial        wire.Serial // this node's boot number, and the last counter that it used
+	monitor       *health.Monitor // nil until all members run release 0.6.0
+	serial        wire.Serial     // this node's boot number, and the last counter that it used
 }
 
 func (pl *placement) addressOf(member int) string { return pl.configuration.Members[member].Address }
@@ -136,20 +138,24 @@ func (pl *placement) rebuildPeers(old *view.Configuration) {
 // sendToMember queues a message for a member. It is not sent until the write-ahead log is durable up to the position
 // after.
 func (pl *placement) sendToMember(member int, after Position, body wire.Body) {
-	pl.fillAndSendMessage(new(wire.Message), member, after, body)
+	pl.fillAndSendMessage(new(wire.Message), member, pl.routeTo(member), after, body)
 }
 
-// broadcast sends body to all other members, with one allocation for all messages.
+// broadcast is like sendProbe for all other members, with one allocation for the direct messages.
 func (pl *placement) broadcast(body wire.Body) {
 	messages := make([]wire.Message, len(pl.others))
 	for i, member := range pl.others {
-		pl.fillAndSendMessage(&messages[i], member, 0, body)
+		pl.fillAndSendMessage(&messages[i], member, nil, 0, body)
+		pl.relayProbe(member, body)
 	}
 }
 
-func (pl *placement) fillAndSendMessage(m *wire.Message, member int, after Position, body wire.Body) {
+func (pl *placement) fillAndSendMessage(m *wire.Message, member int, route *wire.Route, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
-	*m = wire.Message{Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.identity.Life, To: to.Life, Body: body}
+	*m = wire.Message{Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.identity.Life, To: to.Life, Body: body, Route: route}
+	if route != nil {
+		to = &pl.configuration.Members[pl.configuration.MemberOf(route.Via[0])]
+	}
 	pl.out.Sends = append(pl.out.Sends, OutgoingMessage{To: to.Address, After: max(after, pl.adoptedAt), Message: m})
 }
 

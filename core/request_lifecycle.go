@@ -237,7 +237,9 @@ func (m *Machine) respond(c *call, r callResult) {
 	if m.demoteCounterReset(c, r.status) {
 		return
 	}
-	m.removeWaitingCall(c)
+	if m.removeWaitingCall(c); c.condition.Asked && c.shard != 0 {
+		m.problems.noteCommand(c.shard, r.status)
+	}
 	r.after = max(r.after, m.adoptedAt)
 	switch {
 	case c.isForwardedByMember():

@@ -14,7 +14,7 @@ import (
 // With unnumbered, messages arrive without boot numbers, as from release 0.4.0.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
-	s.unnumbered = d.has("unnumbered")
+	s.unnumbered, s.relays = d.has("unnumbered"), d.has("relays")
 	if len(s.names) == 0 {
 		return
 	}

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -20,7 +21,8 @@ type logReplica struct {
 func newShardLogs(r *logReplica) *shardlog.Logs {
 	c := &r.config
 	return shardlog.New(shardlog.Config{
-		Random: r.random, HeartbeatInterval: c.HeartbeatInterval, RetryInterval: c.RetryInterval, ResendPerByte: c.Limits.ResendPerByte,
+		Random: r.random, HeartbeatInterval: c.HeartbeatInterval, RetryInterval: c.RetryInterval, SuspectAfter: c.SuspectAfter,
+		ResendPerByte: c.Limits.ResendPerByte, Margin: health.Margin,
 		Uncommitted: c.Limits.Uncommitted, EntryBytes: c.Limits.LogMessageBytes, TermWrites: c.Limits.TermWrites,
 		MaxBuffered: c.MaxBuffered, MaxBufferedSize: c.MaxBufferedSize,
 	}, r)
@@ -69,7 +71,12 @@ func (r *logReplica) Voter(id view.IncarnationID) shardlog.Voter {
 	if member < 0 {
 		return shardlog.Voter{}
 	}
-	return shardlog.Voter{Up: r.detector.Up(member), Available: r.isVoterAvailable(member), Rank: r.leaderRank(member)}
+	v := shardlog.Voter{Up: r.detector.Up(member), Available: r.isVoterAvailable(member), Rank: r.leaderRank(member), Preferred: r.isInLeaderRegion(member)}
+	if r.monitor != nil {
+		impairment, since := r.monitor.Impairment(member)
+		v.Impairment, v.SteadyFor = impairment, r.mono-since
+	}
+	return v
 }
 
 func (r *logReplica) Send(to view.IncarnationID, after shardlog.Position, body wire.Body) {
@@ -85,7 +92,7 @@ func (r *logReplica) ProposeSealViaPeer(seal view.Seal) { r.raft.proposeViaPeer(
 func (r *logReplica) Note(e shardlog.Event) {
 	r.probe([...]Probe{
 		shardlog.Campaigned: ProbeMandateSought, shardlog.SteppedDown: ProbeMandateLost, shardlog.SealReported: ProbeMandateLevel,
-		shardlog.UnknownLog: ProbeMandateForeign, shardlog.UnknownVoter: ProbeForeignMessage,
+		shardlog.Transferred: ProbeLeadershipTransferred, shardlog.UnknownLog: ProbeMandateForeign, shardlog.UnknownVoter: ProbeForeignMessage,
 	}[e])
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -46,8 +47,9 @@ func (m *Machine) sendSparseHeartbeats() {
 	}
 	for at, i := range m.others {
 		distant, p := m.isDistant(i), &m.peers[i]
-		if !distant || unusual {
-			m.sendToMember(i, 0, heartbeat)
+		watched := distant && m.needsWatching(i)
+		if !distant || unusual || watched {
+			m.sendProbe(i, heartbeat)
 		}
 		if !distant {
 			continue
@@ -56,16 +58,39 @@ func (m *Machine) sendSparseHeartbeats() {
 		if hasTurn {
 			m.sendNotice(i, p.estimatePeerClockAt(m.mono), !p.isCurrentClockKnown())
 		}
-		p.awaited = p.awaited || hasTurn || rollCall || !m.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < m.configuration.Epoch
+		p.awaited = p.awaited || watched || hasTurn || rollCall || !m.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < m.configuration.Epoch
 		switch {
 		case !p.awaited:
-			m.detector.MarkHeardFrom(i, m.mono)
+			if m.detector.MarkHeardFrom(i, m.mono); m.monitor != nil {
+				m.monitor.Presume(m.mono, i)
+			}
 		case m.detector.Up(i) || m.isInRound(m.self+at+d.turn, len(m.others)):
-			m.sendToMember(i, 0, &wire.Ping{})
+			m.sendProbe(i, &wire.Ping{})
 		}
 		if hasTurn && !m.detector.Up(i) && !m.stopping && !m.readOnly {
 			m.sendToAddress(m.addressOf(i), 0, m.adoptedAt, m.discovery.newHello())
 		}
+	}
+}
+
+// needsWatching reports whether a distant member responds, but is impaired or has a bad link to this node. The two then
+// exchange heartbeats like neighbors.
+func (pl *placement) needsWatching(member int) bool {
+	if pl.monitor == nil || !pl.monitor.IsInContact(member) {
+		return false
+	}
+	in, out := pl.monitor.Link(member)
+	report := pl.monitor.Report(member)
+	return out != wire.LinkGood || in != wire.LinkGood || report != nil && report.Impairment >= health.Margin
+}
+
+// checkDistantMember handles a message from a distant member that is not a response. If the member is down, it gets a
+// ping at once. If the message was relayed, the direct link needs a check.
+func (m *Machine) checkDistantMember(from int, message *wire.Message) {
+	p := &m.peers[from]
+	if p.awaited = p.awaited || message.Route != nil; !m.detector.Up(from) && m.mono >= p.nextPingAt {
+		p.nextPingAt = m.mono + m.config.HeartbeatInterval
+		m.sendProbe(from, &wire.Ping{})
 	}
 }
 
@@ -90,6 +115,6 @@ func (m *Machine) receivePing(from int, ping *wire.Ping) {
 	m.distant.rollCall = m.distant.rollCall || ping.RollCall
 	if p := &m.peers[from]; m.mono >= p.nextPongAt { // delayed pings arrive in a burst
 		p.nextPongAt = m.mono + m.config.HeartbeatInterval/2
-		m.sendToMember(from, 0, m.currentHeartbeat())
+		m.sendProbe(from, m.currentHeartbeat())
 	}
 }

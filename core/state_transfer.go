@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -113,7 +114,7 @@ const maxPullAttempts = 4
 // replica, in that order. Only one repair runs at a time; callers that still lack a write afterwards call startRepair
 // again.
 func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
-	if tm.readOnly || tm.repair != nil || !tm.complete.Has(slot) || !tm.active.Has(slot) {
+	if tm.readOnly || tm.repair != nil && !tm.shouldReplaceRepair(missing, slot, preferred) || !tm.complete.Has(slot) || !tm.active.Has(slot) {
 		return // a new slot gets a full transfer, and a slot being given up gets nothing
 	}
 	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
@@ -144,6 +145,26 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 	tm.beginTransfer(t)
 }
 
+// shouldReplaceRepair reports whether the current repair is waiting for an impaired source, while a clearly better one
+// has a missing write. The arguments are those of startRepair.
+func (tm *transferManager) shouldReplaceRepair(missing causal.Dot, slot shard.Slot, preferred int) bool {
+	if !tm.isOverdue(tm.repair) || tm.costOfUsing(tm.repair.source) == 0 {
+		return false
+	}
+	source := tm.replicaIfUpAndHoldsSlot(preferred, slot)
+	if source == nil {
+		if source = tm.pickRepairSource(missing, slot); source == nil || !tm.peers[source.member].have.At(slot).Covers(missing) {
+			return false
+		}
+	}
+	return tm.isWorseThan(tm.repair.source, source.member)
+}
+
+// isOverdue reports whether the response to the last pull of t is taking long.
+func (tm *transferManager) isOverdue(t *stateTransfer) bool {
+	return t.attempts > 1 || t.attempts == 1 && tm.mono >= t.due-tm.config.RetryInterval*3/4
+}
+
 // beginTransfer requests the first part of a transfer.
 func (tm *transferManager) beginTransfer(t *stateTransfer) {
 	tm.lastID++
@@ -154,18 +175,20 @@ func (tm *transferManager) beginTransfer(t *stateTransfer) {
 // pickRepairSource picks a replica that is up to fetch the missing write from, or returns nil. The search starts at a
 // different replica for each transfer, so that a bad choice is not repeated.
 func (tm *transferManager) pickRepairSource(missing causal.Dot, slot shard.Slot) *siblingReplica {
-	var found *siblingReplica
+	var found, holder *siblingReplica
 	for i := range tm.sources {
 		s := &tm.sources[(i+int(tm.lastID%uint64(len(tm.sources))))%len(tm.sources)]
 		switch {
 		case !tm.detector.Up(s.member) || !s.slots.Has(slot):
 		case tm.peers[s.member].have.At(slot).Covers(missing):
-			return s
+			if holder == nil || tm.isWorseThan(holder.member, s.member) {
+				holder = s
+			}
 		case found == nil || tm.memberOwnsReplicaID(s.member, missing.Replica):
 			found = s
 		}
 	}
-	return found
+	return cmp.Or(holder, found)
 }
 
 // requestNextPart requests the next part of a transfer.
@@ -243,7 +266,7 @@ func (tm *transferManager) retryPulls() {
 		}
 	}
 	if t := tm.full; t != nil && tm.mono >= t.due {
-		if tm.detector.Up(t.source) && t.attempts < maxPullAttempts {
+		if tm.detector.Up(t.source) && t.attempts < maxPullAttempts && (t.attempts == 0 || !tm.hasBetterOwner(t.source, &t.slots)) {
 			tm.requestNextPart(t)
 			return
 		}

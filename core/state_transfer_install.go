@@ -233,7 +233,7 @@ func (tm *transferManager) startFullTransfer() {
 			slots = more
 		}
 		switch {
-		case slots.IsEmpty():
+		case slots.IsEmpty() || tm.hasBetterOwner(s.member, &slots):
 		case tm.detector.Up(s.member):
 			tm.full = &stateTransfer{full: true, source: s.member, slots: slots}
 			tm.prioritizeTransferSlots(tm.full)
@@ -251,6 +251,13 @@ func (tm *transferManager) startFullTransfer() {
 		tm.probe(ProbeStartedEmpty)
 		tm.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains", formatCount(left.Len(), "slot"))
 	}
+}
+
+// hasBetterOwner reports whether a member that is up serves some of slots, and is clearly a better source than member.
+func (tm *transferManager) hasBetterOwner(member int, slots *shard.Set) bool {
+	return slices.ContainsFunc(tm.sources, func(s siblingReplica) bool {
+		return tm.isWorseThan(member, s.member) && tm.detector.Up(s.member) && s.serves.Intersects(slots)
+	})
 }
 
 // alarmAboutUnreachableData alerts the operator that some slots have no serving replica, and names the members that are

@@ -17,10 +17,11 @@ func (m *Machine) runDueTimers() {
 		}
 	}
 	if m.configuration != nil {
-		if !m.readOnly && !m.stopping { // otherwise another member should lead
+		if m.raft.mayLead() {
 			m.raft.Tick(m.mono)
 		}
 		m.detectFailures()
+		m.measureHealth()
 	}
 	if m.mono >= m.nextHeartbeat {
 		m.sendHeartbeats()
@@ -42,7 +43,9 @@ func (m *Machine) runDueTimers() {
 func (m *Machine) nextWakeTime() time.Duration {
 	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
-		next = min(next, m.raft.NextTickTime())
+		if m.raft.mayLead() {
+			next = min(next, m.raft.NextTickTime())
+		}
 		if m.raft.reportAwaited {
 			next = min(next, m.raft.nextReport)
 		}
@@ -73,6 +76,12 @@ func (m *Machine) nextWakeTime() time.Duration {
 	}
 	if m.raft.Log != nil && !m.readOnly && m.raft.HasReady() { // a shard log has proposed its seal
 		next = m.mono
+	}
+	if m.monitor != nil {
+		next = m.monitor.NextWakeTime(next)
+	}
+	if m.hasUnannouncedHealth() {
+		next = min(next, m.nextHealthAt)
 	}
 	next = m.commands.nextWakeTime(next)
 	next = m.tasks.nextRunTime(min(next, m.expirer.nextExpiryTime()))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
@@ -42,8 +43,8 @@ func (rc *recoverer) look() {
 }
 
 // patienceWith returns how long the intent or decision v may stay open before it is recovered. The timeout is longer
-// if the coordinator is available, because it may still be working on the transaction. It is short for a decision that
-// is not final, because such a decision blocks readers.
+// if the coordinator is available and not clearly impaired, because it may still be working on the transaction. It is
+// short for a decision that is not final, because such a decision blocks readers.
 func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	var attempt hidden.Attempt
 	if store.SystemKeyKind(v.Key) == store.KindIntent {
@@ -51,7 +52,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	} else if d := hidden.DecisionOf(v.Value); d.Final {
 		attempt = d.Attempt
 	}
-	if member := rc.configuration.MemberOf(attempt.Life); member >= 0 && (member == rc.self || rc.isPeerAvailable(member)) {
+	if member := rc.configuration.MemberOf(attempt.Life); member >= 0 && (member == rc.self || rc.isPeerAvailable(member) && rc.impairmentOf(member) < rc.impairmentOf(rc.self)+health.Margin) {
 		return rc.config.ForwardTimeout
 	}
 	return rc.config.HeartbeatInterval

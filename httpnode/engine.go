@@ -325,6 +325,9 @@ func (e *engine) stepMachine(input core.Input) {
 			e.requestSync(s.After)
 		}
 	}
+	for _, line := range out.Warnings {
+		e.logger.Warn(line)
+	}
 	for _, line := range out.Alarms {
 		e.logger.Error(line)
 	}

@@ -62,6 +62,12 @@ func (d *Detector) MarkSilentMembersDown(self int, now time.Duration, buf []int)
 	return buf
 }
 
+// MarkDown marks a member as down until it is next heard from, and reports whether it was up.
+func (d *Detector) MarkDown(member int) (wasUp bool) {
+	wasUp, d.up[member] = d.up[member], false
+	return wasUp
+}
+
 // LastHeard returns the time at which a member was last heard from.
 func (d *Detector) LastHeard(member int) time.Duration { return d.heard[member] }
 

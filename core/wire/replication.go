@@ -22,9 +22,15 @@ type Heartbeat struct {
 
 	// Serial changes only when another field does, so that an idle node repeats the same body.
 	Serial Serial
+
+	// Health is nil unless the sender has something to report. It is sent only with a Serial.
+	Health *Health
 }
 
 func (b *Heartbeat) kind() kind {
+	if b.Serial.Boot != 0 && b.Health != nil {
+		return kindHealthHeartbeat
+	}
 	if b.Serial.Boot != 0 {
 		return kindNumberedHeartbeat
 	}
@@ -40,6 +46,9 @@ func (b *Heartbeat) kind() kind {
 func (b *Heartbeat) append(buf []byte) []byte {
 	if b.Serial.Boot != 0 {
 		buf = codec.AppendBool(codec.AppendBool(appendSerial(buf, b.Serial), b.Full), b.Restoring)
+		if b.Health != nil {
+			buf = b.Health.append(buf)
+		}
 	}
 	buf = causal.AppendCoverage(buf, b.Have)
 	buf = codec.AppendUint(buf, b.Copied)
@@ -49,6 +58,9 @@ func (b *Heartbeat) append(buf []byte) []byte {
 func (b *Heartbeat) read(r *codec.Reader) {
 	if b.Serial == numbered() {
 		b.Serial, b.Full, b.Restoring = readSerial(r), r.Bool(), r.Bool()
+	}
+	if b.Health != nil {
+		b.Health = readHealth(r)
 	}
 	b.Have = causal.ReadCoverage(r)
 	b.Copied, b.ToCopy = r.Uint(), r.Uint()

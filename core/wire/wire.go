@@ -32,6 +32,7 @@ type Message struct {
 	From    view.IncarnationID // the sender's incarnation; never zero
 	To      view.IncarnationID // the target's incarnation; zero only in Hello, which discovers it
 	Body    Body
+	Route   *Route // nil unless other members relay the message
 }
 
 // Body is a pointer to one of the message types of this package.
@@ -80,7 +81,11 @@ const (
 
 	kindPing kind = 29 // since 0.5.0
 
-	kindEnd kind = 30
+	// Since 0.6.0.
+	kindHealthHeartbeat kind = 30
+	kindRelayed         kind = 31 // the header is followed by a Route, and then by the type of the body
+
+	kindEnd kind = 32
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -134,6 +139,8 @@ func newBody(k kind) Body {
 		return new(LogVote)
 	case kindNumberedHeartbeat:
 		return &Heartbeat{Serial: numbered()}
+	case kindHealthHeartbeat:
+		return &Heartbeat{Serial: numbered(), Health: new(Health)}
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
 	case kindNumberedReport:
@@ -170,11 +177,19 @@ func (e *Encoder) Append(buf []byte, m *Message) []byte {
 }
 
 func appendHeader(buf []byte, m *Message) []byte {
-	buf = append(buf, Version, byte(m.Body.kind()))
+	k := m.Body.kind()
+	if m.Route != nil {
+		k = kindRelayed
+	}
+	buf = append(buf, Version, byte(k))
 	buf = codec.AppendFixed64(buf, uint64(m.Cluster))
 	buf = codec.AppendUint(buf, m.Epoch)
 	buf = codec.AppendFixed64(buf, uint64(m.From))
-	return codec.AppendFixed64(buf, uint64(m.To))
+	buf = codec.AppendFixed64(buf, uint64(m.To))
+	if m.Route != nil {
+		buf = append(m.Route.append(buf), byte(m.Body.kind()))
+	}
+	return buf
 }
 
 // Decode decodes the output of Append, or a legacy encoding. The result shares no memory with data. The error is a
@@ -203,6 +218,12 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 	}
 	m.Cluster, m.Epoch = token.ClusterID(r.Fixed64()), r.Uint()
 	m.From, m.To = view.IncarnationID(r.Fixed64()), view.IncarnationID(r.Fixed64())
+	if m.Route = nil; k == kindRelayed {
+		m.Route = readRoute(&r)
+		if k = kind(r.Byte()); k == 0 || k == kindRelayed {
+			r.Fail()
+		}
+	}
 	if k >= kindEnd && r.Err() == nil {
 		return 0, nil, fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
 	}

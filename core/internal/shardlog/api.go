@@ -18,8 +18,10 @@ type Config struct {
 
 	HeartbeatInterval time.Duration
 	RetryInterval     time.Duration
+	SuspectAfter      time.Duration
 	ResendPerByte     time.Duration // delays the repetition of large entries
 
+	Margin          int // the difference at which one Voter.Impairment is clearly worse than another
 	Uncommitted     int // entries that a leader has in flight
 	EntryBytes      int // size of an entry's versions; a soft limit
 	TermWrites      int // sequence numbers that a leader uses before it steps down
@@ -70,6 +72,10 @@ type Voter struct {
 	Up        bool // it exchanges messages with this node
 	Available bool // it is up, and can be expected to vote and to accept entries
 	Rank      int  // its claim to lead; the lowest rank comes first
+	Preferred bool // it is in the region that should lead
+
+	Impairment int           // how badly it would lead, because of its disk, memory or links
+	SteadyFor  time.Duration // how long ago it became impaired, recovered or restarted
 }
 
 // Event is a rare event in a log.
@@ -79,6 +85,7 @@ type Event uint8
 const (
 	Campaigned   Event = iota // this node has begun a term as a candidate
 	SteppedDown               // it has stopped leading
+	Transferred               // it has named a successor
 	SealReported              // it has proposed a seal
 	UnknownLog                // a message was for a log in which it does not vote
 	UnknownVoter              // a message came from a node that does not vote in the log
@@ -106,7 +113,7 @@ type Ready struct {
 	After     Position // a response that reveals them must wait until this position is durable
 	Skipped   uint64   // if not zero, a state transfer has brought the entries up to this id
 
-	Confirmed bool // a barrier is complete
+	Unblocked bool // a barrier is complete, or a transfer of leadership was given up
 	Evaluate  bool // this node leads the open log, and may call Begin
 	Forward   bool // another node leads it, and should get the commands that have not been evaluated
 }
@@ -114,7 +121,7 @@ type Ready struct {
 func (r *Ready) reset() { *r = Ready{Committed: r.Committed[:0]} }
 
 func (r *Ready) isEmpty() bool {
-	return len(r.Committed) == 0 && r.Skipped == 0 && !r.Confirmed && !r.Evaluate && !r.Forward
+	return len(r.Committed) == 0 && r.Skipped == 0 && !r.Unblocked && !r.Evaluate && !r.Forward
 }
 
 // Outcome is the fate of a sequence number that a Batch has assigned.

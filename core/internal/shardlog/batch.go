@@ -25,7 +25,7 @@ func (s *Logs) Begin() (b Batch, ok bool) {
 func (l *Log) canEvaluate() bool {
 	// A voter that is shutting down may confirm a barrier and exit before the entry arrives. Without another quorum,
 	// the commands would end with an unknown outcome, whereas now they can still be rejected.
-	if l.role != leader || l.in.Stopping || !l.isQuorumAvailable(l.ShardLog) {
+	if l.role != leader || l.in.Stopping || l.transfer.successor != 0 || !l.isQuorumAvailable(l.ShardLog) {
 		return false
 	}
 	if n := len(l.entries); n > 0 {

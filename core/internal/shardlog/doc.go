@@ -25,6 +25,7 @@
 //	log.go       the state of one log, and the writes that it waits for
 //	election.go  terms, campaigns and votes
 //	leader.go    barriers, replicating entries, and the seal
+//	transfer.go  which voters are fit to lead, and passing on the leadership
 //	batch.go     building an entry from commands
 //	follower.go  accepting entries
 //	commit.go    applying entries, and following state transfers

@@ -2,6 +2,7 @@ package shardlog
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 // voterState is a candidate's or leader's record of one voter in the current term.
 type voterState struct {
 	granted, refused bool
+	last             uint64 // id of its last entry when it voted
 
 	match   uint64          // the voter durably holds the log up to this id
 	barrier uint64          // the last barrier that it has responded to
@@ -68,23 +70,23 @@ func (n *node) jitter(most time.Duration) time.Duration {
 	return time.Duration(n.config.Random.Uint64() % uint64(most+1))
 }
 
-// AvailableLeader returns the presumed leader, if it is another node that can take commands; otherwise zero.
+// AvailableLeader returns the presumed leader, if it is another node that should get commands; otherwise zero.
 func (l *Log) AvailableLeader() view.IncarnationID {
-	if l.leader != l.life && l.replica.Voter(l.leader).Available {
+	if v := l.replica.Voter(l.leader); l.leader != l.life && v.Available && !l.isOverdue(v) {
 		return l.leader
 	}
 	return 0
 }
 
-// PreferredCandidate returns the voter that should campaign if the log has no leader: the available one with the
+// PreferredCandidate returns the voter that should campaign if the log has no leader: the available and fit one with the
 // lowest rank. Agreeing on one avoids split votes.
 func (l *Log) PreferredCandidate() view.IncarnationID { return l.firstVoterBesides(0) }
 
-// firstVoterBesides returns the available voter with the lowest rank, other than except.
+// firstVoterBesides returns the available and fit voter with the lowest rank, other than except.
 func (l *Log) firstVoterBesides(except view.IncarnationID) view.IncarnationID {
-	first, lowest := l.life, l.replica.Voter(l.life).Rank
+	first, lowest := l.life, math.MaxInt
 	for _, id := range l.Voters {
-		if v := l.replica.Voter(id); v.Available && v.Rank < lowest && id != except {
+		if v := l.replica.Voter(id); v.Available && v.Rank < lowest && id != except && !l.isUnfit(v) {
 			first, lowest = id, v.Rank
 		}
 	}
@@ -106,7 +108,7 @@ func (l *Log) campaignIfDue() {
 	if l.AvailableLeader() == 0 {
 		isUrgent = l == l.open && l.in.Unevaluated || l.wanted || l.hasWork() && l.PreferredCandidate() == l.life
 	}
-	if !isUrgent && !l.hasWork() || l.in.Stopping || !l.isQuorumAvailable(l.ShardLog) {
+	if !isUrgent && !l.hasWork() || l.in.Stopping || !l.isQuorumAvailable(l.ShardLog) || l.IsUnfit() {
 		l.due, l.wanted = 0, false
 		return
 	}
@@ -164,9 +166,12 @@ func (l *Log) SendLeaderHint(to view.IncarnationID) {
 func (l *Log) receiveLeaderHint(from, named view.IncarnationID) {
 	switch {
 	case named != 0 && named != l.life:
+		if l.leader == from && named != from { // it has resigned, and its entries must not count as those of its successor
+			l.pending, l.ackDue = nil, false
+		}
 		l.role, l.leader = follower, named
-	case l.leader == from:
-		l.leader = 0 // after a split vote, two voters may each presume that the other has won
+	case l.leader == from: // it has resigned or, after a split vote, presumes that this node has won
+		l.leader, l.wanted = 0, l.wanted || named != 0 && l.canTransfer()
 	}
 }
 
@@ -174,6 +179,10 @@ func (l *Log) receiveLeaderHint(from, named view.IncarnationID) {
 func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 	from := l.Voters[voter]
 	if v.Response {
+		if l.role != follower {
+			l.voters[voter].last = v.Last
+			l.replaceStaleEntries()
+		}
 		if l.role == candidate {
 			l.advanceClock(v.Time) // the new leader's entries must be later than all committed ones
 			l.voters[voter].granted, l.voters[voter].refused = v.Granted, !v.Granted
@@ -199,11 +208,20 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 	l.replica.Send(from, l.replica.Latest(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: l.replica.Clock().Highest(), Response: true, Granted: granted})
 }
 
+// replaceStaleEntries makes a leader append an entry if a voter has a longer log. The commands in that voter's last
+// entries wait until these are replaced.
+func (l *Log) replaceStaleEntries() {
+	if l.role == leader && l.canTransfer() && slices.ContainsFunc(l.voters, func(v voterState) bool { return v.last > l.lastID() }) {
+		l.needsEntry = true
+	}
+}
+
 // countVotes makes a candidate the leader if a quorum has voted for it.
 func (l *Log) countVotes() {
 	if l.configuration.IsQuorum(l.ShardLog, func(voter int) bool { return l.voters[voter].granted }) {
 		l.role, l.leader, l.due, l.repairAt = leader, l.life, 0, 0
 		l.leaderState = leaderState{nextSeq: l.term*wire.IDsPerTerm + 1, overlay: make(map[string]overlayVersion)}
+		l.replaceStaleEntries()
 		l.sendToFollowers(0, nil) // the other voters learn where to send commands
 		for _, e := range l.entries {
 			l.sendToFollowers(0, e)

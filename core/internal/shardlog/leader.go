@@ -25,12 +25,16 @@ type leaderState struct {
 	overlay  map[string]overlayVersion // the writes of the unapplied entries, by key
 	lastTime hlc.Time                  // time of the last applied entry of this term
 
+	needsEntry        bool           // an entry is needed even without commands
 	appendedAt        Position       // position of the last entry of this term
 	emptyEntryBarrier uint64         // the barrier that the next empty entry is waiting for, or zero
 	seal              *wire.LogEntry // the seal, once it is appended
 	nextReportViaPeer time.Duration
 	nextSealReport    time.Duration
 	announced         uint64 // the commit index that the followers have been sent
+
+	transfer   transfer
+	nextReview time.Duration // when to consider a transfer again
 }
 
 // overlayVersion is a key's version after the unapplied entries. seq is the sequence number of its last write.
@@ -55,6 +59,9 @@ func (l *Log) confirm() stage {
 
 // replicate begins the next barrier, and sends what the followers lack.
 func (l *Log) replicate() stage {
+	if l.continueTransfer() {
+		return (*Log).follow
+	}
 	if l.beginBarrierIfNeeded() {
 		return (*Log).confirm // this node may be a quorum by itself
 	}
@@ -69,11 +76,11 @@ func (l *Log) replicate() stage {
 	return nil
 }
 
-// appendEmptyEntryIfNeeded appends an entry without commands, after a barrier. Such an entry commits the entries of
-// earlier terms, collects the writes of release 0.4.0, or seals a closed log.
+// appendEmptyEntryIfNeeded appends an entry without commands, after a barrier. Such an entry commits or replaces the
+// entries of earlier terms, collects the writes of release 0.4.0, tests a successor, or seals a closed log.
 func (l *Log) appendEmptyEntryIfNeeded() {
 	switch {
-	case (l.Stage != view.Closed || l.seal != nil) && !l.NeedsFirstEntry() && (len(l.entries) == 0 || termOf(l.lastID()) == l.term):
+	case (l.Stage != view.Closed || l.seal != nil) && !l.NeedsFirstEntry() && !l.needsEntry && (len(l.entries) == 0 || termOf(l.lastID()) == l.term):
 		l.emptyEntryBarrier = 0
 	case l.emptyEntryBarrier == 0:
 		l.emptyEntryBarrier = l.lastBarrier + 1
@@ -130,7 +137,7 @@ func (l *Log) completeBarrier() {
 		return complete
 	})
 	if isQuorum && (all || !l.NeedsFirstEntry()) {
-		l.confirmed, l.due, l.ready.Confirmed, waits = l.barrier, 0, true, false
+		l.confirmed, l.due, l.ready.Unblocked, waits = l.barrier, 0, true, false
 	}
 	if !waits {
 		l.repairAt = 0
@@ -150,7 +157,7 @@ func (l *Log) reserveSeqs(count int, t hlc.Time) {
 // appendEntry appends the entry that was being built, and sends it to the followers once it is durable.
 func (l *Log) appendEntry() {
 	e := l.building
-	e.Needs, l.building = l.appliedInSlots(), nil
+	e.Needs, l.building, l.needsEntry = l.appliedInSlots(), nil, false
 	l.entries = append(l.entries, e)
 	l.commitAcknowledgedEntries() // a sole voter commits at once
 	l.persistEntries()

@@ -42,10 +42,12 @@ type Log struct {
 	repairAt time.Duration      // when to fetch a write that the log is waiting for; zero if there is none
 	rest     time.Duration      // this node begins no new term before this time
 	nextLook time.Duration      // this node does not look for a leader again before this time
-	wanted   bool               // a candidate with a shorter log has shown that a leader is needed
+	wanted   bool               // a resigning leader, or a candidate with a shorter log, has shown that a leader is needed
 
 	termBegan  time.Duration // when this node entered term
 	shortTerms int           // how many terms it has entered in quick succession
+	returnedAt time.Duration // when it last tried to return the leadership to the preferred region
+	returns    int           // how many such attempts it has made in quick succession
 
 	pending []*wire.LogEntry // a follower's received entries that cannot be appended yet, sorted by id
 	commit  uint64           // the highest commit index that a leader has sent
@@ -115,7 +117,7 @@ func (l *Log) header() wire.LogHeader { return wire.LogHeader{Log: l.id, Term: l
 
 // hasWork reports whether the log needs a leader even if no command is waiting.
 func (l *Log) hasWork() bool {
-	return len(l.entries) > 0 || l.Stage == view.Closed || l.NeedsFirstEntry()
+	return len(l.entries) > 0 || l.Stage == view.Closed || l.NeedsFirstEntry() || l.needsEntry
 }
 
 // isPeerUp reports whether a voter is another node that is up.

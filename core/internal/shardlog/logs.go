@@ -138,11 +138,11 @@ func (s *Logs) Advance(in Input, r *Ready) bool {
 
 // wake is the first stage.
 func (l *Log) wake() stage {
-	switch {
+	switch l.reviewLeadership(); {
 	case l.in.ReadOnly:
 		l.stepDown()
 		l.pending, l.due, l.repairAt = nil, 0, 0
-	case l.hasWork() || l.wanted || len(l.pending) > 0 || l.ackDue || l == l.open && l.in.Waiting:
+	case l.hasWork() || l.wanted || l.transfer.successor != 0 || len(l.pending) > 0 || l.ackDue || l == l.open && l.in.Waiting:
 		l.commitThrough(l.appliedInStore())
 		return (*Log).catchUp
 	default:
@@ -173,7 +173,7 @@ func (l *Log) act() stage {
 // NextWakeTime returns the time at which a log next has work, or latest if that is earlier.
 func (s *Logs) NextWakeTime(latest time.Duration) time.Duration {
 	for _, l := range s.all {
-		latest = min(latest, cmp.Or(l.due, latest), cmp.Or(l.repairAt, latest))
+		latest = min(latest, cmp.Or(l.due, latest), cmp.Or(l.repairAt, latest), cmp.Or(l.transfer.deadline, latest))
 	}
 	return latest
 }

@@ -65,5 +65,5 @@ func asMergeableBatch(first *wire.Message, last *wire.Batch, message *wire.Messa
 		return nil, false
 	}
 	return next, message.Cluster == first.Cluster && message.Epoch == first.Epoch &&
-		message.From == first.From && message.To == first.To
+		message.From == first.From && message.To == first.To && message.Route == first.Route
 }

@@ -61,7 +61,7 @@ func (s *server) observeStep(outbox *netsim.Outbox[Packet]) {
 	if len(out.Sends) > 0 {
 		r.runHooks(hooksOfSentMessages(out.Sends), o)
 	}
-	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerReturned) {
+	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerDeaf) || slices.Contains(out.Probes, core.ProbePeerReturned) {
 		s.times.peerChanged = r.world.Now()
 	}
 }

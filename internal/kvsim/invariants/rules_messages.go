@@ -66,7 +66,11 @@ var _ = messagesRules.define(rule{
 				*c = messageCounts{interval, send.Message.Epoch, resize(c.sent, len(r.servers))}
 				clear(c.sent)
 			}
-			l := &c.sent[r.serverAt(send.To)]
+			to := send.To
+			if send.Message.Route != nil && s.adopted != nil && s.adopted.MemberOf(send.Message.To) >= 0 {
+				to = s.adopted.Members[s.adopted.MemberOf(send.Message.To)].Address // rather than the relay
+			}
+			l := &c.sent[r.serverAt(to)]
 			switch b := send.Message.Body.(type) {
 			case *wire.Heartbeat:
 				l.heartbeats++
@@ -81,7 +85,7 @@ var _ = messagesRules.define(rule{
 			}
 			if l.heartbeats > 20 || l.reportRequests > 20 || l.configurations > 12 { // 2 to 3 times the usual rates under faults
 				return fmt.Errorf("%s has sent %s too many messages within a heartbeat interval (heartbeats: %d, requests for reports: %d, configurations: %d)",
-					r.names[s.index], send.To, l.heartbeats, l.reportRequests, l.configurations)
+					r.names[s.index], to, l.heartbeats, l.reportRequests, l.configurations)
 			}
 		}
 		return nil

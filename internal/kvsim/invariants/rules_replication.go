@@ -64,10 +64,10 @@ var _ = replicationRules.define(rule{
 			isWrite := func(v store.Version) bool { return v.Dot == dot }
 			if !slices.ContainsFunc(r.output.Sends, func(send core.OutgoingMessage) bool {
 				if b, ok := send.Message.Body.(*wire.LogAppend); ok {
-					return send.To == address && b.Entry != nil && slices.ContainsFunc(b.Entry.Versions, isWrite)
+					return send.Message.To == a.Life && b.Entry != nil && slices.ContainsFunc(b.Entry.Versions, isWrite)
 				}
 				batch, ok := send.Message.Body.(*wire.Batch)
-				return ok && send.To == address && batch.Replica == dot.Replica && batch.Slots.Has(o.newWrite.slot) && slices.ContainsFunc(batch.Writes, isWrite)
+				return ok && send.Message.To == a.Life && batch.Replica == dot.Replica && batch.Slots.Has(o.newWrite.slot) && slices.ContainsFunc(batch.Writes, isWrite)
 			}) {
 				return fmt.Errorf("%s wrote %s as %s but did not send it to %s, which is up and replicates the slot", r.names[s.index], o.newWrite.key, dot, address)
 			}

@@ -211,12 +211,29 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	s.leaverSilence = s.longestLeaverSilence(input.Mono - s.input.Mono)
 	s.input, r.received = input, input.Message
 	s.machine.Step(input, out)
+	s.transmitRelayed(out, outbox)
 	s.appendRecords(out, outbox)
 	s.observeStep(outbox)
 	s.applyOutput(now, out, outbox)
 	s.advancePages(now, outbox)
 	s.checkWaitingRequests()
 	s.advanceRestart(now, outbox)
+}
+
+// transmitRelayed sends a message that only travels through the server, and hides it from the rules, which concern a
+// node's own messages.
+func (s *server) transmitRelayed(out *core.Output, outbox *netsim.Outbox[Packet]) {
+	if !s.run.received.IsRelayedBy(s.life) {
+		return
+	}
+	s.run.received = nil
+	out.Sends = slices.DeleteFunc(out.Sends, func(send core.OutgoingMessage) bool {
+		relayed := send.Message.IsRelayedBy(s.life)
+		if relayed {
+			s.transmit(&send, outbox)
+		}
+		return relayed
+	})
 }
 
 // completionTimeout is how long a page waits for the writes that its values depend on.

@@ -115,7 +115,7 @@ func tryMergeBatches(waiting, next *core.OutgoingMessage) bool {
 	a, ok := first.Body.(*wire.Batch)
 	b, also := m.Body.(*wire.Batch)
 	if !ok || !also || a.Replica != b.Replica || a.To != b.From || a.Slots != b.Slots || len(a.Writes)+len(b.Writes) > maxBatchedWrites ||
-		first.Cluster != m.Cluster || first.Epoch != m.Epoch || first.From != m.From || first.To != m.To {
+		first.Cluster != m.Cluster || first.Epoch != m.Epoch || first.From != m.From || first.To != m.To || first.Route != m.Route {
 		return false
 	}
 	both, body := *first, *a

@@ -17,7 +17,7 @@ type stepChecker struct {
 }
 
 func (s *stepChecker) check() error {
-	if m := s.Received; m != nil && m.Cluster == s.Configuration.Cluster {
+	if m := s.Received; m != nil && m.Cluster == s.Configuration.Cluster && !m.IsRelayedBy(s.Incarnation) {
 		if err := s.checkReceived(m); err != nil {
 			return err
 		}
@@ -31,6 +31,9 @@ func (s *stepChecker) check() error {
 		}
 	}
 	for _, send := range s.Output.Sends {
+		if send.Message.IsRelayedBy(s.Incarnation) {
+			continue
+		}
 		if err := s.checkSent(send.Message); err != nil {
 			return err
 		}

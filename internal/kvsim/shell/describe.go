@@ -37,6 +37,9 @@ func Describe(p Packet) string {
 	if err != nil {
 		return err.Error()
 	}
+	if m.Route != nil {
+		return "relayed " + EscapeUnprintable(describeMessage(m))
+	}
 	return EscapeUnprintable(describeMessage(m))
 }
 
@@ -44,6 +47,9 @@ func Describe(p Packet) string {
 func describeMessage(m *wire.Message) string {
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
+		if h := b.Health; h != nil {
+			return fmt.Sprintf("heartbeat, applied %s, bad links %d, impairment %d", b.Have, len(h.Links), h.Impairment)
+		}
 		return "heartbeat, applied " + b.Have.String()
 	case *wire.DurabilityReport:
 		return fmt.Sprintf("durability report, applied %s, next write after %s, ready to collect %t, has tombstones %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)

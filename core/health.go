@@ -1,0 +1,139 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/internal/health"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// This file connects the health monitor to the machine (§4). There is no monitor until all members run release 0.6.0.
+
+// rebuildMonitor gives the monitor the members of a new configuration.
+func (pl *placement) rebuildMonitor() {
+	if pl.configuration.MinRelease < release.V060 {
+		return
+	}
+	members := make([]health.Member, len(pl.configuration.Members))
+	for i := range members {
+		members[i] = health.Member{
+			Life: pl.incarnationOf(i), Neighbor: !pl.isDistant(i), Sibling: pl.servedShard != nil && slices.Contains(pl.servedShard.Serving, i),
+		}
+	}
+	config := health.Config{HeartbeatInterval: pl.config.HeartbeatInterval, SuspectAfter: pl.config.SuspectAfter}
+	pl.monitor = health.New(config, pl.mono, members, pl.self, pl.monitor)
+	pl.monitor.Update(pl.mono)
+}
+
+// routeTo returns the members that relay messages to a member, or nil.
+func (pl *placement) routeTo(member int) *wire.Route {
+	if pl.monitor == nil {
+		return nil
+	}
+	return pl.monitor.Route(member)
+}
+
+// impairmentOf returns how badly a member, which may be this node, would serve requests; see health.Margin.
+func (pl *placement) impairmentOf(member int) int {
+	if pl.monitor == nil {
+		return 0
+	}
+	impairment, _ := pl.monitor.Impairment(member)
+	return impairment
+}
+
+// costOfUsing is like impairmentOf, but also counts a relay against a peer.
+func (pl *placement) costOfUsing(member int) int {
+	if pl.routeTo(member) != nil {
+		return max(pl.impairmentOf(member), health.Margin)
+	}
+	return pl.impairmentOf(member)
+}
+
+// isWorseThan reports whether requests are clearly better served by the member other.
+func (pl *placement) isWorseThan(member, other int) bool {
+	return pl.costOfUsing(member) >= pl.costOfUsing(other)+health.Margin
+}
+
+// ownHealth returns the report for this node's heartbeats, or nil.
+func (pl *placement) ownHealth() *wire.Health {
+	if pl.monitor == nil {
+		return nil
+	}
+	return pl.monitor.Report(pl.self)
+}
+
+// sendProbe sends a heartbeat or a ping. It always tries the direct link, which these messages measure.
+func (pl *placement) sendProbe(member int, body wire.Body) {
+	pl.fillAndSendMessage(new(wire.Message), member, nil, 0, body)
+	pl.relayProbe(member, body)
+}
+
+// relayProbe sends a second copy of a heartbeat or a ping, if the member has a route.
+func (pl *placement) relayProbe(member int, body wire.Body) {
+	if pl.routeTo(member) != nil {
+		pl.sendToMember(member, 0, body)
+	}
+}
+
+// relay passes on a message that travels through this node, and reports whether it is one. The message reveals nothing
+// of this node, so it does not wait for the disk.
+func (m *Machine) relay(message *wire.Message) bool {
+	if !message.IsRelayedBy(m.identity.Life) || m.configuration == nil || message.Cluster != m.configuration.Cluster {
+		return false
+	}
+	if to := m.configuration.MemberOf(message.NextHop(m.identity.Life)); to >= 0 {
+		m.probe(ProbeRelayed)
+		m.peers[to].awaited = true // if it is distant, this node must find out whether the link works
+		m.out.Sends = append(m.out.Sends, OutgoingMessage{To: m.addressOf(to), Message: new(*message)})
+	}
+	return true
+}
+
+// measureHealth passes the state of this node to the monitor, at the start of a step.
+func (m *Machine) measureHealth() {
+	if m.monitor == nil {
+		return
+	}
+	m.monitor.Measure(m.mono, uint64(m.durable), m.memory != MemoryFree)
+	if !m.readOnly && m.monitor.NeedsWrite(m.mono) {
+		m.persistReplicaState()
+	}
+	m.updateHealth()
+}
+
+// updateHealth acts on the monitor's conclusions. A member that cannot hear this node is down, whatever it sends.
+func (m *Machine) updateHealth() {
+	if m.monitor == nil {
+		return
+	}
+	if m.monitor.Update(m.mono) {
+		for _, member := range m.others {
+			if m.monitor.IsDeaf(member) && m.detector.MarkDown(member) {
+				m.probe(ProbePeerDeaf)
+				m.log("%s is down: its messages arrive, but it receives none from this node", m.addressOf(member))
+				m.failRequestsForwardedTo(m.incarnationOf(member))
+			}
+		}
+		m.raft.replaceUnfitLeader()
+	}
+	if m.hasUnannouncedHealth() && m.mono >= m.nextHealthAt {
+		m.announceHealth()
+	}
+}
+
+func (m *Machine) hasUnannouncedHealth() bool {
+	return m.monitor != nil && m.ownHealth() != m.announcedHealth
+}
+
+// announceHealth sends an early heartbeat to the neighbors that are in contact, because this node's report has changed.
+func (m *Machine) announceHealth() {
+	m.announcedHealth, m.nextHealthAt = m.ownHealth(), m.mono+m.config.HeartbeatInterval/4
+	heartbeat := m.currentHeartbeat()
+	for _, member := range m.others {
+		if !m.isDistant(member) && (m.monitor.IsInContact(member) || m.routeTo(member) != nil) {
+			m.sendProbe(member, heartbeat)
+		}
+	}
+}

@@ -1,0 +1,341 @@
+package health
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const never = time.Duration(math.MaxInt64)
+
+// An impairment says how badly a member would serve requests and lead a log. That of a slow disk is its level. With
+// several problems, the highest counts.
+const (
+	// Margin is the difference in impairment at which one member is clearly worse than another.
+	Margin = 2
+
+	indirect    = Margin         // it reaches a quorum of its shard only through relays
+	slowestDisk = 8              // with the default heartbeat interval, syncs take 8 s or more
+	lossy       = 6              // its messages get lost
+	shortMemory = lossy + Margin // it rejects writes
+)
+
+// Config holds the timeouts of a node.
+type Config struct {
+	HeartbeatInterval time.Duration
+	SuspectAfter      time.Duration
+}
+
+// Member describes a member of the cluster.
+type Member struct {
+	Life     view.IncarnationID // zero if it has not joined
+	Neighbor bool               // it exchanges regular heartbeats with this node
+	Sibling  bool               // it serves the same shard as this node, or is this node
+}
+
+// Monitor is one node's knowledge of the health of the members, which it identifies by their index in the
+// configuration. Create one with New. Its methods that take a time record inputs, and Update draws the conclusions.
+type Monitor struct {
+	config Config
+	self   int
+	peers  []peer // by member; includes this node
+
+	disk        disk
+	memoryShort bool
+	report      *wire.Health // of this node; nil if nothing is wrong
+
+	due   time.Duration // no link changes its quality before this time
+	stale bool          // the conclusions must be drawn again
+}
+
+// peer is the knowledge of one member.
+type peer struct {
+	Member
+	in       inbound
+	stopping bool
+
+	// It is in contact while its messages arrive, by any route.
+	inContact bool
+	heardAt   time.Duration
+	since     time.Duration // start of that contact, or of this node's attention
+
+	report *wire.Health       // from its last heartbeat in this contact, or nil
+	links  []wire.LinkQuality // by member: the worse direction of each link in report; nil if all are good
+	out    wire.LinkQuality   // of the link from this node, according to report
+	deaf   bool               // out is silent, although it should have heard this node by now
+
+	path       path
+	impairment int
+	changedAt  time.Duration // when impairment last crossed Margin, or the member restarted
+}
+
+// New returns a monitor that presumes that all members are healthy. It takes over what old knows about them, unless old
+// is nil.
+func New(config Config, now time.Duration, members []Member, self int, old *Monitor) *Monitor {
+	m := &Monitor{config: config, self: self, peers: make([]peer, len(members)), stale: true}
+	for i, member := range members {
+		p := &m.peers[i]
+		*p = peer{in: inbound{heardAt: now, beatAt: now}, inContact: true, heardAt: now, since: now, changedAt: now}
+		if was := old.find(member.Life); was >= 0 {
+			if *p = old.peers[was]; member.Neighbor && !p.Neighbor {
+				p.in.beatAt = max(p.in.beatAt, now)
+			}
+		}
+		p.Member = member
+	}
+	for i := range m.peers {
+		m.index(&m.peers[i])
+	}
+	if old != nil {
+		m.disk, m.memoryShort, m.report = old.disk, old.memoryShort, old.report
+	}
+	return m
+}
+
+func (m *Monitor) find(life view.IncarnationID) int {
+	if m == nil || life == 0 {
+		return -1
+	}
+	return slices.IndexFunc(m.peers, func(p peer) bool { return p.Life == life })
+}
+
+// index derives the qualities of a member's links from its report.
+func (m *Monitor) index(p *peer) {
+	if p.links, p.out = nil, wire.LinkGood; p.report == nil {
+		return
+	}
+	for _, l := range p.report.Links {
+		other := m.find(l.Peer)
+		if other == m.self {
+			p.out = l.In
+		} else if other >= 0 && p.Neighbor {
+			if p.links == nil {
+				p.links = make([]wire.LinkQuality, len(m.peers))
+			}
+			p.links[other] = max(l.In, l.Out)
+		}
+	}
+}
+
+// Hear records a message from a member. A heartbeat that arrives directly measures the link, and so does the response
+// of a member that is not a neighbor.
+func (m *Monitor) Hear(now time.Duration, member int, isDirect, isHeartbeat bool) {
+	p := &m.peers[member]
+	if p.heardAt = now; !p.inContact {
+		p.inContact, p.since, m.stale = true, now, true
+	}
+	if isDirect {
+		if p.in.hear(&m.config, now, isHeartbeat); !p.Neighbor {
+			m.Presume(now, member)
+		} else if isHeartbeat {
+			m.due = now // so that the next Update moves it, which saves a wake-up
+		}
+		m.stale = m.stale || p.in.quality == wire.LinkSilent || isHeartbeat && p.in.quality != wire.LinkGood
+	}
+}
+
+// Presume records that no response of a member is outstanding until the next heartbeat interval. Call it in each
+// interval in which a member that is not a neighbor gets no ping.
+func (m *Monitor) Presume(now time.Duration, member int) {
+	p := &m.peers[member]
+	p.heardAt, p.in.heardAt, p.in.beatAt = now, now, now+m.config.HeartbeatInterval
+}
+
+// SetReport records the report in a member's newest heartbeat, which may be nil.
+func (m *Monitor) SetReport(now time.Duration, member int, report *wire.Health) {
+	p := &m.peers[member]
+	if !isSameReport(p.report, report) {
+		p.report, m.stale = report, true
+		m.index(p)
+	}
+	// After a restart, a pause or a partition, the member needs some time to hear this node.
+	deaf := p.out == wire.LinkSilent && (p.deaf || now-p.since >= m.config.SuspectAfter)
+	p.deaf, m.stale = deaf, m.stale || deaf != p.deaf
+}
+
+func isSameReport(a, b *wire.Health) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Impairment == b.Impairment && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
+}
+
+// SetStopping records whether a member is shutting down, and so must relay no messages.
+func (m *Monitor) SetStopping(member int, stopping bool) {
+	m.peers[member].stopping, m.stale = stopping, m.stale || stopping != m.peers[member].stopping
+}
+
+// Restarted records that a member has started a new process. That explains any gap in its heartbeats.
+func (m *Monitor) Restarted(now time.Duration, member int) {
+	p := &m.peers[member]
+	p.in.gapUntil, p.in.lossyUntil, p.stopping, p.changedAt, m.stale = 0, 0, false, now, true
+}
+
+// Resume restarts all measurements, because this node was paused.
+func (m *Monitor) Resume(now time.Duration) {
+	m.disk.writtenAt = now
+	for i := range m.peers {
+		p := &m.peers[i]
+		if p.since = now; p.inContact {
+			p.heardAt = now
+		}
+		if p.in.quality != wire.LinkSilent {
+			p.in.heardAt, p.in.beatAt = now, max(p.in.beatAt, now)
+		}
+	}
+}
+
+// Measure records the state of this node's disk and memory at the start of a step.
+func (m *Monitor) Measure(now time.Duration, durable uint64, memoryShort bool) {
+	level := m.disk.level
+	m.disk.update(&m.config, now, durable)
+	m.memoryShort, m.stale = memoryShort, m.stale || level != m.disk.level || memoryShort != m.memoryShort
+}
+
+// Wrote records the positions of this node's write-ahead log at the end of a step.
+func (m *Monitor) Wrote(now time.Duration, position, durable uint64) {
+	if m.disk.position == 0 && position > durable {
+		m.disk.position, m.disk.writtenAt = position, now
+	}
+}
+
+// NeedsWrite reports whether this node should write a record, to learn whether its idle disk is still slow.
+func (m *Monitor) NeedsWrite(now time.Duration) bool {
+	return m.disk.level >= Margin && m.disk.position == 0 && m.disk.latest >= Margin && now-m.disk.confirmedAt >= m.config.SuspectAfter
+}
+
+// NextWakeTime returns the time at which Update must be called, or latest if that is earlier.
+func (m *Monitor) NextWakeTime(latest time.Duration) time.Duration { return min(latest, m.due) }
+
+// Update draws the conclusions from the inputs so far, and reports whether any may have changed.
+func (m *Monitor) Update(now time.Duration) (changed bool) {
+	if now < m.due && !m.stale {
+		return false
+	}
+	m.due = never
+	for i := range m.peers {
+		p := &m.peers[i]
+		if i == m.self || p.Life == 0 {
+			continue
+		}
+		before := p.in.quality
+		m.due = min(m.due, p.in.update(&m.config, now))
+		if m.stale = m.stale || p.in.quality != before; !p.inContact {
+			continue
+		}
+		if lostAt := p.heardAt + m.config.SuspectAfter + 1; now < lostAt {
+			m.due = min(m.due, lostAt)
+		} else {
+			p.inContact, p.report, p.deaf, m.stale = false, nil, false, true
+			m.index(p)
+		}
+	}
+	if changed, m.stale = m.stale, false; changed {
+		m.findRoutes()
+		m.updateReport()
+		m.updateImpairments(now)
+	}
+	return changed
+}
+
+func (m *Monitor) updateReport() {
+	r := &wire.Health{SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(max(m.disk.level, m.isolation()))}
+	if m.memoryShort {
+		r.Impairment = shortMemory
+	}
+	for i := range m.peers {
+		if p := &m.peers[i]; p.direct() != wire.LinkGood {
+			r.Links = append(r.Links, wire.Link{Peer: p.Life, In: p.in.quality, Out: p.out})
+		}
+	}
+	if r.Impairment == 0 && r.Links == nil {
+		r = nil
+	}
+	if !isSameReport(r, m.report) {
+		m.report = r
+	}
+}
+
+// isolation returns the impairment that this node has because of its links to its siblings. It is zero if no majority
+// is reachable at all, since no other node would then do better.
+func (m *Monitor) isolation() int {
+	var siblings, direct, clean, reachable int
+	for i := range m.peers {
+		p := &m.peers[i]
+		if !p.Sibling {
+			continue
+		}
+		if siblings++; i != m.self && (!p.inContact || p.path.quality == wire.LinkSilent) {
+			continue
+		}
+		if reachable++; p.path.quality == wire.LinkGood {
+			clean++
+		}
+		if p.direct() == wire.LinkGood {
+			direct++
+		}
+	}
+	switch {
+	case 2*direct > siblings || 2*reachable <= siblings:
+		return 0
+	case 2*clean > siblings:
+		return indirect
+	}
+	return lossy
+}
+
+func (m *Monitor) updateImpairments(now time.Duration) {
+	for i := range m.peers {
+		p, impairment := &m.peers[i], 0
+		if report := m.Report(i); report != nil {
+			impairment = int(report.Impairment)
+		}
+		if p.path.quality != wire.LinkGood || !p.inContact {
+			impairment = max(impairment, lossy)
+		}
+		if impairment >= Margin != (p.impairment >= Margin) {
+			p.changedAt = now
+		}
+		p.impairment = impairment
+	}
+}
+
+// Report returns the latest report of a member, which may be this node, or nil if it has nothing to report. The result
+// is immutable. For this node, it stays the same pointer until its content changes.
+func (m *Monitor) Report(member int) *wire.Health {
+	if member == m.self {
+		return m.report
+	}
+	return m.peers[member].report
+}
+
+// Link returns the quality of the direct link from a member, and of the one to it.
+func (m *Monitor) Link(member int) (in, out wire.LinkQuality) {
+	return m.peers[member].in.quality, m.peers[member].out
+}
+
+// Route returns the members that should relay messages to a member, or nil if they should be sent directly.
+func (m *Monitor) Route(member int) *wire.Route { return m.peers[member].path.route }
+
+// IsInContact reports whether messages of a member arrive, by any route.
+func (m *Monitor) IsInContact(member int) bool { return m.peers[member].inContact }
+
+// IsDeaf reports whether a member has said that it does not hear this node, and no relay can reach it either.
+func (m *Monitor) IsDeaf(member int) bool {
+	return m.peers[member].deaf && m.peers[member].path.quality == wire.LinkSilent
+}
+
+// Impairment returns how badly a member, which may be this node, would serve requests and lead a log. since is the time
+// at which it last became impaired or recovered.
+func (m *Monitor) Impairment(member int) (impairment int, since time.Duration) {
+	return m.peers[member].impairment, m.peers[member].changedAt
+}
+
+// HasSlowDisk reports whether the syncs of a member, which may be this node, are clearly slower than a fast disk's.
+func (m *Monitor) HasSlowDisk(member int) bool {
+	report := m.Report(member)
+	return report != nil && report.SyncLatency >= m.config.latencyOf(Margin)
+}

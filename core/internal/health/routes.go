@@ -1,0 +1,86 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// path is the best way to a member, over links that work in both directions.
+type path struct {
+	quality wire.LinkQuality // of its worst link; silent if there is no path
+	cost    int
+	route   *wire.Route // nil if it is the direct link
+}
+
+// direct returns the quality of the worse direction of the direct link to p.
+func (p *peer) direct() wire.LinkQuality { return max(p.in.quality, p.out) }
+
+// canRelay reports whether this node knows the links of p, and p will keep running.
+func (p *peer) canRelay() bool { return p.Neighbor && p.inContact && !p.stopping && p.Life != 0 }
+
+// costOf returns the cost of a link that is not silent. Any path of good links is cheaper than one lossy link.
+func (m *Monitor) costOf(quality wire.LinkQuality) int {
+	if quality == wire.LinkGood {
+		return 1
+	}
+	return len(m.peers)
+}
+
+// findRoutes runs Dijkstra's algorithm. It takes the links of a relay from the relay's report, so a member that is out of
+// contact gets a route as soon as any relay reaches it.
+func (m *Monitor) findRoutes() {
+	var relays []int
+	allGood := true
+	for i := range m.peers {
+		p := &m.peers[i]
+		p.path = path{quality: p.direct(), cost: m.costOf(p.direct())}
+		allGood = allGood && p.direct() == wire.LinkGood
+	}
+	for i := 1; i < len(m.peers) && !allGood; i++ { // each node starts elsewhere, which spreads the load of relaying
+		if member := (m.self + i) % len(m.peers); m.peers[member].canRelay() {
+			relays = append(relays, member)
+		}
+	}
+	for {
+		nearest := -1
+		for at, relay := range relays {
+			if p := &m.peers[relay].path; p.quality != wire.LinkSilent && (nearest < 0 || p.cost < m.peers[relays[nearest]].path.cost) {
+				nearest = at
+			}
+		}
+		if nearest < 0 {
+			return
+		}
+		m.extendPaths(relays[nearest])
+		relays = slices.Delete(relays, nearest, nearest+1)
+	}
+}
+
+// extendPaths improves the paths to all members that are better reached through relay.
+func (m *Monitor) extendPaths(relay int) {
+	from := &m.peers[relay]
+	var route *wire.Route
+	for i := range m.peers {
+		to, quality := &m.peers[i], wire.LinkGood
+		if from.links != nil {
+			quality = from.links[i]
+		}
+		if to.links != nil {
+			quality = max(quality, to.links[relay])
+		}
+		cost := from.path.cost + m.costOf(quality)
+		if quality == wire.LinkSilent || to.path.quality != wire.LinkSilent && to.path.cost <= cost {
+			continue
+		}
+		if route == nil {
+			var via []view.IncarnationID
+			if from.path.route != nil {
+				via = slices.Clone(from.path.route.Via)
+			}
+			route = &wire.Route{Via: append(via, from.Life)}
+		}
+		to.path = path{quality: max(from.path.quality, quality), cost: cost, route: route}
+	}
+}

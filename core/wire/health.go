@@ -1,0 +1,95 @@
+package wire
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// Health is the part of a Heartbeat in which a node reports its bad links and its own impairment (SPEC §4). It needs
+// release 0.6.0.
+type Health struct {
+	Links       []Link        // the sender's links that are not good in both directions
+	SyncLatency time.Duration // a lower bound on the time that its disk takes to sync, if that is long; otherwise zero
+	Impairment  uint8         // how badly it would serve requests and lead a log; zero if nothing is wrong
+}
+
+// Link describes the direct link between the sender of a Health and a peer.
+type Link struct {
+	Peer view.IncarnationID
+	In   LinkQuality // from the peer, as the sender measures it
+	Out  LinkQuality // to the peer, as that peer has reported it
+}
+
+// LinkQuality is the state of one direction of a link.
+type LinkQuality uint8
+
+// The qualities of a link, from best to worst.
+const (
+	LinkGood   LinkQuality = iota
+	LinkLossy              // heartbeats are lost or late
+	LinkSilent             // nothing arrives
+)
+
+func (h *Health) append(buf []byte) []byte {
+	buf = codec.AppendUint(buf, uint64(len(h.Links)))
+	for _, l := range h.Links {
+		buf = append(codec.AppendFixed64(buf, uint64(l.Peer)), byte(l.In), byte(l.Out))
+	}
+	return append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment)
+}
+
+func readHealth(r *codec.Reader) *Health {
+	h := new(Health)
+	quality := func() LinkQuality { return LinkQuality(r.UintMax(uint64(LinkSilent))) }
+	for range r.Count(incarnationBytes) {
+		h.Links = append(h.Links, Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()})
+	}
+	h.SyncLatency, h.Impairment = time.Duration(r.UintMax(math.MaxInt64)), r.Byte()
+	return h
+}
+
+// incarnationBytes is the size of an encoded incarnation id.
+const incarnationBytes = 8
+
+// Route lists the members that relay a message, in order. It is not empty, and needs release 0.6.0.
+type Route struct{ Via []view.IncarnationID }
+
+func (route *Route) append(buf []byte) []byte {
+	buf = codec.AppendUint(buf, uint64(len(route.Via)))
+	for _, id := range route.Via {
+		buf = codec.AppendFixed64(buf, uint64(id))
+	}
+	return buf
+}
+
+func readRoute(r *codec.Reader) *Route {
+	route := &Route{Via: make([]view.IncarnationID, r.Count(incarnationBytes))}
+	for i := range route.Via {
+		route.Via[i] = view.IncarnationID(r.Fixed64())
+	}
+	if len(route.Via) == 0 {
+		r.Fail()
+	}
+	return route
+}
+
+// IsRelayedBy reports whether m travels through a member. m may be nil.
+func (m *Message) IsRelayedBy(member view.IncarnationID) bool {
+	return m != nil && m.Route != nil && m.To != member && slices.Contains(m.Route.Via, member)
+}
+
+// NextHop returns the node to which a member that relays m must pass it.
+func (m *Message) NextHop(relay view.IncarnationID) view.IncarnationID {
+	next := m.To
+	for _, member := range slices.Backward(m.Route.Via) { // so that a repeated member cannot cause a loop
+		if member == relay {
+			break
+		}
+		next = member
+	}
+	return next
+}
