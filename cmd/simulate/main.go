@@ -79,6 +79,9 @@ func (f *sweepStats) Lines() string {
 		fmt.Fprintf(b, "               %s waited for an earlier write, %s read from another replica, %s were forwarded to another node\n",
 			share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	}
+	if s.Mixed > 0 {
+		fmt.Fprintf(b, "  liveness     %s of %s mixed operations had to succeed\n", formatPercent(s.MustSucceed, s.Mixed), words.Grouped(s.Mixed))
+	}
 	if s.Admin > 0 {
 		share := func(n uint64) string { return formatPercent(n, s.Admin) }
 		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, %s rejected before consensus, %s unknown or unfinished (%s more were not sent)\n",

@@ -37,7 +37,7 @@ func findMixed(name string) lab.System {
 }
 
 // swarmMixedNames are the mixed scenarios that a random choice picks from. A repeated name is picked more often.
-var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions"}
+var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions", "mixed-links", "mixed-limited"}
 
 // pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil.
 func pickMixed(seed, oneIn uint64) lab.System {

@@ -1,12 +1,15 @@
 // Package faults generates the faults of the mixed scenarios, and derives from the faults of a run what the store can
 // be required to do.
+//
+//	faults.go    the random faults
+//	minority.go  the faults of the minority that stays broken
+//	damage.go    which nodes and links the faults of a run have left intact
 package faults
 
 import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -25,8 +28,8 @@ type Shape struct {
 const milli = netsim.Millisecond
 
 // Generate returns the faults for a seed. Random faults come first. Then a random quorum of each shard is healed, and
-// the other nodes stay broken.
-func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
+// the other nodes, which are returned as minority, stay broken.
+func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority netsim.NodeSet) {
 	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
 	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
@@ -59,24 +62,24 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule) {
 		}
 		schedule = append(schedule, netsim.Fault{Kind: netsim.Wipe, Nodes: node, At: at, For: draw.Between(100*milli, netsim.Second)})
 	}
-	if len(s.Regions) > 0 { // a whole region fails
-		f := outage(&draw, s, 0, lastBurst, s.Heals-lastBurst)
-		if f.Nodes = s.Regions[draw.Below(uint64(len(s.Regions)))]; f.Kind == netsim.Isolate {
-			f.Peers = all &^ f.Nodes
-		}
-		return append(schedule, f)
+	if bursts := seed.Stream("faults in bursts"); bursts.Below(3) == 0 {
+		schedule = append(schedule, burstFaults(&bursts, s, lastBurst)...)
 	}
-	first := 0
-	for _, size := range s.ShardSizes {
-		offset := int(draw.Below(uint64(size)))
-		if first == 0 && rotates {
-			offset = 1
+	outages, minority := breakMinority(seed, &draw, s, lastBurst, rotates)
+	return append(schedule, outages...), minority
+}
+
+// burstFaults crashes a node, or cuts a link in one or both directions, in the middle of a few bursts before end.
+func burstFaults(draw *netsim.Stream, s Shape, end netsim.Time) (schedule netsim.Schedule) {
+	for range 1 + draw.Below(3) {
+		one := netsim.NodeID(draw.Below(uint64(s.Nodes)))
+		f := netsim.Fault{Kind: []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Block, netsim.Isolate}[draw.Below(4)], Nodes: netsim.Nodes(one)}
+		if f.Kind == netsim.Block || f.Kind == netsim.Isolate {
+			f.Peers = pickNode(draw, netsim.FirstNodes(s.Nodes)&^f.Nodes)
 		}
-		for i := range (size - 1) / 2 { // the largest minority
-			node, at := netsim.NodeID(first+(offset+i)%size), lastBurst-draw.Between(0, 20*milli)
-			schedule = append(schedule, outage(&draw, s, node, at, s.Heals-at))
-		}
-		first += size
+		f.At = s.From + s.Round*netsim.Time(draw.Below(uint64((end-s.From)/s.Round))) + draw.Between(0, 40*milli)
+		f.For = min(draw.Between(20*milli, 3*s.Round), s.To-f.At)
+		schedule = append(schedule, f)
 	}
 	return schedule
 }
@@ -131,46 +134,4 @@ func outage(draw *netsim.Stream, s Shape, node netsim.NodeID, at, length netsim.
 		f.Peers = netsim.FirstNodes(s.Nodes) &^ f.Nodes
 	}
 	return f
-}
-
-// Broken returns the nodes that were out of the cluster for the whole of a period. steady is false if any other fault
-// had an effect in that period.
-func Broken(reports []netsim.FaultReport, nodes int, from, to netsim.Time) (broken netsim.NodeSet, steady bool) {
-	for i := range reports {
-		f := &reports[i]
-		ended := f.Ended + clockError(f) // hybrid clocks stay ahead until the true time has caught up
-		switch kind := f.Effect.Kind; {
-		case f.Touched == 0 || f.Began > to || ended < from && kind != netsim.Kill:
-		case f.Began > from || f.Ended < to && kind != netsim.Kill:
-			return 0, false
-		case kind == netsim.Crash || kind == netsim.Pause || kind == netsim.Kill || kind == netsim.Wipe,
-			kind == netsim.Isolate && (f.Effect.Peers == 0 || f.Effect.Nodes|f.Effect.Peers == netsim.FirstNodes(nodes)):
-			broken |= f.Effect.Nodes
-		default:
-			return 0, false
-		}
-	}
-	return broken, true
-}
-
-// ClockErrors returns the periods in which a wall clock was wrong.
-func ClockErrors(reports []netsim.FaultReport) (errors []oracle.ClockError) {
-	for i := range reports {
-		if f := &reports[i]; clockError(f) > 0 {
-			errors = append(errors, oracle.ClockError{From: f.Began.Duration(), To: f.Ended.Duration(), Amount: clockError(f).Duration()})
-		}
-	}
-	return errors
-}
-
-// clockError returns the most by which a fault has made a clock wrong.
-func clockError(f *netsim.FaultReport) netsim.Time {
-	switch f.Effect.Kind {
-	case netsim.Skew, netsim.Jump:
-		return max(f.Effect.Amount, -f.Effect.Amount)
-	case netsim.Freeze:
-		return f.Ended - f.Began
-	default:
-		return 0
-	}
 }

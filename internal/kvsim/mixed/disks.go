@@ -165,11 +165,11 @@ func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []caus
 	})
 }
 
-// noteDisksAtTransactions extends r.disksAtCall for the calls that the most recent simulator event has made.
-func (r *run) noteDisksAtTransactions() {
+// noteDisksAtCalls extends r.disksAtCall for the calls that the most recent simulator event has made.
+func (r *run) noteDisksAtCalls() {
 	for i := len(r.disksAtCall); i < len(r.log.Calls); i++ {
 		var disks []causal.Coverage
-		if len(r.log.Calls[i].Changes) > 1 {
+		if len(r.log.Calls[i].Changes) > 1 || r.log.Attempts[i].Request.Tokens != "" {
 			for _, d := range r.disks {
 				disks = append(disks, d.applied.Clone())
 			}
@@ -178,9 +178,40 @@ func (r *run) noteDisksAtTransactions() {
 	}
 }
 
+// tokenNeedsBrokenNodes reports whether the token of call i depends on a write in the shard of one of its keys that no
+// node had, except broken ones. With a quorum, all writes of the shard logs are available.
+func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool) bool {
+	attempt, l := &r.log.Attempts[i], r.layoutAt(netsim.Time(r.log.Calls[i].Returned))
+	var needed causal.Context
+	_, _, _ = l.Tokens.Merge(&needed, attempt.Request.Tokens, nil, nil) // the tokens are from this cluster
+	isMissing := func(dot causal.Dot, slot shard.Slot) bool {
+		for node, disk := range r.disksAtCall[i] {
+			if !broken.Has(r.hostOf(node)) && disk.At(slot).Covers(dot) {
+				return false
+			}
+		}
+		return true
+	}
+	for _, dot := range needed.Vector {
+		a := l.Assignment(dot.Replica)
+		if a == nil || a.Life == 0 && hasQuorum { // all owners have the writes of a retired replica id
+			continue
+		}
+		for _, key := range keysOf(&r.log.Calls[i]) {
+			if slot := shard.SlotOf(key); a.Slots.Has(slot) && isMissing(dot, slot) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // readsDependencyOnBrokenNodes reports whether call i is a transaction that reads a key whose value may depend on a
 // write which only broken nodes have. Its own writes inherit that dependency, as if it had been in the request's token.
 func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
+	if len(r.log.Calls[i].Changes) < 2 {
+		return false
+	}
 	var onBroken, onOthers, needed causal.Context
 	for node, disk := range r.disksAtCall[i] {
 		of := &onOthers

@@ -5,28 +5,23 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-const (
-	// recoveryTime is how long a quorum must have been up before operations are required to succeed. It is several times
-	// as long as any timeout of the nodes.
-	recoveryTime = 5 * second
-	// takeoverTime is how long a quorum must have been reachable before a request for the history checker to assume
-	// that the request had a quorum (see oracle.Call.QuorumUp).
-	takeoverTime = 3 * second
-)
+// recoveryTime is how long a quorum must have been up before operations are required to succeed. It is several times as
+// long as any timeout of the nodes.
+const recoveryTime = 5 * second
 
 // liveness is the rule that an operation succeeds if the nodes that it needs are up.
 var liveness = oracle.Rule{
 	Name:        "liveness.quorum_suffices",
-	Description: "an operation with a timeout of 4 s succeeds if a quorum of each shard has been undisturbed for 5 s",
+	Description: "an operation with a timeout of 4 s succeeds if its node and a quorum of each shard that it needs have been connected and undisturbed for 5 s, whatever happens to the other nodes",
 }
 
 // Rules returns the correctness rules that are checked in every simulated run.
@@ -35,90 +30,130 @@ func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
 // Exemptions returns the cases in which the rules returned by Rules are not enforced.
 func Exemptions() []oracle.Rule {
 	return append(oracle.Exemptions(), oracle.Rule{
-		Name:        "needs-a-broken-node",
-		Description: "while a node is down, a request with a token or with a write concern that requires it need not succeed, nor a transaction between shards that reads a dependency on a write which only that node has",
+		Name: "needs-a-broken-node",
+		Description: "while a node is broken, a watch need not succeed, nor a request whose write concern requires that node, or that depends on a write which only that node has; " +
+			"nor a write that cannot be retried, if the fault is less than 5 s old or hard to detect",
 	})
 }
 
-// hasSteadyQuorum reports whether node and a majority of each shard were connected and free of faults for the whole
-// period between from and to. broken is the set of nodes that were not.
-func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
+// callsByOperation returns the indexes of the calls of each operation in r.plan.
+func (r *run) callsByOperation() [][]int {
+	calls := make([][]int, len(r.plan))
+	for i := range r.log.Attempts {
+		operation := r.log.Attempts[i].Operation
+		calls[operation] = append(calls[operation], i)
+	}
+	return calls
+}
+
+// checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
+func (r *run) checkLiveness() *oracle.Violation {
+	for operation, calls := range r.callsByOperation() {
+		if calls == nil && operation >= r.planned {
+			return &oracle.Violation{Rule: liveness.Name, Call: len(r.log.Calls) - 1, Undecided: true, Explanation: "the run ended before all final reads were sent"}
+		}
+		if calls == nil {
+			continue
+		}
+		last := calls[len(calls)-1]
+		call, node := &r.log.Calls[last], r.cast.Names[r.log.Attempts[calls[0]].Node]
+		isDegraded := call.Final && r.plan[operation].Request.(workload.Request).Kind == workload.Snapshot && (call.Torn || !call.Barrier)
+		switch {
+		case call.Status == oracle.OK && !isDegraded, call.Status == oracle.Failed, call.Status == oracle.Reused:
+		case call.Final && r.isPatient(operation): // this follows from the faults alone, since a broken store may not have a quorum by its own account
+			return &oracle.Violation{Rule: liveness.Name, Call: last, Undecided: len(r.losses) > 1 || r.world.Killed() != 0, Explanation: fmt.Sprintf(
+				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, node, len(r.losses), r.world.Killed().Len())}
+		case r.mustSucceed(calls):
+			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
+				"%s did not succeed at %s, although that node and the quorums that it needed had been up and connected for %v", call.Name, node, recoveryTime)}
+		}
+	}
+	return nil
+}
+
+// isPatient reports whether the client of an operation waits and retries for long enough to require its success.
+func (r *run) isPatient(operation int) bool {
+	return r.plan[operation].Timeout >= workload.LongTimeout && !r.plan[operation].Request.(workload.Request).Once
+}
+
+// mustSucceed reports whether the operation that consists of calls had to succeed. The faults decide which nodes were
+// up, never the nodes' opinions of each other.
+func (r *run) mustSucceed(calls []int) bool {
+	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
+	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
 	l := r.layoutAt(to)
-	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
-	if !up || l.Configuration == nil || broken.Has(r.hostOf(node)) || r.adopters(l, from)&^broken == 0 {
-		return broken, false
+	if !r.isPatient(first.Operation) || l.Configuration == nil {
+		return false
 	}
-	if at := l.MemberAt(r.cast.Names[node]); at < 0 || l.Members[at].Life == 0 || r.isDestroyed(&l.Members[at], to) {
-		return broken, false // the node has yet to rejoin
+	damage := faults.DamageDuring(r.faults, r.Nodes, from, to)
+	if damage.Surprising && !r.canRetry(last) || !damage.None() && r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch {
+		return false
 	}
-	connected := func(members []int) bool { return r.isMajorityUp(members, broken, to) }
-	for i := range l.Shards {
-		up = up && connected(l.Shards[i].Serving)
+	// A change of owners disturbs their shards like a fault. The bootstrap needs no time to recover from.
+	adopters, keys := r.adopters(l, from), []string(nil)
+	if l.Epoch == r.layouts[0].Epoch {
+		adopters, keys = r.adopters(l, first.At), r.neededKeys(last)
 	}
-	// After a change of owners, the former ones are a quorum of the shard too, until they have sealed its log. Even
-	// then, its last entry may be only on those that committed it.
-	for _, log := range l.Logs {
-		isUp := func(voter int) bool { return connected([]int{l.MemberOf(log.Voters[voter])}) }
-		if log.Fixed {
-			up = up && !l.IsQuorum(&log, func(voter int) bool { return !isUp(voter) })
-		} else if log.Stage == view.Closed {
-			up = up && l.IsQuorum(&log, isUp) && r.canRecordSeal(l.Configuration, broken, to)
+	contacted := calls[:1]
+	if damage.Surprising { // the first node may need longer than one attempt, after which the client tries the next
+		contacted = calls
+	}
+	return damage.Tolerable(func(broken netsim.NodeSet) bool {
+		isDown := func(call int) bool { return !r.isMemberUp(r.log.Attempts[call].Node, broken, to) }
+		if adopters&^broken == 0 || slices.ContainsFunc(contacted, isDown) {
+			return false
 		}
-	}
-	return broken, up
+		if !r.hasQuorums(keys, broken, to) {
+			return keys != nil && r.isReadableWithoutQuorum(last, keys, broken)
+		}
+		return damage.None() || !r.concernNeedsBrokenNodes(last, broken) && !r.tokenNeedsBrokenNodes(last, broken, true) && !r.readsDependencyOnBrokenNodes(last, broken)
+	})
 }
 
-// canRecordSeal reports whether the configuration log should have a quorum. In a cluster of up to consensus.MaxVoters
-// members, every node that has its original disk or serves a shard again should vote, so a majority of them suffices.
-// In a larger cluster, a majority of the actual voters must be up.
-func (r *run) canRecordSeal(c *view.Configuration, broken netsim.NodeSet, at netsim.Time) bool {
-	if len(c.Members) > consensus.MaxVoters {
-		return r.isMajorityOfVotersUp(c, broken, at)
+// isReadableWithoutQuorum reports whether call i is a GET that an intact replica can serve alone, because it has all
+// writes in the token, and none of them can belong to an unfinished transaction. keys is the result of neededKeys.
+func (r *run) isReadableWithoutQuorum(i int, keys []string, broken netsim.NodeSet) bool {
+	request, at := r.log.Attempts[i].Request, netsim.Time(r.log.Calls[i].Returned)
+	if request.Op != wire.OpGet || request.Tokens != "" && len(keys) > 1 {
+		return false
 	}
-	count := 0
-	for i, m := range c.Members {
-		serves := m.Shard != 0 && slices.Contains(c.Shard(m.Shard).Serving, i)
-		if (serves || r.layouts[0].MemberOf(m.Life) >= 0) && r.isMajorityUp([]int{i}, broken, at) {
-			count++
-		}
-	}
-	return 2*count > len(c.Members)
+	l := r.layoutAt(at)
+	isUp := func(m int) bool { return r.isMajorityUp([]int{m}, broken, at) }
+	return slices.ContainsFunc(l.Shard(l.Layout.Owner(shard.SlotOf(request.Key))).Serving, isUp) && !r.tokenNeedsBrokenNodes(i, broken, false)
 }
 
-// isMajorityOfVotersUp reports whether a majority of the configuration log's voters was up at the given time. It uses
-// the newest voters known to a node that is not broken, since the other nodes cannot act on a later change.
-func (r *run) isMajorityOfVotersUp(c *view.Configuration, broken netsim.NodeSet, at netsim.Time) bool {
-	var newest timedVoters
-	for node, history := range r.voters {
-		for _, v := range history {
-			if v.since <= at && v.applied >= newest.applied && !broken.Has(r.hostOf(node)) {
-				newest = v
-			}
-		}
-	}
-	count := 0
-	for _, id := range newest.ids {
-		if member := c.MemberOf(view.IncarnationID(id)); member >= 0 && r.isMajorityUp([]int{member}, broken, at) {
-			count++
-		}
-	}
-	return 2*count > len(newest.ids)
+// canRetry reports whether the client would repeat call i if it reached a node that was just failing. It does not repeat
+// a write without an idempotency key, or with an old one, nor a plain write whose write concern was not met.
+func (r *run) canRetry(i int) bool {
+	call := &r.log.Calls[i]
+	return call.Changes == nil ||
+		call.ID != "" && r.log.FirstAttempt(call).Name == call.Name && (call.IsCommand() || r.log.Attempts[i].Request.Copies == core.CopiesOne)
 }
 
-// isDestroyed reports whether the disk of m had been destroyed by the given time.
-func (r *run) isDestroyed(m *view.Member, at netsim.Time) bool {
-	return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= at && x.incarnation == m.Life })
-}
-
-// isMajorityUp reports whether more than half of members were neither broken nor destroyed at the given time.
-func (r *run) isMajorityUp(members []int, broken netsim.NodeSet, at netsim.Time) bool {
-	l, count := r.layoutAt(at), 0
-	for _, m := range members {
-		if member := &l.Members[m]; !r.isDestroyed(member, at) && !broken.Has(r.hostOf(slices.Index(r.cast.Names, member.Address))) {
-			count++
+// neededKeys returns the keys whose shards call i needs, or nil for all shards. Besides its own keys, those are the
+// smallest key of each transaction that may have locked one of them.
+func (r *run) neededKeys(i int) []string {
+	if r.log.Attempts[i].Request.Op == wire.OpList { // it may visit every shard
+		return nil
+	}
+	own := keysOf(&r.log.Calls[i])
+	keys := slices.Clone(own)
+	for j := range r.log.Calls {
+		other := &r.log.Calls[j]
+		if len(other.Changes) > 1 && other.Invoked < r.log.Calls[i].Returned && slices.ContainsFunc(other.Changes, func(c oracle.Change) bool { return slices.Contains(own, c.Key) }) {
+			keys = append(keys, slices.Min(keysOf(other)))
 		}
 	}
-	return 2*count > len(members)
+	return keys
+}
+
+// keysOf returns the keys that a call reads or writes.
+func keysOf(call *oracle.Call) []string {
+	keys := slices.Clone(call.Keys)
+	for _, c := range call.Changes {
+		keys = append(keys, c.Key)
+	}
+	return keys
 }
 
 // inRegionOf returns those of members that are in the same region as node.
@@ -132,51 +167,15 @@ func (r *run) inRegionOf(node int, c *view.Configuration, members []int) []int {
 // quorum, a write concern also counts the replicas that are still copying their shard.
 func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
 	a, call := &r.log.Attempts[i], &r.log.Calls[i]
-	if a.Request.Copies == core.CopiesOne || a.Request.Copies == core.CopiesAll {
-		return a.Request.Copies == core.CopiesAll
-	}
 	l := r.layoutAt(netsim.Time(call.Returned))
-	return call.Status == oracle.Unconfirmed && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool {
+	return a.Request.Copies != core.CopiesOne && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool {
 		replicas := l.Shard(l.Layout.Owner(shard.SlotOf(c.Key))).Members
+		if a.Request.Copies == core.CopiesAll {
+			return slices.ContainsFunc(replicas, func(m int) bool { return !r.isMajorityUp([]int{m}, broken, netsim.Time(call.Returned)) })
+		}
 		if local := r.inRegionOf(a.Node, l.Configuration, replicas); a.Request.Copies == core.CopiesLocal && len(local) > 0 {
 			replicas = local
 		}
-		return !r.isMajorityUp(replicas, broken, netsim.Time(call.Returned))
+		return call.Status.Definite() && !r.isMajorityUp(replicas, broken, netsim.Time(call.Returned))
 	})
-}
-
-// checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
-func (r *run) checkLiveness() *oracle.Violation {
-	first, last := make([]*workload.Attempt, len(r.plan)), make([]int, len(r.plan))
-	for i := range r.log.Attempts {
-		a := &r.log.Attempts[i]
-		if last[a.Operation] = i; first[a.Operation] == nil {
-			first[a.Operation] = a
-		}
-	}
-	for operation, a := range first {
-		if a == nil && operation >= r.planned {
-			return &oracle.Violation{Rule: liveness.Name, Call: len(r.log.Calls) - 1, Undecided: true, Explanation: "the run ended before all final reads were sent"}
-		}
-		if a == nil || r.plan[operation].Timeout < workload.LongTimeout || r.plan[operation].Request.(workload.Request).Once {
-			continue
-		}
-		call := &r.log.Calls[last[operation]]
-		isDegraded := call.Final && r.plan[operation].Request.(workload.Request).Kind == workload.Snapshot && (call.Torn || !call.Barrier)
-		if call.Status == oracle.OK && !isDegraded || call.Status == oracle.Failed || call.Status == oracle.Reused {
-			continue
-		}
-		broken, up := r.hasSteadyQuorum(a.Node, a.At-recoveryTime, netsim.Time(call.Returned))
-		if call.Final { // this follows from the faults alone, since a broken store may not have a quorum by its own account
-			return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Undecided: len(r.losses) > 1 || r.world.Killed() != 0, Explanation: fmt.Sprintf(
-				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, r.cast.Names[a.Node], len(r.losses), r.world.Killed().Len())}
-		}
-		// The request may fail if its causal token refers to a write that only an unavailable node has.
-		if !up || broken != 0 && (a.Request.Tokens != "" || r.concernNeedsBrokenNodes(last[operation], broken) || r.readsDependencyOnBrokenNodes(last[operation], broken)) {
-			continue
-		}
-		return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
-			"%s did not succeed at %s, although a quorum of each shard had been up for %v", call.Name, r.cast.Names[a.Node], recoveryTime)}
-	}
-	return nil
 }

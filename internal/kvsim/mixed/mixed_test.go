@@ -9,7 +9,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
-	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -102,22 +101,6 @@ func TestDiscardedDataIsReported(t *testing.T) {
 	}
 }
 
-// TestFiveOwners checks that the outage at the end of a run leaves a bare majority of a shard with five owners.
-func TestFiveOwners(t *testing.T) {
-	s, _ := find("mixed-five")
-	for seed := range uint64(20) {
-		var down netsim.NodeSet
-		for _, f := range s.Draw(seed).Faults {
-			if f.At+f.For == outageEnd {
-				down |= f.Nodes
-			}
-		}
-		if down.Len() != 2 {
-			t.Errorf("seed %d: %d nodes stay down, want 2", seed, down.Len())
-		}
-	}
-}
-
 // TestMisleadingCapsules checks that a capsule which cannot be checked neither passes nor blames the store.
 func TestMisleadingCapsules(t *testing.T) {
 	for _, c := range []struct{ faults, operations, want string }{
@@ -185,6 +168,42 @@ func TestSnapshotAndLocalWrite(t *testing.T) {
 	for _, want := range []string{"A-0, w=local, no token -> ok, n0 was absent", "snapshot, no token -> ok, n0 = 1", "snapshot, no token -> ok, stale, n0 = 1"} {
 		if r.Verdict != lab.Holds || !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool { return strings.Contains(e.Text, want) }) {
 			t.Errorf("got %v, want a pass with %q in the trace %+v", r.Verdict, want, r.Story)
+		}
+	}
+}
+
+// TestRequiredOperations checks which operations must succeed under various faults.
+func TestRequiredOperations(t *testing.T) {
+	const (
+		command   = "at 10s A-0 n2 write n0 add 1 within 4s id=A-0"
+		withoutID = "at 10s A-0 n2 write n0 put 10000000000000 within 4s"
+		read      = "at 10s A-0 n2 read n0 within 4s"
+		// The session writes at n3, and then reads at n2.
+		session = "at 3s A-0 n3 write n0 put 10000000000000 within 1s\nat 10s A-1 n2 read n0 within 4s"
+	)
+	for _, c := range []struct {
+		faults, operations string
+		want               uint64
+	}{
+		{"", "at 1s A-0 n2 write n0 add 1 within 4s id=A-0", 1},
+		{"", "at 10s A-0 n2 write n0 add 1 within 3s id=A-0", 0},
+		{"at 2s for 18s block n2,n3 -> n1", command, 1},
+		{"at 2s for 18s block n2 -> n1", command, 1},
+		{"at 2s for 18s block n1,n3 -> n2", command, 0},
+		{"at 2s for 18s slow-sync 500ms n1", withoutID, 1},
+		{"at 2s for 18s slow-sync 500ms n1\nat 6s for 1s crash n3", command, 0},
+		{"at 2s for 18s slow-sync 500ms n1\nat 3s for 1s crash n3", command, 1},
+		{"at 9s for 5s crash n1", command, 1},
+		{"at 9s for 5s crash n1", withoutID, 0},
+		{"at 2s for 18s loss 1/5 n1 -> n2", withoutID, 0},
+		{"at 2s for 18s duplicate 1/2 all", withoutID, 1},
+		{"at 2s for 18s crash n1,n3", command, 0},
+		{"at 2s for 18s crash n1,n3", read, 1},
+		{"at 2s for 18s isolate n3 from n1,n2", session, 0},
+		{"at 4s for 16s isolate n3 from n1,n2", session, 1},
+	} {
+		if r := replay(t, c.faults, c.operations); shell.StatsOf(&r).MustSucceed != c.want {
+			t.Errorf("%q %q: %d operations must succeed, want %d", c.faults, c.operations, shell.StatsOf(&r).MustSucceed, c.want)
 		}
 	}
 }

@@ -33,7 +33,7 @@ type run struct {
 	layouts     []timedConfiguration // in time order
 	voters      [][]timedVoters      // by node, in time order
 	disks       []diskSummary        // by node
-	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction was sent
+	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction or a token was sent
 	losses      []diskLoss
 	nodeChecks
 	discarder string // a node that has concluded that its disk lost synced data, which no generated fault causes
@@ -195,7 +195,7 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
 	}
 	r.logs.Sync(w)
 	r.noteLosses()
-	r.noteDisksAtTransactions()
+	r.noteDisksAtCalls()
 	return nil
 }
 
@@ -222,8 +222,7 @@ func (r *run) check(violation error) *lab.Failure {
 	}
 	for i := range r.log.Calls {
 		call := &r.log.Calls[i]
-		_, call.QuorumUp = r.hasSteadyQuorum(r.log.Attempts[i].Node, netsim.Time(call.Invoked)-takeoverTime, netsim.Time(call.Returned))
-		call.LostAt = r.lostAt(i).Duration()
+		call.QuorumUp, call.LostAt = r.hadQuorum(i), r.lostAt(i).Duration()
 	}
 	r.log.ClockErrors = faults.ClockErrors(r.faults)
 	v := oracle.Check(&r.log.History)
@@ -251,12 +250,22 @@ func (r *run) check(violation error) *lab.Failure {
 // stats counts the calls of a run by their outcome. Each retry counts as an operation.
 func (r *run) stats(result *lab.Result) (s shell.Stats) {
 	s.CountFaults(r.faults)
+	for _, calls := range r.callsByOperation()[:r.planned] {
+		if calls == nil {
+			continue
+		}
+		if s.Mixed++; r.mustSucceed(calls) {
+			s.MustSucceed++
+		}
+	}
+	result.Tally.Count("mixed operations", s.Mixed)
+	result.Tally.Count("mixed operations that had to succeed", s.MustSucceed)
 	for i := range r.log.Calls {
 		c := &r.log.Calls[i]
 		if c.Final {
 			continue
 		}
-		if broken, steady := faults.Broken(r.faults, r.Nodes, netsim.Time(c.Invoked), netsim.Time(c.Returned)); broken != 0 || !steady {
+		if out, only := faults.Outages(r.faults, r.Nodes, netsim.Time(c.Invoked), netsim.Time(c.Returned)); out != 0 || !only {
 			s.Overlapping++
 		}
 		switch s.Operations++; {

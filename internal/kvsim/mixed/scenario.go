@@ -8,6 +8,7 @@
 //	run.go       running a case
 //	disks.go     which writes were on destroyed disks only
 //	nodes.go     the checks of the nodes' state, and of their shard logs
+//	quorum.go    whether the nodes that were up formed quorums
 //	liveness.go  which operations had to succeed
 //	trace.go     the failure trace
 package mixed
@@ -89,15 +90,13 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	if s.Nodes > netsim.MaxNodes {
 		unshared = unsharedHosts
 	}
-	schedule := faults.Generate(netsim.Seed(seed), faults.Shape{
+	schedule, minority := faults.Generate(netsim.Seed(seed), faults.Shape{
 		Nodes: min(s.Nodes, netsim.MaxNodes), Unshared: unshared, ShardSizes: s.shardSizes(unshared), Regions: s.regions(),
 		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
 	})
-	shape := workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Local: s.Regions > 0 || s.Nodes > 6}
-	for _, f := range schedule {
-		if f.At+f.For == outageEnd {
-			shape.Failing |= f.Nodes
-		}
+	shape := workload.Shape{
+		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Heals: outageEnd,
+		Failing: minority, Local: s.Regions > 0 || s.Nodes > 6,
 	}
 	end := runEnd + netsim.Time(s.Nodes/10)*second // each node gets a final read
 	return lab.Case{

@@ -18,6 +18,10 @@ type Stats struct {
 	Forwarded   uint64 // forwarded to an owner, with any outcome
 	Overlapping uint64 // in flight during a fault that had an effect
 
+	// Operations of the mixed scenarios. Here an operation counts once, however often it is retried.
+	Mixed       uint64 // sent
+	MustSucceed uint64 // whose failure would violate the liveness rule
+
 	// Admin requests. The fields AdminDone to AdminUnknown add up to Admin.
 	Admin         uint64 // sent
 	AdminDone     uint64 // took effect, or was already in effect
@@ -46,6 +50,8 @@ func (s *Stats) Add(o Stats) {
 	s.Unanswered += o.Unanswered
 	s.Forwarded += o.Forwarded
 	s.Overlapping += o.Overlapping
+	s.Mixed += o.Mixed
+	s.MustSucceed += o.MustSucceed
 	s.Admin += o.Admin
 	s.AdminDone += o.AdminDone
 	s.AdminDeclined += o.AdminDeclined

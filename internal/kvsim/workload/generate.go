@@ -19,7 +19,8 @@ const (
 	// LongTimeout is the longest timeout of an operation. Liveness is required of the operations that have it.
 	LongTimeout = 4 * netsim.Second
 
-	maxTTL = 3 // seconds
+	maxTTL             = 3 // seconds
+	maxTransactionKeys = 3
 )
 
 // Shape says when and where the operations are sent.
@@ -28,7 +29,8 @@ type Shape struct {
 	From, To netsim.Time    // the period of the random operations
 	Round    netsim.Time    // the time between two bursts of them
 	Probe    netsim.Time    // when each client sends a few more in fresh sessions, to check liveness
-	Failing  netsim.NodeSet // the nodes that faults take out at the start of the last round
+	Heals    netsim.Time    // bursts continue from Probe until then
+	Failing  netsim.NodeSet // the nodes that are broken from the start of the last round until Heals
 
 	Local bool // some writes use w=local
 }
@@ -45,13 +47,14 @@ type generator struct {
 
 	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends netsim.Ratio
 
+	keys            []string // that operations may write
 	reverses        bool
 	puts, additions map[string]int // by key
 }
 
 // Generate returns the operations for a seed, sorted by client and then by time.
 func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
-	g := generator{Stream: seed.Stream("workload"), Shape: shape, puts: make(map[string]int), additions: make(map[string]int)}
+	g := generator{Stream: seed.Stream("workload"), Shape: shape, keys: Keys(), puts: make(map[string]int), additions: make(map[string]int)}
 	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
 	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
 	g.reverses, g.windows = g.Below(4) == 0, g.drawPercentage(0, 0, 0, 30, 90)
@@ -102,7 +105,50 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	if g.Below(3) == 0 { // not always, because their barriers spread writes, which hides other bugs
 		g.addSnapshots()
 	}
-	return slices.Concat(g.plan[:]...)
+	g.Stream = seed.Stream("operations during the outage")
+	g.addOutageRounds()
+	plan := slices.Concat(g.plan[:]...)
+	extendTimeouts(seed.Stream("timeouts"), plan)
+	return plan
+}
+
+// addOutageRounds adds bursts of operations while a minority is broken, in the clients' own sessions. They spare the keys
+// that the last round before the outage has written, as far as possible, because later writes would hide its mistakes.
+func (g *generator) addOutageRounds() {
+	lastRound := g.From + ((g.To-g.From)/g.Round-1)*g.Round
+	for _, o := range slices.Concat(g.plan[:]...) {
+		for _, c := range o.Request.(Request).Changes {
+			if o.At >= lastRound && o.At < g.To && len(g.keys) > maxTransactionKeys {
+				g.keys = slices.DeleteFunc(g.keys, func(key string) bool { return key == c.Key })
+			}
+		}
+	}
+	for start := g.Probe + g.Round; start+g.Round/2 < g.Heals; start += g.Round / 2 {
+		key := pick(g, g.keys...)
+		for client := range Clients {
+			o := lab.Operation{Client: client, At: start + g.Between(0, g.Round/4), Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}
+			for g.Failing.Has(netsim.NodeID(o.Node)) && g.Below(4) > 0 {
+				o.Node = int(g.Below(uint64(g.Nodes)))
+			}
+			count := 1 + g.Below(3)
+			if g.Failing.Has(netsim.NodeID(o.Node)) { // the client must not be stuck there for the whole outage
+				count, o.Timeout = 1, g.Between(50*netsim.Millisecond, g.Round)
+			}
+			for range count {
+				g.addOperation(o, pick(g, key, pick(g, g.keys...)), g.Below(16) == 0)
+			}
+		}
+	}
+}
+
+// extendTimeouts gives LongTimeout to most operations that would wait for a second or more anyway, so that they can be
+// required to succeed. The shorter timeouts, which cause most unknown outcomes, stay.
+func extendTimeouts(draw netsim.Stream, plan []lab.Operation) {
+	for i := range plan {
+		if o := &plan[i]; o.Timeout >= netsim.Second && !o.Request.(Request).Once && draw.Below(8) > 0 {
+			o.Timeout = LongTimeout
+		}
+	}
 }
 
 // addSnapshots lets the operator take snapshots during each burst of operations. The other clients take them instead of
@@ -261,8 +307,8 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 // severalKeys returns key and one or two others.
 func (g *generator) severalKeys(key string) []string {
 	keys := []string{key}
-	for size := 2 + int(g.Below(2)); len(keys) < size; {
-		if other := pick(g, Keys()...); !slices.Contains(keys, other) {
+	for size := 2 + int(g.Below(maxTransactionKeys-1)); len(keys) < size; {
+		if other := pick(g, g.keys...); !slices.Contains(keys, other) {
 			keys = append(keys, other)
 		}
 	}

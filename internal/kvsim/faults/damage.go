@@ -1,0 +1,169 @@
+package faults
+
+import (
+	"math/bits"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+const (
+	// A fault that delays messages or syncs by at most harmlessDelay is within the range of the simulated hardware,
+	// unless such faults add up to more than twice as much.
+	harmlessDelay = 25 * milli
+	// slowSync is the least delay of syncs that a store is expected to notice.
+	slowSync = 400 * milli
+)
+
+// Damage describes what the faults of a run did to the servers during a period.
+type Damage struct {
+	// Surprising is true if the store may have relied on a damaged node or link, because a fault began during the
+	// period or is hard to detect. A request can then be lost, and only a retry makes up for that.
+	Surprising bool
+
+	servers netsim.NodeSet
+	nodes   netsim.NodeSet                  // that were damaged, or whose links to clients were
+	links   [netsim.MaxNodes]netsim.NodeSet // by node: the peers with a damaged link to it or from it
+}
+
+// DamageDuring returns the damage to the first nodes of a run, which are its servers, between from and to.
+func DamageDuring(reports []netsim.FaultReport, nodes int, from, to netsim.Time) *Damage {
+	d := &Damage{servers: netsim.FirstNodes(nodes)}
+	var delays netsim.Time
+	for i := range reports {
+		if f := &reports[i]; overlaps(f, from, to) && isSmallDelay(&f.Effect) {
+			delays += f.Effect.Amount
+		}
+	}
+	for i := range reports {
+		f := &reports[i]
+		harmless := f.Effect.Kind == netsim.Duplicate || f.Effect.Kind == netsim.Echo || isSmallDelay(&f.Effect) && delays <= 2*harmlessDelay
+		if overlaps(f, from, to) && !harmless {
+			d.add(&f.Effect)
+			d.Surprising = d.Surprising || f.Began > from || !isEvident(&f.Effect)
+		}
+	}
+	return d
+}
+
+// overlaps reports whether a fault had an effect that may have lasted into a period.
+func overlaps(f *netsim.FaultReport, from, to netsim.Time) bool {
+	ended := f.Ended + clockError(f) // hybrid clocks stay ahead until the true time has caught up
+	if f.Effect.Kind == netsim.Delay || f.Effect.Kind == netsim.Reorder {
+		ended += f.Effect.Amount
+	}
+	return f.Touched > 0 && f.Began <= to && (ended >= from || f.Effect.Kind == netsim.Kill)
+}
+
+func isSmallDelay(f *netsim.Fault) bool {
+	return (f.Kind == netsim.Delay || f.Kind == netsim.Reorder || f.Kind == netsim.SlowSync) && f.Amount <= harmlessDelay
+}
+
+// isEvident reports whether a store can detect a fault soon after it has begun.
+func isEvident(f *netsim.Fault) bool {
+	switch f.Kind {
+	case netsim.Partition, netsim.Bridge, netsim.Block, netsim.Isolate, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Tear,
+		netsim.Wipe, netsim.Kill, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory:
+		return true
+	case netsim.Loss:
+		return 2*uint64(f.Chance.Num) >= uint64(f.Chance.Den)
+	case netsim.SlowSync:
+		return f.Amount >= slowSync
+	default:
+		return false
+	}
+}
+
+func (d *Damage) add(f *netsim.Fault) {
+	switch {
+	case len(f.Groups) > 0:
+		for i, group := range f.Groups {
+			for _, other := range f.Groups[:i] {
+				d.addLinks(group, other)
+			}
+		}
+	case f.Peers != 0:
+		d.addLinks(f.Nodes, f.Peers)
+	case f.Nodes == 0 || f.Nodes&^d.servers != 0: // all links, or those of a client
+		d.nodes = d.servers
+	default:
+		d.nodes |= f.Nodes
+	}
+}
+
+func (d *Damage) addLinks(one, other netsim.NodeSet) {
+	for _, ends := range [][2]netsim.NodeSet{{one, other}, {other, one}} {
+		if ends[1]&^d.servers != 0 {
+			d.nodes |= ends[0] & d.servers
+		}
+		for node := range netsim.NodeID(d.servers.Len()) {
+			if ends[0].Has(node) {
+				d.links[node] |= ends[1] & d.servers &^ netsim.Nodes(node)
+			}
+		}
+	}
+}
+
+// None reports whether all servers and their links were intact.
+func (d *Damage) None() bool { return d.nodes == 0 && d.links == [netsim.MaxNodes]netsim.NodeSet{} }
+
+// Tolerable reports whether the damage can be charged to a set of nodes that tolerates accepts, so that all other
+// servers were intact and pairwise connected. Either end of a damaged link may be charged. If tolerates rejects a set,
+// it must reject its supersets too.
+func (d *Damage) Tolerable(tolerates func(broken netsim.NodeSet) bool) bool {
+	var search func(broken netsim.NodeSet) bool
+	search = func(broken netsim.NodeSet) bool {
+		if !tolerates(broken) {
+			return false
+		}
+		for rest := d.servers &^ broken; rest != 0; rest &= rest - 1 {
+			node := netsim.NodeID(bits.TrailingZeros64(uint64(rest)))
+			if peers := d.links[node] &^ broken; peers != 0 {
+				return search(broken|peers) || search(broken|netsim.Nodes(node))
+			}
+		}
+		return true
+	}
+	return search(d.nodes)
+}
+
+// Outages returns the nodes that were out of the cluster for the whole of a period. only is false if any other fault
+// had an effect in that period. If it is true, those nodes took no part in any request to the others.
+func Outages(reports []netsim.FaultReport, nodes int, from, to netsim.Time) (out netsim.NodeSet, only bool) {
+	for i := range reports {
+		f := &reports[i]
+		switch kind := f.Effect.Kind; {
+		case !overlaps(f, from, to):
+		case f.Began > from || f.Ended < to && kind != netsim.Kill:
+			return 0, false
+		case kind == netsim.Crash || kind == netsim.Pause || kind == netsim.Kill || kind == netsim.Wipe,
+			kind == netsim.Isolate && (f.Effect.Peers == 0 || f.Effect.Nodes|f.Effect.Peers == netsim.FirstNodes(nodes)):
+			out |= f.Effect.Nodes
+		default:
+			return 0, false
+		}
+	}
+	return out, true
+}
+
+// ClockErrors returns the periods in which a wall clock was wrong.
+func ClockErrors(reports []netsim.FaultReport) (errors []oracle.ClockError) {
+	for i := range reports {
+		if f := &reports[i]; clockError(f) > 0 {
+			errors = append(errors, oracle.ClockError{From: f.Began.Duration(), To: f.Ended.Duration(), Amount: clockError(f).Duration()})
+		}
+	}
+	return errors
+}
+
+// clockError returns the most by which a fault has made a clock wrong.
+func clockError(f *netsim.FaultReport) netsim.Time {
+	switch f.Effect.Kind {
+	case netsim.Skew, netsim.Jump:
+		return max(f.Effect.Amount, -f.Effect.Amount)
+	case netsim.Freeze:
+		return f.Ended - f.Began
+	default:
+		return 0
+	}
+}
