@@ -4,6 +4,7 @@
 // There are two harnesses. Package mixed tests the store as a black box: it runs the clients of package workload under
 // the faults of package faults, and package oracle checks what they observe. Package invariants also inspects the nodes
 // after each step. Package shell has the parts that both use, and both check the shard logs with package protocol.
+// Package availability measures how soon service resumes when links or nodes fail in part.
 //
 // # Reading order
 //
