@@ -89,10 +89,12 @@ func (r *run) mustSucceed(calls []int) bool {
 	if damage.Surprising && !r.canRetry(last) || !damage.None() && r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch {
 		return false
 	}
-	// A change of owners disturbs their shards like a fault. The bootstrap needs no time to recover from.
+	// A fault can delay a change of owners, so the change needs the same time to recover from. The bootstrap does not.
 	adopters, keys := r.adopters(l, from), []string(nil)
 	if l.Epoch == r.layouts[0].Epoch {
 		adopters, keys = r.adopters(l, first.At), r.neededKeys(last)
+	} else if damage.None() {
+		adopters = r.adopters(r.layouts[0], first.At)
 	}
 	contacted := calls[:1]
 	if damage.Surprising { // the first node may need longer than one attempt, after which the client tries the next
@@ -104,9 +106,11 @@ func (r *run) mustSucceed(calls []int) bool {
 			return false
 		}
 		if !r.hasQuorums(keys, broken, to) {
-			return keys != nil && r.isReadableWithoutQuorum(last, keys, broken)
+			return keys != nil && r.isReadableWithoutQuorum(calls[0], keys, broken)
 		}
-		return damage.None() || !r.concernNeedsBrokenNodes(last, broken) && !r.tokenNeedsBrokenNodes(last, broken, true) && !r.readsDependencyOnBrokenNodes(last, broken)
+		return damage.None() || !r.concernNeedsBrokenNodes(last, broken) && !slices.ContainsFunc(calls, func(call int) bool {
+			return r.tokenNeedsBrokenNodes(call, broken, true) || r.readsDependencyOnBrokenNodes(call, broken)
+		})
 	})
 }
 

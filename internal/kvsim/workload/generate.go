@@ -108,7 +108,7 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g.Stream = seed.Stream("operations during the outage")
 	g.addOutageRounds()
 	plan := slices.Concat(g.plan[:]...)
-	extendTimeouts(seed.Stream("timeouts"), plan)
+	shape.adjustTimeouts(seed.Stream("timeouts"), plan)
 	return plan
 }
 
@@ -130,22 +130,25 @@ func (g *generator) addOutageRounds() {
 			for g.Failing.Has(netsim.NodeID(o.Node)) && g.Below(4) > 0 {
 				o.Node = int(g.Below(uint64(g.Nodes)))
 			}
-			count := 1 + g.Below(3)
-			if g.Failing.Has(netsim.NodeID(o.Node)) { // the client must not be stuck there for the whole outage
-				count, o.Timeout = 1, g.Between(50*netsim.Millisecond, g.Round)
-			}
-			for range count {
+			for range 1 + g.Below(4) {
 				g.addOperation(o, pick(g, key, pick(g, g.keys...)), g.Below(16) == 0)
 			}
 		}
 	}
 }
 
-// extendTimeouts gives LongTimeout to most operations that would wait for a second or more anyway, so that they can be
-// required to succeed. The shorter timeouts, which cause most unknown outcomes, stay.
-func extendTimeouts(draw netsim.Stream, plan []lab.Operation) {
+// adjustTimeouts gives LongTimeout to most operations that would wait for a second or more anyway, so that they can be
+// required to succeed. The shorter timeouts, which cause most unknown outcomes, stay. During the outage, most operations
+// that involve a broken node get a short one, since a client that is stuck with them would miss the remaining bursts.
+func (s Shape) adjustTimeouts(draw netsim.Stream, plan []lab.Operation) {
 	for i := range plan {
-		if o := &plan[i]; o.Timeout >= netsim.Second && !o.Request.(Request).Once && draw.Below(8) > 0 {
+		o, r := &plan[i], plan[i].Request.(Request)
+		needsAll := s.Failing != 0 && (r.Kind == Watch || r.Kind == Snapshot || r.Concern == "all")
+		switch {
+		case draw.Below(8) == 0:
+		case o.At >= s.Probe && (needsAll || s.Failing.Has(netsim.NodeID(o.Node))):
+			o.Timeout = draw.Between(50*netsim.Millisecond, s.Round)
+		case o.Timeout >= netsim.Second && !r.Once:
 			o.Timeout = LongTimeout
 		}
 	}
