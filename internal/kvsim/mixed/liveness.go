@@ -82,7 +82,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
 	l := r.layoutAt(to)
-	if !r.isPatient(first.Operation) || l.Configuration == nil {
+	if !r.isPatient(first.Operation) || l.Configuration == nil || r.gaveUpOnLocks(last) {
 		return false
 	}
 	damage := faults.DamageDuring(r.faults, r.Nodes, from, to)
@@ -126,6 +126,23 @@ func (r *run) isReadableWithoutQuorum(i int, keys []string, broken netsim.NodeSe
 	return slices.ContainsFunc(l.Shard(l.Layout.Owner(shard.SlotOf(request.Key))).Serving, isUp) && !r.tokenNeedsBrokenNodes(i, broken, false)
 }
 
+// gaveUpOnLocks reports whether call i is a transaction without an idempotency key, for which the client waited only half
+// of the timeout, while other transactions competed for its keys. Between distant regions, their turns can take longer.
+func (r *run) gaveUpOnLocks(i int) bool {
+	call, attempt := &r.log.Calls[i], &r.log.Attempts[i]
+	if r.Regions == 0 || len(call.Changes) < 2 || call.ID != "" || attempt.Response != nil || r.plan[attempt.Operation].Request.(workload.Request).Aside {
+		return false
+	}
+	own := keysOf(call)
+	return slices.ContainsFunc(r.log.Calls, func(other oracle.Call) bool {
+		return other.Name != call.Name && len(other.Changes) > 1 && other.Invoked < call.Returned && call.Invoked < other.Returned && writesAny(&other, own)
+	})
+}
+
+func writesAny(call *oracle.Call, keys []string) bool {
+	return slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slices.Contains(keys, c.Key) })
+}
+
 // canRetry reports whether the client would repeat call i if it reached a node that was just failing. It does not repeat
 // a write without an idempotency key, or with an old one, nor a plain write whose write concern was not met.
 func (r *run) canRetry(i int) bool {
@@ -144,7 +161,7 @@ func (r *run) neededKeys(i int) []string {
 	keys := slices.Clone(own)
 	for j := range r.log.Calls {
 		other := &r.log.Calls[j]
-		if len(other.Changes) > 1 && other.Invoked < r.log.Calls[i].Returned && slices.ContainsFunc(other.Changes, func(c oracle.Change) bool { return slices.Contains(own, c.Key) }) {
+		if len(other.Changes) > 1 && other.Invoked < r.log.Calls[i].Returned && writesAny(other, own) {
 			keys = append(keys, slices.Min(keysOf(other)))
 		}
 	}
