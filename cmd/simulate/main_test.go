@@ -119,6 +119,13 @@ func TestRunHolds(t *testing.T) {
 		`^seed 5: no violation$`, `operations +300: \d+ % succeeded`, `faults +\d+ injected, overlapping \d+ %`, `digest +[0-9a-f]{16}$`)
 }
 
+func TestSweepReportsRequiredOperations(t *testing.T) {
+	stdout, _, _ := start(t, binary, "sweep", "--scenario", "mixed-four", "--seeds", "1..2")
+	expect(t, stdout, `liveness +[1-9]\d % of \d+ mixed operations had to succeed$`)
+	stdout, _, _ = start(t, binary, "sweep", "--scenario", "mixed-four", "--seeds", "1..2", "--json")
+	expect(t, stdout, `"mixed operations": \[`, `"mixed operations that had to succeed": \[`)
+}
+
 // TestClusterFlags checks that the printed command and the capsule of a failure reproduce it on the same cluster.
 func TestClusterFlags(t *testing.T) {
 	skipIfShort(t)

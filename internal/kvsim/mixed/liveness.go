@@ -21,7 +21,7 @@ const recoveryTime = 5 * second
 // liveness is the rule that an operation succeeds if the nodes that it needs are up.
 var liveness = oracle.Rule{
 	Name:        "liveness.quorum_suffices",
-	Description: "an operation with a timeout of 4 s succeeds if its node and a quorum of each shard that it needs have been connected and undisturbed for 5 s, whatever happens to the other nodes",
+	Description: "an operation with a timeout of 4 s succeeds if its node and a quorum of each shard that it needs have been connected and undisturbed for 5 s, regardless of faults on other nodes",
 }
 
 // Rules returns the correctness rules that are checked in every simulated run.
@@ -126,8 +126,9 @@ func (r *run) isReadableWithoutQuorum(i int, keys []string, broken netsim.NodeSe
 	return slices.ContainsFunc(l.Shard(l.Layout.Owner(shard.SlotOf(request.Key))).Serving, isUp) && !r.tokenNeedsBrokenNodes(i, broken, false)
 }
 
-// gaveUpOnLocks reports whether call i is a transaction without an idempotency key, for which the client waited only half
-// of the timeout, while other transactions competed for its keys. Between distant regions, their turns can take longer.
+// gaveUpOnLocks reports whether call i is a transaction without an idempotency key, for which the client waited only
+// half of the timeout, while other transactions competed for its keys. Between distant regions, their turns can take
+// longer.
 func (r *run) gaveUpOnLocks(i int) bool {
 	call, attempt := &r.log.Calls[i], &r.log.Attempts[i]
 	if r.Regions == 0 || len(call.Changes) < 2 || call.ID != "" || attempt.Response != nil || r.plan[attempt.Operation].Request.(workload.Request).Aside {
@@ -143,8 +144,8 @@ func writesAny(call *oracle.Call, keys []string) bool {
 	return slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slices.Contains(keys, c.Key) })
 }
 
-// canRetry reports whether the client would repeat call i if it reached a node that was just failing. It does not repeat
-// a write without an idempotency key, or with an old one, nor a plain write whose write concern was not met.
+// canRetry reports whether the client would repeat call i if it reached a node that was just failing. It does not
+// repeat a write without an idempotency key, or with an old one, nor a plain write whose write concern was not met.
 func (r *run) canRetry(i int) bool {
 	call := &r.log.Calls[i]
 	return call.Changes == nil ||

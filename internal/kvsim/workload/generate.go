@@ -112,8 +112,9 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	return plan
 }
 
-// addOutageRounds adds bursts of operations while a minority is broken, in the clients' own sessions. They spare the keys
-// that the last round before the outage has written, as far as possible, because later writes would hide its mistakes.
+// addOutageRounds adds bursts of operations while a minority is broken, in the clients' own sessions. They spare the
+// keys that the last round before the outage has written, as far as possible, because later writes would hide its
+// mistakes.
 func (g *generator) addOutageRounds() {
 	lastRound := g.From + ((g.To-g.From)/g.Round-1)*g.Round
 	for _, o := range slices.Concat(g.plan[:]...) {
@@ -138,8 +139,9 @@ func (g *generator) addOutageRounds() {
 }
 
 // adjustTimeouts gives LongTimeout to most operations that would wait for a second or more anyway, so that they can be
-// required to succeed. The shorter timeouts, which cause most unknown outcomes, stay. During the outage, most operations
-// that involve a broken node get a short one, since a client that is stuck with them would miss the remaining bursts.
+// required to succeed. The shorter timeouts, which cause most unknown outcomes, stay. During the outage, most
+// operations that involve a broken node get a short one, since a client that is stuck with them would miss the
+// remaining bursts.
 func (s Shape) adjustTimeouts(draw netsim.Stream, plan []lab.Operation) {
 	for i := range plan {
 		o, r := &plan[i], plan[i].Request.(Request)
@@ -192,7 +194,8 @@ func (g *generator) nextName(client int) string {
 	return fmt.Sprintf("%s-%d", ClientName(client), len(g.plan[client]))
 }
 
-// addContendedRound adds a round in which one client resets a key with a plain write, while the others send commands for it.
+// addContendedRound adds a round in which one client resets a key with a plain write, while the others send commands
+// for it.
 func (g *generator) addContendedRound(key string, start netsim.Time) {
 	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
 	// A command on another key comes first, so that a fault at the start of the round hits an active leader.
@@ -221,9 +224,9 @@ func (g *generator) addContendedRound(key string, start netsim.Time) {
 	}
 }
 
-// addSplitRound adds a round with clients on both sides of a fault. The first client writes keys through a healthy node.
-// Each other client sends one command for one of those keys to a failing node, does not retry, and then reads the key.
-// Either plain resets meet conditional commands, or both sides send updates with idempotency keys.
+// addSplitRound adds a round with clients on both sides of a fault. The first client writes keys through a healthy
+// node. Each other client sends one command for one of those keys to a failing node, does not retry, and then reads the
+// key. Either plain resets meet conditional commands, or both sides send updates with idempotency keys.
 func (g *generator) addSplitRound(start netsim.Time) {
 	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
 	write := func(o lab.Operation, key string, resets, conditions uint32, r Request) {
@@ -318,7 +321,8 @@ func (g *generator) severalKeys(key string) []string {
 	return keys
 }
 
-// drawChange returns a change of a key, for the operation with the given name. If optional is true, it may be a mere check.
+// drawChange returns a change of a key, for the operation with the given name. If optional is true, it may be a mere
+// check.
 func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 	c, ttl := oracle.Change{Key: key}, time.Duration(1+g.Below(maxTTL))*time.Second
 	if key[0] == 'l' {
