@@ -11,7 +11,7 @@ import (
 
 // requireRelayedService extends the requirement from the nodes of a fully connected majority to all that
 // pattern.nearHub returns. Their service is measured in any case.
-const requireRelayedService = false
+const requireRelayedService = true
 
 // pattern holds, by node, the nodes that its messages do not reach.
 type pattern []netsim.NodeSet

@@ -66,7 +66,7 @@ func TestAllDisksSlow(t *testing.T) {
 				}
 				// The leader may notice its own disk before it learns of the others.
 				if c.requireStableLeader(began); c.electionsSince(began) > 2 {
-					t.Errorf("%d elections, want at most 2", c.electionsSince(began))
+					t.Errorf("the fault began at %v, and the elections were at %v; want at most 2 after it", began, c.elections)
 				}
 			})
 		}
