@@ -21,6 +21,9 @@ type Bug struct {
 	// Test is the unit test that detects a bug in code that scripted tests cannot reach. It comes from a line "test
 	// PACKAGE NAME" in the bug's file.
 	Test string
+	// AlsoTest is a unit test that must detect the bug too, besides its capsule or script. It comes from a line "also
+	// PACKAGE NAME".
+	AlsoTest string
 	// Sweep is the number of seeds needed to detect a bug that breaks no invariant and only doubles the work that the
 	// nodes do, such as their number of messages. It comes from a line "sweep SEEDS".
 	Sweep uint64
@@ -76,6 +79,8 @@ func Read(file string) (Bug, error) {
 			bug.Script = value
 		case word == "test":
 			bug.Test = value
+		case word == "also":
+			bug.AlsoTest = value
 		case word == "sweep":
 			if bug.Sweep, err = strconv.ParseUint(value, 10, 64); err != nil {
 				return bug, fmt.Errorf(`planted: %s: the header line "sweep" needs a number of seeds, got %q`, file, value)
@@ -83,7 +88,7 @@ func Read(file string) (Bug, error) {
 		case word == "layer" && value == "configuration":
 			bug.Configuration = true
 		default:
-			return bug, fmt.Errorf("planted: %s: unknown header line %q (known: rule, scenario, script, test, sweep, layer configuration)", file, line)
+			return bug, fmt.Errorf("planted: %s: unknown header line %q (known: rule, scenario, script, test, also, sweep, layer configuration)", file, line)
 		}
 	}
 	return bug, nil

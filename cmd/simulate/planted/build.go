@@ -55,6 +55,7 @@ type Builder struct {
 
 	mu    sync.Mutex
 	built map[string]func() (string, error) // keyed by package, and by bug if that needs its own build
+	clean map[string]func() error           // the result of each test without a bug, keyed by package and name
 }
 
 // NewBuilder returns a Builder for the tree at root that writes its binaries to dir.
@@ -67,7 +68,7 @@ func NewBuilder(root string, bugs []Bug, dir string) (*Builder, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	b := &Builder{root: root, dir: dir, built: make(map[string]func() (string, error))}
+	b := &Builder{root: root, dir: dir, built: make(map[string]func() (string, error)), clean: make(map[string]func() error)}
 	if b.shared, err = newSharedBuild(root, bugs); err != nil {
 		return nil, err
 	}
@@ -118,6 +119,7 @@ func (b *Builder) buildOnce(ctx context.Context, bug *Bug, pkgDir string) (strin
 
 // DedicatedTestFails runs the script or unit test that a bug's file names, with and without the bug, and reports
 // whether it fails with the bug. It returns an error if the test fails even without the bug, or cannot be run with it.
+// A unit test runs in an empty directory.
 func (b *Builder) DedicatedTestFails(ctx context.Context, bug *Bug) (bool, error) {
 	pkgDir, name := "", ""
 	if bug.Script != "" {
@@ -131,14 +133,29 @@ func (b *Builder) DedicatedTestFails(ctx context.Context, bug *Bug) (bool, error
 		if err != nil {
 			return nil, err
 		}
-		command.Dir = filepath.Join(b.root, pkgDir)
+		if command.Dir = filepath.Join(b.root, pkgDir); bug.Script == "" { // a sweep that fails saves a capsule
+			if command.Dir, err = os.MkdirTemp(b.dir, "test"); err != nil {
+				return nil, err
+			}
+		}
 		return command.CombinedOutput()
 	}
-	output, err := run(nil)
-	if err != nil || !bytes.Contains(output, []byte("--- PASS: "+name+" ")) {
-		return false, fmt.Errorf("planted: the test %s fails even without the planted bug: %w\n%s", name, err, output)
+	b.mu.Lock()
+	passes := b.clean[pkgDir+" "+name]
+	if passes == nil {
+		passes = sync.OnceValue(func() error {
+			if output, err := run(nil); err != nil || !bytes.Contains(output, []byte("--- PASS: "+name+" ")) {
+				return fmt.Errorf("planted: the test %s fails even without the planted bug: %w\n%s", name, err, output)
+			}
+			return nil
+		})
+		b.clean[pkgDir+" "+name] = passes
 	}
-	output, err = run(bug)
+	b.mu.Unlock()
+	if err := passes(); err != nil {
+		return false, err
+	}
+	output, err := run(bug)
 	if err != nil && !bytes.Contains(output, []byte("--- FAIL: "+name+" ")) {
 		return false, fmt.Errorf("planted: cannot run the test for the bug in %s: %w\n%s", bug.File, err, output)
 	}

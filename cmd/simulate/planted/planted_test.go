@@ -79,6 +79,12 @@ func TestPlantedBugs(t *testing.T) {
 	for _, bug := range bugs {
 		t.Run(bug.Name, func(t *testing.T) {
 			t.Parallel()
+			if bug.AlsoTest != "" {
+				also := Bug{Name: bug.Name, File: bug.File, Test: bug.AlsoTest}
+				if fails, err := builder.DedicatedTestFails(context.Background(), &also); err != nil || !fails {
+					t.Errorf("the test %s does not find it: %v", also.Test, err)
+				}
+			}
 			if what, aimed := bug.DedicatedTest(); aimed {
 				if fails, err := builder.DedicatedTestFails(context.Background(), &bug); err != nil || !fails {
 					t.Errorf("the %s does not find it: %v", what, err)
