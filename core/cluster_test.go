@@ -245,7 +245,7 @@ func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.OutgoingMessage) bool {
 		e, m := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body)}, *s.Message
 		if m.Route != nil && !c.relays {
-			if e.to, m.Route = c.addressOf(m.To), nil; e.kind == "heartbeat" || e.kind == "ping" {
+			if e.to, m.Route = c.addressOf(m.To), nil; e.kind == "heartbeat" || e.kind == "healthchange" || e.kind == "ping" {
 				return true // it has a direct copy
 			}
 		}

@@ -263,19 +263,24 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 // mayLead reports whether this node runs the timers with which it leads and campaigns.
 func (l *configLog) mayLead() bool { return !l.readOnly && !l.stopping && !l.isUnfit(l.self) }
 
-// isUnfit reports whether a quorum of the voters would serve the log clearly better than a member does.
+// isUnfit reports whether a member has been impaired for a while, and a quorum of the voters would serve the log clearly
+// better.
 func (l *configLog) isUnfit(member int) bool {
-	impairment := l.impairmentOf(member)
-	return impairment >= health.Margin && len(l.Status().Voters) > 0 && l.HasQuorum(func(id consensus.ID) bool {
+	if l.monitor == nil {
+		return false
+	}
+	impairment, since := l.monitor.Impairment(member)
+	isBetter := func(id consensus.ID) bool {
 		i := l.configuration.MemberOf(view.IncarnationID(id))
 		return i >= 0 && l.isVoterAvailable(i) && l.impairmentOf(i)+health.Margin <= impairment
-	})
+	}
+	return impairment >= health.Margin && l.mono-since >= l.config.HeartbeatInterval*3/2 && len(l.Status().Voters) > 0 && l.HasQuorum(isBetter)
 }
 
 // replaceUnfitLeader starts an election without waiting for the timeout, if the leader has stopped its timers.
 func (l *configLog) replaceUnfitLeader() {
 	leader := l.Status().Leader
-	if member := l.configuration.MemberOf(view.IncarnationID(leader)); member >= 0 && l.monitor.Report(member) != nil && l.isUnfit(member) {
+	if member := l.configuration.MemberOf(view.IncarnationID(leader)); member >= 0 && l.isUnfit(member) && l.monitor.Report(member) != nil {
 		l.ExpectShutdown(leader)
 	}
 }

@@ -64,13 +64,13 @@ func (pl *placement) ownHealth() *wire.Health {
 	return pl.monitor.Report(pl.self)
 }
 
-// sendProbe sends a heartbeat or a ping. It always tries the direct link, which these messages measure.
+// sendProbe sends a message that measures or reports the state of links. It always tries the direct link too.
 func (pl *placement) sendProbe(member int, body wire.Body) {
 	pl.fillAndSendMessage(new(wire.Message), member, nil, 0, body)
 	pl.relayProbe(member, body)
 }
 
-// relayProbe sends a second copy of a heartbeat or a ping, if the member has a route.
+// relayProbe sends a second copy of such a message, if the member has a route.
 func (pl *placement) relayProbe(member int, body wire.Body) {
 	if pl.routeTo(member) != nil {
 		pl.sendToMember(member, 0, body)
@@ -97,10 +97,18 @@ func (m *Machine) measureHealth() {
 		return
 	}
 	m.monitor.Measure(m.mono, uint64(m.durable), m.memory != MemoryFree)
-	if !m.readOnly && m.monitor.NeedsWrite(m.mono) {
+	m.updateHealth()
+}
+
+// timeWrites lets the monitor time the records of a step, at its end. It adds a record if the monitor needs one.
+func (m *Machine) timeWrites() {
+	if m.monitor == nil {
+		return
+	}
+	if !m.dirty && !m.readOnly && !m.config.Volatile && m.monitor.NeedsWrite(m.mono) {
 		m.persistReplicaState()
 	}
-	m.updateHealth()
+	m.monitor.Wrote(m.mono, uint64(m.latestPosition()), uint64(m.durable))
 }
 
 // updateHealth acts on the monitor's conclusions. A member that cannot hear this node is down, whatever it sends.
@@ -112,11 +120,10 @@ func (m *Machine) updateHealth() {
 		for _, member := range m.others {
 			if m.monitor.IsDeaf(member) && m.detector.MarkDown(member) {
 				m.probe(ProbePeerDeaf)
-				m.log("%s is down: its messages arrive, but it receives none from this node", m.addressOf(member))
+				m.log("%s is down: it does not receive the messages of this node", m.addressOf(member))
 				m.failRequestsForwardedTo(m.incarnationOf(member))
 			}
 		}
-		m.raft.replaceUnfitLeader()
 	}
 	if m.hasUnannouncedHealth() && m.mono >= m.nextHealthAt {
 		m.announceHealth()
@@ -127,13 +134,23 @@ func (m *Machine) hasUnannouncedHealth() bool {
 	return m.monitor != nil && m.ownHealth() != m.announcedHealth
 }
 
-// announceHealth sends an early heartbeat to the neighbors that are in contact, because this node's report has changed.
+// announceHealth sends this node's new report to the neighbors that may be reachable.
 func (m *Machine) announceHealth() {
 	m.announcedHealth, m.nextHealthAt = m.ownHealth(), m.mono+m.config.HeartbeatInterval/4
-	heartbeat := m.currentHeartbeat()
+	change := &wire.HealthChange{Serial: m.nextSerial(), Health: m.announcedHealth}
 	for _, member := range m.others {
 		if !m.isDistant(member) && (m.monitor.IsInContact(member) || m.routeTo(member) != nil) {
-			m.sendProbe(member, heartbeat)
+			m.sendProbe(member, change)
 		}
+	}
+}
+
+// receiveHealth records a member's report from its current boot, unless a newer one has arrived.
+func (m *Machine) receiveHealth(from int, serial wire.Serial, report *wire.Health) {
+	if p := &m.peers[from]; m.monitor != nil && serial.Counter >= p.healthCounter {
+		p.healthCounter = serial.Counter
+		m.monitor.SetReport(m.mono, from, report)
+		m.updateHealth()
+		m.markUp(from) // it may no longer be deaf
 	}
 }

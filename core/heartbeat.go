@@ -54,6 +54,7 @@ func (m *Machine) sendHeartbeats() {
 	if usual || m.mono >= m.raft.nextReport {
 		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites()) // if the configuration needs one
 	}
+	m.raft.replaceUnfitLeader()
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
 	m.raft.requestReleases()
 	m.raft.reportLocation()
@@ -87,11 +88,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 		return
 	}
 	p.applyHeartbeat(heartbeat)
-	if m.monitor != nil {
-		m.monitor.SetReport(m.mono, from, heartbeat.Health)
-		m.updateHealth()
-		m.markUp(from) // it may no longer be deaf
-	}
+	m.receiveHealth(from, heartbeat.Serial, heartbeat.Health)
 	m.confirmer.recheck = true
 	m.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
@@ -123,7 +120,7 @@ func (m *Machine) markHeardFrom(from int, message *wire.Message) {
 		}
 	}
 	p.awaited = p.awaited && message.Route != nil
-	m.monitor.Hear(m.mono, from, message.Route == nil, isHeartbeat)
+	m.monitor.Hear(m.mono, from, message.Route, isHeartbeat)
 	m.updateHealth()
 	m.markUp(from)
 }

@@ -226,13 +226,11 @@ func (m *Machine) Step(input Input, output *Output) {
 	if len(m.administration.requests) > 0 && m.CanExit() {
 		m.administration.respondAllBeforeExit()
 	}
+	m.timeWrites()
 	m.lastStepAt = m.mono
 	if m.dirty {
 		m.position++
 		m.dirty = false
-	}
-	if m.monitor != nil {
-		m.monitor.Wrote(m.mono, uint64(m.position), uint64(m.durable))
 	}
 	output.Position = m.position
 	m.dueAt = max(m.nextWakeTime(), Immediately)

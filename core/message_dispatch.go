@@ -74,6 +74,10 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	switch body := message.Body.(type) {
 	case *wire.Heartbeat:
 		m.receiveHeartbeat(from, body)
+	case *wire.HealthChange:
+		if m.checkBootNumber(from, body.Serial) {
+			m.receiveHealth(from, body.Serial, body.Health)
+		}
 	case *wire.Ping:
 		m.receivePing(from, body)
 	case *wire.Batch:

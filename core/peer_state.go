@@ -25,7 +25,7 @@ type peerState struct {
 
 	// boot is the peer's highest known boot number, or zero if it sends none. The counters come from the newest
 	// message of each kind from that boot.
-	boot, heartbeatCounter, noticeCounter, reportCounter uint64
+	boot, heartbeatCounter, healthCounter, noticeCounter, reportCounter uint64
 
 	// The following fields are set from the peer's heartbeats.
 	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats
@@ -93,7 +93,7 @@ func (p *peerState) estimatePeerClockAt(now time.Duration) wire.Stamp {
 
 // beginBoot records that the peer has started a new process, which is not shutting down and has a new monotonic clock.
 func (p *peerState) beginBoot(boot uint64) {
-	p.boot, p.heartbeatCounter, p.noticeCounter, p.reportCounter = boot, 0, 0, 0
+	p.boot, p.heartbeatCounter, p.healthCounter, p.noticeCounter, p.reportCounter = boot, 0, 0, 0, 0
 	p.latest, p.clockNoticeStamp, p.stopping, p.ackedStop = 0, 0, false, false
 }
 

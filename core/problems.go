@@ -139,7 +139,7 @@ func (t *problemTracker) describeLink(member int) (ProblemKind, string) {
 	case max(in, out) == wire.LinkSilent:
 		return ProblemOneWayLink, fmt.Sprintf("the link from %s to %s is down, although the opposite direction works", from, to)
 	}
-	return ProblemLossyLink, fmt.Sprintf("the link from %s to %s loses or delays messages", from, to)
+	return ProblemLossyLink, fmt.Sprintf("heartbeats from %s to %s are lost or late: the link is lossy, or the sender stalls", from, to)
 }
 
 func (t *problemTracker) describeRoute(member int) string {

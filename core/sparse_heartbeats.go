@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -40,7 +39,7 @@ func (pl *placement) isDistant(member int) bool {
 // not get more messages the more of them are late.
 func (m *Machine) sendSparseHeartbeats() {
 	d, heartbeat := &m.distant, m.currentHeartbeat()
-	unusual := heartbeat.Full || heartbeat.Restoring || m.stopping || !m.configuration.AllReplicasServing()
+	unusual := heartbeat.Full || heartbeat.Restoring || heartbeat.Health != nil && heartbeat.Health.Outranked || m.stopping || !m.configuration.AllReplicasServing()
 	rollCall := d.rollCall && m.mono >= d.nextRollCall
 	if d.turn++; rollCall {
 		d.rollCall, d.nextRollCall = false, m.mono+m.config.SuspectAfter
@@ -73,15 +72,15 @@ func (m *Machine) sendSparseHeartbeats() {
 	}
 }
 
-// needsWatching reports whether a distant member responds, but is impaired or has a bad link to this node. The two then
-// exchange heartbeats like neighbors.
+// needsWatching reports whether a distant member responds, but should be avoided or has a bad link to this node. The
+// two then exchange heartbeats like neighbors.
 func (pl *placement) needsWatching(member int) bool {
 	if pl.monitor == nil || !pl.monitor.IsInContact(member) {
 		return false
 	}
 	in, out := pl.monitor.Link(member)
 	report := pl.monitor.Report(member)
-	return out != wire.LinkGood || in != wire.LinkGood || report != nil && report.Impairment >= health.Margin
+	return out != wire.LinkGood || in != wire.LinkGood || report != nil && report.Outranked
 }
 
 // checkDistantMember handles a message from a distant member that is not a response. If the member is down, it gets a

@@ -110,9 +110,9 @@ func (t *stateTransfer) hasReceivedVersions() bool {
 const maxPullAttempts = 4
 
 // startRepair starts an incremental state transfer to fetch a write that is missing in slot. It fetches from the member
-// preferred, unless that is -1. Otherwise it picks a replica that has reported the write, the write's author, or any
-// replica, in that order. Only one repair runs at a time; callers that still lack a write afterwards call startRepair
-// again.
+// preferred, unless that is -1 or clearly worse than a replica that has reported the write. Otherwise it picks such a
+// replica, the write's author, or any replica, in that order. Only one repair runs at a time; callers that still lack a
+// write afterwards call startRepair again.
 func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
 	if tm.readOnly || tm.repair != nil && !tm.shouldReplaceRepair(missing, slot, preferred) || !tm.complete.Has(slot) || !tm.active.Has(slot) {
 		return // a new slot gets a full transfer, and a slot being given up gets nothing
@@ -120,12 +120,12 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
 		return
 	}
-	source := tm.replicaIfUpAndHoldsSlot(preferred, slot)
-	if source == nil {
-		source = tm.pickRepairSource(missing, slot)
-	}
+	source, _ := tm.chooseRepairSource(missing, slot, preferred)
 	if source == nil {
 		return
+	}
+	if tm.repair != nil {
+		tm.probe(ProbePullOtherSource)
 	}
 	t := &stateTransfer{source: source.member, want: missing, wantSlot: slot}
 	for i := range tm.store.Applied() {
@@ -151,13 +151,18 @@ func (tm *transferManager) shouldReplaceRepair(missing causal.Dot, slot shard.Sl
 	if !tm.isOverdue(tm.repair) || tm.costOfUsing(tm.repair.source) == 0 {
 		return false
 	}
-	source := tm.replicaIfUpAndHoldsSlot(preferred, slot)
-	if source == nil {
-		if source = tm.pickRepairSource(missing, slot); source == nil || !tm.peers[source.member].have.At(slot).Covers(missing) {
-			return false
-		}
+	source, hasWrite := tm.chooseRepairSource(missing, slot, preferred)
+	return hasWrite && tm.isWorseThan(tm.repair.source, source.member)
+}
+
+// chooseRepairSource returns the source for startRepair, or nil, and reports whether it is known to have the write.
+func (tm *transferManager) chooseRepairSource(missing causal.Dot, slot shard.Slot, preferred int) (source *siblingReplica, hasWrite bool) {
+	source = tm.pickRepairSource(missing, slot)
+	hasWrite = source != nil && tm.peers[source.member].have.At(slot).Covers(missing)
+	if first := tm.replicaIfUpAndHoldsSlot(preferred, slot); first != nil && !(hasWrite && tm.isWorseThan(preferred, source.member)) {
+		return first, true
 	}
-	return tm.isWorseThan(tm.repair.source, source.member)
+	return source, hasWrite
 }
 
 // isOverdue reports whether the response to the last pull of t is taking long.

@@ -78,7 +78,9 @@ func (m *Machine) nextWakeTime() time.Duration {
 		next = m.mono
 	}
 	if m.monitor != nil {
-		next = m.monitor.NextWakeTime(next)
+		if next = m.monitor.NextWakeTime(next); m.disk.since != 0 && !m.diskHangs {
+			next = min(next, m.disk.since+m.config.SuspectAfter)
+		}
 	}
 	if m.hasUnannouncedHealth() {
 		next = min(next, m.nextHealthAt)

@@ -15,6 +15,28 @@ type Health struct {
 	Links       []Link        // the sender's links that are not good in both directions
 	SyncLatency time.Duration // a lower bound on the time that its disk takes to sync, if that is long; otherwise zero
 	Impairment  uint8         // how badly it would serve requests and lead a log; zero if nothing is wrong
+	Outranked   bool          // another owner of its shard is clearly less impaired
+}
+
+// HealthChange announces a new Health before the next Heartbeat does. Unlike a heartbeat, it does not measure the link.
+type HealthChange struct {
+	Serial Serial
+	Health *Health // nil if the sender has nothing to report any more
+}
+
+func (*HealthChange) kind() kind { return kindHealthChange }
+
+func (b *HealthChange) append(buf []byte) []byte {
+	if buf = codec.AppendBool(appendSerial(buf, b.Serial), b.Health != nil); b.Health != nil {
+		buf = b.Health.append(buf)
+	}
+	return buf
+}
+
+func (b *HealthChange) read(r *codec.Reader) {
+	if b.Serial = readSerial(r); r.Bool() {
+		b.Health = readHealth(r)
+	}
 }
 
 // Link describes the direct link between the sender of a Health and a peer.
@@ -39,7 +61,7 @@ func (h *Health) append(buf []byte) []byte {
 	for _, l := range h.Links {
 		buf = append(codec.AppendFixed64(buf, uint64(l.Peer)), byte(l.In), byte(l.Out))
 	}
-	return append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment)
+	return codec.AppendBool(append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment), h.Outranked)
 }
 
 func readHealth(r *codec.Reader) *Health {
@@ -48,7 +70,7 @@ func readHealth(r *codec.Reader) *Health {
 	for range r.Count(incarnationBytes) {
 		h.Links = append(h.Links, Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()})
 	}
-	h.SyncLatency, h.Impairment = time.Duration(r.UintMax(math.MaxInt64)), r.Byte()
+	h.SyncLatency, h.Impairment, h.Outranked = time.Duration(r.UintMax(math.MaxInt64)), r.Byte(), r.Bool()
 	return h
 }
 

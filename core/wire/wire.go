@@ -84,8 +84,9 @@ const (
 	// Since 0.6.0.
 	kindHealthHeartbeat kind = 30
 	kindRelayed         kind = 31 // the header is followed by a Route, and then by the type of the body
+	kindHealthChange    kind = 32
 
-	kindEnd kind = 32
+	kindEnd kind = 33
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -141,6 +142,8 @@ func newBody(k kind) Body {
 		return &Heartbeat{Serial: numbered()}
 	case kindHealthHeartbeat:
 		return &Heartbeat{Serial: numbered(), Health: new(Health)}
+	case kindHealthChange:
+		return new(HealthChange)
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
 	case kindNumberedReport:

@@ -13,7 +13,7 @@ type disk struct {
 	confirmedAt time.Duration // when a sync last reached level
 
 	position  uint64        // of the write that is being timed, or zero
-	writtenAt time.Duration // when that write, or else the last one, began
+	writtenAt time.Duration // when that write began
 	latest    int           // the level of the last completed write
 
 	excess      time.Duration // total duration of the latest consecutive writes above level
@@ -43,6 +43,14 @@ func (d *disk) update(c *Config, now time.Duration, durable uint64) {
 		}
 		d.level, d.confirmedAt = d.latest, now
 	}
+}
+
+// nextRise returns the time at which the level rises, unless the write that is being timed completes.
+func (d *disk) nextRise(c *Config) time.Duration {
+	if d.position == 0 || d.level == slowestDisk {
+		return never
+	}
+	return d.writtenAt + max(c.latencyOf(d.level+1), c.HeartbeatInterval-d.excess)
 }
 
 func (d *disk) sample(c *Config, now time.Duration, done bool) {

@@ -43,9 +43,10 @@ type Monitor struct {
 	self   int
 	peers  []peer // by member; includes this node
 
-	disk        disk
-	memoryShort bool
-	report      *wire.Health // of this node; nil if nothing is wrong
+	disk          disk
+	siblingSlowed bool // a sibling has begun to report a slow disk, and this node has not written since
+	memoryShort   bool
+	report        *wire.Health // of this node; nil if nothing is wrong
 
 	due   time.Duration // no link changes its quality before this time
 	stale bool          // the conclusions must be drawn again
@@ -67,9 +68,11 @@ type peer struct {
 	out    wire.LinkQuality   // of the link from this node, according to report
 	deaf   bool               // out is silent, although it should have heard this node by now
 
-	path       path
-	impairment int
-	changedAt  time.Duration // when impairment last crossed Margin, or the member restarted
+	wayBack      *wire.Route // the reverse of a route that it uses, and that this node cannot find itself
+	wayBackUntil time.Duration
+	path         path
+	impairment   int
+	changedAt    time.Duration // when impairment last crossed Margin, or the member restarted
 }
 
 // New returns a monitor that presumes that all members are healthy. It takes over what old knows about them, unless old
@@ -84,7 +87,7 @@ func New(config Config, now time.Duration, members []Member, self int, old *Moni
 				p.in.beatAt = max(p.in.beatAt, now)
 			}
 		}
-		p.Member = member
+		p.Member, p.wayBack = member, nil // its relays may have left
 	}
 	for i := range m.peers {
 		m.index(&m.peers[i])
@@ -120,14 +123,16 @@ func (m *Monitor) index(p *peer) {
 	}
 }
 
-// Hear records a message from a member. A heartbeat that arrives directly measures the link, and so does the response
-// of a member that is not a neighbor.
-func (m *Monitor) Hear(now time.Duration, member int, isDirect, isHeartbeat bool) {
+// Hear records a message from a member, which came directly if route is nil. A direct heartbeat measures the link, and
+// so does the response of a member that is not a neighbor.
+func (m *Monitor) Hear(now time.Duration, member int, route *wire.Route, isHeartbeat bool) {
 	p := &m.peers[member]
 	if p.heardAt = now; !p.inContact {
 		p.inContact, p.since, m.stale = true, now, true
 	}
-	if isDirect {
+	if route != nil {
+		m.learnWayBack(now, p, route)
+	} else {
 		if p.in.hear(&m.config, now, isHeartbeat); !p.Neighbor {
 			m.Presume(now, member)
 		} else if isHeartbeat {
@@ -148,8 +153,11 @@ func (m *Monitor) Presume(now time.Duration, member int) {
 func (m *Monitor) SetReport(now time.Duration, member int, report *wire.Health) {
 	p := &m.peers[member]
 	if !isSameReport(p.report, report) {
+		wasSlow := m.HasSlowDisk(member)
 		p.report, m.stale = report, true
-		m.index(p)
+		if m.index(p); p.Sibling && !wasSlow && m.HasSlowDisk(member) {
+			m.siblingSlowed = true
+		}
 	}
 	// After a restart, a pause or a partition, the member needs some time to hear this node.
 	deaf := p.out == wire.LinkSilent && (p.deaf || now-p.since >= m.config.SuspectAfter)
@@ -160,7 +168,7 @@ func isSameReport(a, b *wire.Health) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.Impairment == b.Impairment && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
+	return a.Impairment == b.Impairment && a.Outranked == b.Outranked && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
 }
 
 // SetStopping records whether a member is shutting down, and so must relay no messages.
@@ -200,15 +208,21 @@ func (m *Monitor) Wrote(now time.Duration, position, durable uint64) {
 	if m.disk.position == 0 && position > durable {
 		m.disk.position, m.disk.writtenAt = position, now
 	}
+	m.siblingSlowed = m.siblingSlowed && position <= durable
 }
 
-// NeedsWrite reports whether this node should write a record, to learn whether its idle disk is still slow.
+// NeedsWrite reports whether this node should write a record, to learn how slow its idle disk is. That matters if the
+// disk was slow, or if a sibling's has just become slow: the cause may be a common one.
 func (m *Monitor) NeedsWrite(now time.Duration) bool {
-	return m.disk.level >= Margin && m.disk.position == 0 && m.disk.latest >= Margin && now-m.disk.confirmedAt >= m.config.SuspectAfter
+	d := &m.disk
+	return d.position == 0 && (m.siblingSlowed || d.excess > 0 && d.excessLevel >= Margin ||
+		d.level >= Margin && d.latest >= Margin && now-d.confirmedAt >= m.config.SuspectAfter)
 }
 
-// NextWakeTime returns the time at which Update must be called, or latest if that is earlier.
-func (m *Monitor) NextWakeTime(latest time.Duration) time.Duration { return min(latest, m.due) }
+// NextWakeTime returns the time at which Measure and Update must be called, or latest if that is earlier.
+func (m *Monitor) NextWakeTime(latest time.Duration) time.Duration {
+	return min(latest, m.due, m.disk.nextRise(&m.config))
+}
 
 // Update draws the conclusions from the inputs so far, and reports whether any may have changed.
 func (m *Monitor) Update(now time.Duration) (changed bool) {
@@ -220,6 +234,9 @@ func (m *Monitor) Update(now time.Duration) (changed bool) {
 		p := &m.peers[i]
 		if i == m.self || p.Life == 0 {
 			continue
+		}
+		if p.wayBack != nil && now >= p.wayBackUntil {
+			p.wayBack, m.stale = nil, true
 		}
 		before := p.in.quality
 		m.due = min(m.due, p.in.update(&m.config, now))
@@ -235,19 +252,18 @@ func (m *Monitor) Update(now time.Duration) (changed bool) {
 	}
 	if changed, m.stale = m.stale, false; changed {
 		m.findRoutes()
-		m.updateReport()
 		m.updateImpairments(now)
+		m.updateReport()
 	}
 	return changed
 }
 
 func (m *Monitor) updateReport() {
-	r := &wire.Health{SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(max(m.disk.level, m.isolation()))}
-	if m.memoryShort {
-		r.Impairment = shortMemory
-	}
+	own := m.peers[m.self].impairment
+	r := &wire.Health{SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own)}
 	for i := range m.peers {
-		if p := &m.peers[i]; p.direct() != wire.LinkGood {
+		p := &m.peers[i]
+		if r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own; p.direct() != wire.LinkGood {
 			r.Links = append(r.Links, wire.Link{Peer: p.Life, In: p.in.quality, Out: p.out})
 		}
 	}
@@ -290,8 +306,13 @@ func (m *Monitor) isolation() int {
 func (m *Monitor) updateImpairments(now time.Duration) {
 	for i := range m.peers {
 		p, impairment := &m.peers[i], 0
-		if report := m.Report(i); report != nil {
-			impairment = int(report.Impairment)
+		switch {
+		case i == m.self && m.memoryShort:
+			impairment = shortMemory
+		case i == m.self:
+			impairment = max(m.disk.level, m.isolation())
+		case p.report != nil && (p.Neighbor || p.report.Outranked): // other reports are not kept up to date
+			impairment = int(p.report.Impairment)
 		}
 		if p.path.quality != wire.LinkGood || !p.inContact {
 			impairment = max(impairment, lossy)
@@ -337,5 +358,5 @@ func (m *Monitor) Impairment(member int) (impairment int, since time.Duration) {
 // HasSlowDisk reports whether the syncs of a member, which may be this node, are clearly slower than a fast disk's.
 func (m *Monitor) HasSlowDisk(member int) bool {
 	report := m.Report(member)
-	return report != nil && report.SyncLatency >= m.config.latencyOf(Margin)
+	return report != nil && (m.peers[member].Neighbor || member == m.self || report.Outranked) && report.SyncLatency >= m.config.latencyOf(Margin)
 }

@@ -2,6 +2,7 @@ package health
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -51,11 +52,37 @@ func (m *Monitor) findRoutes() {
 			}
 		}
 		if nearest < 0 {
-			return
+			break
 		}
 		m.extendPaths(relays[nearest])
 		relays = slices.Delete(relays, nearest, nearest+1)
 	}
+	for i := range m.peers {
+		if p := &m.peers[i]; p.wayBack != nil && p.path.quality != wire.LinkGood {
+			p.path = path{route: p.wayBack}
+		}
+	}
+}
+
+// learnWayBack remembers the reverse of a route from p if it has a relay that is not a neighbor. In a large cluster, p
+// may reach this node although none of this node's neighbors reaches p.
+func (m *Monitor) learnWayBack(now time.Duration, p *peer, route *wire.Route) {
+	hasStranger := false
+	for _, id := range route.Via {
+		relay := m.find(id)
+		if relay < 0 || relay == m.self {
+			return
+		}
+		hasStranger = hasStranger || !m.peers[relay].Neighbor
+	}
+	if !hasStranger {
+		return
+	}
+	via := slices.Clone(route.Via)
+	if slices.Reverse(via); p.wayBack == nil || !slices.Equal(via, p.wayBack.Via) {
+		p.wayBack, m.stale = &wire.Route{Via: via}, true
+	}
+	p.wayBackUntil = now + m.config.SuspectAfter
 }
 
 // extendPaths improves the paths to all members that are better reached through relay.

@@ -43,7 +43,7 @@ func (l *Log) IsUnfit() bool { return l.isUnfit(l.replica.Voter(l.life)) }
 
 // isOverdue reports whether the leader v is unfit, and has had the time to transfer its leadership.
 func (l *Log) isOverdue(v Voter) bool {
-	return v.SteadyFor >= 2*l.config.HeartbeatInterval && l.isUnfit(v)
+	return v.SteadyFor >= l.config.HeartbeatInterval*5/2 && l.isUnfit(v)
 }
 
 // reviewLeadership begins a transfer if this node leads, and another one should.
@@ -55,7 +55,7 @@ func (l *Log) reviewLeadership() {
 	l.nextReview = now + l.config.HeartbeatInterval/8
 	self := l.replica.Voter(l.life)
 	if l.isUnfit(self) {
-		if self.SteadyFor >= l.config.HeartbeatInterval/2 { // after a short pause, its peers' reports are outdated
+		if self.SteadyFor >= l.config.HeartbeatInterval*3/2 { // the others need an interval to find that their disks are slow too
 			l.transfer = transfer{successor: l.PreferredCandidate(), deadline: now + l.config.RetryInterval/4, isUrgent: true}
 		}
 		return

@@ -20,6 +20,9 @@ type Damage struct {
 	// Surprising is true if the store may have relied on a damaged node or link, because a fault began during the
 	// period or is hard to detect. A request can then be lost, and only a retry makes up for that.
 	Surprising bool
+	// RandomUntil is the end of the last such fault that loses messages at random. Until it is detected, it can defeat
+	// any number of retries.
+	RandomUntil netsim.Time
 
 	servers netsim.NodeSet
 	nodes   netsim.NodeSet                  // that were damaged, or whose links to clients were
@@ -40,7 +43,10 @@ func DamageDuring(reports []netsim.FaultReport, nodes int, from, to netsim.Time)
 		harmless := f.Effect.Kind == netsim.Duplicate || f.Effect.Kind == netsim.Echo || isSmallDelay(&f.Effect) && delays <= 2*harmlessDelay
 		if overlaps(f, from, to) && !harmless {
 			d.add(&f.Effect)
-			d.Surprising = d.Surprising || f.Began > from || !isEvident(&f.Effect)
+			surprising := f.Began > from || !isEvident(&f.Effect)
+			if d.Surprising = d.Surprising || surprising; surprising && f.Effect.Kind == netsim.Loss {
+				d.RandomUntil = max(d.RandomUntil, f.Ended)
+			}
 		}
 	}
 	return d

@@ -60,7 +60,7 @@ func (e *effortCounters) countStep(s *server) {
 	seals := false
 	for i := range out.Sends {
 		switch body := out.Sends[i].Message.Body.(type) {
-		case *wire.Heartbeat, *wire.Ping: // pings take the place of heartbeats
+		case *wire.Heartbeat, *wire.HealthChange, *wire.Ping: // pings take the place of heartbeats
 			e.heartbeats++
 		case interface{ Header() *wire.LogHeader }:
 			seals = e.countLogMessage(s, out.Sends[i].Message.Body, body.Header().Log) || seals

@@ -32,7 +32,7 @@ func Exemptions() []oracle.Rule {
 	return append(oracle.Exemptions(), oracle.Rule{
 		Name: "needs-a-broken-node",
 		Description: "while a node is broken, a watch need not succeed, nor a request whose write concern requires that node, or that depends on a write which only that node has; " +
-			"nor a write that cannot be retried, if the fault is less than 5 s old or hard to detect",
+			"nor a write that cannot be retried, if the fault is less than 5 s old or hard to detect, and no request if that fault loses messages at random",
 	})
 }
 
@@ -86,7 +86,7 @@ func (r *run) mustSucceed(calls []int) bool {
 		return false
 	}
 	damage := faults.DamageDuring(r.faults, r.Nodes, from, to)
-	if damage.Surprising && !r.canRetry(last) || !damage.None() && r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch {
+	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) || !damage.None() && r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch {
 		return false
 	}
 	// A fault can delay a change of owners, so the change needs the same time to recover from. The bootstrap does not.

@@ -47,10 +47,9 @@ func Describe(p Packet) string {
 func describeMessage(m *wire.Message) string {
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
-		if h := b.Health; h != nil {
-			return fmt.Sprintf("heartbeat, applied %s, bad links %d, impairment %d", b.Have, len(h.Links), h.Impairment)
-		}
-		return "heartbeat, applied " + b.Have.String()
+		return "heartbeat, applied " + b.Have.String() + describeHealth(b.Health)
+	case *wire.HealthChange:
+		return "change of health" + describeHealth(b.Health)
 	case *wire.DurabilityReport:
 		return fmt.Sprintf("durability report, applied %s, next write after %s, ready to collect %t, has tombstones %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
 	case *wire.LogAppend:
@@ -100,6 +99,14 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("bootstrap vote for %d initial members", len(b.Founding.Founders))
 	}
 	return fmt.Sprintf("%T", m.Body)
+}
+
+// describeHealth describes a node's report, which may be nil, after a comma.
+func describeHealth(h *wire.Health) string {
+	if h == nil {
+		return ""
+	}
+	return fmt.Sprintf(", bad links %d, impairment %d", len(h.Links), h.Impairment)
 }
 
 // describeFirstWrite describes the first of writes, followed by a comma.

@@ -97,7 +97,7 @@ var table = []packagePolicy{
 	{
 		// The shard log knows nothing of requests. Its tests use the simulator's public API.
 		packages: "./core/internal/shardlog", pure: true,
-		allow:     []string{"./core/causal", "./core/codec", "./core/hlc", "./core/shard", "./core/store", "./core/view", "./core/wire"},
+		allow:     []string{"./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/store", "./core/view", "./core/wire"},
 		testAllow: []string{"./netsim/..."},
 		never:     portable,
 	},
