@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -14,13 +15,14 @@ func firstConfiguration(voters int) *view.Configuration {
 	for i := range lives {
 		lives[i] = view.IncarnationID(i + 1)
 	}
-	return withVoters(&view.Configuration{NextReplica: 1}, lives...)
+	return withVoters(&view.Configuration{NextReplica: 1, MinRelease: release.V060}, lives...)
 }
 
 // successor returns a copy of c that can be changed.
 func successor(c *view.Configuration) *view.Configuration {
 	return &view.Configuration{
-		Index: c.Index + 1, Epoch: c.Epoch, NextReplica: c.NextReplica, Members: slices.Clone(c.Members), Ended: slices.Clone(c.Ended),
+		Index: c.Index + 1, Epoch: c.Epoch, NextReplica: c.NextReplica, MinRelease: c.MinRelease,
+		Members: slices.Clone(c.Members), Ended: slices.Clone(c.Ended),
 		Assignments: slices.Clone(c.Assignments), Logs: slices.Clone(c.Logs),
 	}
 }

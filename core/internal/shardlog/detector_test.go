@@ -43,7 +43,10 @@ func (d *detector) describe(id view.IncarnationID, isSelf bool) shardlog.Voter {
 	if !ok {
 		h.voter = healthyVoter(id)
 	}
-	if !isSelf && !d.trusting && d.now-h.at > suspectAfter {
+	h.voter.SteadyFor += d.now - h.at
+	if isSelf {
+		h.voter.Available = true
+	} else if !d.trusting && d.now-h.at > suspectAfter {
 		h.voter.Up, h.voter.Available = false, false
 	}
 	return h.voter

@@ -28,6 +28,9 @@ type node struct {
 	writes   []*plainWrite
 	nextTick time.Duration
 
+	impairment  int
+	steadySince time.Duration
+
 	claims      []claim       // for the oracle, which removes them
 	lastMessage time.Duration // when a log last sent one
 }
@@ -52,6 +55,7 @@ func (c *cluster) bootNode(boot netsim.Boot[message]) *node {
 
 func (n *node) Start(now netsim.Clock, out *netsim.Outbox[message]) {
 	n.begin(now, out)
+	n.steadySince = n.in.Now
 	n.post(0, 0, message{Kind: kindHello})
 	n.finish(out)
 }
@@ -164,7 +168,9 @@ func (n *node) tick() {
 	if n.cluster.quiet {
 		return
 	}
+	n.changeImpairment()
 	self := n.describeSelf()
+	n.detector.hear(n.life, heartbeat{self, n.config.Epoch, n.in.Now})
 	for _, member := range n.config.Members {
 		if member.Life != n.life {
 			n.post(member.Life, 0, message{Kind: kindHeartbeat, Voter: &self})
@@ -175,6 +181,24 @@ func (n *node) tick() {
 // describeSelf returns what this node's heartbeats say about it.
 func (n *node) describeSelf() shardlog.Voter {
 	v := healthyVoter(n.life)
-	v.Available = !n.in.ReadOnly
+	v.Available, v.Impairment, v.SteadyFor = !n.in.ReadOnly, n.impairment, n.in.Now-n.steadySince
+	v.Preferred = n.isHealthChanging() && v.Rank == 0
 	return v
+}
+
+func (n *node) isHealthChanging() bool {
+	return n.cluster.impaired && n.in.Now < n.cluster.heals().Duration()
+}
+
+// changeImpairment sometimes makes this node better or worse. It recovers when the faults end.
+func (n *node) changeImpairment() {
+	next := n.impairment
+	if !n.isHealthChanging() {
+		next = 0
+	} else if n.random.IntN(8) == 0 {
+		next = max(0, n.random.IntN(8)-3)
+	}
+	if next != n.impairment {
+		n.impairment, n.steadySince = next, n.in.Now
+	}
 }

@@ -106,7 +106,8 @@ func newReplica(disk []image, seed uint64) *replica {
 // restore returns the logs that the records describe. The limits are low, so that short runs reach them.
 func (r *replica) restore() *shardlog.Logs {
 	logs := shardlog.New(shardlog.Config{
-		Random: r.random, HeartbeatInterval: heartbeatInterval, RetryInterval: retryInterval, ResendPerByte: time.Microsecond,
+		Random: r.random, HeartbeatInterval: heartbeatInterval, RetryInterval: retryInterval, SuspectAfter: suspectAfter,
+		ResendPerByte: time.Microsecond, Margin: 2,
 		Uncommitted: 3, EntryBytes: 10, TermWrites: 12, MaxBuffered: 2, MaxBufferedSize: 100,
 	}, r)
 	for _, rec := range slices.SortedFunc(maps.Values(r.records), func(a, b record) int { return slices.Compare(a.key, b.key) }) {
@@ -231,6 +232,7 @@ func (r *replica) ProposeSealViaPeer(seal view.Seal) {
 
 var eventProbes = map[shardlog.Event]string{
 	shardlog.Campaigned: "campaigned", shardlog.SteppedDown: "stepped_down", shardlog.SealReported: "seal_reported",
+	shardlog.Transferred: "transferred",
 }
 
 func (r *replica) Note(e shardlog.Event) {

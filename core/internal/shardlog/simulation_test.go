@@ -26,10 +26,11 @@ import (
 
 // cluster describes a simulated shard.
 type cluster struct {
-	voters  int
-	moves   int  // how often a voter is replaced by a spare node
-	fragile int  // how many nodes lose their disk in their first crash; at most half of the voters
-	quiet   bool // few events, for an exploration: no heartbeats, and a short run
+	voters   int
+	moves    int  // how often a voter is replaced by a spare node
+	fragile  int  // how many nodes lose their disk in their first crash; at most half of the voters
+	impaired bool // the health of nodes changes, and the first one is in the preferred region
+	quiet    bool // few events, for an exploration: no heartbeats, and a short run
 }
 
 // service returns the id of the configuration service, which is also the number of nodes.
@@ -64,7 +65,7 @@ func seeds(short int) int {
 	if testing.Short() {
 		return short
 	}
-	return 9 * short
+	return 14 * short
 }
 
 // TestFaults runs a log with fixed voters under crashes and faults of links, disks and clocks.
@@ -75,7 +76,7 @@ func TestFaults(t *testing.T) {
 			if voters > 2 {
 				probes = append(probes, "skipped")
 			}
-			netsimtest.Sweep(t, seeds(20), (&cluster{voters: voters}).plan(probes...))
+			netsimtest.Sweep(t, seeds(12), (&cluster{voters: voters}).plan(probes...))
 		})
 	}
 }
@@ -84,7 +85,7 @@ func TestFaults(t *testing.T) {
 func TestHandover(t *testing.T) {
 	for voters := 2; voters <= 5; voters++ {
 		t.Run(fmt.Sprint(voters), func(t *testing.T) {
-			netsimtest.Sweep(t, seeds(10), (&cluster{voters: voters, moves: 3}).plan("logged", "seal_reported", "later_epoch"))
+			netsimtest.Sweep(t, seeds(7), (&cluster{voters: voters, moves: 3}).plan("logged", "seal_reported", "later_epoch"))
 		})
 	}
 }
@@ -95,7 +96,16 @@ func TestLostDisks(t *testing.T) {
 		t.Run(fmt.Sprint(voters), func(t *testing.T) {
 			p := (&cluster{voters: voters, fragile: voters / 2, moves: 1}).plan("logged", "seal_reported", "disk_lost")
 			p.Faults.Kinds = []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Partition, netsim.Block, netsim.SlowSync}
-			netsimtest.Sweep(t, seeds(6), p)
+			netsimtest.Sweep(t, seeds(4), p)
+		})
+	}
+}
+
+// TestTransfers moves the leadership away from impaired nodes and back to the preferred one, under faults.
+func TestTransfers(t *testing.T) {
+	for voters := 3; voters <= 5; voters++ {
+		t.Run(fmt.Sprint(voters), func(t *testing.T) {
+			netsimtest.Sweep(t, seeds(6), (&cluster{voters: voters, moves: 1, impaired: true}).plan("logged", "transferred"))
 		})
 	}
 }

@@ -75,7 +75,7 @@ func (v *voter) campaign() {
 func (v *voter) advance() (confirmed bool) {
 	var ready shardlog.Ready
 	for v.logs.Advance(v.in, &ready) {
-		confirmed = confirmed || ready.Confirmed
+		confirmed = confirmed || ready.Unblocked
 	}
 	v.endStep()
 	v.in.Durable = v.Latest()
