@@ -79,11 +79,11 @@ func (n *node) checkEvaluation(log causal.ReplicaID) {
 func (n *node) checkStep(wrote bool) {
 	sent := false
 	for i := range n.outbox {
-		switch o := &n.outbox[i]; {
-		case o.Kind == kindLog:
+		switch o := &n.outbox[i]; o.Kind {
+		case kindLog:
 			sent = true
 			n.checkMessage(o, &n.disk[max(o.after, n.in.Durable)])
-		case o.Kind == kindSeal:
+		case kindSeal:
 			seal := *o.Seal
 			n.claim(o.after, func(o *oracle) error { return o.seal(seal) })
 		}

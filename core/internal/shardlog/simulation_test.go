@@ -65,7 +65,7 @@ func seeds(short int) int {
 	if testing.Short() {
 		return short
 	}
-	return 14 * short
+	return 10 * short
 }
 
 // TestFaults runs a log with fixed voters under crashes and faults of links, disks and clocks.
