@@ -58,7 +58,7 @@ type Config struct {
 	// Listener, if not nil, is used instead of ListenAddress. It is closed when Run returns.
 	Listener net.Listener
 
-	// Dialer, if not nil, makes the connections to peers.
+	// Dialer, if not nil, makes the connections to peers. Each attempt is canceled after 3 s.
 	Dialer Dialer
 
 	MaxKeyLength int // bytes of a key after decoding; 0: DefaultMaxKeyLength

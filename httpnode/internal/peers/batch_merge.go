@@ -1,6 +1,8 @@
 package peers
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -65,5 +67,10 @@ func asMergeableBatch(first *wire.Message, last *wire.Batch, message *wire.Messa
 		return nil, false
 	}
 	return next, message.Cluster == first.Cluster && message.Epoch == first.Epoch &&
-		message.From == first.From && message.To == first.To && message.Route == first.Route
+		message.From == first.From && message.To == first.To && isSameRoute(message.Route, first.Route)
+}
+
+// isSameRoute compares routes by content, because a relay decodes the route of each message separately.
+func isSameRoute(a, b *wire.Route) bool {
+	return a == b || a != nil && b != nil && slices.Equal(a.Via, b.Via)
 }

@@ -98,10 +98,10 @@ func (p *peer) beginIdleWait() bool {
 const readHoldTime = time.Millisecond
 
 // isForwardedRead reports whether message forwards a client's GET to the node that owns the key. That node responds
-// promptly.
+// promptly. A relayed read does not count, because its response may return through another peer.
 func isForwardedRead(message *wire.Message) bool {
 	f, ok := message.Body.(*wire.Forward)
-	return ok && f.Op == wire.OpGet
+	return ok && f.Op == wire.OpGet && message.Route == nil
 }
 
 // isHoldingReadsLocked reports whether the queued reads are being held back until the peer responds to an earlier read;

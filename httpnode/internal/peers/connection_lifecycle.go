@@ -239,6 +239,9 @@ func (l *peerLink) dialAndAuthenticate(giveUp <-chan struct{}) (net.Conn, error)
 		}
 	}()
 	return l.guard.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) {
+		// A Dialer may have no timeout, and while only the opposite direction works, giveUp is never closed.
+		ctx, cancel := context.WithTimeout(ctx, deliverTimeout)
+		defer cancel()
 		conn, err := l.dialer.DialContext(ctx, "tcp", l.address)
 		return socket.WithRawSyscalls(conn), err
 	})

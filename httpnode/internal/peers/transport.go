@@ -29,7 +29,7 @@ const (
 
 const (
 	dialTimeout     = time.Second
-	deliverTimeout  = 3 * time.Second  // time limit for a write, and for each blocking wait for a response
+	deliverTimeout  = 3 * time.Second  // time limit for any Dialer, for a write, and for each wait for a response
 	warningInterval = time.Minute      // minimum time between loss warnings for one peer
 	localErrorGrace = 10 * time.Second // log local dial errors only after this; DNS names often appear late
 	idleTimeout     = 90 * time.Second // an idle connection is closed after this time
@@ -120,7 +120,8 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 
 // RecordMessageFrom records that a message has arrived from the peer at address, which runs the software version
 // peerVersion. If the peer was unreachable before, sending to it is retried immediately. If all peers were unreachable,
-// this node was probably partitioned, so sending to all of them is retried.
+// this node was probably partitioned, so sending to all of them is retried. For a relayed message, the peer is the
+// last relay, since the message shows nothing about the link from its origin.
 func (t *Transport) RecordMessageFrom(address string, peerVersion release.Number) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
