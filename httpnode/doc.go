@@ -76,6 +76,8 @@
 //	stats_snapshot.go           a consistent snapshot of all stats
 //	metrics.go                  /metrics
 //	status.go                   /sequitur/status and the node list for clients
+//	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics
+//	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone
 //	frontpage.go                serves the node's web page (--no-page). The page is in frontpage/: page.html,
 //	                            node.js (status, members), keys.js (keys), follow.js (watch events), api.js (requests)

@@ -60,6 +60,7 @@ type engine struct {
 
 	stats    engineStats
 	requests requestStats // not guarded by the mutex
+	syncs    syncStats    // likewise
 	debug    bool         // log each accepted write, with the request that caused it
 
 	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
@@ -89,7 +90,7 @@ type engine struct {
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	return &engine{
 		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
-		setMinRelease: func(release.Number) {}, calls: make(map[core.RequestID]*machineCall),
+		setMinRelease: func(release.Number) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
 		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
@@ -97,6 +98,9 @@ func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *
 
 // start begins to run the state machine m, whose state was restored from the log up to position.
 func (e *engine) start(m stateMachine, position core.Position) {
+	if log, ok := e.log.(timedLog); ok {
+		log.ObserveSyncs(e.syncs.observe)
+	}
 	e.log.Start(e.onDurable)
 	if log, bounded := e.log.(SpaceLimitedLog); bounded {
 		e.space.log = log
@@ -308,7 +312,7 @@ func (e *engine) stepMachine(input core.Input) {
 		e.memory.addRecordSizes(out.Records)
 		e.releaseDurableOutputs(e.appendRecords(input.Message, out))
 	}
-	e.stats.countOutput(out)
+	e.stats.countOutput(out, e.machine.Incarnation())
 	if e.debug {
 		for i := range out.Accepted {
 			logAcceptedWrite(e.logger, &out.Accepted[i])

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -11,7 +12,7 @@ import (
 // log is durable. cause is the peer message that produced the output, if any. The log may delay the sync of records
 // that no client waits for. If an output does depend on them, requestSync ends the delay.
 func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Position {
-	if log, ok := e.log.(DelayedSyncLog); ok && canPostponeSync(cause) && !out.Forget {
+	if log, ok := e.log.(DelayedSyncLog); ok && canPostponeSync(cause, e.machine.Incarnation()) && !out.Forget {
 		log.Postpone()
 	} else {
 		e.syncRequested = out.Position
@@ -20,9 +21,9 @@ func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Posit
 }
 
 // canPostponeSync reports whether message is a replication batch, or lets the leader of a shard's log apply entries
-// that are durable already.
-func canPostponeSync(message *wire.Message) bool {
-	if message == nil {
+// that are durable already. A message that this node, self, only relays is not the cause of any record.
+func canPostponeSync(message *wire.Message, self view.IncarnationID) bool {
+	if message == nil || message.IsRelayedBy(self) {
 		return false
 	}
 	switch message.Body.(type) {

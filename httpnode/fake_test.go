@@ -27,6 +27,7 @@ type fakeMachine struct {
 	position      core.Position
 	have          causal.Coverage
 	figures       core.Stats
+	problems      []core.Problem
 	down          int // index of the member that is down
 }
 
@@ -58,6 +59,8 @@ func (m *fakeMachine) Shard() shard.ID { return 1 }
 func (m *fakeMachine) Applied() causal.Coverage { return m.have }
 
 func (m *fakeMachine) Stats() core.Stats { return m.figures }
+
+func (m *fakeMachine) Problems() []core.Problem { return m.problems }
 
 func (m *fakeMachine) Up(member int) bool { return member != m.down }
 

@@ -57,18 +57,32 @@ func (n *Node) notReadyReason(withCounts bool) (text string) {
 }
 
 // serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503
-// and the reason. A node that has reached its memory limit still counts as ready, but the response mentions the limit.
+// and the reason. A node that has reached its memory limit or has no quorum still counts as ready, but the response
+// says so.
 func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	switch unready := n.notReadyReason(!n.engine.hidesCounts); {
 	case unready != "" && n.engine.isMemoryFull():
 		writeUnavailable(w, r, unready+". This node has reached its memory limit (--max-memory)")
 	case unready != "":
 		writeUnavailable(w, r, unready)
-	case n.engine.isMemoryFull():
-		writeJSON(w, http.StatusOK, []byte(`{"message":"OK, but memory is full: the node serves reads and deletes, and rejects new values"}`))
 	default:
-		writeJSON(w, http.StatusOK, []byte(`{"message":"OK"}`))
+		writeJSON(w, http.StatusOK, n.readyResponse())
 	}
+}
+
+// readyResponse returns the body of a successful readiness probe. It names no members, because the probe usually needs
+// no secret.
+func (n *Node) readyResponse() []byte {
+	text := []byte(`{"message":"OK`)
+	if n.engine.isMemoryFull() {
+		text = append(text, ", but memory is full: the node serves reads and deletes, and rejects new values"...)
+	}
+	n.engine.inspectMachine(func(m stateMachine) {
+		if lacksQuorum(problemsOf(m)) {
+			text = append(text, `","warning":"This node has no quorum of its shard, and serves only reads and plain writes for it`...)
+		}
+	})
+	return append(text, `"}`...)
 }
 
 // restoreProgressMessage describes the progress of a restore, or returns "" if none is running.

@@ -27,6 +27,7 @@ type stateMachine interface {
 	Shard() shard.ID
 	Applied() causal.Coverage
 	Stats() core.Stats
+	Problems() []core.Problem
 	LogStatus() consensus.Status
 	Up(member int) bool
 	Silent(member int) time.Duration

@@ -32,6 +32,8 @@ func (m metricsCollector) Collect(out chan<- prometheus.Metric) {
 	m.collectMachineMetrics(out, &s)
 	m.collectMemberMetrics(out, &s)
 	m.collectNetworkMetrics(out)
+	collectProblemMetrics(out, s.problems)
+	sendHistogram(out, "sync_duration_seconds", &m.node.engine.syncs.histogram, "Time to write and sync one group of records; empty for an in-memory node.")
 }
 
 // sendGauge sends one gauge to Prometheus. labels holds pairs of a label name and its value.
@@ -48,11 +50,17 @@ func sendCounter(out metricSink, name string, value uint64, help string, labels 
 type metricSink chan<- prometheus.Metric
 
 func (out metricSink) send(kind prometheus.ValueType, name string, value float64, help string, labels []string) {
-	var names, values []string
+	desc, values := describeMetric(name, help, labels)
+	out <- prometheus.MustNewConstMetric(desc, kind, value, values...)
+}
+
+// describeMetric returns the descriptor of a metric, and the values of its labels.
+func describeMetric(name, help string, labels []string) (_ *prometheus.Desc, values []string) {
+	var names []string
 	for pair := range slices.Chunk(labels, 2) {
 		names, values = append(names, pair[0]), append(values, pair[1])
 	}
-	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("sequitur_"+name, help, names, nil), kind, value, values...)
+	return prometheus.NewDesc("sequitur_"+name, help, names, nil), values
 }
 
 func boolToInt(b bool) int {
@@ -132,16 +140,15 @@ func (m metricsCollector) collectRequestMetrics(out metricSink) {
 			}
 		}
 		refused += ended[wire.StatusBadToken].Load()
-		out <- f.duration[class].toPrometheus(operationLabel(class))
+		sendHistogram(out, "request_duration_seconds", &f.duration[class], "Latency of valid client requests, excluding network transfer.", "operation", operationLabel(class))
 	}
 	sendCounter(out, "indeterminate_total", indeterminate, "Writes whose outcome is unknown to the client.")
 	sendCounter(out, "tokens_refused_total", refused, "Requests rejected because their token is not from this cluster.")
 	sendGauge(out, "requests_in_flight", m.node.inFlight.Load(), "Client requests in progress.")
 }
 
-// toPrometheus returns the current state of the histogram. The count is computed from the buckets, so the two always
-// agree.
-func (h *durationHistogram) toPrometheus(operation string) prometheus.Metric {
+// sendHistogram sends the current state of h. The count is computed from the buckets, so the two always agree.
+func sendHistogram(out metricSink, name string, h *durationHistogram, help string, labels ...string) {
 	buckets := make(map[float64]uint64, len(durationBounds))
 	count := uint64(0)
 	for i := range durationBounds {
@@ -150,8 +157,8 @@ func (h *durationHistogram) toPrometheus(operation string) prometheus.Metric {
 	}
 	count += h.buckets[len(durationBounds)].Load()
 	sum := float64(h.total.Load()) / 1e9
-	desc := prometheus.NewDesc("sequitur_request_duration_seconds", "Latency of valid client requests, excluding network transfer.", []string{"operation"}, nil)
-	return prometheus.MustNewConstHistogram(desc, count, sum, buckets, operation)
+	desc, values := describeMetric(name, help, labels)
+	out <- prometheus.MustNewConstHistogram(desc, count, sum, buckets, values...)
 }
 
 func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot) {

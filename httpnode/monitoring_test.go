@@ -147,9 +147,9 @@ func TestMetricsInText(t *testing.T) {
 			t.Errorf("docs/store/reference.md does not name %s", name)
 		}
 	}
-	// Peer metrics appear only once there is a peer.
+	// Some metrics appear only once there is a peer or a problem.
 	for _, name := range named {
-		if !slices.Contains(exported, name) && !strings.HasPrefix(name, "peer_") && name != "replication_lag" && name != "tombstones_kept_for" {
+		if !slices.Contains(exported, name) && !strings.HasPrefix(name, "peer_") && !slices.Contains([]string{"replication_lag", "tombstones_kept_for", "problem_info"}, name) {
 			t.Errorf("%s is not exported", name)
 		}
 	}

@@ -549,7 +549,16 @@ paths:
       summary: Check whether the node is ready.
       security: [{secret: [observe]}, {}]
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: The node is ready.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [message]
+                properties:
+                  message: {$ref: "#/components/schemas/Message"}
+                  warning: {type: string, description: Present while the node has no quorum of its shard.}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -1158,7 +1167,8 @@ components:
         voters: {type: integer}
         shard-id: {type: string, description: Empty if the node has no shard.}
         shard-count: {type: integer}
-        shard-leader: {type: boolean, description: The node is the leader of its shard's log.}
+        shard-leader: {type: boolean, description: "The node is the leader of its shard's log, and has a quorum."}
+        problems: {type: array, items: {$ref: "#/components/schemas/ProblemStatus"}}
         reshard:
           type: object
           properties:
@@ -1187,11 +1197,25 @@ components:
         disk-full: {type: boolean}
         disk-free-bytes: {type: integer}
         disk-least-bytes: {type: integer, description: The free space required for writing.}
+        slowest-sync-seconds: {type: number, description: The longest sync of the last 10 s. Zero if there was none.}
         memory-full: {type: boolean}
         memory-live-bytes: {type: integer}
         memory-most-bytes: {type: integer, description: The live memory above which the node rejects values.}
         clock-lead-seconds: {type: integer, description: How far the newest write is ahead of the node's clock.}
         certificate-end: {type: string, format: date-time}
+    ProblemStatus:
+      type: object
+      description: A lasting fault that the node observes.
+      required: [kind, text]
+      properties:
+        kind:
+          type: string
+          description: >-
+            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum and failing-commands. Later releases may
+            add kinds.
+        member: {type: string, description: "The other end of a link, or the node of a disk."}
+        shard-id: {type: string, description: "The shard that has no quorum, or whose commands fail."}
+        text: {type: string, description: A description for the operator.}
     MemberStatus:
       type: object
       required: [address, state, up]

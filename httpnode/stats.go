@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -118,13 +119,14 @@ func newEngineStats() (stats engineStats) {
 }
 
 // countOutput updates the counters of rare events (coverage probes) and of forwarded requests from one output of the
-// state machine. Most outputs report no rare event.
-func (stats *engineStats) countOutput(out *core.Output) {
+// state machine. Most outputs report no rare event. Requests that this node, self, only relays are not counted.
+func (stats *engineStats) countOutput(out *core.Output, self view.IncarnationID) {
 	for _, probe := range out.Probes {
 		stats.probes[probe]++
 	}
 	for i := range out.Sends {
-		if b, ok := out.Sends[i].Message.Body.(*wire.Forward); ok {
+		message := out.Sends[i].Message
+		if b, ok := message.Body.(*wire.Forward); ok && !message.IsRelayedBy(self) {
 			if b.Final {
 				stats.proxied++
 			} else {

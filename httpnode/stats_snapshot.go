@@ -26,6 +26,7 @@ type statsSnapshot struct {
 	shards     int
 	have       causal.Vector // the writes applied at this node; see minAppliedVector
 	members    []memberStats
+	problems   []ProblemStatus
 
 	core.Stats
 	engineStats
@@ -59,7 +60,8 @@ func (e *engine) snapshotStats() statsSnapshot {
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil,
 		}
-		s.probes = maps.Clone(s.probes)
+		s.probes, s.problems = maps.Clone(s.probes), problemsOf(m)
+		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()
 		if configuration == nil {
 			return

@@ -36,7 +36,9 @@ type Status struct {
 	Have    map[string]uint64 `json:"have"` // the applied vector: the last sequence number, by replica id
 	Members []MemberStatus    `json:"members"`
 
-	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log
+	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log, and has a quorum
+
+	Problems []ProblemStatus `json:"problems"` // the faults of links, disks and shards that the node observes
 
 	PlacementRisks []string `json:"placement-risks"` // the shards and quorums that the loss of one zone or region would stop
 
@@ -58,6 +60,8 @@ type Status struct {
 	Full       bool   `json:"disk-full"`        // the node is read-only
 	Free       uint64 `json:"disk-free-bytes"`  // free space at the last check; 0 for an in-memory node
 	Least      uint64 `json:"disk-least-bytes"` // free space needed to write; 0 for an in-memory node
+
+	SlowestSync float64 `json:"slowest-sync-seconds"` // the longest sync of the last 10 s; 0 if there was none
 
 	Short bool   `json:"memory-full"`       // client values are rejected; reads and deletions work
 	Live  uint64 `json:"memory-live-bytes"` // live heap at the last check; 0 without a limit
@@ -102,6 +106,7 @@ func (n *Node) Status() Status {
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
 		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{}, PlacementRisks: placementRisks(s.members, s.shards),
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
+		Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	if s.life != 0 {

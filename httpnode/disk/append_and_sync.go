@@ -87,11 +87,19 @@ func (l *Log) runCommitLoop() {
 func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position) error {
 	l.committing <- struct{}{}
 	defer func() { <-l.committing }()
+	begin := time.Now()
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return err
 	}
+	if l.observeSync != nil {
+		l.observeSync(time.Since(begin))
+	}
 	return l.watermark.setPosition(position)
 }
+
+// ObserveSyncs makes the log call observe with the time that it took to write and sync each group of records. It must
+// be called before Start, and observe must not block.
+func (l *Log) ObserveSyncs(observe func(time.Duration)) { l.observeSync = observe }
 
 // takePendingRecords waits until there are appended records to commit, and moves them into g, which must be empty. more
 // is false once the log is closing and all records are written.

@@ -61,7 +61,8 @@ type Log struct {
 	store       *pebbleStore
 	storeClosed bool // set by closeStore
 	advanced    func(core.Position, error)
-	written     chan struct{} // closed when the writer exits; nil before Start
+	observeSync func(time.Duration) // may be nil
+	written     chan struct{}       // closed when the writer exits; nil before Start
 
 	committing chan struct{}  // semaphore, held from the start of a commit until it is synced
 	reading    sync.WaitGroup // open snapshots

@@ -45,7 +45,7 @@ function showMembers(members) {
 function showNode(s) {
 	document.title = `${s.address} – Sequitur`;
 	$("address").textContent = s.address;
-	const problem = s.obstacle || s.unready;
+	const problem = s.obstacle || s.unready || s.problems.map((p) => p.text).join(". ");
 	$("health").textContent = problem || (s["shard-id"] ? `serves shard ${s["shard-id"]} of ${s["shard-count"]}` : "ready; it has no shard, and forwards requests");
 	$("health").className = problem ? "bad" : "";
 	const rows = [
@@ -54,6 +54,7 @@ function showNode(s) {
 	];
 	if (s["in-memory"]) rows.push(["Disk", "none (in-memory node)"]);
 	else rows.push([s["disk-full"] ? "Free space (disk full)" : "Free disk space", bytes(s["disk-free-bytes"])]);
+	if (s["slowest-sync-seconds"]) rows.push(["Slowest recent sync", `${number(s["slowest-sync-seconds"] * 1000)} ms`]);
 	if (s["memory-most-bytes"]) rows.push(["Memory in use", `${bytes(s["memory-live-bytes"])} of ${bytes(s["memory-most-bytes"])}`]);
 	pairs($("node"), rows);
 	showMembers(s.members);

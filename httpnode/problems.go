@@ -1,0 +1,53 @@
+package httpnode
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+// ProblemStatus is a lasting fault of a link, a disk or a shard, as the reporting node observes it.
+type ProblemStatus struct {
+	Kind   core.ProblemKind `json:"kind"`
+	Member string           `json:"member,omitempty"`   // the other end of a link, or the node of a disk
+	Shard  string           `json:"shard-id,omitempty"` // the shard that has no quorum, or whose commands fail
+	Text   string           `json:"text"`
+}
+
+// problemKinds lists the kinds whose metrics are exported even while they are zero.
+var problemKinds = []core.ProblemKind{
+	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
+}
+
+// problemsOf returns the problems that m observes.
+func problemsOf(m stateMachine) (problems []ProblemStatus) {
+	for _, p := range m.Problems() {
+		status := ProblemStatus{Kind: p.Kind, Member: p.Member, Text: p.Text}
+		if p.Shard != 0 {
+			status.Shard = p.Shard.String()
+		}
+		problems = append(problems, status)
+	}
+	return problems
+}
+
+// lacksQuorum reports whether a node with these problems cannot reach a quorum of its shard.
+func lacksQuorum(problems []ProblemStatus) bool {
+	return slices.ContainsFunc(problems, func(p ProblemStatus) bool { return p.Kind == core.ProblemNoQuorum })
+}
+
+// collectProblemMetrics sends the number of problems of each kind, and one series for each problem. A node has at most
+// two problems for each member, one for each shard, and one for its quorum.
+func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
+	counts := make(map[core.ProblemKind]int, len(problemKinds))
+	for _, kind := range problemKinds {
+		counts[kind] = 0
+	}
+	for _, p := range problems {
+		counts[p.Kind]++
+		sendGauge(out, "problem_info", 1, "1 for each problem that this node observes, with the member or shard that it concerns.", "kind", string(p.Kind), "member", p.Member, "shard", p.Shard)
+	}
+	for kind, count := range counts {
+		sendGauge(out, "problems", count, "Problems of links, disks and shards that this node observes, by kind.", "kind", string(kind))
+	}
+}
