@@ -20,6 +20,7 @@
 //	demo.go                     kvnode demo; demo_steps.go has its steps, and demo_client.go sends and prints requests
 //	node_client.go              how the commands below connect to a node: TLS, the secret, hints if access is denied
 //	status.go                   kvnode status; status_table.go prints its table; healthcheck.go is kvnode healthcheck
+//	status_problems.go          merging the problems that the nodes report
 //	status_target.go            choosing the node that kvnode status contacts first
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
 //	backup_fetch.go             downloading the backup of one node

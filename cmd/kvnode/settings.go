@@ -47,7 +47,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"shard-count", &o.Machine.ShardCount, "bootstrap with `N` shards (default: join an existing cluster without a shard, or else bootstrap one shard)"},
 			{"zone", &o.Machine.Location.Zone, "`NAME` of this node's availability zone or rack; each shard is spread over the zones"},
 			{"region", &o.Machine.Location.Region, "`NAME` of this node's region; each shard is spread over the regions first, and then over their zones"},
-			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes; use the same value on all nodes"},
+			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
 		}},
 		{"Storage", []setting{
 			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},

@@ -32,13 +32,15 @@ func newStatusCommand(env environment) *cobra.Command {
 	var asJSON bool
 	command := &cobra.Command{
 		Use:   "status [ADDRESS]",
-		Short: "Show the status of all nodes; exit with 1 if any is not ready",
+		Short: "Show the status of all nodes; exit with 1 if any is not ready or reports a problem",
 		Long: `status gets the list of members from the node at ADDRESS, requests the status of each member, and prints a table.
 Without ADDRESS, it uses the first of --endpoints that responds, or else the local node that the environment configures.
 If the variable ENDPOINTS names no node that responds, it may be meant for another program, so status tries the local
 node too.
 
-It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data.
+It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
+also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, or a
+shard whose commands fail. Each problem has one line below the table.
 
 Columns:
   keys             the number of keys that the node holds
@@ -57,10 +59,7 @@ Columns:
 			} else {
 				err = printStatus(env.stdout, report, shouldUseColor(env))
 			}
-			if err == nil && !report.Serving {
-				err = errNotAllReady
-			}
-			return err
+			return cmp.Or(err, report.err())
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -82,11 +81,26 @@ type clusterStatus struct {
 	Voters   int          `json:"voters"`
 	Nodes    []nodeStatus `json:"nodes"` // sorted by shard, then by address; nodes without a shard come last
 
-	Reshard httpnode.ReshardStatus `json:"reshard"`
+	Reshard  httpnode.ReshardStatus `json:"reshard"`
+	Problems []clusterProblem       `json:"problems"` // according to all nodes that responded
 
 	PlacementRisks  []string `json:"placement-risks,omitempty"`
 	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
+}
+
+// err returns the reason why kvnode status exits with 1, or nil if the cluster is healthy.
+func (s *clusterStatus) err() error {
+	problems := words.Counted(len(s.Problems), "problem")
+	switch {
+	case !s.Serving && len(s.Problems) > 0:
+		return fmt.Errorf("%w, and the cluster has %s", errNotAllReady, problems)
+	case !s.Serving:
+		return errNotAllReady
+	case len(s.Problems) > 0:
+		return errors.New("the cluster has " + problems)
+	}
+	return nil
 }
 
 // nodeStatus is the status of one member.
@@ -164,6 +178,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 		s.Serving = s.Serving && node.isServingAndReady()
 	}
 	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
+	s.Problems = mergeProblems(s.Nodes)
 }
 
 // shardSortKey returns the key that sorts nodes by shard.

@@ -74,6 +74,11 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			return err
 		}
 	}
+	for i := range s.Problems {
+		if _, err := fmt.Fprintln(w, alarm.Sprint(s.Problems[i].line())); err != nil {
+			return err
+		}
+	}
 	for _, warning := range append(s.upgradeWarnings(), s.PlacementRisks...) {
 		if _, err := fmt.Fprintln(w, alarm.Sprint("warning: "+warning)); err != nil {
 			return err
@@ -222,6 +227,7 @@ func (n *nodeStatus) noteColumnText(leader string) string {
 		if n.Status.ToRestore > 0 {
 			notes = append(notes, fmt.Sprintf("restoring, %s of %s keys", words.Grouped(n.Status.Restored), words.Grouped(n.Status.ToRestore)))
 		}
+		notes = append(notes, n.problemNotes()...)
 		if n.Status.Full {
 			notes = append(notes, "disk full: read-only")
 		}

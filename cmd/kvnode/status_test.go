@@ -23,11 +23,16 @@ import (
 // startLocalCluster starts a cluster in this process.
 func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string) {
 	t.Helper()
+	return startConfiguredCluster(t, nodes, httpnode.Config{Machine: core.Config{ShardCount: shards}})
+}
+
+func startConfiguredCluster(t *testing.T, nodes int, config httpnode.Config) (*localCluster, []string) {
+	t.Helper()
 	addresses, err := freeAddresses(nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, err := newLocalCluster(httpnode.Config{Machine: core.Config{ShardCount: shards}}, addresses)
+	store, err := newLocalCluster(config, addresses)
 	if err != nil {
 		t.Fatal(err)
 	}

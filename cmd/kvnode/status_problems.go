@@ -1,0 +1,81 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+// clusterProblem is a problem of one link, disk or shard, which several nodes may report.
+type clusterProblem struct {
+	httpnode.ProblemStatus          // as the first of Observers reports it
+	Observers              []string `json:"observed-by"`
+}
+
+// linkSeverity ranks the problems of a link, whose two ends can disagree. It is zero for other kinds.
+var linkSeverity = map[core.ProblemKind]int{core.ProblemLossyLink: 1, core.ProblemOneWayLink: 2, core.ProblemBrokenLink: 3}
+
+// problemSubject returns a key that is equal for all reports of the same problem.
+func problemSubject(observer string, p httpnode.ProblemStatus) [3]string {
+	switch {
+	case linkSeverity[p.Kind] > 0:
+		return [3]string{"link", min(observer, p.Member), max(observer, p.Member)}
+	case p.Kind == core.ProblemNoQuorum: // other replicas of the shard may have one
+		return [3]string{string(p.Kind), observer, p.Shard}
+	}
+	return [3]string{string(p.Kind), p.Member, p.Shard}
+}
+
+// mergeProblems returns the problems that the nodes report, each once. Of several reports it keeps the most severe one
+// for a link, the owner's for a disk, and otherwise the first.
+func mergeProblems(nodes []nodeStatus) []clusterProblem {
+	merged, index := []clusterProblem{}, map[[3]string]int{}
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, p := range n.Status.Problems {
+			subject := problemSubject(n.Address, p)
+			switch at, known := index[subject]; {
+			case !known:
+				index[subject], merged = len(merged), append(merged, clusterProblem{p, []string{n.Address}})
+			case p.Member == n.Address || linkSeverity[p.Kind] > linkSeverity[merged[at].Kind]:
+				merged[at] = clusterProblem{p, slices.Insert(merged[at].Observers, 0, n.Address)}
+			default:
+				merged[at].Observers = append(merged[at].Observers, n.Address)
+			}
+		}
+	}
+	slices.SortStableFunc(merged, func(a, b clusterProblem) int { return cmp.Compare(a.Kind, b.Kind) })
+	return merged
+}
+
+// line returns the line that kvnode status prints for the problem.
+func (p *clusterProblem) line() string {
+	text := fmt.Sprintf("problem (%s): %s", p.Kind, p.Text)
+	if p.Kind == core.ProblemFailingCommands && len(p.Observers) > 1 {
+		text += "; they also fail at " + strings.Join(p.Observers[1:], ", ")
+	}
+	return text
+}
+
+// problemNotes returns the notes for the problems that a node reports of itself.
+func (n *nodeStatus) problemNotes() (notes []string) {
+	for _, p := range n.Status.Problems {
+		switch isOwnDisk := p.Kind == core.ProblemSlowDisk && p.Member == n.Address; {
+		case p.Kind == core.ProblemNoQuorum:
+			notes = append(notes, "no quorum")
+		case isOwnDisk && n.Status.SlowestSync > 0:
+			took := time.Duration(n.Status.SlowestSync * float64(time.Second))
+			notes = append(notes, fmt.Sprintf("slow disk: syncs take up to %v", took.Round(time.Millisecond)))
+		case isOwnDisk:
+			notes = append(notes, "slow disk")
+		}
+	}
+	return notes
+}

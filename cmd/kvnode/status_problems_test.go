@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+func TestStatusMergesProblems(t *testing.T) {
+	type problem = httpnode.ProblemStatus
+	node := func(address string, problems ...problem) nodeStatus {
+		return nodeStatus{Address: address, Shard: "1", Up: true, Status: &httpnode.Status{Serving: true, Release: "0.6.0", Problems: problems, SlowestSync: 1.5004}}
+	}
+	s := &clusterStatus{Serving: true, Cluster: "1", Nodes: []nodeStatus{
+		node("a:1",
+			problem{Kind: core.ProblemLossyLink, Member: "b:1", Text: "a-b at a"},
+			problem{Kind: core.ProblemBrokenLink, Member: "c:1", Text: "a-c at a"},
+			problem{Kind: core.ProblemSlowDisk, Member: "b:1", Text: "disk at a"},
+			problem{Kind: core.ProblemFailingCommands, Shard: "1", Text: "shard 1 at a"},
+			problem{Kind: core.ProblemNoQuorum, Shard: "1", Text: "quorum at a"}),
+		node("b:1",
+			problem{Kind: core.ProblemOneWayLink, Member: "a:1", Text: "a-b at b"},
+			problem{Kind: core.ProblemSlowDisk, Member: "b:1", Text: "disk at b"},
+			problem{Kind: core.ProblemFailingCommands, Shard: "2", Text: "shard 2 at b"}),
+		node("c:1",
+			problem{Kind: core.ProblemLossyLink, Member: "a:1", Text: "a-c at c"},
+			problem{Kind: core.ProblemSlowDisk, Member: "b:1", Text: "disk at c"},
+			problem{Kind: core.ProblemFailingCommands, Shard: "1", Text: "shard 1 at c"},
+			problem{Kind: core.ProblemNoQuorum, Shard: "1", Text: "quorum at c"}),
+	}}
+	s.aggregateNodeReports()
+	want := `  1      a:1   yes  0     0                0        0.6.0    no quorum
+  1      b:1   yes  0     0                0        0.6.0    slow disk: syncs take up to 1.5s
+  1      c:1   yes  0     0                0        0.6.0    no quorum
+problem (broken-link): a-c at a
+problem (failing-commands): shard 1 at a; they also fail at c:1
+problem (failing-commands): shard 2 at b
+problem (no-quorum): quorum at a
+problem (no-quorum): quorum at c
+problem (one-way-link): a-b at b
+problem (slow-disk): disk at b
+`
+	var out strings.Builder
+	if err := printStatus(&out, s, false); err != nil || !strings.HasSuffix(out.String(), want) {
+		t.Errorf("%v\n%s\nwant\n%s", err, &out, want)
+	}
+	if got := s.Problems[6].Observers; !slices.Equal(got, []string{"b:1", "a:1", "c:1"}) {
+		t.Errorf("the disk is observed by %v", got)
+	}
+	if err := s.err(); !s.Serving || err == nil || err.Error() != "the cluster has 7 problems" {
+		t.Errorf("serving: %t, error: %v", s.Serving, err)
+	}
+}
+
+// firewall is a Dialer that can block the peers' connections to one address.
+type firewall struct{ blocked atomic.Value }
+
+func (f *firewall) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return firewalledConn{conn, f, address}, nil
+}
+
+type firewalledConn struct {
+	net.Conn
+	firewall *firewall
+	to       string
+}
+
+func (c firewalledConn) Write(p []byte) (int, error) {
+	if c.firewall.blocked.Load() == c.to {
+		return 0, errors.New("blocked by the firewall")
+	}
+	return c.Conn.Write(p)
+}
+
+// TestStatusNamesDeafNode asks each node of a cluster in which one node receives nothing from its peers.
+func TestStatusNamesDeafNode(t *testing.T) {
+	t.Parallel()
+	network := new(firewall)
+	_, addresses := startConfiguredCluster(t, 3, httpnode.Config{
+		Machine: core.Config{ShardCount: 1, HeartbeatInterval: 100 * time.Millisecond, SuspectAfter: 400 * time.Millisecond},
+		Stop:    httpnode.ShutdownConfig{Within: 50 * time.Millisecond}, Dialer: network,
+	})
+	deaf := addresses[0]
+	network.blocked.Store(deaf)
+	lines := []string{
+		"\nproblem (no-quorum): " + deaf + " has no quorum of shard 1",
+		"\nproblem (one-way-link): the link from " + addresses[1] + " to " + deaf + " is down",
+		"\nproblem (one-way-link): the link from " + addresses[2] + " to " + deaf + " is down",
+	}
+	for _, address := range addresses {
+		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+			code, stdout, stderr := execute(t.Context(), nil, "status", address)
+			if code == exitFailed && strings.Contains(stderr, "the cluster has 3 problems") &&
+				!slices.ContainsFunc(lines, func(line string) bool { return !strings.Contains(stdout, line) }) {
+				break
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("exit code %d at %s\n%s%s", code, address, stdout, stderr)
+			}
+		}
+	}
+	code, stdout, _ := execute(t.Context(), nil, "status", "--json", deaf)
+	var report struct{ Problems []map[string]any }
+	if err := json.Unmarshal([]byte(stdout), &report); err != nil || code != exitFailed || !slices.ContainsFunc(report.Problems, func(p map[string]any) bool {
+		return p["kind"] == "no-quorum" && p["shard-id"] == "1" && slices.Equal(p["observed-by"].([]any), []any{deaf})
+	}) {
+		t.Errorf("exit code %d, %v\n%s", code, err, stdout)
+	}
+}
