@@ -41,6 +41,7 @@ type cluster struct {
 
 // hooks are optional callbacks for events in the cluster.
 type hooks struct {
+	sent      func(m *wire.Message) // also if the link is cut
 	delivered func(e envelope, m *wire.Message, lost bool)
 	probed    func(name string, p core.Probe)
 	replied   func(name string, r core.Response, token string)
@@ -58,12 +59,26 @@ type node struct {
 	paused  bool // neither wakes nor receives
 	full    bool // its disk is full
 
+	syncTime time.Duration // how long each sync of a slow disk takes; otherwise zero
+	syncing  core.Position // what the current one makes durable, or zero
+	syncEnd  time.Duration
+
 	memory  core.MemoryPressure
 	log     [][]core.Record
 	before  [][]core.Record // the log before the last wipe
 	durable core.Position
 	sends   outbox.Queue[core.Position, core.OutgoingMessage]
 	answers outbox.Queue[core.Position, answer]
+}
+
+// beginSync lets a slow disk sync the records that are not durable, and wakes the node when that is done.
+func (n *node) beginSync(now time.Duration) {
+	if written := core.Position(len(n.log)); n.syncing == 0 && written > n.durable {
+		n.syncing, n.syncEnd = written, now+n.syncTime
+	}
+	if n.syncing != 0 {
+		n.wake = min(n.wake, n.syncEnd)
+	}
 }
 
 // answer is a response with a copy of its token, whose buffer the machine reuses.
@@ -146,7 +161,7 @@ func (c *cluster) boot(name string, log [][]core.Record, durable core.Position) 
 		c.t.Fatalf("boot %s: %v", name, err)
 	}
 	n.machine, n.log, n.durable = machine, log, durable
-	n.sends, n.answers = nil, nil
+	n.sends, n.answers, n.syncing = nil, nil, 0
 	if c.incarnations[machine.Incarnation()] == "" {
 		c.incarnations[machine.Incarnation()] = fmt.Sprintf("%s#%d", name, n.boots)
 	}
@@ -172,6 +187,9 @@ func (c *cluster) step(name string, input core.Input) {
 	n := c.nodes[name]
 	if n == nil || n.machine == nil {
 		return
+	}
+	if n.syncing != 0 && c.now >= n.syncEnd {
+		n.durable, n.syncing = max(n.durable, n.syncing), 0
 	}
 	input.Mono = c.now
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
@@ -206,6 +224,9 @@ func (c *cluster) step(name string, input core.Input) {
 	for _, line := range out.Logs {
 		c.observe("%s log: %s\n", name, line)
 	}
+	for _, line := range out.Warnings {
+		c.observe("%s warning: %s\n", name, line)
+	}
 	for _, line := range out.Alarms {
 		c.observe("%s alarm: %s\n", name, line)
 	}
@@ -227,8 +248,10 @@ func (c *cluster) step(name string, input core.Input) {
 	for _, r := range out.Replies {
 		n.answers.Add(r.After, answer{r, string(r.Token)})
 	}
-	if !n.manual {
-		n.durable = out.Position
+	if n.syncTime > 0 {
+		n.beginSync(c.now)
+	} else if !n.manual && n.durable != out.Position {
+		n.durable, n.wake = out.Position, c.now // it must learn of the sync before time passes, or its disk seems slow
 	}
 	c.flush(n)
 }
@@ -244,6 +267,9 @@ func (c *cluster) sync(name string) {
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.OutgoingMessage) bool {
 		e, m := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body)}, *s.Message
+		if c.hooks.sent != nil {
+			c.hooks.sent(s.Message)
+		}
 		if m.Route != nil && !c.relays {
 			if e.to, m.Route = c.addressOf(m.To), nil; e.kind == "heartbeat" || e.kind == "healthchange" || e.kind == "ping" {
 				return true // it has a direct copy

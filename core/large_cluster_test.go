@@ -26,9 +26,10 @@ func TestTrafficOfLargeCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped in short mode: runs 96 nodes")
 	}
-	var bootstrap, idle, blocked, outage [2]float64
+	var bootstrap, idle, blocked, broken, outage [2]float64
 	for i, nodes := range []int{12, 96} {
 		c := newLargeCluster(t, nodes)
+		c.relays = true // otherwise the relayed copies of heartbeats and pings would not be counted
 		bootstrap[i] = c.messagesPerNode(10*time.Second) / float64(nodes-1)
 		c.wantDown(c.names)
 		idle[i] = c.messagesPerNode(8*time.Second) / 8
@@ -51,15 +52,23 @@ func TestTrafficOfLargeCluster(t *testing.T) {
 			t.Errorf("%d tombstones remain after the member has returned", c.countTombstones())
 		}
 
+		c.cut["n1->n10"], c.cut["n10->n1"] = true, true // neighbors
+		c.advance(7 * time.Second)
+		broken[i] = c.messagesPerNode(4*time.Second) / 4
+		t.Logf("%d nodes: %.1f per node and second with a broken link", nodes, broken[i])
+		c.wantDown(c.names)
+		clear(c.cut)
+
 		for _, name := range c.names[2*nodes/3:] {
 			c.crash(name)
 		}
 		c.advance(7 * time.Second)
 		outage[i] = c.messagesPerNode(4*time.Second) / 4
+		t.Logf("%d nodes: %.1f per node and second with a third down", nodes, outage[i])
 	}
-	if bootstrap[1] > bootstrap[0] || idle[1] > idle[0] || blocked[1] > blocked[0] || outage[1] > outage[0] {
-		t.Errorf("the traffic grows with the cluster: %v per peer to start, %v when idle, %v with a member down, %v with a third down",
-			bootstrap, idle, blocked, outage)
+	if bootstrap[1] > bootstrap[0] || idle[1] > idle[0] || blocked[1] > blocked[0] || broken[1] > broken[0] || outage[1] > outage[0] {
+		t.Errorf("the traffic grows with the cluster: %v per peer to start, %v when idle, %v with a member down, %v with a broken link, %v with a third down",
+			bootstrap, idle, blocked, broken, outage)
 	}
 }
 
@@ -117,6 +126,35 @@ func TestLargeClusterDetectsFailures(t *testing.T) {
 	}
 	c.advance(2500 * time.Millisecond)
 	c.wantDown(names[:1], names[9])
+}
+
+// Distant nodes whose links have failed stay up for each other, and their requests are relayed.
+func TestLargeClusterRelaysBetweenDistantNodes(t *testing.T) {
+	c := newLargeCluster(t, 18)
+	c.relays = true
+	c.advance(3 * time.Second)
+	names := slices.Sorted(slices.Values(c.names))
+	c.crash(names[10]) // the third owner of their shard, which would get the requests instead
+	for _, name := range []string{names[9], names[11]} {
+		c.cut[names[0]+"->"+name], c.cut[name+"->"+names[0]] = true, true
+	}
+	var ids []core.RequestID
+	for range 2 { // the first requests reveal the failure
+		ids = ids[:0]
+		for i := range 60 {
+			ids = append(ids, c.get(names[0], fmt.Sprint("k", i), ""))
+		}
+		c.advance(6 * time.Second)
+	}
+	c.wantDown([]string{names[0], names[9], names[11]}, names[10])
+	for _, id := range ids {
+		if got := c.answer(id); got != "not found" {
+			t.Fatalf("got %q, want not found", got)
+		}
+	}
+	if c.probes[core.ProbeRelayed] == 0 {
+		t.Error("no message was relayed")
+	}
 }
 
 func TestLargeClusterFindsInvitedNode(t *testing.T) {

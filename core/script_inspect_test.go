@@ -121,3 +121,16 @@ func (s *script) cmdDelay(d directive) {
 		}
 	}
 }
+
+// problems [NODE…]: prints the problems that nodes currently report.
+func (s *script) cmdProblems(d directive) {
+	for _, name := range s.chosen(d) {
+		for _, p := range s.nodes[name].machine.Problems() {
+			subject := p.Member
+			if p.Shard != 0 {
+				subject += "shard " + p.Shard.String()
+			}
+			s.print("%s: %s (%s): %s\n", name, p.Kind, subject, p.Text)
+		}
+	}
+}

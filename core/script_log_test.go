@@ -60,6 +60,15 @@ func (s *script) cmdLogs(d directive) {
 	}
 }
 
+// shard-leaders: prints the running nodes that consider themselves the leader of a shard's log.
+func (s *script) cmdShardLeaders(d directive) {
+	for _, name := range s.chosen(d) {
+		if log, term := s.nodes[name].machine.LeadsLog(); log != 0 {
+			s.print("%s leads log %d in term %d\n", name, log, term)
+		}
+	}
+}
+
 func describeLogHeader(h *wire.LogHeader) string {
 	return fmt.Sprintf("log %d, term %d: ", h.Log, h.Term)
 }

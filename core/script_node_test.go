@@ -10,8 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// cluster nodes=N shards=S [unnumbered] [LIMIT=VALUE …]: starts N nodes at once and lets them bootstrap; N may be 0.
-// With unnumbered, messages arrive without boot numbers, as from release 0.4.0.
+// cluster nodes=N shards=S [relays] [unnumbered] [preferred=a,b] [LIMIT=VALUE …]: starts N nodes at once and lets them
+// bootstrap; N may be 0. With relays, messages follow the routes that the nodes choose. Without it, they always take the
+// direct link, so that a cut or a hold cannot be bypassed. With unnumbered, messages arrive without boot numbers, as from
+// release 0.4.0. preferred lists the nodes of the region that should lead.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
 	s.unnumbered, s.relays = d.has("unnumbered"), d.has("relays")
@@ -52,9 +54,16 @@ func (d directive) limits() func(*core.Config) {
 		c.Limits.Tombstones = d.number("tombstones-looked")
 		c.Limits.Contended = d.number("contended")
 		c.Limits.TermWrites = d.number("term-writes")
+		c.Limits.FullMesh = d.number("full-mesh")
 		c.CopyPause = d.duration(d.option("copy-pause"))
 		c.Volatile = d.has("volatile")
 		c.KeepTombstones = !d.has("collects")
+		if preferred := d.option("preferred"); preferred != "" {
+			c.Location.Region, c.LeaderRegion = "west", "east"
+			if slices.Contains(strings.Split(preferred, ","), c.Address) {
+				c.Location.Region = "east"
+			}
+		}
 	}
 }
 
@@ -119,8 +128,12 @@ func (s *script) cmdWipe(d directive) {
 	}
 }
 
-// disk NODE manual|auto: sets whether records become durable only through sync.
-func (s *script) cmdDisk(d directive) { s.nodes[d.word(0)].manual = d.has("manual") }
+// disk NODE manual|auto|slow=300ms: sets whether records become durable only through sync, at once, or in syncs that
+// each take some time.
+func (s *script) cmdDisk(d directive) {
+	n := s.nodes[d.word(0)]
+	n.manual, n.syncTime = d.has("manual"), d.duration(d.option("slow"))
+}
 
 // full NODE…: fills the disk.
 func (s *script) cmdFull(d directive) { s.setFull(d, true) }

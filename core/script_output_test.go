@@ -37,9 +37,9 @@ func (s *script) describe(m *wire.Message) string {
 		return "vote " + s.founding(b.Founding)
 	case *wire.Heartbeat:
 		if b.Full {
-			return "heartbeat: disk full, have " + b.Have.String()
+			return "heartbeat: disk full, have " + b.Have.String() + s.describeHealth(b.Health)
 		}
-		return "heartbeat: have " + b.Have.String()
+		return "heartbeat: have " + b.Have.String() + s.describeHealth(b.Health)
 	case *wire.DurabilityReport:
 		text := "report: have " + b.Have.String()
 		if b.Promise != 0 {
@@ -96,6 +96,24 @@ func (s *script) describe(m *wire.Message) string {
 	default:
 		return fmt.Sprintf("%T", b)
 	}
+}
+
+// describeHealth formats the report in a heartbeat, which may be nil.
+func (s *script) describeHealth(h *wire.Health) (text string) {
+	if h == nil {
+		return ""
+	}
+	qualities := [...]string{wire.LinkGood: "good", wire.LinkLossy: "lossy", wire.LinkSilent: "silent"}
+	for _, l := range h.Links {
+		text += fmt.Sprintf("; link from %s %s, to it %s", s.addressOf(l.Peer), qualities[l.In], qualities[l.Out])
+	}
+	if h.SyncLatency != 0 {
+		text += fmt.Sprintf("; syncs take %v", h.SyncLatency)
+	}
+	if h.Impairment != 0 {
+		text += fmt.Sprintf("; impairment %d", h.Impairment)
+	}
+	return text
 }
 
 // transfer numbers an incarnation's transfers from 1, since their real ids are random.

@@ -114,7 +114,7 @@ func (s *script) handlers() map[string]func(directive) {
 
 		"have": s.cmdHave, "store": s.cmdStore, "equal": s.cmdEqual, "unsynced": s.cmdUnsynced, "waiting": s.cmdWaiting,
 		"token": s.cmdToken, "obstacle": s.cmdObstacle, "probes": s.cmdProbes, "configuration": s.cmdConfiguration, "leader": s.cmdLeader, "delay": s.cmdDelay,
-		"logs": s.cmdLogs,
+		"logs": s.cmdLogs, "shard-leaders": s.cmdShardLeaders, "problems": s.cmdProblems,
 	}
 }
 
@@ -164,6 +164,9 @@ func (s *script) delivered(e envelope, m *wire.Message, lost bool) {
 		return
 	}
 	s.print("%s -> %s %s", e.from, e.to, s.describe(m))
+	if m.Route != nil {
+		s.print("; from %s to %s", s.addressOf(m.From), s.addressOf(m.To))
+	}
 	if lost {
 		s.print("; %s is down", e.to)
 	}
@@ -175,9 +178,10 @@ func (s *script) shows(kind string) bool {
 	return s.traced[kind] || !hidden[kind] && !s.muted[kind]
 }
 
+// probed prints a probe. ProbeRelayed is left out: most relayed messages are hidden, and the others show their route.
 func (s *script) probed(name string, p core.Probe) {
 	s.reached[p]++
-	if !s.muted[string(p)] && (s.traced["log-vote"] || !slices.Contains(logProbes, p)) {
+	if !s.muted[string(p)] && (s.traced["log-vote"] || !slices.Contains(logProbes, p)) && p != core.ProbeRelayed {
 		s.print("%s ! %s\n", name, p)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A member other than self is down exactly when it has been silent for longer than the timeout. ExtendDeadlines
-// restarts the timeout of members that are up, and revives none.
+// A member other than self is down exactly when it has been silent for longer than the timeout, or has been marked
+// down since it was last heard from. ExtendDeadlines restarts the timeout of members that are up, and revives none.
 func TestDetector(t *testing.T) {
 	const members, self, timeout = 4, 1, 20
 	rapid.Check(t, func(t *rapid.T) {
@@ -27,6 +27,13 @@ func TestDetector(t *testing.T) {
 					t.Fatalf("member %d, up %t, returned %t", m, up[m], returned)
 				}
 				heard[m], up[m] = now, true
+			},
+			"mark down": func(t *rapid.T) {
+				m := rapid.SampledFrom([]int{0, 2, 3}).Draw(t, "member")
+				if wasUp := d.MarkDown(m); wasUp != up[m] {
+					t.Fatalf("member %d, up %t, returned %t", m, up[m], wasUp)
+				}
+				up[m] = false
 			},
 			"expire": func(t *rapid.T) {
 				var want []int

@@ -98,6 +98,9 @@ func bodies() []func(t *rapid.T) wire.Body {
 		func(t *rapid.T) wire.Body {
 			b := &wire.Heartbeat{Serial: drawSerial(t), Have: drawCoverage(t), Copied: number(t), ToCopy: number(t), Full: rapid.Bool().Draw(t, "full")}
 			b.Restoring = !b.Full && rapid.Bool().Draw(t, "restoring")
+			if b.Serial.Boot != 0 {
+				b.Health = drawHealth(t)
+			}
 			return b
 		},
 		func(t *rapid.T) wire.Body {
@@ -203,7 +206,7 @@ func drawMessage(t *rapid.T) *wire.Message {
 	return &wire.Message{
 		Cluster: token.ClusterID(rapid.Uint64().Draw(t, "cluster")), Epoch: rapid.Uint64().Draw(t, "epoch"),
 		From: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "from")), To: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "to")),
-		Body: all[rapid.IntRange(0, len(all)-1).Draw(t, "kind")](t),
+		Body: all[rapid.IntRange(0, len(all)-1).Draw(t, "kind")](t), Route: drawRoute(t),
 	}
 }
 
@@ -219,7 +222,11 @@ func drawSerial(t *rapid.T) wire.Serial {
 // whether the current encoding of m is canonical: a recording stores that one.
 func isWritten(m *wire.Message, data []byte) bool {
 	encoded := wire.Append(nil, m)
-	if kind := data[1]; kind == 6 || kind == 8 || kind == 9 {
+	kind := data[1]
+	if m.Route != nil { // the kind of the body ends the header
+		kind = data[len(wire.Append(nil, &wire.Message{Epoch: m.Epoch, Route: m.Route, Body: &wire.Raft{}}))-2]
+	}
+	if kind == 6 || kind == 8 || kind == 9 {
 		again, err := wire.Decode(encoded)
 		return err == nil && bytes.Equal(wire.Append(nil, again), encoded)
 	}
@@ -319,10 +326,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 30, 255} {
+	for _, kind := range []byte{0, 10, 32, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 30) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 32) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}
@@ -365,6 +372,9 @@ func FuzzDecode(f *testing.F) {
 	}
 	for _, body := range []wire.Body{&wire.LogAppend{Entry: &wire.LogEntry{ID: 1e9 + 1}}, &wire.LogAck{Barrier: 1}, &wire.LogVote{Response: true}} {
 		f.Add(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body}))
+	}
+	for _, example := range healthExamples() {
+		f.Add(wire.Append(nil, example.message))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := wire.Decode(data)

@@ -1,0 +1,64 @@
+package health_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// linkHistory returns the changes in the quality of a link. Each character of events is one heartbeat interval, which ends
+// with a heartbeat (h), another message (m), a relayed heartbeat (r), the heartbeat of a new process (b), the end of a
+// pause of this node (p), or nothing. The monitor is updated only after an event and when it asks for that.
+func linkHistory(events string) string {
+	m := newMonitor(0, 2, 0, nil)
+	var changes []string
+	last := wire.LinkGood
+	update := func(now time.Duration) {
+		m.Update(now)
+		if in, _ := m.Link(1); in != last {
+			last = in
+			changes = append(changes, fmt.Sprint([]string{"good", "lossy", "silent"}[in], " at ", now.Truncate(ms)))
+		}
+	}
+	for i, event := range events {
+		now := time.Duration(i+1) * heartbeat
+		for !strings.HasPrefix(strings.TrimLeft(events[i:], "."), "p") && m.NextWakeTime(now) < now {
+			update(m.NextWakeTime(now))
+		}
+		switch event {
+		case '.':
+			continue
+		case 'p':
+			m.Resume(now)
+		default:
+			m.Hear(now, 1, event != 'r', event != 'm')
+		}
+		if event == 'b' {
+			m.Restarted(now, 1)
+		}
+		update(now)
+	}
+	return strings.Join(changes, ", ")
+}
+
+func TestLinkQuality(t *testing.T) {
+	for _, test := range []struct{ name, events, want string }{
+		{"no loss", "hhhhhhhhhhhh", ""},
+		{"one gap counts while it lasts", "h.hhhhhh", "lossy at 1.375s, good at 1.5s"},
+		{"so does a long one", "h......hhh", "lossy at 1.375s, silent at 2.5s, good at 4s"},
+		{"a second gap counts for four seconds", "h.hh.hhhhhhhhhh", "lossy at 1.375s, good at 1.5s, lossy at 2.875s, good at 7s"},
+		{"each further gap extends that", "h.hh.hhhh.hhhhhhhhhh", "lossy at 1.375s, good at 1.5s, lossy at 2.875s, good at 9.5s"},
+		{"an old gap is forgotten", "h.hhhhhhhhh.hh", "lossy at 1.375s, good at 1.5s, lossy at 6.375s, good at 6.5s"},
+		{"a restart explains a gap", "h.bh.hh", "lossy at 1.375s, good at 1.5s, lossy at 2.875s, good at 3s"},
+		{"other messages only prevent silence", "hmmmmmmmm", "lossy at 1.375s"},
+		{"relayed heartbeats say nothing of the link", "hrrrrrrrr", "lossy at 1.375s, silent at 2.5s"},
+		{"a pause of this node is no gap", "h........phh", ""},
+	} {
+		if got := linkHistory(test.events); got != test.want {
+			t.Errorf("%s:\n got %s\nwant %s", test.name, got, test.want)
+		}
+	}
+}

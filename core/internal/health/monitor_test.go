@@ -1,0 +1,81 @@
+package health_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/internal/health"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const (
+	ms        = time.Millisecond
+	heartbeat = 500 * ms
+	suspect   = 2 * time.Second
+)
+
+func lifeOf(member int) view.IncarnationID { return view.IncarnationID(member + 1) }
+
+// newMonitor returns the monitor of one of count members, which are all neighbors and siblings.
+func newMonitor(now time.Duration, count, self int, old *health.Monitor) *health.Monitor {
+	members := make([]health.Member, count)
+	for i := range members {
+		members[i] = health.Member{Life: lifeOf(i), Neighbor: true, Sibling: true}
+	}
+	m := health.New(health.Config{HeartbeatInterval: heartbeat, SuspectAfter: suspect}, now, members, self, old)
+	m.Update(now)
+	return m
+}
+
+// A member that has just come into contact has had no time to hear this node.
+func TestDeafnessNeedsTime(t *testing.T) {
+	m := newMonitor(0, 2, 0, nil)
+	const start = 10 * time.Second
+	m.Update(start)
+	receive := func(now time.Duration, report *wire.Health) {
+		m.Hear(now, 1, true, true)
+		m.SetReport(now, 1, report)
+		m.Update(now)
+	}
+	for now := start; now <= start+2*suspect; now += heartbeat {
+		receive(now, &wire.Health{Links: []wire.Link{{Peer: lifeOf(0), In: wire.LinkSilent}}})
+		if want := now >= start+suspect; m.IsDeaf(1) != want {
+			t.Errorf("%v after the first message: deaf is %t", now-start, !want)
+		}
+	}
+	if receive(start+2*suspect+heartbeat, nil); m.IsDeaf(1) {
+		t.Error("the member is deaf although it hears this node")
+	}
+}
+
+func TestShortMemoryIsWorseThanLossyLinks(t *testing.T) {
+	m := newMonitor(0, 2, 0, nil)
+	m.Measure(time.Second, 0, true)
+	m.Update(time.Second) // the heartbeat of member 1 is overdue
+	own, since := m.Impairment(0)
+	if peer, _ := m.Impairment(1); peer < health.Margin || own < peer+health.Margin || since != time.Second {
+		t.Errorf("this node has the impairment %d since %v, and its peer %d", own, since, peer)
+	}
+}
+
+// A new configuration may give a member another index. What is known about its incarnation still holds.
+func TestNewConfigurationKeepsKnowledge(t *testing.T) {
+	const now = 5 * time.Second
+	old := newMonitor(0, 4, 0, nil)
+	old.Update(now)
+	old.Hear(now, 3, true, true)
+	old.SetReport(now, 3, &wire.Health{Impairment: 5})
+	members := []health.Member{{Life: lifeOf(3), Neighbor: true}, {Life: lifeOf(0)}, {Life: lifeOf(2), Neighbor: true}, {Life: 99, Neighbor: true}}
+	m := health.New(health.Config{HeartbeatInterval: heartbeat, SuspectAfter: suspect}, now, members, 1, old)
+	m.Update(now)
+	if impairment, _ := m.Impairment(0); impairment != 5 {
+		t.Errorf("the member that reported the impairment 5 has %d", impairment)
+	}
+	if m.IsInContact(2) {
+		t.Error("the silent member is in contact")
+	}
+	if impairment, _ := m.Impairment(3); impairment != 0 || !m.IsInContact(3) {
+		t.Errorf("the new member has the impairment %d; in contact: %t", impairment, m.IsInContact(3))
+	}
+}
