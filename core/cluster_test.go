@@ -60,7 +60,7 @@ type node struct {
 	full    bool // its disk is full
 
 	syncTime time.Duration // how long each sync of a slow disk takes; otherwise zero
-	syncing  core.Position // what the current one makes durable, or zero
+	syncing  core.Position // the position that the current sync covers, or zero
 	syncEnd  time.Duration
 
 	memory  core.MemoryPressure

@@ -9,10 +9,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// healthActivity is what a cluster has done that release 0.5.0 would not understand.
+// healthActivity records the events in a cluster that release 0.5.0 would not understand.
 type healthActivity struct{ relayed, reported, transferred bool }
 
-// activityDuring runs commands on a shard that n1 leads, while a fault is present. The first old nodes run release 0.5.0.
+// activityDuring runs commands on a shard that n1 leads, during a fault. The first old nodes run release 0.5.0.
 func activityDuring(t *testing.T, old int, fault func(*cluster)) (a healthActivity) {
 	c := newCluster(t, 3, 1, func(config *core.Config) {
 		if config.Location.Region, config.LeaderRegion = "west", "east"; config.Address == "n3" {

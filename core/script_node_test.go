@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// cluster nodes=N shards=S [relays] [unnumbered] [preferred=a,b] [LIMIT=VALUE …]: starts N nodes at once and lets them
-// bootstrap; N may be 0. With relays, messages follow the routes that the nodes choose. Without it, they always take the
-// direct link, so that a cut or a hold cannot be bypassed. With unnumbered, messages arrive without boot numbers, as from
-// release 0.4.0. preferred lists the nodes of the region that should lead.
+// cluster nodes=N shards=S [relays] [unnumbered] [preferred=a,b] [LIMIT=VALUE …]: starts N nodes at once and lets
+// them bootstrap; N may be 0. With relays, messages follow the routes that the nodes choose. Without it, they always
+// take the direct link, so that a cut or a hold cannot be bypassed. With unnumbered, messages arrive without boot
+// numbers, as from release 0.4.0. preferred lists the nodes of the region that should lead.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
 	s.unnumbered, s.relays = d.has("unnumbered"), d.has("relays")

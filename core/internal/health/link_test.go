@@ -9,9 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// linkHistory returns the changes in the quality of a link. Each character of events is one heartbeat interval, which ends
-// with a heartbeat (h), another message (m), a relayed heartbeat (r), the heartbeat of a new process (b), the end of a
-// pause of this node (p), or nothing. The monitor is updated only after an event and when it asks for that.
+// linkHistory returns the changes in the quality of a link. Each character of events is one heartbeat interval, which
+// ends with a heartbeat (h), another message (m), a relayed heartbeat (r), the heartbeat of a new process (b), the end
+// of a pause of this node (p), or nothing. The monitor is updated only after an event and at its wake time.
 func linkHistory(events string) string {
 	m := newMonitor(0, 2, 0, nil)
 	var changes []string

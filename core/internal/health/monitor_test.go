@@ -59,7 +59,7 @@ func TestShortMemoryIsWorseThanLossyLinks(t *testing.T) {
 	}
 }
 
-// A new configuration may give a member another index. What is known about its incarnation still holds.
+// A new configuration may give a member another index. The state of its incarnation is kept.
 func TestNewConfigurationKeepsKnowledge(t *testing.T) {
 	const now = 5 * time.Second
 	old := newMonitor(0, 4, 0, nil)
