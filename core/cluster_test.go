@@ -113,6 +113,8 @@ func kindOf(body wire.Body) string {
 	switch body.(type) {
 	case *wire.BootstrapVote:
 		return "vote"
+	case *wire.HealthChange:
+		return "heartbeat"
 	case *wire.DurabilityReport:
 		return "report"
 	case *wire.LogVote, *wire.LogAppend, *wire.LogAck:
@@ -271,7 +273,7 @@ func (c *cluster) flush(n *node) {
 			c.hooks.sent(s.Message)
 		}
 		if m.Route != nil && !c.relays {
-			if e.to, m.Route = c.addressOf(m.To), nil; e.kind == "heartbeat" || e.kind == "healthchange" || e.kind == "ping" {
+			if e.to, m.Route = c.addressOf(m.To), nil; e.kind == "heartbeat" || e.kind == "ping" {
 				return true // it has a direct copy
 			}
 		}

@@ -13,7 +13,7 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 		return false
 	}
 	leader := l.AvailableLeader()
-	if leader == 0 && l.IsUnfit() {
+	if leader == 0 && l.IsUnfit() && l.PreferredCandidate() != m.identity.Life {
 		leader = l.PreferredCandidate()
 	}
 	switch {

@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -25,6 +26,9 @@ func activityDuring(t *testing.T, old int, fault func(*cluster)) (a healthActivi
 	c.relays = true
 	c.hooks.sent = func(m *wire.Message) {
 		heartbeat, _ := m.Body.(*wire.Heartbeat)
+		if change, ok := m.Body.(*wire.HealthChange); ok {
+			heartbeat = &wire.Heartbeat{Health: cmp.Or(change.Health, new(wire.Health))}
+		}
 		a.relayed, a.reported = a.relayed || m.Route != nil, a.reported || heartbeat != nil && heartbeat.Health != nil
 	}
 	command := func(name string) {

@@ -34,7 +34,7 @@ const (
 // Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
 func (m *Machine) Problems() (problems []Problem) {
 	for i := range m.problems.open {
-		if p := &m.problems.open[i]; p.confirmed && m.configuration != nil {
+		if p := &m.problems.open[i]; len(p.warned) > 0 && m.configuration != nil {
 			problems = append(problems, p.Problem)
 		}
 	}
@@ -55,7 +55,7 @@ type openProblem struct {
 	Problem
 	subject   string // what it concerns; its kind may change meanwhile
 	confirmAt time.Duration
-	confirmed bool
+	warned    []ProblemKind // empty until it is confirmed
 }
 
 // failingShard describes the commands for a shard that have failed since the last one succeeded.
@@ -88,16 +88,16 @@ func (t *problemTracker) look() {
 	for i := range t.open {
 		p := &t.open[i]
 		if at := slices.IndexFunc(before, func(b openProblem) bool { return b.subject == p.subject }); at >= 0 {
-			p.confirmAt, p.confirmed = before[at].confirmAt, before[at].confirmed
+			p.confirmAt, p.warned = before[at].confirmAt, before[at].warned
 			before = slices.Delete(before, at, at+1)
 		}
-		if !p.confirmed && t.mono >= p.confirmAt {
-			p.confirmed = true
+		if isNews := len(p.warned) == 0 || p.Kind != ProblemLossyLink && !slices.Contains(p.warned, p.Kind); isNews && t.mono >= p.confirmAt {
+			p.warned = append(p.warned, p.Kind)
 			t.out.Warnings = append(t.out.Warnings, p.Text)
 		}
 	}
 	for _, p := range before {
-		if p.confirmed {
+		if len(p.warned) > 0 {
 			t.log("the problem with %s is no longer observed", p.subject)
 		}
 	}

@@ -40,6 +40,8 @@ func (s *script) describe(m *wire.Message) string {
 			return "heartbeat: disk full, have " + b.Have.String() + s.describeHealth(b.Health)
 		}
 		return "heartbeat: have " + b.Have.String() + s.describeHealth(b.Health)
+	case *wire.HealthChange:
+		return "change of health" + s.describeHealth(b.Health)
 	case *wire.DurabilityReport:
 		text := "report: have " + b.Have.String()
 		if b.Promise != 0 {

@@ -74,7 +74,7 @@ func (r *logReplica) Voter(id view.IncarnationID) shardlog.Voter {
 	v := shardlog.Voter{Up: r.detector.Up(member), Available: r.isVoterAvailable(member), Rank: r.leaderRank(member), Preferred: r.isInLeaderRegion(member)}
 	if r.monitor != nil {
 		impairment, since := r.monitor.Impairment(member)
-		v.Impairment, v.SteadyFor = impairment, r.mono-since
+		v.Impairment, v.SteadyFor, v.CutOff = impairment, r.mono-since, member == r.self && r.monitor.IsCutOff()
 	}
 	return v
 }

@@ -130,7 +130,7 @@ func (r *nodeReplay) traceMessage(message *wire.Message) {
 		return
 	}
 	configuration := r.player.Machine.Configuration()
-	if configuration == nil {
+	if configuration == nil || message.IsRelayedBy(r.player.Machine.Incarnation()) {
 		return
 	}
 	from := "a non-member node"

@@ -24,7 +24,7 @@ func drawHealth(t *rapid.T) *wire.Health {
 		return nil
 	}
 	quality := rapid.SampledFrom([]wire.LinkQuality{wire.LinkGood, wire.LinkLossy, wire.LinkSilent})
-	h := &wire.Health{SyncLatency: time.Duration(rapid.Int64Min(0).Draw(t, "latency")), Impairment: rapid.Byte().Draw(t, "impairment")}
+	h := &wire.Health{SyncLatency: time.Duration(rapid.Int64Min(0).Draw(t, "latency")), Impairment: rapid.Byte().Draw(t, "impairment"), Outranked: rapid.Bool().Draw(t, "outranked")}
 	for _, peer := range rapid.SliceOfN(rapid.Uint64(), 0, 3).Draw(t, "peers") {
 		h.Links = append(h.Links, wire.Link{Peer: view.IncarnationID(peer), In: quality.Draw(t, "in"), Out: quality.Draw(t, "out")})
 	}
@@ -56,16 +56,21 @@ func healthExamples() []healthExample {
 	message := func(route *wire.Route, health *wire.Health) *wire.Message {
 		return &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Route: route, Body: &wire.Heartbeat{Serial: wire.Serial{Boot: 4, Counter: 5}, Health: health}}
 	}
+	change := func(health *wire.Health) *wire.Message {
+		return &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.HealthChange{Serial: wire.Serial{Boot: 4, Counter: 5}, Health: health}}
+	}
 	health := &wire.Health{Links: []wire.Link{{Peer: 9, In: wire.LinkSilent, Out: wire.LinkLossy}}, SyncLatency: 250 * time.Millisecond, Impairment: 3}
 	route := &wire.Route{Via: []view.IncarnationID{8, 9}}
 	const (
 		serial = "04 05 00 00"
-		report = " 01 0000000000000009 02 01 80e59a77 03"
+		report = " 01 0000000000000009 02 01 80e59a77 03 00"
 		rest   = " 00 00 00"
 	)
 	return []healthExample{
 		{"heartbeat without a report, as in 0.5.0", message(nil, nil), "01 1a" + exampleHeader + serial + rest},
 		{"heartbeat with a report", message(nil, health), "01 1e" + exampleHeader + serial + report + rest},
+		{"change of health", change(health), "01 20" + exampleHeader + "04 05 01" + report},
+		{"recovery", change(nil), "01 20" + exampleHeader + "04 05 00"},
 		{"relayed heartbeat", message(route, health), "01 1f" + exampleHeader + "02 0000000000000008 0000000000000009 1e " + serial + report + rest},
 	}
 }
@@ -103,18 +108,18 @@ func TestMalformedHealthAndRoutes(t *testing.T) {
 		name, encoded string
 		want          error
 	}{
-		{"valid report", heartbeat + "01 0000000000000009 02 02 00 00 00 00 00", nil},
-		{"unknown inbound quality", heartbeat + "01 0000000000000009 03 02 00 00 00 00 00", codec.ErrMalformed},
-		{"unknown outbound quality", heartbeat + "01 0000000000000009 02 03 00 00 00 00 00", codec.ErrMalformed},
+		{"valid report", heartbeat + "01 0000000000000009 02 02 00 00 00 00 00 00", nil},
+		{"unknown inbound quality", heartbeat + "01 0000000000000009 03 02 00 00 00 00 00 00", codec.ErrMalformed},
+		{"unknown outbound quality", heartbeat + "01 0000000000000009 02 03 00 00 00 00 00 00", codec.ErrMalformed},
 		{"more links than bytes", heartbeat + "ffffffff0f 00 00 00 00 00", codec.ErrMalformed},
-		{"negative latency", heartbeat + "00 " + hex.EncodeToString(codec.AppendUint(nil, math.MaxInt64+1)) + " 00 00 00 00", codec.ErrMalformed},
-		{"report without a boot number", "01 1e" + exampleHeader + "00 05 00 00 00 00 00 00 00 00", codec.ErrMalformed},
+		{"negative latency", heartbeat + "00 " + hex.EncodeToString(codec.AppendUint(nil, math.MaxInt64+1)) + " 00 00 00 00 00", codec.ErrMalformed},
+		{"report without a boot number", "01 1e" + exampleHeader + "00 05 00 00 00 00 00 00 00 00 00", codec.ErrMalformed},
 		{"valid route", relayed + relay + "1a" + body, nil},
 		{"empty route", relayed + "00 1a" + body, codec.ErrMalformed},
 		{"more relays than bytes", relayed + "ffffffff0f 1a" + body, codec.ErrMalformed},
 		{"route without a kind", relayed + relay + "00" + body, codec.ErrMalformed},
 		{"two routes", relayed + relay + "1f" + relay + "1a" + body, codec.ErrMalformed},
-		{"route with a kind of a later release", relayed + relay + "20" + body, wire.ErrUnknownKind},
+		{"route with a kind of a later release", relayed + relay + "21" + body, wire.ErrUnknownKind},
 	} {
 		if _, err := wire.Decode(fromHex(t, test.encoded)); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, err, test.want)

@@ -6,6 +6,8 @@
 // partial partition thus becomes either a connected cluster or a clean partition, and the protocols above need to
 // handle only those two cases.
 //
+// # Reading order
+//
 //	monitor.go  Monitor: its inputs, and the impairment of each member
 //	link.go     the quality of one link
 //	disk.go     the latency of this node's disk

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -34,7 +35,7 @@ func linkHistory(events string) string {
 		case 'p':
 			m.Resume(now)
 		default:
-			m.Hear(now, 1, event != 'r', event != 'm')
+			m.Hear(now, 1, routeIf(event == 'r'), event != 'm')
 		}
 		if event == 'b' {
 			m.Restarted(now, 1)
@@ -61,4 +62,12 @@ func TestLinkQuality(t *testing.T) {
 			t.Errorf("%s:\n got %s\nwant %s", test.name, got, test.want)
 		}
 	}
+}
+
+// routeIf returns a route with an unknown relay if relayed is true, and otherwise nil.
+func routeIf(relayed bool) *wire.Route {
+	if !relayed {
+		return nil
+	}
+	return &wire.Route{Via: []view.IncarnationID{1000}}
 }

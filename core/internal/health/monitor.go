@@ -46,6 +46,7 @@ type Monitor struct {
 	disk          disk
 	siblingSlowed bool // a sibling has begun to report a slow disk, and this node has not written since
 	memoryShort   bool
+	cutOff        bool
 	report        *wire.Health // of this node; nil if nothing is wrong
 
 	due   time.Duration // no link changes its quality before this time
@@ -66,6 +67,7 @@ type peer struct {
 	report *wire.Health       // from its last heartbeat in this contact, or nil
 	links  []wire.LinkQuality // by member: the worse direction of each link in report; nil if all are good
 	out    wire.LinkQuality   // of the link from this node, according to report
+	agrees bool               // its last report, even of an earlier contact, lists its link to this node; so it has not just died
 	deaf   bool               // out is silent, although it should have heard this node by now
 
 	wayBack      *wire.Route // the reverse of a route that it uses, and that this node cannot find itself
@@ -159,6 +161,7 @@ func (m *Monitor) SetReport(now time.Duration, member int, report *wire.Health) 
 			m.siblingSlowed = true
 		}
 	}
+	p.agrees = report != nil && slices.ContainsFunc(report.Links, func(l wire.Link) bool { return l.Peer == m.peers[m.self].Life })
 	// After a restart, a pause or a partition, the member needs some time to hear this node.
 	deaf := p.out == wire.LinkSilent && (p.deaf || now-p.since >= m.config.SuspectAfter)
 	p.deaf, m.stale = deaf, m.stale || deaf != p.deaf
@@ -275,19 +278,15 @@ func (m *Monitor) updateReport() {
 	}
 }
 
-// isolation returns the impairment that this node has because of its links to its siblings. It is zero if no majority
-// is reachable at all, since no other node would then do better.
+// isolation returns the impairment that this node has because of its links to its siblings.
 func (m *Monitor) isolation() int {
-	var siblings, direct, clean, reachable int
+	var siblings, direct, clean int
 	for i := range m.peers {
 		p := &m.peers[i]
 		if !p.Sibling {
 			continue
 		}
-		if siblings++; i != m.self && (!p.inContact || p.path.quality == wire.LinkSilent) {
-			continue
-		}
-		if reachable++; p.path.quality == wire.LinkGood {
+		if siblings++; p.inContact && p.path.quality == wire.LinkGood {
 			clean++
 		}
 		if p.direct() == wire.LinkGood {
@@ -295,7 +294,7 @@ func (m *Monitor) isolation() int {
 		}
 	}
 	switch {
-	case 2*direct > siblings || 2*reachable <= siblings:
+	case 2*direct > siblings || siblings == 0:
 		return 0
 	case 2*clean > siblings:
 		return indirect
@@ -304,17 +303,23 @@ func (m *Monitor) isolation() int {
 }
 
 func (m *Monitor) updateImpairments(now time.Duration) {
+	isolation := m.isolation()
+	m.cutOff = false
 	for i := range m.peers {
 		p, impairment := &m.peers[i], 0
 		switch {
 		case i == m.self && m.memoryShort:
 			impairment = shortMemory
 		case i == m.self:
-			impairment = max(m.disk.level, m.isolation())
+			impairment = max(m.disk.level, isolation)
 		case p.report != nil && (p.Neighbor || p.report.Outranked): // other reports are not kept up to date
 			impairment = int(p.report.Impairment)
 		}
-		if p.path.quality != wire.LinkGood || !p.inContact {
+		switch {
+		case p.inContact && p.path.quality == wire.LinkGood:
+		case p.inContact && p.path.quality == wire.LinkLossy && p.Sibling && p.agrees && isolation == lossy && impairment < lossy:
+			m.cutOff = true // it has good links to a majority, so this node is to blame
+		default:
 			impairment = max(impairment, lossy)
 		}
 		if impairment >= Margin != (p.impairment >= Margin) {
@@ -323,6 +328,10 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 		p.impairment = impairment
 	}
 }
+
+// IsCutOff reports whether only lossy links connect this node to a majority of its shard that is well connected itself.
+// This node may then consider some members of that majority down, although they serve.
+func (m *Monitor) IsCutOff() bool { return m.cutOff }
 
 // Report returns the latest report of a member, which may be this node, or nil if it has nothing to report. The result
 // is immutable. For this node, it stays the same pointer until its content changes.

@@ -34,7 +34,7 @@ func TestDeafnessNeedsTime(t *testing.T) {
 	const start = 10 * time.Second
 	m.Update(start)
 	receive := func(now time.Duration, report *wire.Health) {
-		m.Hear(now, 1, true, true)
+		m.Hear(now, 1, nil, true)
 		m.SetReport(now, 1, report)
 		m.Update(now)
 	}
@@ -64,7 +64,7 @@ func TestNewConfigurationKeepsKnowledge(t *testing.T) {
 	const now = 5 * time.Second
 	old := newMonitor(0, 4, 0, nil)
 	old.Update(now)
-	old.Hear(now, 3, true, true)
+	old.Hear(now, 3, nil, true)
 	old.SetReport(now, 3, &wire.Health{Impairment: 5})
 	members := []health.Member{{Life: lifeOf(3), Neighbor: true}, {Life: lifeOf(0)}, {Life: lifeOf(2), Neighbor: true}, {Life: 99, Neighbor: true}}
 	m := health.New(health.Config{HeartbeatInterval: heartbeat, SuspectAfter: suspect}, now, members, 1, old)

@@ -61,7 +61,7 @@ func (n *network) run(intervals int) {
 			}
 			for to, receiver := range n.monitors {
 				if direct := n.works(from, to); to != from && (direct || n.works(n.path(from, to)...)) {
-					receiver.Hear(n.now, from, direct, true)
+					receiver.Hear(n.now, from, routeIf(!direct), true)
 					receiver.SetReport(n.now, from, sender.Report(from))
 					receiver.Update(n.now)
 				}
@@ -178,10 +178,10 @@ func TestLossyLinkIsTheLastResort(t *testing.T) {
 	}
 }
 
-// A member is impaired if it needs relays to reach a quorum of its shard, but not if it can reach none.
+// A member is impaired if it needs relays to reach a quorum of its shard, and more so if it can reach none.
 func TestImpairmentByLinks(t *testing.T) {
 	n := newNetwork(5)
-	for i, want := range []int{0, 0, health.Margin, 0} {
+	for i, want := range []int{0, 0, health.Margin, 6} {
 		n.cutBothWays(0, i+1)
 		n.run(20)
 		if got, _ := n.monitors[0].Impairment(0); got != want {

@@ -76,6 +76,7 @@ type Voter struct {
 
 	Impairment int           // how badly it would lead, because of its disk, memory or links
 	SteadyFor  time.Duration // how long ago it became impaired, recovered or restarted
+	CutOff     bool          // it is this node, and has only lossy links to a quorum that is well connected itself
 }
 
 // Event is a rare event in a log.

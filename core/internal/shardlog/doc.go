@@ -18,7 +18,7 @@
 //
 // Calls run one way: from the node to Logs, and from Logs to the Replica under it.
 //
-// # Files
+// # Reading order
 //
 //	api.go       Config, Replica, Input and Ready
 //	logs.go      the logs of a node: configurations, messages, and the stages of Advance

@@ -81,11 +81,10 @@ func (l *Log) AwaitedPredecessor() *view.ShardLog {
 			continue
 		}
 		all := causal.Vector{{Replica: earlier.Replica, Seq: math.MaxUint64}}
-		for slot := range shard.Slot(shard.Slots) {
-			if !l.Slots.Has(slot) {
-				continue
-			}
-			if _, missing := l.configuration.Missing(slot, l.replica.Applied().At(slot), all); missing {
+		applied := l.replica.Applied()
+		for j := range applied {
+			slots := applied[j].Slots.Intersect(&l.Slots)
+			if _, missing := l.replica.Missing(&slots, applied[j].Vector, all); missing {
 				return earlier
 			}
 		}

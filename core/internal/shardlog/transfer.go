@@ -30,9 +30,10 @@ type transfer struct {
 func (n *node) canTransfer() bool { return n.configuration.MinRelease >= release.V060 }
 
 // isUnfit reports whether a voter should not lead, because a quorum of available voters is clearly less impaired. The
-// least impaired quorum is never unfit, and can elect one of its own. So unfit voters need not campaign.
+// least impaired quorum is never unfit, and can elect one of its own. So unfit voters need not campaign. A node that
+// is cut off may not see all of that quorum, and so campaigns only if another candidate has a shorter log.
 func (l *Log) isUnfit(v Voter) bool {
-	return v.Impairment >= l.config.Margin && l.configuration.IsQuorum(l.ShardLog, func(voter int) bool {
+	return v.CutOff && !l.wanted || v.Impairment >= l.config.Margin && l.configuration.IsQuorum(l.ShardLog, func(voter int) bool {
 		other := l.replica.Voter(l.Voters[voter])
 		return other.Available && other.Impairment+l.config.Margin <= v.Impairment
 	})
@@ -55,8 +56,8 @@ func (l *Log) reviewLeadership() {
 	l.nextReview = now + l.config.HeartbeatInterval/8
 	self := l.replica.Voter(l.life)
 	if l.isUnfit(self) {
-		if self.SteadyFor >= l.config.HeartbeatInterval*3/2 { // the others need an interval to find that their disks are slow too
-			l.transfer = transfer{successor: l.PreferredCandidate(), deadline: now + l.config.RetryInterval/4, isUrgent: true}
+		if successor := l.PreferredCandidate(); successor != l.life && self.SteadyFor >= l.config.HeartbeatInterval*3/2 { // the others need an interval to find that their disks are slow too
+			l.transfer = transfer{successor: successor, deadline: now + l.config.RetryInterval/4, isUrgent: true}
 		}
 		return
 	}

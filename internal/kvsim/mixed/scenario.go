@@ -3,6 +3,8 @@
 // guarantees (package oracle). The oracle learns only facts about the faults from inside the nodes, such as which
 // disks held a write. The nodes' state and their shard logs (package protocol) are checked separately.
 //
+// # Reading order
+//
 //	scenario.go  the scenarios, and the settings of the nodes
 //	cluster.go   the size, regions and hosts of the cluster
 //	run.go       running a case

@@ -51,7 +51,7 @@ var fixedNumbers = []struct {
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
-	{"not a limit", []string{"internal/health/monitor.go *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
+	{"not a limit", []string{"internal/health/monitor.go *", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
