@@ -64,16 +64,16 @@ func (pl *placement) ownHealth() *wire.Health {
 	return pl.monitor.Report(pl.self)
 }
 
-// sendProbe sends a message that measures or reports the state of links. It always tries the direct link too.
+// sendProbe sends a message that measures or reports the state of links, both directly and along the member's route. A
+// node that is shutting down sends many, and no longer needs its bad links measured.
 func (pl *placement) sendProbe(member int, body wire.Body) {
-	pl.fillAndSendMessage(new(wire.Message), member, nil, 0, body)
-	pl.relayProbe(member, body)
+	pl.fillAndSendProbe(new(wire.Message), member, body)
 }
 
-// relayProbe sends a second copy of such a message, if the member has a route.
-func (pl *placement) relayProbe(member int, body wire.Body) {
-	if pl.routeTo(member) != nil {
-		pl.sendToMember(member, 0, body)
+func (pl *placement) fillAndSendProbe(m *wire.Message, member int, body wire.Body) {
+	route := pl.routeTo(member)
+	if pl.fillAndSendMessage(m, member, route, 0, body); route != nil && !pl.stopping {
+		pl.fillAndSendMessage(new(wire.Message), member, nil, 0, body)
 	}
 }
 

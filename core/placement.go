@@ -141,12 +141,11 @@ func (pl *placement) sendToMember(member int, after Position, body wire.Body) {
 	pl.fillAndSendMessage(new(wire.Message), member, pl.routeTo(member), after, body)
 }
 
-// broadcast is like sendProbe for all other members, with one allocation for the direct messages.
+// broadcast is like sendProbe for all other members, with one allocation for most messages.
 func (pl *placement) broadcast(body wire.Body) {
 	messages := make([]wire.Message, len(pl.others))
 	for i, member := range pl.others {
-		pl.fillAndSendMessage(&messages[i], member, nil, 0, body)
-		pl.relayProbe(member, body)
+		pl.fillAndSendProbe(&messages[i], member, body)
 	}
 }
 

@@ -6,17 +6,18 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// lossMemory is for how many heartbeat intervals a gap in the heartbeats counts against a link.
-const lossMemory = 8
+// A gap in the heartbeats counts against a link for at least minLossMemory heartbeat intervals. Each further gap in that
+// time adds two, so that a link which keeps losing heartbeats does not pass for good after a lucky streak.
+const minLossMemory, maxLossMemory = 8, 24
 
 // inbound measures the direct link from a peer.
 type inbound struct {
-	quality    wire.LinkQuality
-	heardAt    time.Duration // when the last message arrived
-	beatAt     time.Duration // when the last heartbeat arrived
-	inGap      bool          // the next heartbeat is overdue
-	gapUntil   time.Duration // until when the last gap counts
-	lossyUntil time.Duration // set by the second of two gaps
+	quality  wire.LinkQuality
+	heardAt  time.Duration // when the last message arrived
+	beatAt   time.Duration // when the last heartbeat arrived
+	inGap    bool          // the next heartbeat is overdue
+	gaps     int           // how many gaps count against the link
+	gapUntil time.Duration // until when they count
 }
 
 // gapAfter returns the time after which a heartbeat is overdue. It is just below the gap that one lost heartbeat leaves.
@@ -28,10 +29,8 @@ func (l *inbound) hear(c *Config, now time.Duration, isHeartbeat bool) {
 		return
 	}
 	if l.inGap {
-		l.gapUntil = now + lossMemory*c.HeartbeatInterval
-		if l.lossyUntil > l.beatAt {
-			l.lossyUntil = l.gapUntil
-		}
+		l.gaps++
+		l.gapUntil = now + time.Duration(min(minLossMemory+2*(l.gaps-1), maxLossMemory))*c.HeartbeatInterval
 	}
 	l.beatAt, l.inGap = now, false
 }
@@ -39,11 +38,10 @@ func (l *inbound) hear(c *Config, now time.Duration, isHeartbeat bool) {
 // update judges the link, and returns the time at which the judgment changes unless a message arrives. One gap, as from
 // a restart or a pause, counts only while it lasts. A second one marks the link as lossy for a while.
 func (l *inbound) update(c *Config, now time.Duration) (next time.Duration) {
-	if !l.inGap && now >= l.beatAt+c.gapAfter() {
-		if l.inGap = true; l.beatAt < l.gapUntil {
-			l.lossyUntil = now + lossMemory*c.HeartbeatInterval
-		}
+	if !l.inGap && now >= l.gapUntil {
+		l.gaps = 0
 	}
+	l.inGap = l.inGap || now >= l.beatAt+c.gapAfter()
 	silentAt := l.heardAt + c.SuspectAfter + 1
 	switch {
 	case now >= silentAt:
@@ -52,9 +50,9 @@ func (l *inbound) update(c *Config, now time.Duration) (next time.Duration) {
 	case l.inGap:
 		l.quality = wire.LinkLossy
 		return silentAt
-	case now < l.lossyUntil:
+	case l.gaps > 1:
 		l.quality = wire.LinkLossy
-		return min(silentAt, l.beatAt+c.gapAfter(), l.lossyUntil)
+		return min(silentAt, l.beatAt+c.gapAfter(), l.gapUntil)
 	}
 	l.quality = wire.LinkGood
 	return min(silentAt, l.beatAt+c.gapAfter())

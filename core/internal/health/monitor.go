@@ -182,7 +182,7 @@ func (m *Monitor) SetStopping(member int, stopping bool) {
 // Restarted records that a member has started a new process. That explains any gap in its heartbeats.
 func (m *Monitor) Restarted(now time.Duration, member int) {
 	p := &m.peers[member]
-	p.in.gapUntil, p.in.lossyUntil, p.stopping, p.changedAt, m.stale = 0, 0, false, now, true
+	p.in.gaps, p.in.gapUntil, p.stopping, p.changedAt, m.stale = 0, 0, false, now, true
 }
 
 // Resume restarts all measurements, because this node was paused.
