@@ -1,23 +1,24 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // forwardsToLeader passes a command to the voter that leads the shard's log or should campaign, unless that is this
-// node. It reports whether it did. A command that was already forwarded to a presumed leader is sent back instead.
+// node. It reports whether it did. A command that was already forwarded to a presumed leader is sent back instead,
+// as is one that another voter has forwarded to an unfit one.
 func (m *Machine) forwardsToLeader(c *call) bool {
 	l := m.logs.Open()
 	if l == nil || l.IsLeader() {
 		return false
 	}
 	leader := l.AvailableLeader()
-	if leader == 0 && l.IsUnfit() && l.PreferredCandidate() != m.identity.Life {
-		leader = l.PreferredCandidate()
-	}
+	defers := leader == 0 && l.IsUnfit() && l.PreferredCandidate() != m.identity.Life
 	switch {
-	case leader != 0 && c.isForwardedByMember() && (c.noWait || c != &m.current):
+	case leader != 0 && c.isForwardedByMember() && (c.noWait || c != &m.current), defers && slices.Contains(l.Voters, c.forwarder):
 		if c.noWait && m.configuration.MemberOf(c.forwarder) >= 0 {
 			l.SendLeaderHint(c.forwarder)
 		}
@@ -25,7 +26,7 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 	case leader != 0:
 		m.probe(ProbeConditionHandedOn)
 		m.forwardToMember(c, m.configuration.MemberOf(leader), true)
-	case c.isForwardedByMember() || l.IsCandidate() || l.PreferredCandidate() == m.identity.Life || !m.logs.IsQuorumAvailable(l.ShardLog):
+	case !defers && (c.isForwardedByMember() || l.IsCandidate() || l.PreferredCandidate() == m.identity.Life) || !m.logs.IsQuorumAvailable(l.ShardLog):
 		return false
 	default:
 		m.forwardToMember(c, m.configuration.MemberOf(l.PreferredCandidate()), false)

@@ -260,9 +260,6 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 	return l.peers[i].restoring || !l.peers[i].restoreStateKnown && l.detector.Up(i)
 }
 
-// mayLead reports whether this node runs the timers with which it leads and campaigns.
-func (l *configLog) mayLead() bool { return !l.readOnly && !l.stopping && !l.isUnfit(l.self) }
-
 // isUnfit reports whether a member has been impaired for a while, and a quorum of the voters would serve the log clearly
 // better.
 func (l *configLog) isUnfit(member int) bool {

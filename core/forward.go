@@ -33,7 +33,7 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 			if full < 0 && owner < 0 {
 				full = member
 			}
-		case owner < 0 || tries == 0 && pl.isWorseThan(owner, member):
+		case owner < 0 || tries == 0 && pl.isWorseThan(owner, member) || tries > 0 && pl.monitor != nil && pl.incarnationOf(owner) == c.lastForwardTarget():
 			owner = member
 		}
 	}

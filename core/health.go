@@ -43,12 +43,12 @@ func (pl *placement) impairmentOf(member int) int {
 	return impairment
 }
 
-// costOfUsing is like impairmentOf, but also counts a relay against a peer.
+// costOfUsing is like impairmentOf, but also counts the way to a peer.
 func (pl *placement) costOfUsing(member int) int {
-	if pl.routeTo(member) != nil {
-		return max(pl.impairmentOf(member), health.Margin)
+	if pl.monitor == nil {
+		return 0
 	}
-	return pl.impairmentOf(member)
+	return pl.monitor.Cost(member)
 }
 
 // isWorseThan reports whether requests are clearly better served by the member other.
@@ -137,6 +137,7 @@ func (m *Machine) hasUnannouncedHealth() bool {
 // announceHealth sends this node's new report to the neighbors that may be reachable.
 func (m *Machine) announceHealth() {
 	m.announcedHealth, m.nextHealthAt = m.ownHealth(), m.mono+m.config.HeartbeatInterval/4
+	m.heartbeat = nil // the next one needs a later serial, even if the report changes back
 	change := &wire.HealthChange{Serial: m.nextSerial(), Health: m.announcedHealth}
 	for _, member := range m.others {
 		if !m.isDistant(member) && (m.monitor.IsInContact(member) || m.routeTo(member) != nil) {

@@ -17,7 +17,11 @@ func (m *Machine) runDueTimers() {
 		}
 	}
 	if m.configuration != nil {
-		if m.raft.mayLead() {
+		switch {
+		case m.readOnly || m.stopping: // another member should lead
+		case m.raft.isUnfit(m.self):
+			m.raft.Abstain(m.mono)
+		default:
 			m.raft.Tick(m.mono)
 		}
 		m.detectFailures()
@@ -43,7 +47,7 @@ func (m *Machine) runDueTimers() {
 func (m *Machine) nextWakeTime() time.Duration {
 	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
-		if m.raft.mayLead() {
+		if !m.raft.isUnfit(m.self) {
 			next = min(next, m.raft.NextTickTime())
 		}
 		if m.raft.reportAwaited {

@@ -39,6 +39,13 @@ func (l *Log) Tick(now time.Duration) {
 	}
 }
 
+// Abstain is like Tick, but the node neither leads nor campaigns. It still votes.
+func (l *Log) Abstain(now time.Duration) {
+	if l.now = now; l.started && now >= l.electionDue {
+		l.resetElectionTimer()
+	}
+}
+
 // NextTickTime returns the latest time at which Tick must next be called. Before the first Tick, it is due at once.
 func (l *Log) NextTickTime() time.Duration {
 	switch {

@@ -16,6 +16,7 @@ type Health struct {
 	SyncLatency time.Duration // a lower bound on the time that its disk takes to sync, if that is long; otherwise zero
 	Impairment  uint8         // how badly it would serve requests and lead a log; zero if nothing is wrong
 	Outranked   bool          // another owner of its shard is clearly less impaired
+	Isolated    bool          // it has no paths of good links to a majority of its shard
 }
 
 // HealthChange announces a new Health before the next Heartbeat does. Unlike a heartbeat, it does not measure the link.
@@ -61,7 +62,7 @@ func (h *Health) append(buf []byte) []byte {
 	for _, l := range h.Links {
 		buf = append(codec.AppendFixed64(buf, uint64(l.Peer)), byte(l.In), byte(l.Out))
 	}
-	return codec.AppendBool(append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment), h.Outranked)
+	return appendFlags(append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment), h.Outranked, h.Isolated)
 }
 
 func readHealth(r *codec.Reader) *Health {
@@ -70,7 +71,8 @@ func readHealth(r *codec.Reader) *Health {
 	for range r.Count(incarnationBytes) {
 		h.Links = append(h.Links, Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()})
 	}
-	h.SyncLatency, h.Impairment, h.Outranked = time.Duration(r.UintMax(math.MaxInt64)), r.Byte(), r.Bool()
+	h.SyncLatency, h.Impairment = time.Duration(r.UintMax(math.MaxInt64)), r.Byte()
+	h.Outranked, h.Isolated = readFlags(r)
 	return h
 }
 

@@ -46,7 +46,8 @@ type Monitor struct {
 	disk          disk
 	siblingSlowed bool // a sibling has begun to report a slow disk, and this node has not written since
 	memoryShort   bool
-	cutOff        bool
+	isolated      bool         // no paths of good links lead to a majority of its shard
+	cutOff        bool         // see IsCutOff
 	report        *wire.Health // of this node; nil if nothing is wrong
 
 	due   time.Duration // no link changes its quality before this time
@@ -171,7 +172,7 @@ func isSameReport(a, b *wire.Health) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.Impairment == b.Impairment && a.Outranked == b.Outranked && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
+	return a.Impairment == b.Impairment && a.Outranked == b.Outranked && a.Isolated == b.Isolated && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
 }
 
 // SetStopping records whether a member is shutting down, and so must relay no messages.
@@ -263,7 +264,7 @@ func (m *Monitor) Update(now time.Duration) (changed bool) {
 
 func (m *Monitor) updateReport() {
 	own := m.peers[m.self].impairment
-	r := &wire.Health{SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own)}
+	r := &wire.Health{SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own), Isolated: m.isolated}
 	for i := range m.peers {
 		p := &m.peers[i]
 		if r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own; p.direct() != wire.LinkGood {
@@ -278,54 +279,74 @@ func (m *Monitor) updateReport() {
 	}
 }
 
-// isolation returns the impairment that this node has because of its links to its siblings.
-func (m *Monitor) isolation() int {
-	var siblings, direct, clean int
+// countSiblings returns whether this node has good links to a majority of its shard, and whether it has paths of such
+// links.
+func (m *Monitor) countSiblings() (isDirect, isConnected bool) {
+	var siblings, direct, connected int
 	for i := range m.peers {
 		p := &m.peers[i]
 		if !p.Sibling {
 			continue
 		}
-		if siblings++; p.inContact && p.path.quality == wire.LinkGood {
-			clean++
+		if siblings++; p.hasGoodPath() {
+			connected++
 		}
 		if p.direct() == wire.LinkGood {
 			direct++
 		}
 	}
-	switch {
-	case 2*direct > siblings || siblings == 0:
-		return 0
-	case 2*clean > siblings:
-		return indirect
-	}
-	return lossy
+	return 2*direct > siblings || siblings == 0, 2*connected > siblings || siblings == 0
 }
 
+func (p *peer) hasGoodPath() bool { return p.inContact && p.path.quality == wire.LinkGood }
+
+// isBeyondLossyLinks reports whether p is a sibling that is well connected to a majority, but not to this node.
+func (p *peer) isBeyondLossyLinks() bool {
+	return p.Sibling && p.inContact && p.path.quality == wire.LinkLossy && p.agrees && (p.report == nil || !p.report.Isolated)
+}
+
+// updateImpairments rates all members. This node blames itself for bad links only if a sibling does better, since the
+// others may simply be down.
 func (m *Monitor) updateImpairments(now time.Duration) {
-	isolation := m.isolation()
-	m.cutOff = false
+	isDirect, isConnected := m.countSiblings()
+	m.isolated = !isConnected
+	m.cutOff = m.isolated && slices.ContainsFunc(m.peers, func(p peer) bool { return p.isBeyondLossyLinks() })
 	for i := range m.peers {
 		p, impairment := &m.peers[i], 0
 		switch {
-		case i == m.self && m.memoryShort:
+		case i != m.self:
+			if p.report != nil && (p.Neighbor || p.report.Outranked) { // other reports are not kept up to date
+				impairment = int(p.report.Impairment)
+			}
+			if !p.hasGoodPath() && !(m.cutOff && p.isBeyondLossyLinks()) {
+				impairment = max(impairment, lossy)
+			}
+		case m.memoryShort:
 			impairment = shortMemory
-		case i == m.self:
-			impairment = max(m.disk.level, isolation)
-		case p.report != nil && (p.Neighbor || p.report.Outranked): // other reports are not kept up to date
-			impairment = int(p.report.Impairment)
-		}
-		switch {
-		case p.inContact && p.path.quality == wire.LinkGood:
-		case p.inContact && p.path.quality == wire.LinkLossy && p.Sibling && p.agrees && isolation == lossy && impairment < lossy:
-			m.cutOff = true // it has good links to a majority, so this node is to blame
+		case m.cutOff:
+			impairment = max(m.disk.level, lossy)
+		case isConnected && !isDirect:
+			impairment = max(m.disk.level, indirect)
 		default:
-			impairment = max(impairment, lossy)
+			impairment = m.disk.level
 		}
 		if impairment >= Margin != (p.impairment >= Margin) {
 			p.changedAt = now
 		}
 		p.impairment = impairment
+	}
+}
+
+// Cost rates a peer as the target of a request. Unlike its impairment, it counts a relay, and puts a peer that may not
+// get the request behind all that will.
+func (m *Monitor) Cost(member int) int {
+	switch p := &m.peers[member]; {
+	case !p.hasGoodPath():
+		return shortMemory + Margin + p.impairment
+	case p.path.route != nil:
+		return max(p.impairment, indirect)
+	default:
+		return p.impairment
 	}
 }
 

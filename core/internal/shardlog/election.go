@@ -159,6 +159,9 @@ func (l *Log) lookForLeader() {
 
 // SendLeaderHint sends the log's current term and presumed leader to a member.
 func (l *Log) SendLeaderHint(to view.IncarnationID) {
+	if l.leader == l.life && l.role != leader && l.canTransfer() {
+		l.leader = 0 // a guess from before a restart
+	}
 	l.replica.Send(to, l.savedAt, &wire.LogAck{LogHeader: l.header(), Leader: l.leader})
 }
 
@@ -166,7 +169,7 @@ func (l *Log) SendLeaderHint(to view.IncarnationID) {
 func (l *Log) receiveLeaderHint(from, named view.IncarnationID) {
 	switch {
 	case named != 0 && named != l.life:
-		if l.leader == from && named != from { // it has resigned, and its entries must not count as those of its successor
+		if l.leader == from && named != from && l.canTransfer() { // it has resigned, and its entries must not count as those of its successor
 			l.pending, l.ackDue = nil, false
 		}
 		l.role, l.leader = follower, named

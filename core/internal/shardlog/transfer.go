@@ -31,9 +31,9 @@ func (n *node) canTransfer() bool { return n.configuration.MinRelease >= release
 
 // isUnfit reports whether a voter should not lead, because a quorum of available voters is clearly less impaired. The
 // least impaired quorum is never unfit, and can elect one of its own. So unfit voters need not campaign. A node that
-// is cut off may not see all of that quorum, and so campaigns only if another candidate has a shorter log.
+// is cut off may not see all of that quorum, and so campaigns only if another voter has shown that it must.
 func (l *Log) isUnfit(v Voter) bool {
-	return v.CutOff && !l.wanted || v.Impairment >= l.config.Margin && l.configuration.IsQuorum(l.ShardLog, func(voter int) bool {
+	return v.CutOff && !l.wanted && l.role != candidate || v.Impairment >= l.config.Margin && l.configuration.IsQuorum(l.ShardLog, func(voter int) bool {
 		other := l.replica.Voter(l.Voters[voter])
 		return other.Available && other.Impairment+l.config.Margin <= v.Impairment
 	})

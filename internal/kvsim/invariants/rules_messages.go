@@ -52,7 +52,7 @@ type messageCounts struct {
 }
 
 // linkCounts counts the kinds of message that a node sends in reaction to others, and must therefore limit.
-type linkCounts struct{ heartbeats, reportRequests, configurations int }
+type linkCounts struct{ heartbeats, healthChanges, reportRequests, configurations int }
 
 var _ = messagesRules.define(rule{
 	name: "message.is_asked_seldom", spec: 8, at: atSend, severity: severityMinor,
@@ -74,6 +74,8 @@ var _ = messagesRules.define(rule{
 			switch b := send.Message.Body.(type) {
 			case *wire.Heartbeat:
 				l.heartbeats++
+			case *wire.HealthChange:
+				l.healthChanges++
 			case *wire.DurabilityReport:
 				if b.Asked {
 					l.reportRequests++
@@ -83,9 +85,9 @@ var _ = messagesRules.define(rule{
 					l.configurations++
 				}
 			}
-			if l.heartbeats > 20 || l.reportRequests > 20 || l.configurations > 12 { // 2 to 3 times the usual rates under faults
-				return fmt.Errorf("%s has sent %s too many messages within a heartbeat interval (heartbeats: %d, requests for reports: %d, configurations: %d)",
-					r.names[s.index], to, l.heartbeats, l.reportRequests, l.configurations)
+			if l.heartbeats > 20 || l.healthChanges > 10 || l.reportRequests > 20 || l.configurations > 12 { // 2 to 3 times the usual rates under faults
+				return fmt.Errorf("%s has sent %s too many messages within a heartbeat interval (heartbeats: %d, changes of health: %d, requests for reports: %d, configurations: %d)",
+					r.names[s.index], to, l.heartbeats, l.healthChanges, l.reportRequests, l.configurations)
 			}
 		}
 		return nil

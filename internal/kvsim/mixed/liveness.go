@@ -31,8 +31,11 @@ func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
 func Exemptions() []oracle.Rule {
 	return append(oracle.Exemptions(), oracle.Rule{
 		Name: "needs-a-broken-node",
-		Description: "while a node is broken, a watch need not succeed, nor a request whose write concern requires that node, or that depends on a write which only that node has; " +
+		Description: "while a node is broken, a watch need not succeed unless that node is simply out and the watch has no token; nor a request whose write concern requires that node, or that depends on a write which only that node has; " +
 			"nor a write that cannot be retried, if the fault is less than 5 s old or hard to detect, and no request if that fault loses messages at random",
+	}, oracle.Rule{
+		Name:        "waits-for-distant-locks",
+		Description: "in a cluster with regions, a transaction without an idempotency key may time out after 2 s while others compete for its keys",
 	})
 }
 
@@ -86,7 +89,11 @@ func (r *run) mustSucceed(calls []int) bool {
 		return false
 	}
 	damage := faults.DamageDuring(r.faults, r.Nodes, from, to)
-	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) || !damage.None() && r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch {
+	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
+		return false
+	}
+	if _, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to); r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch &&
+		!damage.None() && (!onlyOutages || first.Request.Tokens != "") {
 		return false
 	}
 	// A fault can delay a change of owners, so the change needs the same time to recover from. The bootstrap does not.

@@ -44,14 +44,15 @@ var fixedNumbers = []struct {
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
-		"internal/health/link.go *LossMemory", "internal/shardlog/transfer.go *",
+		"internal/health/link.go *LossMemory", "internal/shardlog/transfer.go returnDelay", "internal/shardlog/transfer.go maxReturnDoublings",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
-	{"not a limit", []string{"internal/health/monitor.go *", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
+	{"the scale of impairments", []string{"internal/health/monitor.go slowestDisk", "internal/health/monitor.go lossy"}},
+	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
