@@ -274,11 +274,22 @@ func (l *configLog) isUnfit(member int) bool {
 	return impairment >= health.Margin && l.mono-since >= l.config.HeartbeatInterval*3/2 && len(l.Status().Voters) > 0 && l.HasQuorum(isBetter)
 }
 
-// replaceUnfitLeader starts an election without waiting for the timeout, if the leader has stopped its timers.
-func (l *configLog) replaceUnfitLeader() {
-	leader := l.Status().Leader
-	if member := l.configuration.MemberOf(view.IncarnationID(leader)); member >= 0 && l.isUnfit(member) && l.monitor.Report(member) != nil {
-		l.ExpectShutdown(leader)
+// replaceLeaderIfNeeded shortens the wait for an election if the leader is unfit, or has given up its vote. Only the
+// first fit voter campaigns early, because several would split the vote.
+func (l *configLog) replaceLeaderIfNeeded() {
+	status := l.Status()
+	leader := l.configuration.MemberOf(view.IncarnationID(status.Leader))
+	if l.monitor == nil || leader < 0 || leader == l.self || len(status.Voters) == 0 {
+		return
+	}
+	if slices.Contains(status.Voters, status.Leader) && !(l.isUnfit(leader) && l.monitor.Report(leader) != nil) {
+		return
+	}
+	for _, id := range status.Voters {
+		if i := l.configuration.MemberOf(view.IncarnationID(id)); i >= 0 && i != leader && l.isVoterAvailable(i) && !l.isUnfit(i) {
+			l.ExpectSuccession(i == l.self)
+			return
+		}
 	}
 }
 

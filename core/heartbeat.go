@@ -54,7 +54,7 @@ func (m *Machine) sendHeartbeats() {
 	if usual || m.mono >= m.raft.nextReport {
 		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites()) // if the configuration needs one
 	}
-	m.raft.replaceUnfitLeader()
+	m.raft.replaceLeaderIfNeeded()
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
 	m.raft.requestReleases()
 	m.raft.reportLocation()

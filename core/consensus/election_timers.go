@@ -118,6 +118,14 @@ func (l *Log) ExpectShutdown(leader ID) {
 	l.electionDue = l.now + time.Duration(l.config.Random.Uint64()%uint64(l.config.HeartbeatInterval))
 }
 
+// ExpectSuccession records that the leader has stopped leading, which the other voters learn within a heartbeat
+// interval. This node grants pre-votes from now on. If it is the successor, it campaigns after that interval.
+func (l *Log) ExpectSuccession(isSuccessor bool) {
+	if l.leaderUntil = l.now; isSuccessor {
+		l.electionDue = min(l.electionDue, l.now+l.config.HeartbeatInterval)
+	}
+}
+
 // runLeaderTimers sends heartbeats and checks that a majority is still reachable, whenever these are due.
 func (l *Log) runLeaderTimers() {
 	if l.now >= l.heartbeatDue {

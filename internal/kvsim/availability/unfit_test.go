@@ -76,6 +76,7 @@ func TestAllDisksSlow(t *testing.T) {
 // TestLeadershipReturns checks that the voter in Config.LeaderRegion gives way, and leads again after its recovery.
 func TestLeadershipReturns(t *testing.T) {
 	const preferred, length = 1, 20 * second
+	const lossMemory = 12 * second // for which a link still counts as lossy
 	for _, impairment := range impairments[1:] {
 		t.Run(impairment, func(t *testing.T) {
 			c := start(t, setup{nodes: 3, preferred: netsim.Nodes(preferred)})
@@ -86,7 +87,7 @@ func TestLeadershipReturns(t *testing.T) {
 			if c.run(settleTime + 20*second); c.leader() != preferred {
 				t.Errorf("node %d leads, want node %d", c.leader()+1, preferred+1)
 			}
-			c.requireStableLeader(began + length)
+			c.requireStableLeader(began + length + lossMemory)
 			if count := c.electionsSince(began); count > 3 {
 				t.Errorf("%d elections, want at most 3", count)
 			}

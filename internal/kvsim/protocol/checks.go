@@ -121,7 +121,7 @@ func (s *stepChecker) checkRecords(config *view.ShardLog, records []logRecord) e
 			if err := s.checkAppended(l, config, r.entry); err != nil {
 				return err
 			}
-			s.whenDurable(func() error { return l.recordEntry(r.entry) })
+			s.whenDurable(func() error { l.lastAppended[self] = r.entry.ID; return l.recordEntry(r.entry) })
 			if termOf(r.entry.ID) == term {
 				s.whenDurable(func() error { return l.recordHeld(self, r.entry.ID) })
 			}
@@ -154,6 +154,9 @@ func (s *stepChecker) checkApplied(l *log, config *view.ShardLog, id uint64, isO
 		l.transactions.hasGap = true
 	}
 	setEntry(&s.applied, l, id)
+	if l.entries[id] == nil && l.isQuorum(s.Configuration, func(v view.IncarnationID) bool { return v == self }) {
+		s.whenDurable(func() error { return l.commitOwnEntries(self) })
+	}
 	if isOwnTerm && slices.Contains(l.voters, self) {
 		s.whenDurable(func() error { return l.recordHeld(self, id) })
 	}

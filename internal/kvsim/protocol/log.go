@@ -21,6 +21,8 @@ type log struct {
 	held    map[voterTerm]uint64             // the last entry of the term that the voter has appended during that term
 	leaders map[uint64]view.IncarnationID    // by term
 
+	lastAppended map[view.IncarnationID]uint64 // the entry that each voter has persisted last
+
 	// entries has every entry that a voter has persisted. A voter that is a quorum by itself persists none.
 	entries   map[uint64]*wire.LogEntry
 	committed map[uint64]bool
@@ -36,7 +38,8 @@ func newLog(replica causal.ReplicaID, t *transactions) *log {
 	return &log{
 		replica: replica, transactions: t, terms: make(map[view.IncarnationID]uint64), votes: make(map[voterTerm]view.IncarnationID),
 		held: make(map[voterTerm]uint64), leaders: make(map[uint64]view.IncarnationID),
-		entries: make(map[uint64]*wire.LogEntry), committed: map[uint64]bool{0: true},
+		lastAppended: make(map[view.IncarnationID]uint64),
+		entries:      make(map[uint64]*wire.LogEntry), committed: map[uint64]bool{0: true},
 	}
 }
 
@@ -107,6 +110,15 @@ func (l *log) recordHeld(voter view.IncarnationID, id uint64) error {
 	l.held[voterTerm{voter, termOf(id)}] = max(id, l.held[voterTerm{voter, termOf(id)}])
 	if l.isQuorum(nil, func(v view.IncarnationID) bool { return l.holds(v, id) }) {
 		return l.commit(id)
+	}
+	return nil
+}
+
+// commitOwnEntries records that a voter which is a quorum by itself has committed an entry of its own without persisting
+// it. That commits the entries which it has appended in earlier terms, unless later ones have replaced them.
+func (l *log) commitOwnEntries(voter view.IncarnationID) error {
+	if last := l.lastAppended[voter]; last > l.head {
+		return l.commit(last)
 	}
 	return nil
 }
