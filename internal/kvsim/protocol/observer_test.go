@@ -170,6 +170,16 @@ func TestObserver(t *testing.T) {
 			s.apply(1, scriptedLog, first.ID)
 		}, "not committed"},
 		{"commit by the half that is left", 2, func(s *script) { s.config.Ended = []view.IncarnationID{2}; s.apply(1, scriptedLog, first.ID) }, ""},
+		{"an ended voter appends an entry that the other half has committed", 2, func(s *script) {
+			s.replicate(first, 1)
+			both := *s.config
+			s.config.Ended = []view.IncarnationID{2}
+			s.elect(2, 1)
+			s.apply(1, scriptedLog, entry(2, 1, first).ID)
+			s.sync(1)
+			s.config = &both
+			s.replicate(first, 2)
+		}, ""},
 		{"commit by one of two", 2, func(s *script) { s.apply(1, scriptedLog, first.ID) }, "not committed"},
 		{"figure 8 of the Raft paper", 5, func(s *script) {
 			s.replicate(first, 1, 2)
