@@ -2,6 +2,7 @@
 // be required to do.
 //
 //	faults.go    the random faults
+//	aimed.go     the faults that begin in a phase of a command, a transaction or a transfer of leadership
 //	minority.go  the faults of the minority that stays broken
 //	damage.go    which nodes and links the faults of a run have left intact
 package faults
@@ -23,6 +24,9 @@ type Shape struct {
 	Round      netsim.Time      // the time between two bursts of operations, of which the first is at From
 	Heals      netsim.Time      // the end of the outage of a minority, which starts just before the last burst
 	CutsLinks  bool             // the random faults are those of linkFailures
+
+	Preferred    netsim.NodeSet // the region in which leaders should be, if any
+	SuspectAfter netsim.Time    // the failure timeout of the nodes
 }
 
 const milli = netsim.Millisecond
@@ -33,7 +37,11 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
 	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
+	aims := seed.Stream("aimed faults")
 	switch kind := draw.Below(6); {
+	case s.Preferred != 0 && len(s.Regions) > 2 && aims.Below(3) == 0:
+		schedule, s.Regions = failedReturn(&aims, s), []netsim.NodeSet{s.Preferred} // no other region stays broken
+	case IsAimed(seed) && aims.Below(3) > 0: // nothing else disturbs the phases
 	case s.CutsLinks:
 		schedule = linkFailures(&draw, s, lastBurst)
 	case kind == 0:
@@ -64,6 +72,9 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	}
 	if bursts := seed.Stream("faults in bursts"); bursts.Below(3) == 0 {
 		schedule = append(schedule, burstFaults(&bursts, s, lastBurst)...)
+	}
+	if IsAimed(seed) {
+		schedule = append(schedule, aimedFaults(&aims, s)...)
 	}
 	outages, minority := breakMinority(seed, &draw, s, lastBurst, rotates)
 	return append(schedule, outages...), minority

@@ -25,13 +25,17 @@ type nodeChecks struct {
 }
 
 // bootNode starts a process of a node, and observes it.
-func (r *run) bootNode(b netsim.Boot[shell.Packet], config core.Config) *shell.Node {
+func (r *run) bootNode(b netsim.Boot[shell.Packet], config core.Config, schedule netsim.Schedule) *reportingNode {
 	if b.Count > 0 {
 		r.logs.Boot(r.world.Now(), int(b.ID), core.Position(b.Position))
 	}
-	node := shell.Boot(b, config, func(n *shell.Node) {
+	node := new(reportingNode)
+	node.Node = shell.Boot(b, config, func(n *shell.Node) {
 		r.afterStep(int(b.ID), n)
 		r.checkStep(int(b.ID), n)
+		if r.world.Now() < faultsEnd { // later faults would leave fewer operations that must succeed
+			node.report(r.logs.Phases(), schedule)
+		}
 	})
 	node.OnEnd = func() { r.logs.Sync(r.world) }
 	return node

@@ -162,7 +162,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 			if hasZones {
 				config.Location.Zone = fmt.Sprint(r.zoneOf(int(b.ID)))
 			}
-			return r.bootNode(b, config)
+			return r.bootNode(b, config, c.Faults)
 		},
 	}
 }

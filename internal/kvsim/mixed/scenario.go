@@ -10,6 +10,7 @@
 //	run.go       running a case
 //	disks.go     which writes were on destroyed disks only
 //	nodes.go     the checks of the nodes' state, and of their shard logs
+//	phases.go    the probes that trigger aimed faults
 //	quorum.go    whether the nodes that were up formed quorums
 //	liveness.go  which operations had to succeed
 //	trace.go     the failure trace
@@ -92,13 +93,20 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	if s.Nodes > netsim.MaxNodes {
 		unshared = unsharedHosts
 	}
+	settings, preferred := s.settings(netsim.Seed(seed)), netsim.NodeSet(0)
+	for i, region := range s.regions() {
+		if fmt.Sprint(i) == settings.LeaderRegion {
+			preferred = region
+		}
+	}
 	schedule, minority := faults.Generate(netsim.Seed(seed), faults.Shape{
 		Nodes: min(s.Nodes, netsim.MaxNodes), Unshared: unshared, ShardSizes: s.shardSizes(unshared), Regions: s.regions(),
 		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
+		Preferred: preferred, SuspectAfter: netsim.Time(settings.SuspectAfter),
 	})
 	shape := workload.Shape{
 		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Heals: outageEnd,
-		Failing: minority, Local: s.Regions > 0 || s.Nodes > 6,
+		Failing: minority, Local: s.Regions > 0 || s.Nodes > 6, Transactional: faults.IsAimed(netsim.Seed(seed)),
 	}
 	end := runEnd + netsim.Time(s.Nodes/10)*second // each node gets a final read
 	return lab.Case{

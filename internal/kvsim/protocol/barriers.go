@@ -46,8 +46,8 @@ func needsBarrier(f *wire.Forward) bool {
 	if !f.If.Asked || f.Op != wire.OpStep {
 		return f.If.Asked
 	}
-	step, err := hidden.ReadStep(f.Value)
-	return err == nil && (step.Kind == hidden.Apply && !step.Change.IsQueueing() || step.Kind == hidden.Transact || step.Kind == hidden.Lock)
+	step := stepOf(f)
+	return step != nil && (step.Kind == hidden.Apply && !step.Change.IsQueueing() || step.Kind == hidden.Transact || step.Kind == hidden.Lock)
 }
 
 // noteReceived records an arriving command, or a response to a barrier.

@@ -17,6 +17,15 @@ type stepChecker struct {
 }
 
 func (s *stepChecker) check() error {
+	t := s.clusterTransactions()
+	if t.configuration == nil || t.configuration.Index < s.Configuration.Index {
+		t.configuration = s.Configuration
+	}
+	for _, w := range s.Output.Accepted {
+		if w.Made != nil {
+			t.recordIntents(w.Made)
+		}
+	}
 	if m := s.Received; m != nil && m.Cluster == s.Configuration.Cluster && !m.IsRelayedBy(s.Incarnation) {
 		if err := s.checkReceived(m); err != nil {
 			return err
@@ -30,25 +39,35 @@ func (s *stepChecker) check() error {
 			return err
 		}
 	}
+	s.noteLeaderPhases(records)
+	if err := cmp.Or(s.checkLogged(), s.checkRejections()); err != nil {
+		return err
+	}
 	for _, send := range s.Output.Sends {
 		if send.Message.IsRelayedBy(s.Incarnation) {
 			continue
 		}
-		if err := s.checkSent(send.Message); err != nil {
+		if err := cmp.Or(s.checkSent(send.Message), s.checkDisowned(send.Message)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// clusterTransactions returns the transactions of this node's cluster.
+func (s *stepChecker) clusterTransactions() *transactions {
+	cluster := s.Configuration.Cluster
+	if s.transactions[cluster] == nil {
+		setEntry(&s.transactions, cluster, new(transactions))
+	}
+	return s.transactions[cluster]
+}
+
 func (s *stepChecker) logOf(replica causal.ReplicaID) *log {
 	id := logID{s.Configuration.Cluster, replica}
 	l := s.logs[id]
 	if l == nil {
-		if s.transactions[id.cluster] == nil {
-			setEntry(&s.transactions, id.cluster, new(transactions))
-		}
-		l = newLog(replica, s.transactions[id.cluster])
+		l = newLog(replica, s.clusterTransactions())
 		setEntry(&s.logs, id, l)
 	}
 	if config := s.Configuration.Log(replica); config != nil {
@@ -73,6 +92,12 @@ func (s *stepChecker) whenDurable(record func() error) {
 // checkReceived checks that a message has not left its sender before the records that it reports were durable.
 func (s *stepChecker) checkReceived(m *wire.Message) error {
 	switch body := m.Body.(type) {
+	case *wire.Forward:
+		step := stepOf(body)
+		if id := (commandID{m.From, body.Counter}); body.If.Asked && !s.arrived[id] {
+			setEntry(&s.forwarded, id, requestIDsOf(m.From, body, step))
+		}
+		return s.clusterTransactions().checkRequest(cmp.Or(body.Client, m.From), body, step)
 	case *wire.LogVote:
 		l := s.logOf(body.Log)
 		if vote := l.votes[voterTerm{m.From, body.Term}]; body.Granted && vote != m.To || !body.Response && vote != m.From {

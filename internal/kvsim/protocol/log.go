@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,6 +28,8 @@ type log struct {
 	entries   map[uint64]*wire.LogEntry
 	committed map[uint64]bool
 	head      uint64 // the last committed entry
+
+	writes map[uint64]*loggedWrite // by sequence number
 }
 
 type voterTerm struct {
@@ -134,7 +137,7 @@ func (l *log) commit(id uint64) error {
 	}
 	for _, id := range slices.Backward(path) {
 		l.committed[id], l.head = true, id
-		if err := l.transactions.apply(l.entries[id]); err != nil {
+		if err := cmp.Or(l.commitWrites(l.entries[id]), l.transactions.apply(l.entries[id])); err != nil {
 			return l.errorf("entry %s: %v", name(id), err)
 		}
 	}

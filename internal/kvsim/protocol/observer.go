@@ -11,7 +11,9 @@
 //	log.go           one log: votes, entries and commits
 //	checks.go        what a node may apply, append and send
 //	barriers.go      when a leader may respond to a command
+//	commands.go      when it may treat a logged command as one without effect
 //	transactions.go  atomic commit
+//	phases.go        the moments at which faults are aimed
 package protocol
 
 import (
@@ -42,6 +44,7 @@ type Observer struct {
 	transactions map[token.ClusterID]*transactions
 	processes    []process // by node
 	violation    *Violation
+	phases       []Phase // of the last step
 }
 
 // Violation describes the first violation of a run.
@@ -79,13 +82,16 @@ type logID struct {
 
 // process is the state of a node that a crash loses.
 type process struct {
-	terms     map[*log]uint64 // the terms that it has entered, durably or not
-	applied   map[*log]uint64 // the last entry that it has applied before that was known to be committed
-	commands  map[commandID]*command
-	arrived   map[commandID]bool // also those that have ended, so as to ignore duplicates
-	barriers  []*barrier         // in the order in which they began
-	barrierOf map[barrierID]*barrier
-	pending   []pendingFact // in the order of their positions
+	terms      map[*log]uint64 // the terms that it has entered, durably or not
+	applied    map[*log]uint64 // the last entry that it has applied before that was known to be committed
+	commands   map[commandID]*command
+	arrived    map[commandID]bool // also those that have ended, so as to ignore duplicates
+	barriers   []*barrier         // in the order in which they began
+	barrierOf  map[barrierID]*barrier
+	forwarded  map[commandID][]requestID // the commands that it has yet to respond to
+	logged     map[requestID]*loggedWrite
+	awaitsLock bool          // a command has met a lock since it last logged one
+	pending    []pendingFact // in the order of their positions
 }
 
 // pendingFact is what a record will prove once it is durable.
@@ -123,7 +129,7 @@ func (o *Observer) Boot(at netsim.Time, node int, kept core.Position) {
 
 // Observe checks a step.
 func (o *Observer) Observe(s Step) {
-	if o.violation != nil || s.Configuration == nil {
+	if o.phases = o.phases[:0]; o.violation != nil || s.Configuration == nil {
 		return
 	}
 	for len(o.processes) <= s.Node {

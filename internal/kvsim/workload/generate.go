@@ -32,7 +32,8 @@ type Shape struct {
 	Heals    netsim.Time    // bursts continue from Probe until then
 	Failing  netsim.NodeSet // the nodes that are broken from the start of the last round until Heals
 
-	Local bool // some writes use w=local
+	Local         bool // some writes use w=local
+	Transactional bool // many writes are conditional, transactions or repeated
 }
 
 // ClientName returns the name of a client: A, B, …
@@ -58,6 +59,9 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
 	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
 	g.reverses, g.windows = g.Below(4) == 0, g.drawPercentage(0, 0, 0, 30, 90)
+	if shape.Transactional {
+		g.conditions, g.transactions, g.resends = g.drawPercentage(20, 50), g.drawPercentage(30, 60), g.drawPercentage(30, 60)
+	}
 	splits := shape.Failing != 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
 	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {

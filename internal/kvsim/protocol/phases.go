@@ -1,0 +1,80 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// Phase is a moment in a command or a transaction at which a fault is most likely to expose a mistake. Its value can be
+// the probe of a netsim.Trigger.
+type Phase string
+
+// The phases, with what the node that reaches each one has just done.
+const (
+	CommandLogged   Phase = "phase.command_logged"    // as leader, logged the write of a client's key
+	LoggedAfterLock Phase = "phase.logged_after_lock" // the same, or an intent, after a command had to wait for a lock
+	IntentLogged    Phase = "phase.intent_logged"     // as leader, logged an intent
+	CommitLogged    Phase = "phase.commit_logged"     // as leader, logged the commit of a transaction across shards
+	EmptyEntry      Phase = "phase.empty_entry"       // as leader, logged no write in mid-term, as before a transfer
+	LockSent        Phase = "phase.lock_sent"         // as coordinator, requested a lock
+	LockRepeated    Phase = "phase.lock_repeated"     // the same, for a transaction that another attempt has committed
+	CommitProposed  Phase = "phase.commit_proposed"   // as coordinator, proposed a commit
+	ResolveSent     Phase = "phase.resolve_sent"      // as coordinator, requested the resolution of intents
+)
+
+// Phases returns the phases that the node of the last Step has reached in it. They are valid until the next Step.
+func (o *Observer) Phases() []Phase { return o.phases }
+
+func (o *Observer) reach(p Phase) {
+	if !slices.Contains(o.phases, p) {
+		o.phases = append(o.phases, p)
+	}
+}
+
+// noteLeaderPhases records the phases that the writes and the records of this step show.
+func (s *stepChecker) noteLeaderPhases(records []logRecord) {
+	for _, w := range s.Output.Accepted {
+		switch {
+		case s.Configuration.Log(w.Dot.Replica) == nil:
+		case w.Made == nil || store.SystemKeyKind(w.Made.Key) == 0:
+			s.reach(CommandLogged)
+		case store.SystemKeyKind(w.Made.Key) == store.KindTable:
+			for _, v := range addedTo(w.Made) {
+				if store.SystemKeyKind(v.Key) == store.KindIntent {
+					s.reach(IntentLogged)
+				} else {
+					s.reach(CommitLogged)
+				}
+			}
+		}
+	}
+	if s.awaitsLock && (slices.Contains(s.phases, CommandLogged) || slices.Contains(s.phases, IntentLogged)) {
+		s.reach(LoggedAfterLock)
+		s.awaitsLock = false
+	}
+	s.awaitsLock = s.awaitsLock || slices.Contains(s.Output.Probes, core.ProbeKeyLocked)
+	for _, r := range records {
+		if e := r.entry; e != nil && len(e.Versions) == 0 && termOf(e.Prev) == termOf(e.ID) && s.logOf(r.replica).leaders[termOf(e.ID)] == s.Incarnation {
+			s.reach(EmptyEntry)
+		}
+	}
+}
+
+// noteCoordinatorPhase records the phase that a request of this node shows. step is nil if the request has none.
+func (s *stepChecker) noteCoordinatorPhase(f *wire.Forward, step *hidden.Step) {
+	switch {
+	case step == nil || f.Client != 0:
+	case step.Kind == hidden.Lock:
+		if s.reach(LockSent); s.clusterTransactions().hasCommit[step.Attempt.Decision] {
+			s.reach(LockRepeated)
+		}
+	case step.Kind == hidden.Decide && step.Proposal.Verdict == hidden.Committed:
+		s.reach(CommitProposed)
+	case step.Kind == hidden.Resolve && step.Attempt.Life == s.Incarnation:
+		s.reach(ResolveSent)
+	}
+}
