@@ -93,7 +93,7 @@ func (s *stepChecker) checkLogged() error {
 				ids = append(ids, requestID{nonce: nonce, key: w.Made.Key})
 			}
 		}
-		if err := s.disown(ids, "evaluated again"); err != nil {
+		if err := s.disown(ids, "repeated"); err != nil {
 			return err
 		}
 		l := s.logOf(w.Dot.Replica)
