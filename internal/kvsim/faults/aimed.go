@@ -16,6 +16,7 @@ type strike uint8
 const (
 	deafen   strike = iota // it receives nothing, so its entries commit without its knowledge
 	depose                 // it is also cut off once its messages have left, and returns soon after an election
+	demote                 // it also has a full disk for a moment, so the others elect a leader while its commands wait
 	stall                  // its messages are held back, or it is paused
 	crash                  // it crashes before or after its messages have left
 	separate               // the shards or regions lose contact with each other
@@ -28,11 +29,11 @@ var targets = []struct {
 	hits    uint64   // about how often a run reaches it early enough
 	strikes []strike // that test it best
 }{
-	{string(protocol.CommandLogged), 24, []strike{depose, depose, deafen}},
-	{string(protocol.CommandLogged), 8, []strike{depose, crash}},
-	{string(protocol.LoggedAfterLock), 2, []strike{deafen, depose}},
-	{string(protocol.IntentLogged), 16, []strike{depose, deafen, separate}},
-	{string(protocol.CommitLogged), 6, []strike{separate, separate, deafen, depose}},
+	{string(protocol.CommandLogged), 24, []strike{demote, depose, deafen}},
+	{string(protocol.CommandLogged), 8, []strike{demote, depose, crash}},
+	{string(protocol.LoggedAfterLock), 2, []strike{deafen, deafen, depose, demote}},
+	{string(protocol.IntentLogged), 16, []strike{demote, depose, deafen, separate}},
+	{string(protocol.CommitLogged), 6, []strike{separate, separate, deafen, demote, depose}},
 	{string(protocol.LockSent), 16, []strike{stall, crash}},
 	{string(protocol.LockRepeated), 1, []strike{crash, deafen}},
 	{string(protocol.CommitProposed), 6, []strike{stall, stall, deafen, crash}},
@@ -67,6 +68,11 @@ func (how strike) faults(draw *netsim.Stream, s Shape, when netsim.Trigger) nets
 		mute := f
 		mute.Nodes, mute.Peers, mute.When.After, mute.For = netsim.Met, others, delay, f.For-delay
 		return netsim.Schedule{f, mute}
+	case how == demote:
+		f.For = draw.Between(s.SuspectAfter/8, s.SuspectAfter*2/3)
+		unfit := f
+		unfit.Kind, unfit.Nodes, unfit.Peers, unfit.When.After = netsim.FillDisk, netsim.Met, 0, delay
+		return netsim.Schedule{f, unfit}
 	case how == stall && draw.Below(3) > 0:
 		f.Kind, f.Nodes, f.Peers = netsim.Clog, netsim.Met, others
 	case how == stall:
@@ -96,12 +102,12 @@ func (s Shape) sides() (sides []netsim.NodeSet) {
 // log back, that region becomes unavailable until s.Heals.
 func failedReturn(draw *netsim.Stream, s Shape) netsim.Schedule {
 	rest := netsim.FirstNodes(s.Nodes) &^ s.Preferred
-	kinds := []netsim.FaultKind{netsim.Stop, netsim.Stop, netsim.FillDisk, netsim.Crash}
+	kinds := []netsim.FaultKind{netsim.Stop, netsim.Stop, netsim.FillDisk, netsim.FillDisk, netsim.Crash}
 	return netsim.Schedule{
-		{Kind: netsim.Stop, Nodes: s.Preferred, At: s.From + draw.Between(0, s.Round), For: draw.Between(s.Round, 2*s.Round)},
+		{Kind: netsim.Stop, Nodes: s.Preferred, At: s.From + draw.Between(0, s.Round/4), For: draw.Between(3*s.Round/2, 5*s.Round/2)},
 		{
 			Kind: kinds[draw.Below(uint64(len(kinds)))], Nodes: s.Preferred, For: s.Heals,
-			When: netsim.Trigger{Probe: string(protocol.EmptyEntry), By: rest, Skip: uint32(draw.Below(2))},
+			When: netsim.Trigger{Probe: string(protocol.EmptyEntry), By: rest},
 		},
 	}
 }

@@ -37,11 +37,11 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
 	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
-	aims := seed.Stream("aimed faults")
+	aims, isAimed := seed.Stream("aimed faults"), IsAimed(seed)
 	switch kind := draw.Below(6); {
-	case s.Preferred != 0 && len(s.Regions) > 2 && aims.Below(3) == 0:
+	case s.Preferred != 0 && len(s.Regions) > 2 && !isAimed && aims.Below(3) > 0:
 		schedule, s.Regions = failedReturn(&aims, s), []netsim.NodeSet{s.Preferred} // no other region stays broken
-	case IsAimed(seed) && aims.Below(3) > 0: // nothing else disturbs the phases
+	case isAimed && aims.Below(3) > 0: // nothing else disturbs the phases
 	case s.CutsLinks:
 		schedule = linkFailures(&draw, s, lastBurst)
 	case kind == 0:
@@ -73,7 +73,7 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	if bursts := seed.Stream("faults in bursts"); bursts.Below(3) == 0 {
 		schedule = append(schedule, burstFaults(&bursts, s, lastBurst)...)
 	}
-	if IsAimed(seed) {
+	if isAimed {
 		schedule = append(schedule, aimedFaults(&aims, s)...)
 	}
 	outages, minority := breakMinority(seed, &draw, s, lastBurst, rotates)

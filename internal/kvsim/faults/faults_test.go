@@ -10,7 +10,7 @@ import (
 // the others are often half alive.
 func TestMinority(t *testing.T) {
 	const second = netsim.Second
-	shape := Shape{Nodes: 5, Unshared: 5, ShardSizes: []int{5}, From: second, To: 11 * second, Round: second, Heals: 21 * second}
+	shape := Shape{Nodes: 5, Unshared: 5, ShardSizes: []int{5}, From: second, To: 11 * second, Round: second, Heals: 21 * second, SuspectAfter: 600 * milli}
 	kinds := make(map[netsim.FaultKind]int)
 	for seed := range netsim.Seed(200) {
 		schedule, minority := Generate(seed, shape)
@@ -51,6 +51,27 @@ func TestTolerable(t *testing.T) {
 			if got := DamageDuring(reports, 4, 1, 2).Tolerable(func(broken netsim.NodeSet) bool { return broken&intact == 0 }); got != want {
 				t.Errorf("pattern %06b: the nodes %04b are connected: got %t, want %t", pattern, intact, got, want)
 			}
+		}
+	}
+}
+
+// TestAimedFaults checks that the schedules with aimed faults are valid, and that they aim at every target.
+func TestAimedFaults(t *testing.T) {
+	const second = netsim.Second
+	shape := Shape{Nodes: 6, Unshared: 6, ShardSizes: []int{3, 3}, From: second, To: 11 * second, Round: second, Heals: 21 * second, SuspectAfter: 600 * milli}
+	triggers := make(map[string]int)
+	for seed := range netsim.Seed(200) {
+		schedule, _ := Generate(seed, shape)
+		if err := schedule.Validate(shape.Nodes); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+		for _, f := range schedule {
+			triggers[f.When.Probe]++
+		}
+	}
+	for _, target := range targets {
+		if triggers[target.probe] < 10 {
+			t.Errorf("%s triggers %d faults, want at least 10", target.probe, triggers[target.probe])
 		}
 	}
 }

@@ -19,7 +19,7 @@ const (
 	LoggedAfterLock Phase = "phase.logged_after_lock" // the same, or an intent, after a command had to wait for a lock
 	IntentLogged    Phase = "phase.intent_logged"     // as leader, logged an intent
 	CommitLogged    Phase = "phase.commit_logged"     // as leader, logged the commit of a transaction across shards
-	EmptyEntry      Phase = "phase.empty_entry"       // as leader, logged no write in mid-term, as before a transfer
+	EmptyEntry      Phase = "phase.empty_entry"       // as leader, followed a barrier with no write, as before a transfer
 	LockSent        Phase = "phase.lock_sent"         // as coordinator, requested a lock
 	LockRepeated    Phase = "phase.lock_repeated"     // the same, for a transaction that another attempt has committed
 	CommitProposed  Phase = "phase.commit_proposed"   // as coordinator, proposed a commit
@@ -57,8 +57,14 @@ func (s *stepChecker) noteLeaderPhases(records []logRecord) {
 		s.awaitsLock = false
 	}
 	s.awaitsLock = s.awaitsLock || slices.Contains(s.Output.Probes, core.ProbeKeyLocked)
-	for _, r := range records {
-		if e := r.entry; e != nil && len(e.Versions) == 0 && termOf(e.Prev) == termOf(e.ID) && s.logOf(r.replica).leaders[termOf(e.ID)] == s.Incarnation {
+	if s.Received == nil {
+		return
+	}
+	if ack, ok := s.Received.Body.(*wire.LogAck); !ok || ack.Barrier == 0 {
+		return
+	}
+	for _, r := range records { // only a leader receives the response to a barrier
+		if e := r.entry; e != nil && len(e.Versions) == 0 && termOf(e.Prev) == termOf(e.ID) {
 			s.reach(EmptyEntry)
 		}
 	}
