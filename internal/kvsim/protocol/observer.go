@@ -35,7 +35,8 @@ const (
 	Description = "A term of a shard log has one leader, which a quorum has durably elected and which has all committed entries. " +
 		"A node applies only committed entries, which form one sequence with increasing times, and acknowledges only durable ones " +
 		"whose dependencies it has. No command follows a seal, or precedes the final of an earlier log. " +
-		"A leader responds to a command only after a barrier. An intent of a transaction is written if its attempt has committed, and only then."
+		"A leader responds to a command only after a barrier, and never rejects or repeats one whose entry commits. " +
+		"An intent of a transaction is written if its attempt has committed, and only then, with the time and the dependencies of the commit."
 )
 
 // Observer follows the shard logs of one run. The zero Observer is ready to use.
