@@ -34,6 +34,7 @@ var targets = []struct {
 	{string(protocol.LoggedAfterLock), 2, []strike{deafen, deafen, depose, demote}},
 	{string(protocol.IntentLogged), 16, []strike{demote, depose, deafen, separate}},
 	{string(protocol.CommitLogged), 6, []strike{separate, separate, deafen, demote, depose}},
+	{string(protocol.CommitLogged), 3, []strike{separate}},
 	{string(protocol.LockSent), 16, []strike{stall, crash}},
 	{string(protocol.LockRepeated), 1, []strike{crash, deafen}},
 	{string(protocol.CommitProposed), 6, []strike{stall, stall, deafen, crash}},
@@ -82,6 +83,7 @@ func (how strike) faults(draw *netsim.Stream, s Shape, when netsim.Trigger) nets
 		f.For = draw.Between(20*milli, 2*s.SuspectAfter)
 	case how == separate && len(sides) > 1:
 		f.Kind, f.Nodes, f.Peers, f.Groups = netsim.Partition, 0, 0, sides
+		f.For = draw.Between(2*s.SuspectAfter, 3*s.SuspectAfter) // a request times out, and its retry is rejected
 	}
 	return netsim.Schedule{f}
 }
