@@ -13,7 +13,7 @@ import (
 )
 
 // A leader that has logged a command may reject it, pass it on or evaluate it again only if that entry can never commit
-// (SPEC §22). These checks see the commands that can be told apart by their writes: a conditional PUT or DELETE, a
+// (SPEC §22). These checks see the commands that their writes identify: a conditional PUT or DELETE, a
 // transaction within one shard, and the locks of one across shards.
 
 // requestID identifies a command at all nodes that it passes through.

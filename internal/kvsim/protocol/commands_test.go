@@ -23,7 +23,7 @@ func TestLoggedCommands(t *testing.T) {
 	reply := func(counter uint64, status wire.Status) func(s *script) {
 		return func(s *script) { s.send(1, 3, &wire.Reply{Counter: counter, Status: status}) }
 	}
-	// What the leader 1 can do or receive.
+	// The actions and inputs of the leader 1.
 	steps := map[string]func(s *script){
 		"command":   func(s *script) { s.receive(1, 3, &forward) },
 		"log":       log(first, 3),

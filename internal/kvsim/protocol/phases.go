@@ -13,7 +13,7 @@ import (
 // the probe of a netsim.Trigger.
 type Phase string
 
-// The phases, with what the node that reaches each one has just done.
+// The phases, each with the last action of the node that reaches it.
 const (
 	CommandLogged   Phase = "phase.command_logged"    // as leader, logged the write of a client's key
 	LoggedAfterLock Phase = "phase.logged_after_lock" // the same, or an intent, after a command had to wait for a lock
