@@ -123,7 +123,11 @@ func (s *stepChecker) checkDisowned(m *wire.Message) error {
 	case *wire.Forward:
 		step := stepOf(body)
 		s.noteCoordinatorPhase(body, step)
-		return s.disown(requestIDsOf(s.Incarnation, body, step), "passed on")
+		// A command can return to the node that has passed it on, which may then log it and still repeat the old message.
+		if id := (commandID{m.To, body.Counter}); body.If.Asked && !s.passedOn[id] {
+			setEntry(&s.passedOn, id, true)
+			return s.disown(requestIDsOf(s.Incarnation, body, step), "passed on")
+		}
 	case *wire.Reply:
 		id := commandID{m.To, body.Counter}
 		if ids := s.forwarded[id]; body.Status != wire.StatusWaiting {

@@ -90,6 +90,7 @@ type process struct {
 	barriers   []*barrier         // in the order in which they began
 	barrierOf  map[barrierID]*barrier
 	forwarded  map[commandID][]requestID // the commands that it has yet to respond to
+	passedOn   map[commandID]bool        // the messages in which it has forwarded commands
 	logged     map[requestID]*loggedWrite
 	awaitsLock bool          // a command has met a lock since it last logged one
 	pending    []pendingFact // in the order of their positions
