@@ -118,7 +118,7 @@ func (t *problemTracker) findProblemsOfMembers() {
 			t.add("the disk of "+address, t.config.HeartbeatInterval, Problem{Kind: ProblemSlowDisk, Member: address, Text: text})
 		}
 		if kind, text := t.describeLink(member); kind != "" {
-			t.add("the link to "+address, t.config.SuspectAfter, Problem{Kind: kind, Member: address, Text: text + t.describeRoute(member)})
+			t.add("the link with "+address, t.config.SuspectAfter, Problem{Kind: kind, Member: address, Text: text + t.describeRoute(member)})
 		}
 	}
 }

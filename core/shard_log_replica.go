@@ -90,6 +90,9 @@ func (r *logReplica) ProposeSeal(seal view.Seal) bool {
 func (r *logReplica) ProposeSealViaPeer(seal view.Seal) { r.raft.proposeViaPeer(seal) }
 
 func (r *logReplica) Note(e shardlog.Event) {
+	if e == shardlog.Transferred {
+		r.log("this node hands the leadership of its shard to a replica that is healthier, or in the preferred region")
+	}
 	r.probe([...]Probe{
 		shardlog.Campaigned: ProbeMandateSought, shardlog.SteppedDown: ProbeMandateLost, shardlog.SealReported: ProbeMandateLevel,
 		shardlog.Transferred: ProbeLeadershipTransferred, shardlog.UnknownLog: ProbeMandateForeign, shardlog.UnknownVoter: ProbeForeignMessage,
