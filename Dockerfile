@@ -12,6 +12,8 @@ RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=8" -gcf
 	-gcflags='github.com/getsentry/...=-l' -gcflags='go.etcd.io/...=-l' -gcflags='./client=-l' -gcflags='./cmd/kvnode=-l' \
 	-gcflags='github.com/cockroachdb/errors/...=-l' -gcflags='github.com/cockroachdb/redact/...=-l' -gcflags='text/...=-l' \
 	-gcflags='html/...=-l' -gcflags='github.com/kr/...=-l' -gcflags='runtime/pprof=-l' -gcflags='internal/profile=-l' \
+	-gcflags='regexp/...=-l' -gcflags='encoding/asn1=-l' -gcflags='crypto/x509/...=-l' -gcflags='golang.org/x/text/...=-l' \
+	-gcflags='github.com/klauspost/compress/zstd/...=-l' -gcflags='./httpnode/frontpage=-l' -gcflags='./core/consensus=-l' \
 	-o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors
 
