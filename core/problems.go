@@ -53,7 +53,7 @@ type problemTracker struct {
 // openProblem is a problem that was present at the last look.
 type openProblem struct {
 	Problem
-	subject   string // what it concerns; its kind may change meanwhile
+	subject   string // the link, disk or shard; its kind may change meanwhile
 	confirmAt time.Duration
 	warned    []ProblemKind // empty until it is confirmed
 }

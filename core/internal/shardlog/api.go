@@ -67,7 +67,7 @@ type Replica interface {
 	Note(Event)
 }
 
-// Voter is what a node knows about a voter. The zero value describes one that is not a member.
+// Voter describes a voter as a node sees it. The zero value describes one that is not a member.
 type Voter struct {
 	Up        bool // it exchanges messages with this node
 	Available bool // it is up, and can be expected to vote and to accept entries
@@ -136,7 +136,7 @@ const (
 	Unknown  // a state transfer has passed it, which does not show whether it was committed
 )
 
-// Outcome returns what r decides about a sequence number of r.Log that was undecided before.
+// Outcome returns the outcome in r of a sequence number of r.Log that was undecided before.
 func (r *Ready) Outcome(seq uint64) Outcome {
 	at, _ := slices.BinarySearch(r.Committed, seq)
 	switch {

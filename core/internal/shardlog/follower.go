@@ -72,7 +72,7 @@ func (l *Log) commitOnAppend() stage {
 	return (*Log).acknowledge
 }
 
-// acknowledge persists the appended entries, and tells the leader once they are durable.
+// acknowledge persists the appended entries, and acknowledges them once they are durable.
 func (l *Log) acknowledge() stage {
 	l.persistEntries()
 	if l.ackDue && l.match() != 0 {

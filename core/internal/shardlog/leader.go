@@ -57,7 +57,7 @@ func (l *Log) confirm() stage {
 	return (*Log).replicate
 }
 
-// replicate begins the next barrier, and sends what the followers lack.
+// replicate begins the next barrier, and repeats the messages that are due.
 func (l *Log) replicate() stage {
 	if l.continueTransfer() {
 		return (*Log).follow

@@ -51,7 +51,7 @@ var fixedNumbers = []struct {
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
-	{"the scale of impairments", []string{"internal/health/monitor.go slowestDisk", "internal/health/monitor.go lossy"}},
+	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
 	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
