@@ -12,7 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -258,39 +257,6 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 		return l.imports.inProgress
 	}
 	return l.peers[i].restoring || !l.peers[i].restoreStateKnown && l.detector.Up(i)
-}
-
-// isUnfit reports whether a member has been impaired for a while, and a quorum of the voters would serve the log clearly
-// better.
-func (l *configLog) isUnfit(member int) bool {
-	if l.monitor == nil {
-		return false
-	}
-	impairment, since := l.monitor.Impairment(member)
-	isBetter := func(id consensus.ID) bool {
-		i := l.configuration.MemberOf(view.IncarnationID(id))
-		return i >= 0 && l.isVoterAvailable(i) && l.impairmentOf(i)+health.Margin <= impairment
-	}
-	return impairment >= health.Margin && l.mono-since >= l.config.HeartbeatInterval*3/2 && len(l.Status().Voters) > 0 && l.HasQuorum(isBetter)
-}
-
-// replaceLeaderIfNeeded shortens the wait for an election if the leader is unfit, or has given up its vote. Only the
-// first fit voter campaigns early, because several would split the vote.
-func (l *configLog) replaceLeaderIfNeeded() {
-	status := l.Status()
-	leader := l.configuration.MemberOf(view.IncarnationID(status.Leader))
-	if l.monitor == nil || leader < 0 || leader == l.self || len(status.Voters) == 0 {
-		return
-	}
-	if slices.Contains(status.Voters, status.Leader) && !(l.isUnfit(leader) && l.monitor.Report(leader) != nil) {
-		return
-	}
-	for _, id := range status.Voters {
-		if i := l.configuration.MemberOf(view.IncarnationID(id)); i >= 0 && i != leader && l.isVoterAvailable(i) && !l.isUnfit(i) {
-			l.ExpectSuccession(i == l.self)
-			return
-		}
-	}
 }
 
 // majorityStatus reports whether enough Raft voters appear to be up to commit an entry. missing lists the unavailable

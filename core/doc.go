@@ -104,19 +104,20 @@
 //
 // Membership:
 //
-//	bootstrap.go       bootstrapping a cluster; the reason why a node is not serving
-//	join.go            joining, being deleted, starting a new incarnation
-//	discovery.go       finding nodes that were away or deleted, or have the disk of another cluster
-//	config_log.go      running Raft, proposals, compaction
-//	config_apply.go    adopting a new configuration, and rerouting calls
-//	location.go        this node's zone and region; choosing the nearest replica, and the region of leaders
-//	upgrade.go         the upgrade from release 0.4.0, and what that release leaves behind
-//	admin_request.go   membership and reshard requests; rollback of a stalled reshard
-//	member_removal.go  expelling a leaving member
-//	catchup.go         fetching missed writes after a restart or pause
-//	readiness.go       when a rolling restart may stop the next node
-//	shutdown.go        graceful shutdown (CanExit)
-//	deprecated.go      former names, kept for compatibility
+//	bootstrap.go           bootstrapping a cluster; the reason why a node is not serving
+//	join.go                joining, being deleted, starting a new incarnation
+//	discovery.go           finding nodes that were away or deleted, or have the disk of another cluster
+//	config_log.go          running Raft, proposals, compaction
+//	config_log_fitness.go  replacing an unfit or departing leader of that log
+//	config_apply.go        adopting a new configuration, and rerouting calls
+//	location.go            this node's zone and region; choosing the nearest replica, and the region of leaders
+//	upgrade.go             the upgrade from release 0.4.0, and what that release leaves behind
+//	admin_request.go       membership and reshard requests; rollback of a stalled reshard
+//	member_removal.go      expelling a leaving member
+//	catchup.go             fetching missed writes after a restart or pause
+//	readiness.go           when a rolling restart may stop the next node
+//	shutdown.go            graceful shutdown (CanExit)
+//	deprecated.go          former names, kept for compatibility
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
 // internal/shardlog (the shard logs), internal/health (links and disks), store (the local store) and forming
