@@ -11,8 +11,8 @@ import (
 )
 
 // promoteCounterReset turns c into a command if it is a plain PUT or DELETE of a counter with decided additions, or of
-// a counter or set that expires, and reports whether it did. Such a value cannot be cut at a timestamp, so only the log
-// can order a reset with its updates. Without a quorum the call stays a plain write; see demoteCounterReset.
+// a key whose expiry time commands pass on, and reports whether it did. Such a value cannot be cut at a timestamp, so
+// only the log can order a reset with its updates. Without a quorum the call stays plain; see demoteCounterReset.
 func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
 	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || m.stopRequested {
 		return false

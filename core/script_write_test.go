@@ -16,8 +16,8 @@ import (
 
 // write NODE [id=ID] [alone] [w=majority|all] [as=LABEL] [after=LABEL,…]: sends one write with the changes in the
 // following lines. Each line is a KEY and one of "put VALUE", "delete", "add N", "insert VALUE…", "remove VALUE…",
-// "lease HOLDER" and "check". Its options are if=…, ttl=SECONDS, refresh, min=N, max=N, and number=LABEL for the
-// fencing token in that response.
+// "lease HOLDER", "touch" and "check". Its options are if=…, ttl=SECONDS, refresh, keep-ttl, min=N, max=N, and
+// number=LABEL for the fencing token in that response.
 func (s *script) cmdWrite(d directive) {
 	w := wire.Write{ID: d.option("id"), Alone: d.has("alone")}
 	for line := range strings.Lines(d.data.Input) {
@@ -44,6 +44,8 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 			c.Bounds = &wire.Bounds{Min: math.MinInt64, Max: number}
 		case "refresh":
 			c.Refresh = true
+		case "keep-ttl":
+			c.KeepTTL = true
 		case "number":
 			outcome, _ := wire.ReadOutcome(s.replies[s.ids[value]].Value)
 			if _, err := fmt.Sscanf(string(outcome.Effects[0].Value), `{"number":%d`, &c.Lease); err != nil {
@@ -60,6 +62,8 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 		c.Action, c.Value = wire.Acquire, values[0]
 	case "delete":
 		c.Action = wire.Delete
+	case "touch":
+		c.Action = wire.Touch
 	case "check":
 		c.Action = wire.Check
 	case "add":

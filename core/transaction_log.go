@@ -129,7 +129,7 @@ func (cmd *command) transact() {
 	d := newDecision(step.Attempt, step, outcome)
 	d.Final = true
 	for i := range next {
-		if step.Changes[i].Action != wire.Check {
+		if writesKey(&step.Changes[i], &outcome.Effects[i]) {
 			cmd.writes = append(cmd.writes, commandWrite{Version: next[i]})
 		}
 	}
@@ -161,7 +161,7 @@ func (cmd *command) lock() {
 		r.status, r.dot, r.context = wire.StatusCreated, cmd.firstDot(), causal.Pack(cmd.contextAt(cmd.time, cmd.firstDot()))
 		for i := range next {
 			key, intent := next[i].Key, hidden.Intent{Attempt: step.Attempt}
-			if intent.Writes = step.Changes[i].Action != wire.Check; intent.Writes {
+			if intent.Writes = writesKey(&step.Changes[i], &outcome.Effects[i]); intent.Writes {
 				intent.Next = next[i]
 			}
 			t := cmd.changeTable(key)

@@ -62,7 +62,7 @@ func outcomeOf(d *hidden.Decision, changes []wire.Change) wire.Outcome {
 		}
 	}
 	for i := range min(len(outcome.Effects), len(changes)) {
-		if ttl := changes[i].TTL; ttl != 0 && !changes[i].IsUpdate() && d.Verdict == hidden.Committed {
+		if ttl := changes[i].TTL; ttl != 0 && !changes[i].IsUpdate() && !changes[i].KeepsValueOrExpiry() && d.Verdict == hidden.Committed {
 			outcome.Effects[i].Expires = d.Context.Clock + hlc.At(int64(ttl)*1000)
 		}
 	}

@@ -56,6 +56,10 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		ch.host.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
+	if ch.configuration.MinRelease < release.V060 && slices.ContainsFunc(write.Changes, func(c wire.Change) bool { return c.KeepsValueOrExpiry() }) {
+		ch.host.respond(c, callResult{status: wire.StatusTooOld, reason: "touch and keep-ttl require that all members run release 0.6.0 or later" + nothingWritten})
+		return
+	}
 	if len(ch.running) >= ch.config.MaxWaiting {
 		ch.probe(ProbeOverloaded)
 		ch.host.respond(c, callResult{status: wire.StatusOverloaded})

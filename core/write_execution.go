@@ -83,8 +83,8 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	m.respondWhenConfirmed(c, r)
 }
 
-// lacksMemoryFor reports whether memory is short, and the change of c would add data. Deletions, removals from a set
-// and renewals of a lease add none.
+// lacksMemoryFor reports whether memory is short, and the change of c would add data. Deletions, removals from a set,
+// renewals of a lease and changes of a time to live add none.
 func (e *nodeEnv) lacksMemoryFor(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
 	if e.memory == MemoryFree || effect.Status != wire.StatusCreated && effect.Status != wire.StatusReplaced {
 		return false
@@ -92,7 +92,7 @@ func (e *nodeEnv) lacksMemoryFor(c *call, change *wire.Change, current *store.Ve
 	if effect.Status == wire.StatusReplaced && (e.memory == MemoryShort || c.condition.Asked) { // full replicas drop plain writes
 		removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
 		renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
-		if removes || renews {
+		if removes || renews || change.Action == wire.Touch {
 			return false
 		}
 	}
@@ -147,9 +147,20 @@ func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Ve
 		if change.Action == wire.Add {
 			effect.Value = next.Value
 		}
+	case wire.Touch:
+		if !exists {
+			return next, wire.Effect{Status: wire.StatusNotFound}
+		}
+		next.Value = current.Value // a counter or set that expires has no state
 	case wire.Put:
+		if change.KeepTTL && failure.Expires != 0 {
+			effect.Expires = failure.Expires
+		}
 	default:
 		return next, failure
+	}
+	if change.KeepsValueOrExpiry() && effect.Expires != 0 { // a relative time would move with the commit of a transaction
+		next.SetExpiry(mark.Time, effect.Expires)
 	}
 	if receipts := ev.inheritedReceipts(current); receipts != nil {
 		notes := next.Metadata()
@@ -157,6 +168,11 @@ func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Ve
 		next.Notes = notes.Encode()
 	}
 	return next, effect
+}
+
+// writesKey reports whether a successful change of a transaction writes its key. Deleting a missing key does.
+func writesKey(change *wire.Change, effect *wire.Effect) bool {
+	return change.Action != wire.Check && (change.Action != wire.Touch || effect.Status != wire.StatusNotFound)
 }
 
 // statusOfEffect returns the status with which a replica reports the effect of a change to the coordinator.

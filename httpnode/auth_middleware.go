@@ -140,7 +140,7 @@ func (n *Node) requireReadPermission(r *http.Request, key string) *auth.Denial {
 	return nil
 }
 
-// authorizeChanges reports whether the client has the permissions for every key that a POST or a transaction changes.
+// authorizeChanges reports whether the client has the permissions for every key that a PUT or a transaction changes.
 // If not, it writes the error response.
 func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
@@ -153,7 +153,10 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 			denied = n.requireReadPermission(r, c.Key)
 		}
 		if denied != nil {
-			n.writeDenial(w, r, &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
+			if r.Method == http.MethodPost {
+				denied = &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)}
+			}
+			n.writeDenial(w, r, denied)
 			return false
 		}
 	}

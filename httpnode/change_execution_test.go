@@ -124,6 +124,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 		{`"value":1`, " w/ rw/", false}, {`"delete":true`, " w/ rw/", false},
 		{`"if-match":"*"`, " r/ rw/", false}, {`"if-lease":1`, " r/ rw/", false},
 		{`"value":1,"if-value":1`, " rw/", false}, {`"delete":true,"if-lease":1`, " rw/", false},
+		{`"value":1,"keep-ttl":true`, " rw/", false}, {`"touch":true,"ttl":1`, " rw/", true},
 		{`"add":1`, " rw/", true}, {`"remove":[1]`, " rw/", true}, {`"lease":1,"ttl":1`, " rw/", true},
 	} {
 		for _, key := range []string{"r/", "w/", "rw/", "other/"} {
@@ -135,6 +136,11 @@ func TestPermissionsOfChanges(t *testing.T) {
 			if test.onKey {
 				want(status, keyPathPrefix+key, "{"+test.members+"}", "Authorization", "Bearer "+secret)
 			}
+		}
+	}
+	for key, status := range map[string]int{"w/": http.StatusForbidden, "rw/": admitted} {
+		if w := do(h, "PUT", keyPathPrefix+key, `{"value":1,"keep-ttl":true}`, "Authorization", "Bearer "+secret); w.Code != status {
+			t.Errorf("PUT %s with keep-ttl: %d %s, want %d", key, w.Code, w.Body, status)
 		}
 	}
 	public := `{"key":"public/a","add":1}`

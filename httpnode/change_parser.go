@@ -18,7 +18,7 @@ import (
 
 const (
 	reservedKeyMessage = "Key begins with a prefix that is reserved for system keys"
-	keyActionsHint     = `use {"add":1} for a counter, {"insert":[…],"remove":[…]} for a set, {"lease":"holder","ttl":10} for a lease, or PUT to write a value`
+	keyActionsHint     = `use {"add":1} for a counter, {"insert":[…],"remove":[…]} for a set, {"lease":"holder","ttl":10} for a lease, {"touch":true,"ttl":60} for a new time to live, or PUT to write a value`
 )
 
 // leaseOverhead is the size in bytes of the value that represents a lease (a lock with a time to live), excluding the
@@ -37,8 +37,8 @@ type parsedChange struct {
 	value, insert, remove jsonSpan
 }
 
-// parseOperationField parses a field that describes an operation on a counter, set or lease. It returns false for any
-// other field.
+// parseOperationField parses a field that describes an operation on a counter, set, lease or time to live. It
+// returns false for any other field.
 func (d *parsedChange) parseOperationField(name string, value jsonSpan) bool {
 	switch name {
 	case "add":
@@ -53,8 +53,10 @@ func (d *parsedChange) parseOperationField(name string, value jsonSpan) bool {
 			d.ensureCounterBounds().Max = d.parseInteger("max", value, -wire.MaxCount)
 		}
 	case "refresh":
-		if d.Refresh = string(value.text) == "true"; !d.Refresh && string(value.text) != "false" && !value.isNull() {
-			d.opts.recordError("refresh must be true or false, got %.100s", value.text)
+		d.Refresh = d.parseBool("refresh", value)
+	case "touch":
+		if d.parseBool("touch", value) {
+			d.setAction("touch", wire.Touch)
 		}
 	case "insert":
 		d.insert = d.checkSetElementArray("insert", value)
@@ -91,6 +93,8 @@ func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 		if !value.isNull() {
 			d.opts.setTTL(string(value.text))
 		}
+	case "keep-ttl":
+		d.opts.keepTTL = d.parseBool("keep-ttl", value)
 	case "if-match":
 		d.setCondition("if-match", d.parseETagCondition("if-match", value, false))
 	case "if-none-match":
@@ -101,7 +105,7 @@ func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 		d.Lease = uint64(d.parseInteger("if-lease", value, 1))
 	default:
 		if !d.parseOperationField(string(name), value) {
-			d.opts.recordError("%.100q is not a field of a change; the fields are key, value, ttl, refresh, delete, add, min, max, insert, remove, lease, "+
+			d.opts.recordError("%.100q is not a field of a change; the fields are key, value, ttl, keep-ttl, refresh, touch, delete, add, min, max, insert, remove, lease, "+
 				"if-match, if-none-match, if-value and if-lease", name)
 		}
 	}
@@ -137,6 +141,15 @@ func (d *parsedChange) ensureCounterBounds() *wire.Bounds {
 		d.Bounds = &wire.Bounds{Min: -wire.MaxCount, Max: wire.MaxCount}
 	}
 	return d.Bounds
+}
+
+// parseBool parses a field that is true, false or null.
+func (d *parsedChange) parseBool(name string, value jsonSpan) bool {
+	text := string(value.text)
+	if text != "true" && text != "false" && !value.isNull() {
+		d.opts.recordError("%s must be true or false, got %.100s", name, text)
+	}
+	return text == "true"
 }
 
 func (d *parsedChange) parseInteger(name string, value jsonSpan, minValue int64) int64 {
@@ -195,9 +208,10 @@ func (d *parsedChange) parseETagCondition(name string, value jsonSpan, negated b
 // validate sets the change's time to live, where 0 means none, and checks that its fields are consistent with each
 // other. It records any error in d.opts.
 func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
-	if d.Action == wire.Delete || d.Action == wire.Check { // the key may have been written under a higher limit
+	if d.Action == wire.Delete || d.Action == wire.Check || d.Action == wire.Touch { // the key may have been written under a higher limit
 		maxKeyLength = LargestMaxKeyLength
 	}
+	d.KeepTTL = d.opts.keepTTL && d.Action == wire.Put // an update keeps the expiry time anyway
 	switch d.TTL = ttl; {
 	case d.Key == "":
 		d.opts.recordError("key is missing")
@@ -216,7 +230,11 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 	case d.Action == wire.Acquire && (d.Lease != 0 || d.If.Asked && !d.If.Not):
 		d.opts.recordError("The condition can never hold, because a lease is acquired only if its key does not exist; to renew a lease, write its value")
 	case ttl != 0 && (d.Action == wire.Delete || d.Action == wire.Check):
-		d.opts.recordError("ttl requires value, add, insert, remove or lease")
+		d.opts.recordError("ttl requires value, add, insert, remove, lease or touch")
+	case d.Action == wire.Touch && ttl == 0:
+		d.opts.recordError("ttl is missing: touch requires a time to live in seconds")
+	case d.opts.keepTTL && (d.Refresh || d.Action != wire.Put && !d.IsUpdate()):
+		d.opts.recordError("keep-ttl requires value, add, insert or remove, and cannot be combined with refresh")
 	case d.Refresh && (ttl == 0 || !d.IsUpdate()):
 		d.opts.recordError("refresh requires ttl, and one of add, insert and remove")
 	case d.Action == wire.Check && !d.If.Asked && d.Lease == 0:

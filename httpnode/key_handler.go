@@ -60,7 +60,9 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 		return
 	}
 	if len(req.Changes) > 0 {
-		k.executeChange(w, r, &req)
+		if !req.Changes[0].KeepTTL || k.authorizeChanges(w, r, req.Changes) { // the response reveals the expiry time
+			k.executeChange(w, r, &req)
+		}
 		return
 	}
 	c := k.engine.submitWithMetrics(r.Context(), req.request) // may take long; the body buffer is already released
@@ -111,11 +113,11 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if request.Op == wire.OpPut {
 		action, request.Value = wire.Put, opts.value.compactCopy()
 	}
-	if opts.id != "" || opts.quorum {
-		req.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: opts.ttl, If: opts.cond}}
+	if opts.id != "" || opts.quorum || opts.keepTTL {
+		req.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: opts.ttl, KeepTTL: opts.keepTTL, If: opts.cond}}
 		opts.applyToWrite(&req.Write)
 	}
-	if opts.quorum { // unlike an idempotency key, this option is not known before the body is read
+	if opts.quorum || opts.keepTTL { // unlike an idempotency key, these options are not known before the body is read
 		if f = changeEstimator; !req.memory.TryGrow(f.estimateRequest(req)) {
 			writeBodyError(w, r, errBodyBusy)
 			return false

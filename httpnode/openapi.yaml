@@ -66,7 +66,8 @@ paths:
       summary: Write a key.
       description: >-
         Options of other stores for conditions, replication or expiry, such as `nx`, `acks` or `ex`,
-        are rejected with 400. A conditional write requires a quorum and the read permission.
+        are rejected with 400. A conditional write and `keep-ttl` require a quorum and the read
+        permission.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -74,6 +75,7 @@ paths:
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
+        - {name: keep-ttl, in: query, schema: {$ref: "#/components/schemas/KeepTTL"}}
       requestBody:
         required: true
         content:
@@ -84,6 +86,7 @@ paths:
               properties:
                 value: {$ref: "#/components/schemas/Value"}
                 ttl: {$ref: "#/components/schemas/TTL"}
+                keep-ttl: {$ref: "#/components/schemas/KeepTTL"}
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
@@ -134,10 +137,10 @@ paths:
     post:
       operationId: changeKey
       tags: [keys]
-      summary: Add to a counter, update a set, or acquire or wait for a lease.
+      summary: Add to a counter, update a set, set a time to live, or acquire or wait for a lease.
       description: >-
-        The body has one action: `add`; `insert` and `remove`; `lease` with `ttl`; `wait`; or `leave`.
-        Unknown fields and parameters are rejected with 400. The request also requires the read
+        The body has one action: `add`; `insert` and `remove`; `touch` or `lease` with `ttl`; `wait`; or
+        `leave`. Unknown fields and parameters are rejected with 400. The request also requires the read
         permission.
       security: [{secret: [write]}, {}]
       parameters:
@@ -146,6 +149,7 @@ paths:
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
+        - {name: keep-ttl, in: query, schema: {$ref: "#/components/schemas/KeepTTL"}}
       requestBody:
         required: true
         content:
@@ -162,6 +166,7 @@ paths:
                 wait: {type: string, description: "Waits in the queue for the lease. It is the `ticket` of the last response, or empty at first."}
                 leave: {type: string, description: "Leaves the queue for the lease. It is the `ticket` of the last response."}
                 refresh: {$ref: "#/components/schemas/Refresh"}
+                touch: {$ref: "#/components/schemas/Touch"}
                 ttl: {$ref: "#/components/schemas/TTL"}
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
@@ -173,7 +178,7 @@ paths:
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
-        "404": {$ref: "#/components/responses/NotFound"}
+        "404": {$ref: "#/components/responses/NoKey"}
         "409": {$ref: "#/components/responses/Unfit"}
         "412": {$ref: "#/components/responses/NotMet"}
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -276,8 +281,8 @@ paths:
       description: >-
         Either all changes are applied or none. The size limit of one value applies to all their
         values together. Unknown fields and parameters are rejected with 400. A key that is only
-        checked requires the read permission. A conditional write, a counter, a set or a lease
-        requires both the read and the write permission.
+        checked requires the read permission. A conditional write, a counter, a set, a lease, `touch`
+        or `keep-ttl` requires both the read and the write permission.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -953,6 +958,8 @@ components:
       description: The minimum or maximum value that the counter may have after the addition.
     Elements: {type: array, items: {$ref: "#/components/schemas/Value"}, description: Elements of a set. Removals are applied before insertions.}
     Removed: {type: integer, description: How many distinct elements of `remove` were in the set. Release 0.4.0 omits it.}
+    KeepTTL: {type: boolean, description: "The key keeps its expiry time, and `ttl` applies only if it has none. Requires a quorum."}
+    Touch: {type: boolean, description: "Makes an existing key expire after `ttl`, and keeps its value. Requires a quorum."}
     Refresh: {type: boolean, description: "Restarts the `ttl` of a counter or set, which otherwise applies only if the key has none."}
     Holder: {description: Any JSON value that identifies the holder. The lease is acquired if the key does not exist.}
     Tags:
@@ -984,6 +991,8 @@ components:
         lease: {$ref: "#/components/schemas/Holder"}
         ttl: {$ref: "#/components/schemas/TTL"}
         refresh: {$ref: "#/components/schemas/Refresh"}
+        keep-ttl: {$ref: "#/components/schemas/KeepTTL"}
+        touch: {$ref: "#/components/schemas/Touch"}
         if-match: {$ref: "#/components/schemas/Tags"}
         if-none-match: {$ref: "#/components/schemas/Tags"}
         if-value: {$ref: "#/components/schemas/Value"}

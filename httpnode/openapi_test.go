@@ -125,7 +125,7 @@ func queryReaders() map[string]func(query string) bool {
 		"changeKey": onKey(wire.OpChange),
 		"changeKeys": func(query string) bool { // each change has a ttl of its own
 			name, _, _ := strings.Cut(query, "=")
-			return onKey(wire.OpChange)(query) && optionKindOf(name) != optTTL
+			return onKey(wire.OpChange)(query) && optionKindOf(name) != optTTL && optionKindOf(name) != optKeepTTL
 		},
 		"getSnapshot": func(query string) bool {
 			return snapshotKeyPrefix(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody), nil) != ""

@@ -13,8 +13,8 @@ import (
 )
 
 // keyRequest is a parsed HTTP request on one key, or a parsed transaction. The embedded Write holds the changes of a
-// POST, a transaction, or a write with an idempotency key or quorum=true. Any other request is held in the request
-// field.
+// POST, a transaction, or a write with an idempotency key, quorum=true or keep-ttl. Any other request is held in the
+// request field.
 type keyRequest struct {
 	wire.Write
 	request core.Request // Op follows the HTTP method; a transaction has no Key
@@ -27,7 +27,7 @@ type keyRequest struct {
 
 func (r *keyRequest) isTransaction() bool { return r.request.Key == "" }
 
-// servePost handles a POST on a key, which changes a counter, a set or a lease.
+// servePost handles a POST on a key, which changes a counter, a set, a lease or a time to live.
 func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(params)}, memory: k.decoded.NewReservation()}
 	defer req.memory.Release()
@@ -110,6 +110,8 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 	}
 	if opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session); opts.ttl != 0 {
 		opts.recordError("ttl does not apply to a whole transaction; set it on a change")
+	} else if opts.keepTTL {
+		opts.recordError("keep-ttl does not apply to a whole transaction; set it on a change")
 	}
 	return k.validateAndCopyChanges(w, r, &opts, req, parseChanges(&opts, list, k.maxKeyLength))
 }

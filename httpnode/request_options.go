@@ -29,6 +29,7 @@ const (
 	optUntil                          // until
 	optQuorum                         // quorum
 	optTTL                            // ttl
+	optKeepTTL                        // keep-ttl
 	optCondition                      // another store's name for a condition
 	optForeignW                       // another store's name for the write concern
 	optForeignTTL                     // another store's name for ttl
@@ -37,7 +38,7 @@ const (
 // optionKinds maps normalized names of request options to their kinds. It includes the option names of other databases,
 // such as Redis, only if their meaning is unambiguous.
 var optionKinds = map[string]optionKind{
-	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "until": optUntil, "quorum": optQuorum,
+	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "keepttl": optKeepTTL, "until": optUntil, "quorum": optQuorum,
 
 	"nx": optCondition, "xx": optCondition, "cas": optCondition, "acquire": optCondition,
 	"ifabsent": optCondition, "ifnotexists": optCondition, "ifnotexist": optCondition, "putifabsent": optCondition, "onlyifabsent": optCondition,
@@ -98,6 +99,7 @@ type requestOptions struct {
 	quorum    bool // the write must be committed by a quorum
 	hasQuorum bool // quorum was given
 	ttl       uint32
+	keepTTL   bool
 	cond      core.Condition
 	id        string // the idempotency key, or ""
 	late      bool   // the deadline in the until option has passed
@@ -124,7 +126,7 @@ func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 	case m == optMetadata:
 		opts.token = value
 	case value.isNull(), m > optTTL && string(value.text) == "false":
-	case (m == optWriteConcern || m == optUntil || m == optQuorum) && value.isString():
+	case (m == optWriteConcern || m == optUntil || m == optQuorum || m == optKeepTTL) && value.isString():
 		opts.setWriteOption(m, string(name), value.stringValue())
 	default:
 		opts.setWriteOption(m, string(name), string(value.text))
@@ -266,6 +268,8 @@ func (opts *requestOptions) setWriteOption(kind optionKind, name, text string) {
 	case opts.op == wire.OpDelete:
 	case kind == optTTL:
 		opts.setTTL(text)
+	case kind == optKeepTTL:
+		opts.setKeepTTL(text)
 	case kind == optForeignTTL:
 		opts.recordError("%.100s is not supported; use ttl to set a time to live in seconds. Nothing was written", name)
 	}
@@ -302,6 +306,15 @@ func (opts *requestOptions) checkDeadline(text string) {
 		opts.recordError("until is %.100q; a time such as 2026-01-31T12:00:00Z is expected", text)
 	}
 	opts.late = opts.late || time.Now().After(until)
+}
+
+func (opts *requestOptions) setKeepTTL(text string) {
+	switch {
+	case strings.EqualFold(text, "true"):
+		opts.keepTTL = true
+	case !strings.EqualFold(text, "false"):
+		opts.recordError("keep-ttl must be true or false, got %.100q", text)
+	}
 }
 
 func (opts *requestOptions) setTTL(text string) {

@@ -18,8 +18,8 @@ type Metadata struct {
 	Joint    uint64
 	Receipts []byte // idempotency records of earlier writes, until they get their own system keys; see package hidden
 	State    []byte // an encoded merge.State; nil for a plain version
-	// Expires is the expiry time of a counter or set with a time to live, which its updates pass on from version to
-	// version. It has a State only if it is a set that has been merged with concurrent insertions.
+	// Expires is an expiry time that commands pass on from version to version, as for a counter or set with a time to
+	// live. Such a version has a State only if it is a set that has been merged with concurrent insertions.
 	Expires hlc.Time
 }
 

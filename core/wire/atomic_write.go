@@ -58,6 +58,7 @@ const (
 	Acquire                   // creates a lease with the holder Value (see LeaseValue); the key must not exist
 	Wait                      // waits in the queue for a lease, and writes nothing; must be the only change
 	Leave                     // leaves that queue; must be the only change
+	Touch                     // makes the key expire after TTL, and keeps its value; a missing key stays missing
 	actionEnd
 )
 
@@ -68,9 +69,10 @@ type Change struct {
 	Value  []byte // Put, Acquire: compact JSON text
 
 	// TTL is the number of seconds after which the key is deleted. With 0, the value of a Put never expires. Add and
-	// Amend keep the expiry time that the key already has, unless Refresh is set.
+	// Amend keep the expiry time that the key already has, unless Refresh is set. A Put keeps it if KeepTTL is set.
 	TTL     uint32
 	Refresh bool
+	KeepTTL bool
 
 	Amount int64   // Add
 	Bounds *Bounds // Add: limits for the sum, or nil
@@ -92,10 +94,14 @@ func (c *Change) IsUpdate() bool { return c.Action == Add || c.Action == Amend }
 // IsQueueing reports whether the change concerns only the queue for a lease.
 func (c *Change) IsQueueing() bool { return c.Action == Wait || c.Action == Leave }
 
+// KeepsValueOrExpiry reports whether the change is a Touch or has KeepTTL. Both need release 0.6.0.
+func (c *Change) KeepsValueOrExpiry() bool { return c.Action == Touch || c.KeepTTL }
+
 // NeedsQuorum reports whether the change depends on the key's current value, so that only the shard's log can
 // decide it.
 func (c *Change) NeedsQuorum() bool {
-	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire || c.IsUpdate() && c.TTL != 0 || c.IsQueueing()
+	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire || c.IsUpdate() && c.TTL != 0 || c.IsQueueing() ||
+		c.KeepsValueOrExpiry()
 }
 
 // NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
@@ -199,10 +205,12 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 		buf = appendElements(appendElements(buf, c.Insert), c.Remove)
 	case Wait, Leave:
 		buf = codec.AppendUint(buf, c.Ticket)
+	case Touch:
+		buf = codec.AppendUint(buf, uint64(c.TTL))
 	case Check, Delete, actionEnd:
 	}
 	expires := c.IsUpdate() && c.TTL != 0 // release 0.4.0 cannot read it, but is sent no commands
-	if buf = appendFlags(buf, c.If.Asked, expires); c.If.Asked {
+	if buf = appendFlags(buf, c.If.Asked, expires || c.Action == Put && c.KeepTTL); c.If.Asked {
 		buf = AppendCondition(buf, &c.If)
 	}
 	if expires {
@@ -228,6 +236,10 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 		c.Insert, c.Remove = readElements(r), readElements(r)
 	case Wait, Leave:
 		c.Ticket = r.UintMax(MaxTicket)
+	case Touch:
+		if c.TTL = uint32(r.UintMax(math.MaxUint32)); c.TTL == 0 {
+			r.Fail()
+		}
 	case Check, Delete:
 	default:
 		r.Fail()
@@ -236,7 +248,9 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 	if conditional {
 		c.If = ReadCondition(r)
 	}
-	if expires {
+	if c.Action == Put {
+		c.KeepTTL = expires
+	} else if expires {
 		if c.TTL, c.Refresh = uint32(r.UintMax(math.MaxUint32)), r.Bool(); c.TTL == 0 || !c.IsUpdate() {
 			r.Fail()
 		}
@@ -277,8 +291,8 @@ type Outcome struct {
 // Effect is the result of one Change of a Write.
 type Effect struct {
 	// Status is StatusCreated, StatusReplaced or StatusDeleted if the key was written. It is StatusFound or
-	// StatusNotFound for a Check, and StatusNotFound for a Delete of a missing key. It is StatusUnmet if the condition
-	// of the change failed, and StatusUnfit if the key's value has the wrong type or size. For a Wait, it is
+	// StatusNotFound for a Check, and StatusNotFound for a Delete or Touch of a missing key. It is StatusUnmet if the
+	// condition of the change failed, and StatusUnfit if the key's value has the wrong type or size. For a Wait, it is
 	// StatusNotFound if the client should acquire the lease now, and otherwise StatusFound.
 	Status Status
 	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is

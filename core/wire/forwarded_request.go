@@ -109,7 +109,7 @@ const (
 	// OpStep requests that carry it out. Reason has the details.
 	StatusUnfit   // the key's value has the wrong type or size for Add or Amend. Never between nodes
 	StatusReused  // the idempotency key belongs to a different write
-	StatusTooOld  // no longer used: every supported release supports all writes
+	StatusTooOld  // the request needs a later release than the cluster's minimum; never sent between nodes
 	StatusBusy    // another transaction has locked a key
 	StatusInvalid // the Write is malformed, or contradicts itself
 	statusEnd

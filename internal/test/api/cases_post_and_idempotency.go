@@ -14,7 +14,7 @@ const (
 // postAndIdempotencyCases returns the test cases of one client session that uses every kind of POST and of idempotent
 // write.
 func postAndIdempotencyCases() []Case {
-	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(), spellingCases(), leaseCases(), transactionCases())
+	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(), timeToLiveCases(), spellingCases(), leaseCases(), transactionCases())
 	for i := range cases {
 		if cases[i].Status != 422 {
 			cases[i].Save = "c"
@@ -62,6 +62,23 @@ func postCase(key, body string, status int, extraFields string) Case {
 		409: `{"code":"invalid","message":"Error in POST","doesExist":true,`, 412: `{"message":"Error in POST","doesExist":true,`,
 	}[status]
 	return Case{Method: "POST", Path: key, Body: body, Status: status, Want: begin + extraFields + tokenAndShardFields + `}`}
+}
+
+func timeToLiveCases() []Case {
+	const key = KeysPath + "login-{node}"
+	const expires = `"expires":"*","committed":true,`
+	keep := Case{Method: "PUT", Path: key, Body: `{"value":2,"keep-ttl":true}`, Status: 200, Want: postCase("", "", 200, expires).Want}
+	return slices.Concat([]Case{
+		{Method: "POST", Path: key, Body: `{"touch":true,"ttl":600}`, Status: 404, Want: MissingKeyBody("POST", "*")},
+		{Method: "PUT", Path: key + "?keep-ttl=true", Body: `{"value":1}`, Status: 201, Want: postCase("", "", 201, `"committed":true,`).Want},
+	}, withIdempotentRetry("touch", postCase(key, `{"touch":true,"ttl":600}`, 200, expires)), []Case{
+		keep,
+		{
+			Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"login-{node}","if-value":2},{"key":"no-login","touch":true,"ttl":60}]}`, Status: 200,
+			Want: `{"message":"Written successfully","committed":true,"results":[{"key":"login-{node}","existed":true},{"key":"no-login","existed":false}],"causal-metadata":"*"}`,
+		},
+		successfulDeleteCase(key),
+	})
 }
 
 func idempotentWriteCases() []Case {
