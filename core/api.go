@@ -125,6 +125,11 @@ type Request struct {
 	Copies WriteConcern // OpPut, OpDelete, OpChange: the write concern
 	TTL    uint32       // OpPut: seconds until the key expires, unless it is written again; 0 means never
 	If     Condition    // OpPut, OpDelete: the precondition
+
+	// Quorum makes a read linearizable. An OpList then ignores Shard, and reads Listing.Keys in all shards at one
+	// moment. It returns one part, which is the last unless the keys and values exceed Listing.Limit bytes. Without keys,
+	// it returns only a token, with which a page of Listing.Prefix includes all writes that were committed before.
+	Quorum bool
 }
 
 // Status is the outcome of a request.
@@ -149,6 +154,10 @@ type Response struct {
 
 	Outcome  view.Outcome    // for an administrative request with StatusAnswered or StatusDeclined
 	Progress ReshardProgress // OpProgress
+
+	// NoQuorum reports for a plain read that this node sees no quorum of the shard, so that the result may be old. It is
+	// never set for a shard whose replicas are in several regions.
+	NoQuorum bool
 }
 
 // ReshardProgress is the progress of a reshard.

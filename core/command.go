@@ -19,6 +19,7 @@ import (
 type command struct {
 	*changeEvaluator
 	contests *contests
+	holds    *readHolds
 	batch    shardlog.Batch
 	call     *call
 
@@ -57,6 +58,8 @@ type commandWrite struct {
 
 func (cmd *command) run() {
 	switch step := cmd.call.step; {
+	case cmd.call.isQuorumRead():
+		cmd.runRead()
 	case step == nil:
 		cmd.writeIfConditionHolds()
 	case step.Kind == hidden.Apply:
@@ -103,12 +106,12 @@ func (cmd *command) read(key string) *store.Version {
 // isLocked reports whether a transaction holds an intent on key. The call then keeps waiting, unless it is the first
 // attempt of another transaction, which is rejected so that it releases its own locks.
 func (cmd *command) isLocked(key string) bool {
-	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() {
+	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() && len(cmd.holds.all) == 0 {
 		return false
 	}
 	c, slot := cmd.call, shard.SlotOf(key)
 	locks := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
-	locked := slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return locks(&v) }) ||
+	locked := cmd.holds.delays(key) || slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return locks(&v) }) ||
 		slices.ContainsFunc(cmd.store.OpenTransactionsInSlot(slot), func(v *store.Version) bool { return locks(v) && hidden.IntentOf(v).Arbiter == 0 })
 	switch {
 	case !locked:

@@ -35,6 +35,7 @@ type commandQueue struct {
 	transfers *transferManager
 	raft      *configLog
 
+	holds     readHolds
 	unblocked bool // a waiting command may be able to run
 	ready     shardlog.Ready
 }
@@ -47,6 +48,7 @@ type commandState struct {
 	entry     uint64           // the result is valid once this sequence number of the log is committed; zero if it is already
 	locked    bool             // an intent blocked its last evaluation
 	wasLocked bool             // an intent has blocked it at some time
+	arrival   causal.Dot       // readPosition: the next write of the log at its first evaluation
 
 	contest     *contest      // the contention queue that it is in, or nil
 	queuedUntil time.Duration // when it leaves that queue at the latest
@@ -199,7 +201,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		q.leases.wait(c)
 		return
 	}
-	cmd := command{changeEvaluator: q.evaluator, contests: q.contests, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone()}
+	cmd := command{changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone()}
 	if cmd.run(); cmd.unlocked {
 		q.unblock()
 	}

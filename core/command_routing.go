@@ -40,6 +40,9 @@ func (m *Machine) submitCommand(c *call) {
 		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason + nothingWritten})
 		return
 	}
+	if c.isQuorumRead() {
+		m.waiting.dropForwards(c)
+	}
 	if c.barrier == 0 && c.needsBarrier() {
 		c.barrier = m.logs.NextBarrier()
 	}
@@ -58,6 +61,6 @@ func (m *Machine) submitCommand(c *call) {
 // needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a
 // transaction read only state written by the log, and their results never change once they are committed.
 func (c *call) needsBarrier() bool {
-	return c.step == nil || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
+	return c.step == nil || c.isQuorumRead() || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
 		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
 }

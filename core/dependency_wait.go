@@ -34,7 +34,7 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 		}
 		return
 	}
-	if c.noWait && !c.op.Writes() {
+	if c.isProxiedRead() {
 		m.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}

@@ -75,6 +75,8 @@
 //	command_obstacles.go        why a shard's commands cannot commit
 //	counter_reset.go            plain resets that run as commands while there is a quorum
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
+//	quorum_read.go              evaluating a linearizable read
+//	quorum_read_coordinator.go  reading the keys of several shards at one moment
 //	contention_queue.go         fairness for the clients of a contended key
 //	lease_queue.go              the clients that wait for a lease, in order of arrival
 //	internal_request.go         requests that a node makes itself

@@ -37,7 +37,7 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 			owner = member
 		}
 	}
-	if owner >= 0 || c.op.Writes() {
+	if owner >= 0 || c.op.Writes() || c.isQuorumRead() {
 		return owner, full
 	}
 	return full, full
@@ -124,6 +124,10 @@ func (m *Machine) resendForwardedWrite(c *call) {
 // retryReadAtNextOwner retries a read at another owner. Earlier targets may still reply: on slow links only the first
 // attempt gets its reply in time.
 func (m *Machine) retryReadAtNextOwner(c *call) {
+	if c.isQuorumRead() && m.servesSlot(c.slot) {
+		m.routeCall(c) // to the leader, which may have changed
+		return
+	}
 	target, _ := m.pickOwner(c, c.tries)
 	if target < 0 {
 		m.probe(ProbeShardDown)
@@ -138,7 +142,7 @@ func (m *Machine) retryReadAtNextOwner(c *call) {
 // to serve it sooner. It prefers a replica known to have all of the read's dependencies, and falls back to the author
 // of the missing write.
 func (m *Machine) proxyReadToOtherReplica(c *call) {
-	if c.op != wire.OpGet {
+	if c.op != wire.OpGet || c.isQuorumRead() {
 		return
 	}
 	target := -1
@@ -197,11 +201,11 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	}
 	c := &m.current
 	var err error
-	if f.Op == wire.OpStep {
+	if f.Op == wire.OpStep || c.isQuorumRead() && len(f.Value) > 0 {
 		c.step, err = hidden.ReadStep(f.Value)
 	}
 	switch {
-	case err != nil:
+	case err != nil || c.step != nil && (c.step.Kind == hidden.Read) != c.isQuorumRead():
 		m.respond(c, callResult{status: wire.StatusInvalid, reason: malformedStep})
 	case m.stopping && c.op.AppliesToKey():
 		m.returnToForwarder(c)

@@ -106,6 +106,19 @@ func (m *Machine) routeWriteWhileReadOnly(c *call) {
 	}
 }
 
+// routeQuorumReadWhileReadOnly routes a quorum read to another owner, since a read-only node takes no part in its log.
+func (m *Machine) routeQuorumReadWhileReadOnly(c *call) {
+	reason := m.describeOutOfSpace(m.self)
+	switch target, _ := m.pickOwner(c, c.tries); {
+	case c.isForwardedByMember():
+		m.respond(c, callResult{status: wire.StatusRefused, reason: reason})
+	case target < 0 || c.epoch > m.configuration.Epoch:
+		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason})
+	default:
+		m.forwardToMember(c, target, false)
+	}
+}
+
 // rejectWriteDiskFull rejects a local client's write because no replica of its key has disk space. The error message
 // names member as the node whose disk is full.
 func (m *Machine) rejectWriteDiskFull(c *call, member int) {

@@ -128,7 +128,7 @@ func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) Req
 		op: wire.OpGet, key: q.key, slot: shard.SlotOf(q.key), context: q.context.Clone(), step: q.step, copies: q.copies,
 		request: internalIDFlags | e.last, after: e.after, maxDeadline: e.limit, timerIndex: -1, waitIndex: -1,
 	}
-	if q.step != nil {
+	if q.step != nil && q.step.Kind != hidden.Read {
 		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
 	if c.condition.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {

@@ -161,7 +161,7 @@ func (m *Machine) reset(e nodeEnv) {
 	m.logs = newShardLogs(&logReplica{replicaState: state, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks})
 	m.commands = commandQueue{
 		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
-		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft,
+		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft, holds: readHolds{nodeEnv: env},
 	}
 	m.collector.logs = m.logs
 	m.store.SetLimits(m.config.Limits.storeLimits())

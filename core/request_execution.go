@@ -57,6 +57,10 @@ func (m *Machine) handleClientRequest(r *Request) {
 		m.changer.startWrite(c)
 		return
 	}
+	if r.Quorum && !r.Op.Writes() {
+		m.startQuorumRead(c)
+		return
+	}
 	m.routeCall(c)
 }
 
@@ -97,6 +101,8 @@ func (m *Machine) routeCall(c *call) {
 		m.postponeCall(c, m.config.RetryInterval)
 	case m.readOnly && c.op.Writes():
 		m.routeWriteWhileReadOnly(c)
+	case m.readOnly && c.isQuorumRead():
+		m.routeQuorumReadWhileReadOnly(c)
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
 		if m.servesSlot(c.slot) {
 			m.probe(ProbeTokenNewerAtOwner)

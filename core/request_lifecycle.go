@@ -258,6 +258,7 @@ func (m *Machine) respond(c *call, r callResult) {
 	}
 	if r.status.RevealsState() {
 		response.Token = m.responseToken(c, r)
+		response.NoQuorum = !c.op.Writes() && !c.condition.Asked && m.lacksQuorumNearby(c.shard)
 	}
 	m.out.Replies = append(m.out.Replies, response)
 }

@@ -23,8 +23,20 @@ func (s *script) cmdPut(d directive) {
 	d.fail("missing KEY=VALUE")
 }
 
-// get NODE KEY as=LABEL [after=LABEL,…]: reads a key.
-func (s *script) cmdGet(d directive) { s.ask(d, core.Request{Op: wire.OpGet, Key: s.key(d.word(1))}) }
+// get NODE KEY [quorum] as=LABEL [after=LABEL,…]: reads a key.
+func (s *script) cmdGet(d directive) {
+	s.ask(d, core.Request{Op: wire.OpGet, Key: s.key(d.word(1)), Quorum: d.data.HasArg("quorum")})
+}
+
+// read NODE [keys=KEY,…] [bytes=N] as=LABEL [after=LABEL,…]: reads keys of any shards with a quorum. Without keys, it
+// gets the token for a page that includes all committed writes.
+func (s *script) cmdRead(d directive) {
+	q := wire.Listing{Values: true, Limit: 1 << 20, Keys: s.keysOf(d)}
+	if n, err := strconv.Atoi(d.option("bytes")); err == nil {
+		q.Limit = n
+	}
+	s.ask(d, core.Request{Op: wire.OpList, Quorum: true, Value: wire.AppendListing(nil, &q)})
+}
 
 // delete NODE KEY as=LABEL [after=LABEL,…] [if=VALUE|any|none|not:VALUE]: deletes a key.
 func (s *script) cmdDelete(d directive) {

@@ -106,7 +106,7 @@ func (s *script) handlers() map[string]func(directive) {
 		"hold": s.cmdHold, "release": s.cmdRelease, "cut": s.cmdCut, "heal": s.cmdHeal, "deliver": s.cmdDeliver, "drop": s.cmdDrop,
 		"duplicate": s.cmdDuplicate, "reverse": s.cmdReverse, "change": s.cmdChange, "inflight": s.cmdInflight, "trace": s.cmdTrace, "hide": s.cmdHide, "show": s.cmdShow,
 
-		"write": s.cmdWrite, "page": s.cmdPage, "put": s.cmdPut, "get": s.cmdGet, "delete": s.cmdDelete, "count": s.cmdCount, "list": s.cmdList, "changes": s.cmdChanges, "view": s.cmdView, "shards": s.cmdShards,
+		"write": s.cmdWrite, "page": s.cmdPage, "put": s.cmdPut, "get": s.cmdGet, "read": s.cmdRead, "delete": s.cmdDelete, "count": s.cmdCount, "list": s.cmdList, "changes": s.cmdChanges, "view": s.cmdView, "shards": s.cmdShards,
 		"node-shard": s.cmdNodeShard, "members": s.cmdMembers, "cancel": s.cmdCancel, "spoil": s.cmdSpoil,
 		"invite": s.cmdInvite, "remove": s.cmdRemove, "add-member": s.cmdAddMember, "reshard": s.cmdReshard, "progress": s.cmdProgress,
 

@@ -268,7 +268,7 @@ func (j *joint) undo() {
 // giveWay ends an attempt that was rejected, and makes another one if that may succeed.
 func (j *joint) giveWay(r callResult) {
 	j.undo()
-	again := r.status == wire.StatusBusy || r.status == wire.StatusUnknown || r.status == wire.StatusForming || j.doubt && r.status != wire.StatusReused
+	again := r.status == wire.StatusBusy || r.status == wire.StatusUnknown || r.status == wire.StatusForming || j.doubt && r.status != wire.StatusReused && !j.leavesRetryToClient(&r)
 	if r.status == wire.StatusNoMajority && !j.Alone && !j.NeedsQuorum() {
 		j.probe(ProbeJointAlone)
 		j.Alone, again = true, true
@@ -305,7 +305,7 @@ func (j *joint) propose(proposal, whole *hidden.Decision, inDoubt bool) {
 		switch {
 		case d == nil && (!inDoubt || r.status == wire.StatusReused):
 			j.giveWay(r)
-		case d == nil && j.scheduleRetry(func() { j.propose(proposal, whole, true) }):
+		case d == nil && !j.leavesRetryToClient(&r) && j.scheduleRetry(func() { j.propose(proposal, whole, true) }):
 			j.probe(ProbeWriteRepeated)
 		case d == nil:
 			j.respondToClient(callResult{status: wire.StatusUnknown})

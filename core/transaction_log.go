@@ -96,15 +96,21 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 			"The transaction would write %d bytes to one shard; the limit is %d%s", size, cmd.config.Limits.CommandBytes, nothingWritten)})
 		return nil, outcome, false
 	}
-	// Each write depends on all keys that were read. After a reshard, a slot may not have those dependencies yet.
-	for i := range next {
-		slot := shard.SlotOf(next[i].Key)
-		if missing, ok := cmd.configuration.Missing(slot, cmd.store.Applied().At(slot).Clone().Raise(cmd.firstDot()), cmd.context.Vector); ok {
-			cmd.verdict, cmd.missing, cmd.missingSlot = verdictMissing, missing, slot
-			return nil, outcome, false
-		}
+	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.awaitsDependencies(c.Key) }) {
+		return nil, outcome, false
 	}
 	return next, outcome, true
+}
+
+// awaitsDependencies makes the command wait if the slot of key lacks a write on which the versions that it has read
+// depend, and reports whether it did. That can happen after a reshard.
+func (cmd *command) awaitsDependencies(key string) bool {
+	slot := shard.SlotOf(key)
+	missing, waits := cmd.configuration.Missing(slot, cmd.store.Applied().At(slot).Clone().Raise(cmd.firstDot()), cmd.context.Vector)
+	if waits {
+		cmd.verdict, cmd.missing, cmd.missingSlot = verdictMissing, missing, slot
+	}
+	return waits
 }
 
 // withTransactionID returns v, marked as a write of the attempt with the given nonce.

@@ -48,7 +48,7 @@ func (m *Machine) isHeld(c *call) bool {
 	switch {
 	case !held:
 		return false
-	case c.noWait && !c.op.Writes():
+	case c.isProxiedRead():
 		m.respond(c, callResult{status: wire.StatusUncovered})
 		return true
 	case c.hold == nil:
@@ -91,6 +91,13 @@ func (m *Machine) holdsUp(c *call) (*store.Version, bool) {
 	case c.op == wire.OpList:
 		q, _ := wire.ReadListing(c.value)
 		return nil, q.Decisions && slices.ContainsFunc(q.Keys, func(key string) bool { return m.isInDoubt(key, &c.context) })
+	case c.step != nil && c.step.Kind == hidden.Read:
+		for _, key := range c.step.Keys {
+			if v := m.findUndecidedIntent(c, key); v != nil {
+				return v, true
+			}
+		}
+		return nil, false
 	case shard.IsSystemKey(c.key):
 		return nil, c.op == wire.OpGet && m.isInDoubt(c.key, &c.context)
 	case c.step == nil || c.step.Kind == hidden.Apply || c.step.Kind == hidden.Prepare:

@@ -175,13 +175,20 @@ func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 		w.sendSingleKeyWrite()
 	case r.status.RevealsState():
 		w.respondWithOutcome(r)
-	case r.status == wire.StatusReused || !w.doubt:
+	case r.status == wire.StatusReused || !w.doubt, w.leavesRetryToClient(&r):
 		w.respondToClient(r)
 	case w.ID != "" && w.scheduleRetryAfter(r.lateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
 		w.probe(ProbeWriteRepeated)
 	default:
 		w.respondToClient(callResult{status: wire.StatusUnknown})
 	}
+}
+
+// leavesRetryToClient reports whether the write should end with the rejection r, although its outcome is unknown. A
+// client library retries by itself, and may reach the quorum that this node lacks.
+func (w *coordinatedWrite) leavesRetryToClient(r *callResult) bool {
+	return (r.status == wire.StatusNoMajority || r.status == wire.StatusShardDown) && strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) &&
+		w.changer.configuration != nil && w.changer.configuration.MinRelease >= release.V060
 }
 
 // foundExpiringValue reports whether an owner has rejected a plain update because its key has a time to live. Only a

@@ -80,7 +80,7 @@ func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *
 		if value := valueAfterChange(&req.Changes[0], &outcome.Effects[0]); value != nil {
 			setETag(w, value)
 		}
-		k.writeKeyResponse(w, r, req.request.Op, c, &req.Changes[0], &outcome)
+		k.writeKeyResponse(w, r, &req.request, c, &req.Changes[0], &outcome)
 	}
 }
 

@@ -72,6 +72,10 @@ type Config struct {
 	// values, but still serves reads and deletions.
 	MaxMemory uint64
 
+	// RequireQuorum treats every request for keys as if it had quorum=true, so that all writes are commands and all reads
+	// are linearizable. It should be the same on all nodes.
+	RequireQuorum bool
+
 	// NoPage disables the web page that browsers get at the node's root URL.
 	NoPage bool
 

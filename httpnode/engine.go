@@ -64,7 +64,8 @@ type engine struct {
 	debug    bool         // log each accepted write, with the request that caused it
 
 	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
-	hidesCounts bool
+	hidesCounts   bool
+	requireQuorum bool // see Config.RequireQuorum
 
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -31,12 +32,12 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 		writeDeclinedChangeResponse(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
 		if !op.IsAdministrative() {
-			writeUnmetRequirementError(w, r, "quorum", response.Reason)
+			writeUnmetRequirementError(w, r, "quorum", response)
 			return
 		}
 		writeIncompleteChangeResponse(w, r, op, response)
 	case wire.StatusTooOld:
-		writeUnmetRequirementError(w, r, "release", response.Reason)
+		writeUnmetRequirementError(w, r, "release", response)
 	case wire.StatusReused:
 		writeError(w, r, http.StatusUnprocessableEntity, response.Reason)
 	case wire.StatusInvalid:
@@ -52,13 +53,16 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	}
 }
 
-// writeUnmetRequirementError writes a 503 response for a write whose requirement the cluster cannot meet: a quorum, or
+// writeUnmetRequirementError writes a 503 response for a request whose requirement the cluster cannot meet: a quorum, or
 // a newer software release. The JSON field "needs" names that requirement, so that the client can fall back to a write
 // without it.
-func writeUnmetRequirementError(w http.ResponseWriter, r *http.Request, needs, text string) {
+func writeUnmetRequirementError(w http.ResponseWriter, r *http.Request, needs string, response *core.Response) {
 	w.Header()["Retry-After"] = retryAfter
-	body := append(appendError(nil, r.Method, codeUnavailable, text), `,"needs":`...)
-	writeJSON(w, http.StatusServiceUnavailable, append(appendJSONString(body, needs), '}'))
+	body := append(appendError(nil, r.Method, codeUnavailable, response.Reason), `,"needs":`...)
+	if body = appendJSONString(body, needs); response.Shard != 0 {
+		body = appendJSONString(append(body, `,"shard-id":`...), response.Shard.String())
+	}
+	writeJSON(w, http.StatusServiceUnavailable, append(body, '}'))
 }
 
 const unknownOutcomeMessage = "Outcome unknown: the write may have taken effect"

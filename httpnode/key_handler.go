@@ -72,7 +72,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
 		setETag(w, req.request.Value)
 	}
-	k.writeKeyResponse(w, r, request.Op, c, nil, nil)
+	k.writeKeyResponse(w, r, &req.request, c, nil, nil)
 }
 
 // checkKey reports whether key is non-empty and not a system key. If not, it writes the error response.
@@ -113,11 +113,11 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if request.Op == wire.OpPut {
 		action, request.Value = wire.Put, opts.value.compactCopy()
 	}
-	if opts.id != "" || opts.quorum || opts.keepTTL {
+	if opts.id != "" || opts.quorum && !request.Quorum || opts.keepTTL {
 		req.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: opts.ttl, KeepTTL: opts.keepTTL, If: opts.cond}}
 		opts.applyToWrite(&req.Write)
 	}
-	if opts.quorum || opts.keepTTL { // unlike an idempotency key, these options are not known before the body is read
+	if opts.quorum && !request.Quorum || opts.keepTTL { // unlike an idempotency key, these options are not known before the body is read
 		if f = changeEstimator; !req.memory.TryGrow(f.estimateRequest(req)) {
 			writeBodyError(w, r, errBodyBusy)
 			return false
@@ -151,11 +151,12 @@ func hybridToWallTime(t hlc.Time) time.Time {
 
 // writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed. change
 // and outcome are nil unless the request was submitted as a wire.Write.
-func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall, change *wire.Change, outcome *wire.Outcome) {
+func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, request *core.Request, c *machineCall, change *wire.Change, outcome *wire.Outcome) {
 	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)
 	setCausalTokenHeader(w, response)
+	setNoQuorumHeader(w, response.NoQuorum)
 	status := http.StatusOK
 	out := (*buf)[:0]
 	switch response.Status {
@@ -193,8 +194,11 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, op
 		out = appendError(out, r.Method, codeTookEffect, response.Reason)
 		out = appendVersionFields(appendOutcomeFields(out, change, outcome), response)
 	default:
-		k.writeRejection(w, r, op, c)
+		k.writeRejection(w, r, request.Op, c)
 		return
+	}
+	if request.Quorum {
+		out = append(out, committedField...)
 	}
 	out = append(out, '}')
 	k.writeJSONWithValue(w, r, status, out, response, false)

@@ -63,6 +63,7 @@ type pageQuery struct {
 	page.Query
 
 	cookie bool // session=cookie was given
+	quorum bool // the read must be linearizable
 	tags   bool // entries include their ETags
 }
 
@@ -78,7 +79,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 	}
 	for name, texts := range parameters {
 		text := texts[0]
-		others = others || name != "key" && name != sessionParameter
+		others = others || name != "key" && name != "quorum" && name != sessionParameter
 		switch {
 		case name == "key":
 			q.Keys = texts
@@ -99,17 +100,21 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 			q.Values = text == "true"
 		case name == "values":
 			return q, fmt.Sprintf("values is %.100q; true or false is expected", text)
+		case name == "quorum" && (strings.EqualFold(text, "true") || strings.EqualFold(text, "false")):
+			q.quorum = strings.EqualFold(text, "true")
+		case name == "quorum":
+			return q, fmt.Sprintf("quorum is %.100q; true or false is expected", text)
 		case name == sessionParameter && text == sessionAsCookie:
 			q.cookie = true
 		case name == sessionParameter:
 			return q, fmt.Sprintf("session is %.100q; cookie is expected", text)
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, after, after-prefix, limit, values, key and session. Encode an ampersand in a value as %%26", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, after, after-prefix, limit, values, key, quorum and session. Encode an ampersand in a value as %%26", name)
 		}
 	}
 	if q.Keys != nil {
 		if others {
-			return q, "key cannot be combined with any parameter other than session"
+			return q, "key cannot be combined with any parameter other than quorum and session"
 		}
 		if slices.ContainsFunc(q.Keys, shard.IsSystemKey[string]) {
 			return q, reservedKeyMessage
@@ -145,6 +150,9 @@ func (q pageQuery) nextPageURL(after string) string {
 	if q.Values {
 		link += "&values=true"
 	}
+	if q.quorum {
+		link += "&quorum=true"
+	}
 	return link
 }
 
@@ -158,7 +166,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	q.tags = prefersTags(r)
+	q.tags, q.quorum = prefersTags(r), q.quorum || h.engine.requireQuorum
 	session := cookieSession{wanted: q.cookie}
 	texts, ok := h.readCausalMetadata(w, r, &session)
 	if !ok {
@@ -176,7 +184,11 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 	begin := time.Now()
 	b := &pageBuilder{engine: h.engine, query: q, tokens: texts, deadline: begin.Add(pageTimeout), memory: h.responses.NewReservation()}
 	defer b.memory.Release()
-	problem, c := b.build(r.Context())
+	build := b.build
+	if q.quorum {
+		build = b.buildWithQuorum
+	}
+	problem, c := build(r.Context())
 	defer c.release()
 	traceListingRequests(w, b)
 	h.engine.requests.recordCompleted(wire.OpList, c, time.Since(begin))
@@ -222,18 +234,22 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 	if len(b.token) > 0 {
 		w.Header()[tokenHeader] = []string{string(b.token)}
 	}
+	setNoQuorumHeader(w, b.noQuorum && !b.query.quorum)
 	body := &chunkedResponse{w: w}
-	for i := range b.page.Entries() {
+	for i := range b.entries {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		if e := &b.page.Entries()[i]; b.query.Values {
+		if e := &b.entries[i]; b.query.Values {
 			out = bufferOrWriteEntry(body, out, e, b.query.tags)
 		} else {
 			out = bufferOrWriteValue(body, appendKey(out, e.Key), nil)
 		}
 	}
 	out = append(out, ']')
+	if b.query.quorum {
+		out = append(out, committedField...)
+	}
 	if b.torn {
 		out = append(out, `,"torn":true`...)
 	}

@@ -23,7 +23,7 @@ type pageBuilder struct {
 	tokens   string // the client's causal-metadata
 	deadline time.Time
 
-	mu     sync.Mutex         // guards memory, size and busy; shards are queried concurrently
+	mu     sync.Mutex         // guards memory, size, busy and noQuorum; shards are queried concurrently
 	memory budget.Reservation // reserved for the fetched parts
 	size   int                // total size of the fetched parts in bytes
 	busy   bool               // the memory budget had no room for a part
@@ -32,10 +32,12 @@ type pageBuilder struct {
 	page          *page.Page
 	fetched       []shardFetch // indexed like page.Sources
 
-	torn    bool   // the page may lack causal dependencies of its values
-	lastKey string // this page and earlier ones cover all keys up to this one
-	more    bool   // there may be keys after lastKey
-	token   []byte
+	entries  []wire.Entry
+	noQuorum bool   // this node sees no quorum of a shard that it has read
+	torn     bool   // the page may lack causal dependencies of its values
+	lastKey  string // this page and earlier ones cover all keys up to this one
+	more     bool   // there may be keys after lastKey
+	token    []byte
 }
 
 // shardFetch holds the results of the requests that a key listing has sent to one shard.
@@ -84,6 +86,7 @@ func (b *pageBuilder) resetPage() {
 func (b *pageBuilder) reserveResponseMemory(c *machineCall, f *shardFetch) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.noQuorum = b.noQuorum || c.response.NoQuorum
 	if b.size += len(c.response.Value); b.busy || !b.memory.TryGrow(bytesToReserve(b.size)) {
 		b.busy, c.response.Status, f.failed = true, wire.StatusOverloaded, c
 	}
@@ -105,7 +108,7 @@ func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
 		}
 	}
 	b.lastKey, b.more, b.token = b.page.RangeEndAndToken()
-	b.torn = b.page.MayLackDependencies()
+	b.entries, b.torn = b.page.Entries(), b.page.MayLackDependencies()
 	c := b.engine.pool.newCall()
 	c.accepted, c.response.Status = true, wire.StatusAnswered
 	return c

@@ -96,7 +96,7 @@ type requestOptions struct {
 	cookie    bool     // session=cookie was given
 	copies    core.WriteConcern
 	hasCopies bool // w was given
-	quorum    bool // the write must be committed by a quorum
+	quorum    bool // a write must be committed by a quorum, and a read must be linearizable
 	hasQuorum bool // quorum was given
 	ttl       uint32
 	keepTTL   bool
@@ -120,16 +120,16 @@ func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 		return
 	}
 	switch m := optionKindOf(name); {
-	case m == optUnknown:
+	case m == optUnknown && opts.op.Writes():
 	case m == optMetadata && opts.token.text != nil:
 		opts.recordError("causal-metadata is given twice")
 	case m == optMetadata:
 		opts.token = value
 	case value.isNull(), m > optTTL && string(value.text) == "false":
-	case (m == optWriteConcern || m == optUntil || m == optQuorum || m == optKeepTTL) && value.isString():
-		opts.setWriteOption(m, string(name), value.stringValue())
+	case (m == optWriteConcern || m == optUntil || m == optQuorum || m == optKeepTTL || !opts.op.Writes()) && value.isString():
+		opts.setOption(m, string(name), value.stringValue())
 	default:
-		opts.setWriteOption(m, string(name), string(value.text))
+		opts.setOption(m, string(name), string(value.text))
 	}
 }
 
@@ -139,6 +139,8 @@ func (opts *requestOptions) parseQuery(raw string) {
 	parameters, err := url.ParseQuery(raw)
 	if err != nil && opts.op.Writes() {
 		opts.recordError("The query is malformed, and may contain a write concern")
+	} else if err != nil && strings.Contains(strings.ToLower(raw), "quorum") {
+		opts.recordError(malformedQueryFormat, err)
 	}
 	opts.cookie = parameters.Get(sessionParameter) == sessionAsCookie
 	for name, texts := range parameters {
@@ -150,7 +152,7 @@ func (opts *requestOptions) parseQuery(raw string) {
 			if m == optMetadata {
 				opts.tokens = append(append(opts.tokens, ','), text...)
 			} else {
-				opts.setWriteOption(m, name, text)
+				opts.setOption(m, name, text)
 			}
 		}
 	}
@@ -169,13 +171,13 @@ func (opts *requestOptions) parseHeaders(header http.Header) {
 	}
 	for _, name := range unsupportedConditionHeaders {
 		if len(header[name]) > 0 {
-			opts.setWriteOption(optCondition, name, "")
+			opts.setOption(optCondition, name, "")
 		}
 	}
 }
 
-// parseQueryAndHeaders parses the query, headers and cookies of r, and sets request.Tokens and request.Copies. It must
-// be called after the body has been parsed.
+// parseQueryAndHeaders parses the query, headers and cookies of r, and sets the tokens, the write concern and
+// the quorum of request. It must be called after the body has been parsed.
 func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, request *core.Request, session *cookieSession) {
 	if r.URL.RawQuery != "" {
 		opts.parseQuery(r.URL.RawQuery)
@@ -190,7 +192,10 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 	if !opts.token.isString() {
 		request.Tokens += string(opts.tokens) + session.commaPrefixedTokens()
 	}
-	request.Copies = opts.copies
+	if e.requireQuorum {
+		opts.quorum, opts.hasCopies = true, opts.copies != core.CopiesOne
+	}
+	request.Copies, request.Quorum = opts.copies, opts.quorum && !opts.op.Writes()
 }
 
 // applyToWrite copies the idempotency key, the quorum option and the write concern w=1 (one replica suffices) from the
@@ -250,11 +255,11 @@ func (opts *requestOptions) setIdempotencyKey(ids []string) {
 	}
 }
 
-// setWriteOption parses and stores one option of a write, or records an error if the option is not supported. It does
-// nothing for a read.
-func (opts *requestOptions) setWriteOption(kind optionKind, name, text string) {
+// setOption parses and stores one option, or records an error if it is not supported.
+func (opts *requestOptions) setOption(kind optionKind, name, text string) {
 	switch {
 	case !opts.op.Writes():
+		opts.setReadOption(kind, name, text)
 	case kind == optWriteConcern:
 		opts.setWriteConcern(text)
 	case kind == optQuorum:

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -23,6 +24,8 @@ type Status struct {
 	Obstacle string  `json:"obstacle"` // why the node is not serving
 	Unready  string  `json:"unready"`  // why the node is not ready; see GET /readyz
 	Volatile bool    `json:"in-memory"`
+
+	RequiresQuorum bool `json:"require-quorum"` // see Config.RequireQuorum
 
 	Cluster string            `json:"cluster"` // 16 hexadecimal digits; "" before bootstrap
 	Epoch   uint64            `json:"epoch"`
@@ -106,7 +109,7 @@ func (n *Node) Status() Status {
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
 		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{}, PlacementRisks: placementRisks(s.members, s.shards),
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
-		Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
+		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	if s.life != 0 {
@@ -153,6 +156,9 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	text := appendJSONString([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
 	text = appendJSONString(append(text, `,"cluster":`...), s.Cluster)
 	text = strconv.AppendInt(append(text, `,"repeat-window-seconds":`...), int64(n.config.Machine.RepeatWindow/time.Second), 10)
+	text = appendJSONString(append(text, `,"min-release":`...), s.MinRelease)
+	shards, _ := json.Marshal(multiRegionShards(s.Members)) // strings always encode
+	text = append(append(text, `,"multi-region-shards":`...), shards...)
 	text = append(text, `,"nodes":[`...)
 	separator := ""
 	for i := range s.Members {
@@ -167,4 +173,17 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 		}
 	}
 	writeJSON(w, http.StatusOK, append(text, "]}"...))
+}
+
+// multiRegionShards returns the shards whose replicas are in more than one region. The result is not nil.
+func multiRegionShards(members []MemberStatus) []string {
+	shards, regions := []string{}, map[string]string{}
+	for _, m := range members {
+		if region, seen := regions[m.Shard]; !seen {
+			regions[m.Shard] = m.Region
+		} else if m.Shard != "" && region != m.Region && !slices.Contains(shards, m.Shard) {
+			shards = append(shards, m.Shard)
+		}
+	}
+	return shards
 }

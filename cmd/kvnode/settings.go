@@ -48,6 +48,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"zone", &o.Machine.Location.Zone, "`NAME` of this node's availability zone or rack; each shard is spread over the zones"},
 			{"region", &o.Machine.Location.Region, "`NAME` of this node's region; each shard is spread over the regions first, and then over their zones"},
 			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
+			{"require-quorum", &o.RequireQuorum, "treat every request as if it had quorum=true: reads are linearizable, and nothing is served without a quorum; use the same value on all nodes"},
 		}},
 		{"Storage", []setting{
 			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},

@@ -178,7 +178,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 		s.Serving = s.Serving && node.isServingAndReady()
 	}
 	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
-	s.Problems = mergeProblems(s.Nodes)
+	s.Problems = append(mergeProblems(s.Nodes), settingProblems(s.Nodes)...)
 }
 
 // shardSortKey returns the key that sorts nodes by shard.

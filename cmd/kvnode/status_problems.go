@@ -55,6 +55,29 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 	return merged
 }
 
+// problemMixedSettings is the kind of problem that settingProblems finds. No single node can observe it.
+const problemMixedSettings core.ProblemKind = "mixed-settings"
+
+// settingProblems returns a problem if only some of the nodes require a quorum. The others then accept plain writes,
+// from which no command is isolated.
+func settingProblems(nodes []nodeStatus) []clusterProblem {
+	var with, without []string
+	for _, n := range nodes {
+		switch {
+		case n.Status == nil:
+		case n.Status.RequiresQuorum:
+			with = append(with, n.Address)
+		default:
+			without = append(without, n.Address)
+		}
+	}
+	if with == nil || without == nil {
+		return nil
+	}
+	text := fmt.Sprintf("--require-quorum is set on %s, but not on %s; use the same value on all nodes", strings.Join(with, ", "), strings.Join(without, ", "))
+	return []clusterProblem{{httpnode.ProblemStatus{Kind: problemMixedSettings, Text: text}, without}}
+}
+
 // line returns the line that kvnode status prints for the problem.
 func (p *clusterProblem) line() string {
 	text := fmt.Sprintf("problem (%s): %s", p.Kind, p.Text)

@@ -22,6 +22,7 @@ const (
 	Transact // applies Changes atomically, and returns the decision
 	Lock     // stores Changes as intents, and returns a wire.Outcome
 	Resolve  // like Settle, for the intents that Lock has stored on Keys
+	Read     // reads Keys, and returns a wire.ListingPart and a Reading. It travels as an OpGet, from release 0.6.0 on
 )
 
 // Step is a request to an owner that executes one phase of a wire.Write. It is the value of an OpStep.
@@ -30,7 +31,8 @@ type Step struct {
 	Change wire.Change // Apply, Prepare
 
 	Changes []wire.Change // Transact, Lock
-	Keys    []string      // Resolve
+	Keys    []string      // Resolve, Read
+	Query   Query         // Read
 
 	ID     ID     // Apply, Transact
 	Print  uint32 // Apply, Transact
@@ -81,6 +83,8 @@ func (s *Step) Encode() []byte {
 		buf = appendFingerprint(append(buf, s.ID[:]...), s.Print, s.Digest, s.Brief)
 	case Resolve:
 		buf = codec.AppendStrings(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
+	case Read:
+		buf = codec.AppendStrings(appendQuery(buf, &s.Query), s.Keys)
 	}
 	return buf
 }
@@ -123,6 +127,8 @@ func ReadStep(data []byte) (*Step, error) {
 		}
 	case Resolve:
 		s.Attempt, s.At, s.Keys = readAttempt(&r), hlc.Time(r.Uint()), readKeys(&r)
+	case Read:
+		s.Query, s.Keys = readQuery(&r), r.Strings()
 	default:
 		r.Fail()
 	}

@@ -146,10 +146,10 @@ type Forward struct {
 	Value   []byte   // OpPut: the value; OpList: a Listing
 	Shard   shard.ID // OpKeyCount, OpList
 	Context causal.Context
-	Time    hlc.Time // original timestamp of a write restored from a backup; else zero
-	TTL     uint32   // OpPut: see store.Version
-	Sent    Stamp    // writes: the sender's estimate of the target's clock at the time of sending; zero if unknown
-	If      Condition
+	Time    hlc.Time           // original timestamp of a write restored from a backup; else zero
+	TTL     uint32             // OpPut: see store.Version
+	Sent    Stamp              // writes: the sender's estimate of the target's clock at the time of sending; zero if unknown
+	If      Condition          // OpGet: Asked marks a quorum read, from release 0.6.0 on
 	Client  view.IncarnationID // conditional writes: the node that the client contacted, unless it is the sender
 }
 
@@ -193,7 +193,7 @@ func (b *Forward) readOriginalFields(r *codec.Reader) {
 
 // isValid reports whether the operation can be forwarded, and whether the fields that are set apply to it.
 func (b *Forward) isValid() bool {
-	return b.Op.Writes() && b.Op != OpChange || (b.Op == OpGet || b.Op == OpKeyCount || b.Op == OpList) && !b.If.Asked && b.Time == 0
+	return b.Op.Writes() && b.Op != OpChange || (b.Op == OpGet || (b.Op == OpKeyCount || b.Op == OpList) && !b.If.Asked) && b.Time == 0
 }
 
 // Reply is the response to a Forward. Counter and the incarnations in the message header identify the Forward.

@@ -190,6 +190,7 @@ func readRequest(r *codec.Reader) core.Request {
 		Key: r.String(), Value: bytes.Clone(r.Bytes()), Tokens: r.String(),
 		Shard: shard.ID(r.UintMax(math.MaxUint32)), Member: r.String(), Count: int(r.UintMax(math.MaxInt32)), TTL: uint32(r.UintMax(math.MaxUint32)),
 	}
+	request.Quorum, request.Copies = request.Copies&quorumFlag != 0, request.Copies&^quorumFlag
 	if request.Copies&conditionalFlag != 0 {
 		request.Copies &^= conditionalFlag
 		request.If = wire.ReadCondition(r)

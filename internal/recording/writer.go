@@ -131,6 +131,9 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	if r.If.Asked {
 		copies |= conditionalFlag
 	}
+	if r.Quorum {
+		copies |= quorumFlag
+	}
 	b = append(b, byte(r.Op), copies)
 	b = codec.AppendString(b, r.Key)
 	b = codec.AppendBytes(b, r.Value)
@@ -148,6 +151,9 @@ func appendRequest(b []byte, r *core.Request) []byte {
 // conditionalFlag marks a recorded request as a conditional write, whose condition follows it. The flag shares a byte
 // with the request's Copies field. Releases without conditional writes reject a recording that has it.
 const conditionalFlag = 0x80
+
+// quorumFlag marks a recorded request as a quorum read, in the same byte.
+const quorumFlag = 0x40
 
 // zigzag maps integers near zero, of either sign, to small unsigned ones.
 func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }

@@ -1,0 +1,60 @@
+package hidden
+
+import (
+	"bytes"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+)
+
+// Query is the content of a Step of the kind Read, besides its Keys.
+type Query struct {
+	Epoch uint64 // the leader's configuration must have this epoch
+	// Bytes limits the size of the keys and values in the reply. If it is zero, the reply has only a Reading.
+	Bytes int
+	// Hold, if not zero, identifies a read that delays writes to its keys. The query for its values begins the delay,
+	// and the one without ends it.
+	Hold uint64
+	// Prefix applies to a query without keys, which waits for the transactions that have locked keys with this prefix.
+	Prefix string
+}
+
+func appendQuery(buf []byte, q *Query) []byte {
+	buf = codec.AppendUint(codec.AppendUint(buf, q.Epoch), uint64(q.Bytes))
+	return codec.AppendString(codec.AppendUint(buf, q.Hold), q.Prefix)
+}
+
+func readQuery(r *codec.Reader) Query {
+	return Query{Epoch: r.Uint(), Bytes: int(r.UintMax(1 << 30)), Hold: r.Uint(), Prefix: r.String()}
+}
+
+// Reading identifies the state in which a leader has found the keys of a Read.
+type Reading struct {
+	Versions []byte // identifies the version of each key
+	Next     uint64 // the next sequence number of the log
+	// Collected is zero if every key has a version. Otherwise it is the highest sequence number of the log whose
+	// tombstone may have been dropped.
+	Collected uint64
+	// Unsettled reports that a transaction without a quorum has an intent on one of the keys.
+	Unsettled bool
+}
+
+// Confirms reports whether no key has changed between an earlier reading of the same log and r.
+func (r *Reading) Confirms(earlier *Reading) bool {
+	return bytes.Equal(r.Versions, earlier.Versions) && r.Collected < earlier.Next
+}
+
+// Encode returns the encoding of r.
+func (r *Reading) Encode() []byte {
+	buf := codec.AppendUint(codec.AppendBytes(nil, r.Versions), r.Next)
+	return codec.AppendBool(codec.AppendUint(buf, r.Collected), r.Unsettled)
+}
+
+// ReadingOf decodes the output of Encode. Malformed data gives a Reading that no other one confirms.
+func ReadingOf(data []byte) Reading {
+	r := codec.NewReader(data)
+	reading := Reading{Versions: r.Bytes(), Next: r.Uint(), Collected: r.Uint(), Unsettled: r.Bool()}
+	if r.Close() != nil {
+		return Reading{Unsettled: true}
+	}
+	return reading
+}

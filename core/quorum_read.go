@@ -1,0 +1,179 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A quorum read is a command that logs nothing: the leader evaluates it after a barrier. It waits for the transactions
+// that have locked its keys in order to write them, because these may have committed (§22).
+
+// isQuorumRead reports whether c is a read that the leader of its shard serves.
+func (c *call) isQuorumRead() bool { return c.condition.Asked && c.op == wire.OpGet }
+
+// isProxiedRead reports whether another replica has passed on the read c, and needs its result only if it has one now.
+func (c *call) isProxiedRead() bool { return c.noWait && !c.op.Writes() && !c.condition.Asked }
+
+// runRead evaluates a quorum read.
+func (cmd *command) runRead() {
+	switch c := cmd.call; {
+	case c.step == nil:
+		cmd.readKey()
+	case c.step.Query.Epoch != cmd.configuration.Epoch:
+		cmd.reject(callResult{status: wire.StatusBusy, reason: reasonOwnersChanging})
+	case len(c.step.Keys) == 0:
+		cmd.readPosition()
+	default:
+		cmd.readKeys()
+	}
+}
+
+// readKey runs a GET.
+func (cmd *command) readKey() {
+	if locked, _ := cmd.pendingWrites(cmd.call.key); locked {
+		cmd.verdict = verdictLocked
+		return
+	}
+	v, status := cmd.read(cmd.call.key), wire.StatusFound
+	if v == nil || v.Deleted {
+		status = wire.StatusNotFound
+	}
+	cmd.submit(cmd.collector.resultForLookup(status, v, 0))
+}
+
+// readKeys reads several keys of this shard at one position of its log.
+func (cmd *command) readKeys() {
+	keys, q := cmd.call.step.Keys, &cmd.call.step.Query
+	reading := hidden.Reading{Next: cmd.firstDot().Seq}
+	if q.Hold != 0 && q.Bytes > 0 && !cmd.call.wasLocked {
+		cmd.holds.begin(q.Hold, keys)
+	}
+	for _, key := range keys {
+		locked, unsettled := cmd.pendingWrites(key)
+		if reading.Unsettled = reading.Unsettled || unsettled; locked {
+			cmd.verdict = verdictLocked
+			return
+		}
+	}
+	var part []byte
+	size := 0
+	for _, key := range keys {
+		v := cmd.read(key)
+		if reading.Versions = appendVersionID(reading.Versions, v); v == nil {
+			reading.Collected = cmd.collector.watermark.Vector.Get(cmd.firstDot().Replica)
+		} else if !v.Deleted {
+			if size += len(key) + len(v.Value); size <= q.Bytes {
+				part = wire.AppendEntry(part, key, v.Value, v.Expires())
+			}
+		}
+	}
+	if slices.ContainsFunc(keys, cmd.awaitsDependencies) {
+		return
+	}
+	if q.Bytes == 0 {
+		cmd.unlocked = cmd.holds.end(q.Hold)
+	} else if q.Hold != 0 {
+		cmd.holds.begin(q.Hold, keys) // the wait for locks may have used up its time
+	}
+	cmd.submit(callResult{
+		status: wire.StatusAnswered, value: wire.AppendPartEnd(part, "", size <= q.Bytes), have: reading.Encode(),
+		context: causal.Pack(cmd.context), joined: true,
+	})
+}
+
+// appendVersionID appends bytes that differ between any two versions of a key. v may be nil.
+func appendVersionID(buf []byte, v *store.Version) []byte {
+	if v == nil {
+		return append(buf, 0)
+	}
+	buf = codec.AppendBool(codec.AppendUint(codec.AppendUint(buf, uint64(v.Dot.Replica)), v.Dot.Seq), v.Deleted)
+	if v.IsCounterOrSet() { // a merge can keep the dot
+		buf = causal.AppendPacked(buf, v.Context)
+	}
+	return buf
+}
+
+// readPosition responds with a context that covers all writes which this shard had committed when the call arrived. A
+// page with that context includes them.
+func (cmd *command) readPosition() {
+	c := cmd.call
+	if c.arrival.Replica != cmd.firstDot().Replica {
+		c.arrival = cmd.firstDot()
+	}
+	for _, v := range cmd.store.OpenTransactions(cmd.batch.Slots()) {
+		key, isIntent := hidden.KeyOf(v.Key)
+		isLater := v.Dot.Replica == c.arrival.Replica && v.Dot.Seq >= c.arrival.Seq
+		if isIntent && !isLater && strings.HasPrefix(key, c.step.Query.Prefix) && locksForWrite(v) {
+			cmd.verdict = verdictLocked
+			return
+		}
+	}
+	c.after = cmd.latestPosition()
+	applied := causal.Context{Epoch: cmd.configuration.Epoch, Clock: cmd.clock.Highest(), Vector: cmd.store.Applied().MinVector(cmd.batch.Slots())}
+	cmd.submit(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(nil, "", true), context: causal.Pack(applied), joined: true})
+}
+
+// pendingWrites reports whether a transaction has locked key in order to write it, and whether one without a quorum
+// has an intent on it.
+func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
+	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() {
+		return false, false
+	}
+	slot := shard.SlotOf(key)
+	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
+	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && locksForWrite(&v) })
+	for _, v := range cmd.store.OpenTransactionsInSlot(slot) {
+		if isOnKey(v) && hidden.IntentOf(v).Arbiter != hidden.ByLog {
+			locked, unsettled = locked || locksForWrite(v), true
+		}
+	}
+	return locked, unsettled
+}
+
+// locksForWrite reports whether the intent v locks its key, and will write it if its transaction commits.
+func locksForWrite(v *store.Version) bool {
+	intent := hidden.IntentOf(v)
+	return intent.Writes && intent.NeedsQuorum()
+}
+
+// readHolds lets a read of several shards finish although its keys keep changing: the leader briefly delays their
+// writes. No guarantee depends on a hold.
+type readHolds struct {
+	*nodeEnv
+	all []readHold
+}
+
+type readHold struct {
+	id    uint64
+	keys  []string // sorted
+	until time.Duration
+}
+
+// begin starts or renews a hold.
+func (h *readHolds) begin(id uint64, keys []string) {
+	h.end(id)
+	h.all = append(h.all, readHold{id: id, keys: keys, until: h.mono + h.config.RetryInterval})
+}
+
+// end removes a hold and all expired ones, and reports whether there were any.
+func (h *readHolds) end(id uint64) bool {
+	before := len(h.all)
+	h.all = slices.DeleteFunc(h.all, func(old readHold) bool { return old.id == id || old.until <= h.mono })
+	return len(h.all) < before
+}
+
+// delays reports whether writes of key must wait.
+func (h *readHolds) delays(key string) bool {
+	return slices.ContainsFunc(h.all, func(hold readHold) bool {
+		_, found := slices.BinarySearch(hold.keys, key)
+		return found && h.mono < hold.until
+	})
+}

@@ -1,0 +1,224 @@
+package core
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// Shards respond at different moments, so two readers of several shards could see two writes in opposite orders. A
+// quorum read of several keys therefore takes two rounds. If the second finds every key unchanged, all had their values
+// at the moment between the rounds (§22).
+
+const reasonReadsUpgrading = "Reads with a quorum begin when all members are up and run release 0.6.0 or later"
+
+// startQuorumRead starts a client's read with Request.Quorum.
+func (m *Machine) startQuorumRead(c *call) {
+	if m.configuration.MinRelease < release.V060 {
+		m.respond(c, callResult{status: wire.StatusTooOld, reason: reasonReadsUpgrading})
+		return
+	}
+	if c.op == wire.OpGet {
+		c.condition = Condition{Asked: true}
+		m.routeCall(c)
+		return
+	}
+	q, err := wire.ReadListing(c.value)
+	if err != nil || !slices.IsSorted(q.Keys) || slices.ContainsFunc(q.Keys, shard.IsSystemKey[string]) {
+		m.respond(c, callResult{status: wire.StatusInvalid, reason: "The read is malformed"})
+		return
+	}
+	id := c.request
+	r := &quorumRead{placement: &m.placement, keys: q.Keys, prefix: q.Prefix, bytes: max(q.Limit, 1)}
+	r.task = internalTask{
+		taskRunner: &m.tasks, seen: c.context.Clone(),
+		until: m.mono + m.config.ForwardTimeout, limit: m.mono + m.config.DependencyWait + 2*m.config.ForwardTimeout,
+	}
+	r.respond = func(result callResult) {
+		m.respond(&call{op: wire.OpList, request: id, timerIndex: -1, waitIndex: -1}, result)
+	}
+	m.tasks.enqueue(r.attempt)
+}
+
+// quorumRead coordinates a quorum read of several keys. Without keys, it collects the position of every shard's log.
+type quorumRead struct {
+	*placement
+	task    internalTask
+	respond func(callResult)
+	keys    []string // sorted
+	prefix  string
+	bytes   int
+
+	contended bool         // a key has changed between the rounds of an attempt
+	query     hidden.Query // of the current attempt
+	shards    []shardRead  // likewise, in the order in which transactions take their locks
+}
+
+// shardRead is the part of a quorumRead that one leader serves.
+type shardRead struct {
+	route         string // a key of the shard
+	keys          []string
+	first, second callResult
+}
+
+// attempt begins the first round. After a conflict it holds the keys, one shard after the other, so that it and a
+// transaction cannot wait for each other.
+func (r *quorumRead) attempt() {
+	if r.task.abandoned || r.configuration == nil {
+		r.respond(callResult{status: wire.StatusUnsatisfied})
+		return
+	}
+	r.query, r.shards = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix}, r.splitByShard()
+	if r.contended && len(r.shards) > 1 {
+		r.query.Hold = r.random.Uint64() | 1
+		r.readInTurn(0)
+		return
+	}
+	r.round(r.query, func(s *shardRead) *callResult { return &s.first }, r.confirm)
+}
+
+func (r *quorumRead) splitByShard() (shards []shardRead) {
+	for _, indexes := range r.groupKeys(len(r.keys), func(i int) string { return r.keys[i] }, false) {
+		s := shardRead{route: r.keys[indexes[0]]}
+		for _, i := range indexes {
+			s.keys = append(s.keys, r.keys[i])
+		}
+		shards = append(shards, s)
+	}
+	if len(r.keys) == 0 {
+		for i := range r.configuration.Shards {
+			slot, _ := r.configuration.Shards[i].Slots.First()
+			shards = append(shards, shardRead{route: store.TransactionTableKey(slot)})
+		}
+	}
+	return shards
+}
+
+func (r *quorumRead) send(s *shardRead, q hidden.Query, then func(callResult)) {
+	context := r.task.seen
+	context.Epoch = max(context.Epoch, q.Epoch)
+	step := &hidden.Step{Kind: hidden.Read, Keys: s.keys, Query: q}
+	r.task.sendRequest(internalRequest{key: s.route, step: step, context: context, decided: true}, then)
+}
+
+// round sends q to all shards at once, stores each result where into says, and then calls done.
+func (r *quorumRead) round(q hidden.Query, into func(*shardRead) *callResult, done func()) {
+	left := len(r.shards)
+	for i := range r.shards {
+		r.send(&r.shards[i], q, func(result callResult) {
+			*into(&r.shards[i]) = result
+			if left--; left == 0 {
+				done()
+			}
+		})
+	}
+}
+
+func (r *quorumRead) readInTurn(i int) {
+	r.send(&r.shards[i], r.query, func(result callResult) {
+		if r.shards[i].first = result; i == len(r.shards)-1 || !result.status.Succeeded() {
+			r.confirm()
+		} else {
+			r.readInTurn(i + 1)
+		}
+	})
+}
+
+// confirm continues after the first round.
+func (r *quorumRead) confirm() {
+	q := r.query
+	q.Bytes = 0
+	if at := slices.IndexFunc(r.shards, func(s shardRead) bool { return !s.first.status.Succeeded() }); at >= 0 {
+		for i := 0; i < at && q.Hold != 0; i++ {
+			r.send(&r.shards[i], q, func(callResult) {})
+		}
+		r.retryOrFail(r.shards[at].first)
+		return
+	}
+	if len(r.keys) == 0 || len(r.shards) == 1 && !hidden.ReadingOf(r.shards[0].first.have).Unsettled {
+		r.finish()
+		return
+	}
+	r.round(q, func(s *shardRead) *callResult { return &s.second }, r.compareRounds)
+}
+
+func (r *quorumRead) compareRounds() {
+	for _, s := range r.shards {
+		if !s.second.status.Succeeded() {
+			r.retryOrFail(s.second)
+			return
+		}
+	}
+	hasChanged := func(s shardRead) bool {
+		first, second := hidden.ReadingOf(s.first.have), hidden.ReadingOf(s.second.have)
+		return !second.Confirms(&first)
+	}
+	switch {
+	case !slices.ContainsFunc(r.shards, hasChanged):
+		r.finish()
+	case !r.contended:
+		r.contended = true
+		r.attempt()
+	default:
+		r.retryOrFail(callResult{status: wire.StatusBusy, reason: "The keys changed too fast to be read at one moment; try again"})
+	}
+}
+
+func (r *quorumRead) retryOrFail(failure callResult) {
+	if failure.status != wire.StatusBusy || !r.task.scheduleRetry(r.attempt) {
+		r.respond(failure)
+	}
+}
+
+// finish responds with the entries of the first round.
+func (r *quorumRead) finish() {
+	var entries []wire.Entry
+	size, fits := 0, true
+	for _, s := range r.shards {
+		part, err := wire.ReadPart(s.first.value)
+		if err != nil || r.configuration == nil {
+			r.respond(callResult{status: wire.StatusNoAnswer})
+			return
+		}
+		fits = fits && part.Last
+		for e, ok := part.Next(); ok; e, ok = part.Next() {
+			entries, size = append(entries, e), size+len(e.Key)+len(e.Value)
+		}
+	}
+	if fits = fits && size <= r.bytes; !fits {
+		entries, size = nil, 0
+	}
+	slices.SortFunc(entries, func(a, b wire.Entry) int { return bytes.Compare(a.Key, b.Key) })
+	part := make([]byte, 0, size+8*len(entries)+8)
+	for _, e := range entries {
+		part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
+	}
+	seen := &r.task.seen
+	seen.Vector = r.configuration.RemoveRetiredReplicas(seen.Vector, seen.Epoch)
+	r.respond(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(part, "", fits), context: causal.Pack(*seen), merged: true, after: r.task.after})
+}
+
+// lacksQuorumNearby reports whether this node sees no quorum of a shard whose replicas are all in one region. A client
+// should then prefer other nodes.
+func (pl *placement) lacksQuorumNearby(id shard.ID) bool {
+	s := pl.configuration.Shard(id)
+	if s == nil {
+		return false
+	}
+	available := 0
+	for _, member := range s.Serving {
+		if pl.configuration.Members[member].Location.Region != pl.configuration.Members[s.Serving[0]].Location.Region {
+			return false
+		}
+		if pl.isVoterAvailable(member) {
+			available++
+		}
+	}
+	return 2*available <= len(s.Serving)
+}
