@@ -116,7 +116,7 @@ func (cmd *command) isLocked(key string) bool {
 	switch {
 	case !locked:
 	case c.step != nil && c.step.Kind == hidden.Lock && !c.step.Waits:
-		cmd.reject(callResult{status: wire.StatusBusy, reason: keyLocked})
+		cmd.reject(c.rejection(wire.StatusBusy, keyLocked))
 	default:
 		cmd.verdict = verdictLocked
 	}

@@ -12,21 +12,34 @@ import (
 const (
 	nothingWritten       = ". Nothing was written"
 	bringBack            = ": bring each such node back, or delete it"
-	keyLocked            = "A transaction has locked the key" + nothingWritten
+	keyLocked            = "A transaction has locked the key"
 	reasonOwnersChanging = "The replicas of the key are changing"
 	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
 )
 
-// obstacle returns the reason why the commands of this node's shard cannot commit now, or "" if they may.
-func (q *commandQueue) obstacle() string {
+// rejection returns the result that rejects the command c.
+func (c *call) rejection(status Status, reason string) callResult {
+	if !c.isQuorumRead() {
+		reason += nothingWritten
+	}
+	return callResult{status: status, reason: reason}
+}
+
+// obstacle returns the reason why the command c, like all others of this node's shard, cannot commit now, or "" if it
+// may.
+func (q *commandQueue) obstacle(c *call) string {
 	switch open := q.logs.Open(); {
 	case !q.configuration.HasShardLogs():
 		return reasonUpgrading
 	case open == nil:
 		return reasonOwnersChanging
 	case !q.logs.IsQuorumAvailable(open.ShardLog):
-		return fmt.Sprintf("A conditional write needs more than half of the %s of its key; unavailable: %s",
-			formatCount(len(open.Voters), "replica"), q.unavailableVoters(open.ShardLog))
+		subject := "A conditional write"
+		if c.isQuorumRead() {
+			subject = "A read with a quorum"
+		}
+		return fmt.Sprintf("%s needs more than half of the %s of its key; unavailable: %s",
+			subject, formatCount(len(open.Voters), "replica"), q.unavailableVoters(open.ShardLog))
 	}
 	for i := range q.configuration.Logs {
 		if l := &q.configuration.Logs[i]; q.awaitsSealOf(l) && !q.logs.IsQuorumAvailable(l) {
@@ -36,9 +49,9 @@ func (q *commandQueue) obstacle() string {
 	return ""
 }
 
-// describeDelay returns the reason why a command has timed out.
-func (q *commandQueue) describeDelay() string {
-	if reason := q.obstacle(); reason != "" { // there may be no open log
+// describeDelay returns the reason why the command c has timed out.
+func (q *commandQueue) describeDelay(c *call) string {
+	if reason := q.obstacle(c); reason != "" { // there may be no open log
 		return reason
 	}
 	open := q.logs.Open()

@@ -275,9 +275,9 @@ func (q *commandQueue) giveUp(c *call) {
 		q.probe(ProbeConditionUnknown)
 		q.host.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
-		q.host.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
+		q.host.respond(c, c.rejection(wire.StatusBusy, keyLocked))
 	default:
-		q.host.respond(c, callResult{status: wire.StatusNoMajority, reason: q.describeDelay() + nothingWritten})
+		q.host.respond(c, c.rejection(wire.StatusNoMajority, q.describeDelay(c)))
 	}
 }
 

@@ -36,8 +36,8 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 
 // submitCommand makes a command wait for the log, or rejects it if the log cannot commit.
 func (m *Machine) submitCommand(c *call) {
-	if reason := m.commands.obstacle(); reason != "" {
-		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason + nothingWritten})
+	if reason := m.commands.obstacle(c); reason != "" {
+		m.respond(c, c.rejection(wire.StatusNoMajority, reason))
 		return
 	}
 	if c.isQuorumRead() {

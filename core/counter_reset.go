@@ -25,7 +25,7 @@ func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
 	isSame := func(r returnedReset) bool {
 		return r.forwarder == c.forwarder && r.origin == c.origin && m.mono < r.until
 	}
-	if !decided || m.commands.obstacle() != "" || slices.ContainsFunc(m.returnedResets, isSame) {
+	if !decided || m.commands.obstacle(c) != "" || slices.ContainsFunc(m.returnedResets, isSame) {
 		return false
 	}
 	c.reset, c.condition = resetPromoted, Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // no value has the zero tag
