@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // batchConcurrency is the maximum number of requests that a batch has in flight.
@@ -15,11 +16,59 @@ const batchConcurrency = 16
 // PutAll writes several keys concurrently. It is not atomic: each key is a separate write, and readers may see some
 // before others. Use [Store.Write] for a transaction.
 //
-// The returned error joins one [*Error] for each key that failed. The writes are sent [WithoutIdempotencyKey], because
-// the cluster keeps every idempotency key in memory.
+// The returned error joins one [*Error] for each key that failed. Writes that are plain, or that go to a node before
+// release 0.6.0, are sent [WithoutIdempotencyKey], because the cluster would keep all their keys in memory. The option
+// [Committed] reports whether all writes were committed.
 func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Option) error {
-	options = append([]Option{WithoutIdempotencyKey()}, options...)
-	return forEachKey(slices.Collect(maps.Keys(values)), func(key string) error { return s.Put(ctx, key, values[key], options...) })
+	var anyPlain atomic.Bool
+	err := forEachKey(slices.Collect(maps.Keys(values)), func(key string) error {
+		w := newSingleKeyWrite(newPutChange(key, values[key]), options)
+		w.bulk, w.committed = w.idSource == randomIdempotencyKey, new(bool)
+		_, err := s.sendWrite(ctx, w)
+		if !*w.committed {
+			anyPlain.Store(true)
+		}
+		return err
+	})
+	if result := newSingleKeyWrite(keyChange{}, options).committed; result != nil {
+		*result = !anyPlain.Load()
+	}
+	return err
+}
+
+// maxChanges is the maximum number of keys in a transaction.
+const maxChanges = 128
+
+// DeletePrefix deletes all keys that start with prefix, which must not be empty, and returns how many it has deleted,
+// also if it fails.
+//
+// It is not atomic: it lists the keys, and deletes them in transactions of up to 128. A key that is written in the
+// meantime may remain.
+func (s *Store) DeletePrefix(ctx context.Context, prefix string) (deleted int, err error) {
+	if prefix == "" {
+		return 0, &Error{Code: Invalid, Reason: "the prefix must not be empty, because that would delete every key"}
+	}
+	for page, err := range s.listPages(ctx, listing{Range: Range{Prefix: prefix}, verifies: true}) {
+		if err != nil {
+			return deleted, err
+		}
+		for keys := range slices.Chunk(page.Keys, maxChanges) {
+			parts := make([]Part, len(keys))
+			for i, key := range keys {
+				parts[i] = Delete(string(key))
+			}
+			results, err := s.Write(ctx, parts...)
+			if err != nil {
+				return deleted, err
+			}
+			for _, result := range results {
+				if result.Existed {
+					deleted++
+				}
+			}
+		}
+	}
+	return deleted, nil
 }
 
 // GetAll reads several keys concurrently, and omits missing keys from the result. Each key is a separate read. Use

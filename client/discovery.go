@@ -22,6 +22,10 @@ type clusterStatus struct {
 	Nodes   []clusterMember
 	Members []clusterMember
 	Window  float64 `json:"repeat-window-seconds"` // 0 if the node ignores idempotency keys
+
+	// Nodes before 0.6.0 omit these fields.
+	MinRelease  string   `json:"min-release"`
+	MultiRegion []string `json:"multi-region-shards"`
 }
 
 // clusterMember is one node as listed in a clusterStatus.
@@ -35,14 +39,14 @@ type clusterMember struct {
 // discoverMembersIfDue refreshes the list of cluster members in the background, if it is time for the next refresh.
 func (s *Store) discoverMembersIfDue() {
 	if s.nodes.tryStartDiscovery() {
-		s.discovery.Go(s.discoverMembers)
+		s.background.Go(s.discoverMembers)
 	}
 }
 
 // discoverMembers asks the known nodes for the members of the cluster, and measures the latency of each. A node that is
 // listed in the Config stays in use even if it returns no status.
 func (s *Store) discoverMembers() {
-	known := s.nodes.nodesByPreference(-1)
+	known := s.nodes.nodesByPreference(-1, false)
 	found := s.fetchStatuses(known)
 	cluster, conflict := s.nodes.updateCluster(known, found)
 	if conflict != "" {
@@ -137,7 +141,9 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 		}
 	}
 	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
-		s.nodes.recordIdempotencyWindow(n, time.Duration(st.Window*float64(time.Second)), st.Cluster != "" && st.Window == 0)
+		s.nodes.recordFeatures(n, nodeFeatures{
+			window: max(0, time.Duration(st.Window*float64(time.Second))), oldRelease: st.Cluster != "" && st.Window == 0, hasStreams: st.MinRelease != "",
+		})
 	}
 	if st.Cluster == "" {
 		return nil, nil
@@ -146,6 +152,9 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 		if m.Up {
 			st.Nodes = append(st.Nodes, m)
 		}
+	}
+	if len(st.Nodes) > 0 {
+		s.nodes.recordRegions(st)
 	}
 	return st, nil
 }

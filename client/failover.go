@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -21,12 +20,15 @@ const (
 const maxConcurrentCalls = 256
 
 // callWithFailover sends r to the preferred node and fails over to the others until it has a result.
-//
-// A write is in flight at only one node at a time. It moves to another node only if it was not applied, has an
-// idempotency key, or is repeatable. A read is hedged: while one node is slow, the request is also sent to the next.
 func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse, error) {
-	sess := s.sessionOf(ctx)
-	tokens := sess.beginCall(s, r.scope)
+	sess, consistency := s.sessionOf(ctx), s.consistencyOf(ctx)
+	if err := consistency.validate(); err != nil {
+		return nil, &Error{Code: Invalid, Key: r.key, Reason: err.Error()}
+	}
+	c := callState{
+		store: s, request: r, session: sess, tokens: sess.beginCall(s, r.scope), backoff: minBackoff,
+		consistency: consistency, quorum: quorumNeedOf(r, consistency, sess),
+	}
 	timeout := s.timeout
 	if r.longPoll {
 		timeout = longPollTimeout
@@ -37,38 +39,21 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 	if reason := s.nodes.configError(); reason != "" {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
 	}
-	endTurn := func() {}
 	if !sess.skipsQueue {
 		select {
 		case s.inFlight <- struct{}{}:
-			endTurn = sync.OnceFunc(func() { <-s.inFlight })
-			defer endTurn()
+			c.hasTurn = true
+			defer c.endTurn()
 		case <-ctx.Done():
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was canceled or timed out before it started: " + err.Error(), Cause: err}
 	}
-	c := &callState{
-		store: s, request: r, session: sess, tokens: tokens, hedgeDelay: s.nodes.hedgeDelay(), backoff: minBackoff,
-		outcomes: make(chan attemptOutcome), done: make(chan struct{}), retryState: s.newRetryState(r),
+	if r.isWrite() {
+		return (&writeCall{callState: &c}).run(ctx)
 	}
-	if r.longPoll {
-		c.hedgeDelay = longPollHedgeDelay
-	}
-	defer close(c.done)
-	c.startFailoverRound()
-	for {
-		if reason := c.giveUpReason(ctx); reason != "" {
-			return nil, c.unknownOutcomeError(ctx, reason)
-		}
-		if c.sendToNextNode(ctx); len(c.inFlight) == 0 {
-			endTurn() // every node has failed; let a queued call run, so that other shards are not blocked
-		}
-		if answer, done, err := c.waitForOutcome(ctx); done {
-			return answer, err
-		}
-	}
+	return (&readCall{callState: &c}).run(ctx)
 }
 
 // sessionOf returns the session that ctx carries, or the Store's default session if it carries none.
@@ -79,152 +64,70 @@ func (s *Store) sessionOf(ctx context.Context) *session {
 	return s.defaultSession
 }
 
-// callState is the state of one call across its attempts. A round tries each known node once.
+// callState is the state that reads and writes keep across their attempts. A round tries each known node once.
 type callState struct {
-	retryState
 	store       *Store
 	request     *request
 	session     *session
-	tokens      []string // the session's tokens when the call began, except those that the cluster has rejected
-	roundTokens []string // the tokens to send in this round
-	oneCluster  bool     // a node has rejected the tokens, so send those of one cluster at a time
-	nodes       []*node  // the nodes of this round, in order of preference
-	tried       int      // the number of nodes tried in this round
-	inFlight    []*node  // nodes whose response is pending, in the order of sending
-	outcomes    chan attemptOutcome
-	done        chan struct{} // closed when the call returns
-	hedgeDelay  time.Duration // how long a read waits before it also tries the next node
+	consistency Consistency
+	quorum      quorumNeed
+	search      quorumSearch
+	hasTurn     bool          // the call counts toward maxConcurrentCalls
+	tokens      []string      // the session's tokens when the call began, except those that the cluster has rejected
+	roundTokens []string      // the tokens to send in this round
+	oneCluster  bool          // a node has rejected the tokens, so send those of one cluster at a time
+	nodes       []*node       // the nodes of this round, in order of preference
+	tried       int           // the number of nodes tried in this round
 	backoff     time.Duration // the delay before the next round
 	lastErr     *Error
 }
 
-// startFailoverRound starts a new round, in which the call tries each known node once. It chooses the order of the
-// nodes and the tokens to send.
-func (c *callState) startFailoverRound() {
+// endTurn lets a queued call run. A call that has failed at every node does so early, so that it does not block calls
+// on other shards.
+func (c *callState) endTurn() {
+	if c.hasTurn {
+		c.hasTurn = false
+		<-c.store.inFlight
+	}
+}
+
+// startRound starts a new round. It chooses the order of the nodes and the tokens to send. With seekQuorum, nodes that
+// recently had no quorum come late.
+func (c *callState) startRound(seekQuorum bool) {
 	c.store.discoverMembersIfDue()
-	c.resetNoQuorumTimer()
-	c.nodes, c.tried, c.roundTokens = c.store.nodes.nodesByPreference(c.request.slot), 0, c.store.prefix.filterTokens(slices.Clone(c.tokens))
-	if c.oneCluster {
+	c.nodes, c.tried = c.store.nodes.nodesByPreference(c.request.slot, seekQuorum), 0
+	if c.roundTokens = c.store.prefix.filterTokens(slices.Clone(c.tokens)); c.oneCluster {
 		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}
 }
 
-// sendToNextNode sends the request to the next node of the round, if there is one.
-func (c *callState) sendToNextNode(ctx context.Context) {
-	if c.tried == len(c.nodes) {
-		return
-	}
-	n, r, seen, plan, limit := c.nodes[c.tried], c.request, c.roundTokens, c.nextAttempt(), c.retryDeadline
-	c.tried++
-	c.inFlight = append(c.inFlight, n)
-	go func() {
-		ctx := ctx
-		if !limit.IsZero() {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithDeadline(ctx, limit)
-			defer cancel()
-		}
-		o := c.store.attemptAtNode(ctx, n, r, seen, plan)
-		o.seen = seen
-		select {
-		case c.outcomes <- o:
-		case <-c.done:
-		}
-	}()
-}
+// staysInRegion reports whether the default setting leaves the call with the nearest node, because a quorum of its
+// shard would involve other regions.
+func (c *callState) staysInRegion() bool { return c.store.nodes.isMultiRegion(c.request.slot) }
 
-// waitForOutcome blocks until the call is done or it is time to try another node.
-func (c *callState) waitForOutcome(ctx context.Context) (resp *nodeResponse, done bool, err error) {
-	var timer <-chan time.Time
-	switch {
-	case len(c.inFlight) == 0:
-		timer = time.After(c.backoff)
-	case c.request.longPoll, !c.request.isWrite() && c.tried < len(c.nodes):
-		timer = time.After(c.hedgeDelay)
-	case len(c.nodes) == 1 && c.request.key != "" && !c.request.isWrite(): // a load balancer may choose another node
-		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
-	}
-	var ctxDone <-chan struct{}
-	// While a write is in flight, ignore the context and wait for the attempt's outcome, because only the outcome shows
-	// whether the write was sent.
-	if len(c.inFlight) == 0 || !c.request.isWrite() {
-		ctxDone = ctx.Done()
-	}
-	select {
-	case o := <-c.outcomes:
-		i := slices.Index(c.inFlight, o.node)
-		if o.err == nil {
-			c.markNodesSlow(c.inFlight[:i])
-		}
-		c.inFlight = slices.Delete(c.inFlight, i, i+1)
-		return c.handleOutcome(ctx, &o)
-	case <-timer:
-		if len(c.inFlight) == 0 {
-			c.backoff = min(2*c.backoff, maxBackoff)
-		}
-		if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
-			c.startFailoverRound()
-		}
-		c.hedgeDelay *= 2
-		return nil, false, nil
-	case <-ctxDone:
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
-			c.markNodesSlow(c.inFlight)
-		}
-		return nil, true, c.timeoutError(ctx)
-	}
-}
-
-// markNodesSlow records that the given nodes did not respond to a read in time, so that later calls try them last.
-func (c *callState) markNodesSlow(nodes []*node) {
-	for _, n := range nodes {
-		c.store.nodes.recordFailure(n, true)
-	}
-}
-
-// handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
-func (c *callState) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
+// acceptToken adds the token of a response to the session.
+func (c *callState) acceptToken(o *attemptOutcome) {
 	if o.response != nil && o.response.Token != "" {
 		c.store.prefix.setFromToken(o.response.Token)
 		c.session.replaceTokens(o.seen, o.response.Token)
 	}
-	if o.err == nil {
-		return o.response, true, nil
-	}
-	if !c.maybeApplied { // once a write may have been applied, its error stays Unknown
-		c.lastErr = o.err
-	}
-	if c.prepareRetryWithoutIdempotencyKey(ctx, o) {
-		c.tried--
-		return nil, false, nil
-	}
-	abandoned := errors.Is(ctx.Err(), context.Canceled) || c.request.longPoll && ctx.Err() != nil
-	if (o.err.Code == Unavailable || o.err.Code == Unknown) && !abandoned {
+}
+
+// recordFailure updates the ranking of a node after an attempt that another node might serve.
+func (c *callState) recordFailure(ctx context.Context, o *attemptOutcome) {
+	c.search.record(o)
+	switch abandoned := errors.Is(ctx.Err(), context.Canceled) || c.request.longPoll && ctx.Err() != nil; {
+	case o.needs() == needsQuorum:
+		c.store.nodes.recordNoQuorum(o.node, c.request.slot)
+		if c.quorum == quorumPreferred && len(c.nodes) == 1 && len(c.search.refused) < singleAddressRefusals {
+			c.tried = 0 // ask again without a pause
+		}
+	case abandoned:
+	case o.isUnresponsive() && ctx.Err() == nil:
+		c.store.nodes.recordUnreachable(o.node)
+	default:
 		c.store.nodes.recordFailure(o.node, o.isUnresponsive())
 	}
-	switch o.err.Code {
-	case codeDropMetadata:
-		c.dropRejectedTokens(o.seen)
-		c.startFailoverRound()
-		return nil, false, nil
-	case Unavailable:
-	case Unknown:
-		if c.request.isWrite() && !c.recordUnknownOutcome(ctx, o) {
-			return nil, true, c.unknownOutcomeError(ctx, "")
-		}
-	case codeNotFound, codeConflict: // the error is not about a missing key, so the request itself is wrong
-		o.err.Code = Invalid
-		return c.finishWithError(ctx, o)
-	default:
-		return c.finishWithError(ctx, o)
-	}
-	if isUntrusted(o.err.Cause) && c.tried == len(c.nodes) && len(c.inFlight) == 0 {
-		return c.finishWithError(ctx, o) // the last node is untrusted too, so retrying cannot help
-	}
-	if c.request.isWrite() && ctx.Err() != nil {
-		return nil, true, c.timeoutError(ctx)
-	}
-	return nil, false, nil
 }
 
 // isUntrusted reports whether err was caused by a certificate that failed verification.
@@ -243,19 +146,6 @@ func (c *callState) dropRejectedTokens(sent []string) {
 		c.session.replaceTokens(sent)
 	}
 }
-
-// finishWithError ends the call with the error of the failed attempt o. If a condition failed, the returned response
-// holds the current value of the key.
-func (c *callState) finishWithError(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	if !c.isFinalWriteFailure(o) {
-		return nil, true, c.unknownOutcomeError(ctx, "the retry was rejected: "+o.err.Reason)
-	}
-	return o.response, true, o.err
-}
-
-// isUnresponsive reports whether a failed attempt got no response from the node itself, although a proxy may have
-// responded.
-func (o *attemptOutcome) isUnresponsive() bool { return o.response == nil || o.response.Reason == "" }
 
 // timeoutError returns the error for a call whose context has ended.
 func (c *callState) timeoutError(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"time"
 )
 
 const (
@@ -19,19 +20,22 @@ const (
 // it in the variable that the last argument points to. Pass a *json.RawMessage to receive the value undecoded, or nil
 // to test only for existence.
 func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err error) {
-	a, err := s.get(ctx, key)
+	a, err := s.get(ctx, key, false)
 	if err != nil || !a.Exists || into == nil {
 		return err == nil && a.Exists, err
 	}
 	return true, decodeValue(key, a.Value, into)
 }
 
-// get reads a key and returns the node's response.
-func (s *Store) get(ctx context.Context, key string) (*nodeResponse, error) {
+// get reads a key and returns the node's response. With verify, the setting Default makes the read linearizable if it
+// can.
+func (s *Store) get(ctx context.Context, key string, verify bool) (*nodeResponse, error) {
 	if key == "" {
 		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}
 	}
-	return s.callWithFailover(ctx, newSingleKeyRequest(http.MethodGet, key))
+	r := newSingleKeyRequest(http.MethodGet, key)
+	r.verifies = verify
+	return s.callWithFailover(ctx, r)
 }
 
 // decodeValue decodes the JSON value of key, and stores it in the variable that the last argument points to. On failure
@@ -46,7 +50,7 @@ func decodeValue(key string, value json.RawMessage, into any) error {
 // GetEntry is like [Store.Get], but returns an [Entry], which also provides the key's expiry time and the ETag of its
 // value.
 func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists bool, err error) {
-	a, err := s.get(ctx, key)
+	a, err := s.get(ctx, key, false)
 	if err != nil || !a.Exists {
 		return Entry{}, false, err
 	}
@@ -62,6 +66,15 @@ func (s *Store) Put(ctx context.Context, key string, value any, options ...Optio
 // Delete deletes a key and reports whether it existed.
 func (s *Store) Delete(ctx context.Context, key string, options ...Option) (existed bool, err error) {
 	a, err := s.sendWrite(ctx, newSingleKeyWrite(newDeleteChange(key), options))
+	return err == nil && a.Exists, err
+}
+
+// Touch makes a key expire after ttl, rounded up to whole seconds, without changing its value. It reports whether the
+// key exists; a missing key stays missing. Touch needs a quorum, and all nodes must run release 0.6.0 or later.
+func (s *Store) Touch(ctx context.Context, key string, ttl time.Duration, options ...Option) (exists bool, err error) {
+	w := newSingleKeyWrite(newTouchChange(key, ttl), options)
+	w.asTransaction = true
+	a, err := s.sendWrite(ctx, w)
 	return err == nil && a.Exists, err
 }
 

@@ -16,7 +16,10 @@ import (
 	"time"
 )
 
-const tokenHeader = "X-Causal-Metadata"
+const (
+	tokenHeader  = "X-Causal-Metadata"
+	quorumHeader = "Sequitur-Quorum"
+)
 
 // request describes the HTTP request of a call, independently of the node that it is sent to.
 type request struct {
@@ -27,7 +30,9 @@ type request struct {
 	scope  string // a key or prefix that the request needs permission for
 	slot   int    // slot of the first key; -1 if there is no key
 
-	longPoll bool // it waits for a lease, and writes nothing
+	severalKeys bool // it is a transaction whose keys may be in different shards
+	longPoll    bool // it waits for a lease, and writes nothing
+	verifies    bool // it is a read that checks whether an earlier one was current
 
 	// The remaining fields apply to writes only.
 	condition     [2]string // name and value of a conditional header; empty if unconditional
@@ -35,12 +40,20 @@ type request struct {
 	requireQuorum bool      // send quorum=true
 	repeatable    bool      // applying the write twice is harmless
 	needsQuorum   bool      // the write needs a quorum even without an idempotency key
+	plainByOption bool      // the caller's options ask for a write that waits for no quorum
+	bulk          bool      // it is one of many, so it has an idempotency key only if the cluster can soon drop that
 	idSource      idempotencyKeySource
 	id            string // the idempotency key, if idSource is callerIdempotencyKey
+
+	// The call reports its outcome in these fields.
+	committed    *bool  // if not nil, receives whether a quorum committed the write
+	unresolvedID string // after an unknown outcome, the idempotency key with which a retry can resolve it
 }
 
 // isWrite reports whether the request may modify data.
-func (r *request) isWrite() bool { return r.method != http.MethodGet && !r.longPoll }
+func (r *request) isWrite() bool {
+	return r.method != http.MethodGet && !r.longPoll && !strings.HasPrefix(r.path, readPath)
+}
 
 // nodeResponse is the decoded response of a node.
 type nodeResponse struct {
@@ -55,7 +68,7 @@ type nodeResponse struct {
 	Entries []Entry
 	Reason  string `json:"error"`
 	Code    Code
-	Needs   string    // what the cluster lacks for the write: "quorum" or "release"
+	Needs   string    // what the cluster lacks for the request: needsQuorum or needsRelease
 	Key     listedKey // the key of the change that failed
 	Results []struct {
 		Existed bool
@@ -63,13 +76,20 @@ type nodeResponse struct {
 		Value   json.RawMessage
 		Expires time.Time
 	}
-	Committed bool   // a quorum committed the write
+	Committed bool   // a quorum committed the write, or confirmed the read
 	Ready     bool   // it is the caller's turn to acquire the lease
 	Ticket    string // the caller's place in the queue for the lease
 
 	status     int
 	retryAfter bool // the response has a Retry-After header
+	noQuorum   bool // the node served the read although it has no quorum, so the result may be far behind
 }
+
+// What a cluster can lack for a request.
+const (
+	needsQuorum  = "quorum"
+	needsRelease = "release"
+)
 
 // attemptOutcome is the result of sending a request to one node.
 type attemptOutcome struct {
@@ -79,6 +99,41 @@ type attemptOutcome struct {
 	sent     time.Time
 	response *nodeResponse // nil if no response arrived
 	err      *Error        // nil on success
+}
+
+// skippedNode returns the outcome for a node that cannot serve r.
+func skippedNode(n *node, r *request, needs, reason string) attemptOutcome {
+	return attemptOutcome{node: n, response: &nodeResponse{Reason: reason, Needs: needs}, err: &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: reason}}
+}
+
+// needs returns what the cluster lacked for a failed attempt, or "" if the response does not say.
+func (o *attemptOutcome) needs() string {
+	if o.response == nil {
+		return ""
+	}
+	return o.response.Needs
+}
+
+// isTransient reports whether another node, or a later attempt, might succeed where this one has failed.
+func (o *attemptOutcome) isTransient() bool {
+	return o.err.Code == Unavailable || o.err.Code == Unknown
+}
+
+// isUnresponsive reports whether a failed attempt got no response from the node itself, although a proxy may have
+// responded.
+func (o *attemptOutcome) isUnresponsive() bool { return o.response == nil || o.response.Reason == "" }
+
+// rejectsQuorumParameter reports whether the node runs a release that does not take quorum=true on such a request.
+func (o *attemptOutcome) rejectsQuorumParameter() bool {
+	return o.err != nil && o.err.Code == Invalid && o.response.status == http.StatusBadRequest && strings.Contains(o.err.Reason, "quorum")
+}
+
+// finalError returns the error of a failed attempt as the caller sees it.
+func (o *attemptOutcome) finalError() *Error {
+	if o.err.Code == codeNotFound || o.err.Code == codeConflict { // it is not about a missing key, so the request is wrong
+		o.err.Code = Invalid
+	}
+	return o.err
 }
 
 // Error codes that the client handles itself and does not return to callers.
@@ -107,63 +162,6 @@ func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, t
 	return s.http.Do(r)
 }
 
-// attemptAtNode sends the request r to the node n once, and returns the outcome.
-func (s *Store) attemptAtNode(ctx context.Context, n *node, r *request, tokens []string, attempt writeAttempt) attemptOutcome {
-	if !r.isWrite() {
-		// If the causal tokens are too long for a header, have the node merge them by repeating this read with batches
-		// of them. Reusing the read involves no other shard and needs no additional permission.
-		merged, failed := s.mergeTokensAtNode(ctx, n, r, tokens, maxHeaderTokenBytes)
-		if failed != nil {
-			return *failed
-		}
-		return s.roundTrip(ctx, n, r, r.path, merged)
-	}
-	if countTokensWithinByteLimit(tokens, maxHeaderTokenBytes) < len(tokens) {
-		r, tokens = r.withTokensInBody(tokens), nil
-	}
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	if !s.nodes.isProbedAndResponsive(n) { // learn the node's clock and release first; the write reuses the connection
-		if _, err := s.fetchStatus(ctx, n, nodesPath); err != nil {
-			return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
-		}
-	}
-	window, oldRelease := s.nodes.idempotencyWindowOf(n)
-	if reason := attempt.adaptToNode(r, window, oldRelease); reason != "" {
-		return attemptOutcome{node: n, response: &nodeResponse{Reason: reason}, err: &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: reason}}
-	}
-	if err := ctx.Err(); err != nil {
-		return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
-	}
-	var query []string
-	if r.replicas != "" {
-		query = append(query, "w="+r.replicas)
-	} else if attempt.singleReplica {
-		query = append(query, "w=1")
-	}
-	// With w=local, a generated idempotency key does not imply a quorum.
-	if r.requireQuorum || r.replicas == localReplicas && attempt.id != "" && !attempt.singleReplica {
-		query = append(query, "quorum=true")
-	}
-	attempt.upload = s.uploads.allowance(ctx, len(r.body))
-	if until := s.nodes.writeDeadline(n, attempt.upload); until != "" {
-		query = append(query, "until="+until)
-	}
-	headers := make([][2]string, 0, 2)
-	if r.condition[0] != "" {
-		headers = append(headers, r.condition)
-	}
-	if attempt.id != "" {
-		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
-	}
-	defer time.AfterFunc(healthCheckAfter+attempt.upload, func() { s.monitorHealth(ctx, n, abort) }).Stop() // a check would queue behind the body
-	begin := time.Now()
-	o := s.roundTrip(ctx, n, r, strings.TrimSuffix(r.path+"?"+strings.Join(query, "&"), "?"), tokens, headers...)
-	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
-	o.writeAttempt = attempt
-	return o
-}
-
 // roundTrip sends a request to n and decodes the response.
 func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string, tokens []string, headers ...[2]string) attemptOutcome {
 	var dialing atomic.Bool // while it is set, no byte of the request has been sent
@@ -186,7 +184,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		return attemptOutcome{node: n, sent: begin, err: failure}
 	}
 	s.nodes.markResponsive(n, response.Header)
-	resp := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != ""}
+	resp := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != "", noQuorum: response.Header.Get(quorumHeader) == "none"}
 	if parseErr := json.Unmarshal(text, resp); parseErr != nil && resp.status < http.StatusBadRequest {
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}

@@ -2,9 +2,7 @@ package client
 
 import (
 	"context"
-	"crypto/rand"
 	"net/http"
-	"strings"
 	"time"
 )
 
@@ -36,15 +34,6 @@ const (
 	noIdempotencyKey
 )
 
-// writeAttempt holds the parameters of one attempt to send a write to a node, such as its idempotency key.
-type writeAttempt struct {
-	id            string        // the idempotency key; "" if none
-	requireID     bool          // skip nodes that would ignore the idempotency key
-	singleReplica bool          // one replica applies the write despite its idempotency key: w=1 or w=local
-	window        time.Duration // how long the idempotency key is kept; set by adaptToNode
-	upload        time.Duration // the time allowed for sending the body, in addition to maxWriteDelay
-}
-
 // retryState tracks the attempts of one write.
 type retryState struct {
 	id            string    // the idempotency key of the next attempt; "" if none
@@ -56,56 +45,19 @@ type retryState struct {
 	missedQuorum  bool      // the current round has found no quorum
 }
 
-// newRetryState returns the retry state for the first attempt of r. It generates a random idempotency key if r should
-// have one.
-func (s *Store) newRetryState(r *request) retryState {
-	if r.isWrite() && r.idSource == randomIdempotencyKey && (r.isUnsupportedByOldNodes() || !s.nodes.hasMixedVersions()) {
-		return retryState{id: generatedKeyPrefix + rand.Text()}
+// generatesKey reports whether the client generates an idempotency key for the write.
+func (c *writeCall) generatesKey() bool {
+	switch r := c.request; {
+	case r.idSource != randomIdempotencyKey:
+		return false
+	case c.consistency == Available && c.quorum == quorumIgnored && r.method == http.MethodPost:
+		return false // the key would make it a command
 	}
-	return retryState{id: r.id}
-}
-
-// isUnsupportedByOldNodes reports whether r is a kind of request that releases before 0.4.0 do not support.
-func (r *request) isUnsupportedByOldNodes() bool {
-	return r.method == http.MethodPost || r.requireQuorum
-}
-
-// nextAttempt returns the parameters for the next attempt of a write. An unconditional Put or Delete asks for the
-// acknowledgment of a single replica (w=1) or region (w=local), and so needs no quorum, as long as no earlier attempt
-// has had an unknown outcome. A quorum is always required if the caller supplied the idempotency key, because even the
-// first attempt may then repeat an earlier call.
-func (c *callState) nextAttempt() writeAttempt {
-	r := c.request
-	return writeAttempt{
-		id: c.id, requireID: r.idSource == callerIdempotencyKey || c.maybeApplied && !r.repeatable,
-		singleReplica: !r.isUnsupportedByOldNodes() && !r.needsQuorum && (r.replicas == "" || r.replicas == localReplicas) &&
-			r.idSource == randomIdempotencyKey && !c.maybeApplied,
-	}
-}
-
-// adaptToNode adjusts the attempt to what its node supports. window is how long the node keeps idempotency keys, and
-// oldRelease is true if the node predates 0.4.0. It returns the reason why the node must be skipped, or "" if the node
-// can be used.
-func (a *writeAttempt) adaptToNode(r *request, window time.Duration, oldRelease bool) string {
-	switch {
-	case oldRelease && (a.requireID || r.isUnsupportedByOldNodes()):
-		return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
-	case window == 0 && a.requireID:
-		return "the node reports no idempotency window; check that /sequitur/nodes is reachable"
-	case window == 0 || a.id == "":
-		*a = writeAttempt{}
-	case a.singleReplica:
-		a.window = min(window, singleReplicaWindow)
-	case strings.HasPrefix(a.id, generatedKeyPrefix):
-		a.window = min(window, generatedKeyWindow)
-	default:
-		a.window = window
-	}
-	return ""
+	return c.isUnsupportedByOldNodes() || !c.store.nodes.hasMixedVersions()
 }
 
 // recordUnknownOutcome records an attempt with an unknown outcome and reports whether the write may be retried.
-func (c *callState) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
+func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
 	wait := time.Second     // a write that the node has forwarded is applied within a second, or never
 	if o.isUnresponsive() { // the request may still be in transit
 		wait += max(0, maxWriteDelay+o.upload-time.Since(o.sent))
@@ -127,30 +79,42 @@ func (c *callState) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 
 // waitForEarlierAttempts waits until every earlier attempt of this write has either been applied or expired, so that a
 // delayed attempt cannot overwrite a later write.
-func (c *callState) waitForEarlierAttempts(ctx context.Context) {
+func (c *writeCall) waitForEarlierAttempts(ctx context.Context) {
 	sleepContext(ctx, time.Until(c.settledAt))
 }
 
-// prepareRetryWithoutIdempotencyKey handles a write that a node rejected only because it could not honor the
-// idempotency key. If it is safe, it drops the key and returns true, and the caller resends the write to the same node.
-func (c *callState) prepareRetryWithoutIdempotencyKey(ctx context.Context, o *attemptOutcome) bool {
-	if o.id == "" || o.response == nil || o.err.Code != Unavailable {
-		return false
-	}
-	r, needs := c.request, o.response.Needs
-	if needs == "release" {
-		c.store.nodes.recordMixedVersions()
-	}
-	if needs == "quorum" && c.maybeApplied {
+// prepareSimplerRetry handles a write that a node rejected only because it could not make it a command, if no other
+// node needs to be asked. If it is safe, it makes the write plain and returns true, and the caller resends the write to
+// the same node.
+func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) bool {
+	needs := o.needs()
+	if needs == needsQuorum && o.id != "" && c.maybeApplied {
 		if c.missedQuorum = true; c.noQuorumSince.IsZero() {
 			c.noQuorumSince = time.Now()
 		}
 	}
-	return (needs == "quorum" && !r.needsQuorum || needs == "release" && !r.isUnsupportedByOldNodes()) && c.tryDropIdempotencyKey(ctx)
+	switch {
+	case o.sendQuorum && c.prefersCommand() && (needs == needsRelease || o.rejectsQuorumParameter()):
+		c.oldCluster = true
+		return true
+	case o.id == "" || o.err.Code != Unavailable:
+		return false
+	case needs == needsRelease:
+		c.store.nodes.recordMixedVersions()
+		return !c.isUnsupportedByOldNodes() && c.tryDropIdempotencyKey(ctx)
+	case needs != needsQuorum || c.quorum == quorumRequired || c.prefersCommand() || c.fellBack:
+		return false
+	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
+		return true // the response has shown that the shard spans regions
+	case c.tryDropIdempotencyKey(ctx):
+		c.fellBack = true
+		return true
+	}
+	return false
 }
 
 // tryDropIdempotencyKey drops the idempotency key if that is safe, and reports whether it did.
-func (c *callState) tryDropIdempotencyKey(ctx context.Context) bool {
+func (c *writeCall) tryDropIdempotencyKey(ctx context.Context) bool {
 	if c.request.idSource == callerIdempotencyKey || c.maybeApplied && !c.request.repeatable {
 		return false
 	}
@@ -169,7 +133,7 @@ func (o *retryState) resetNoQuorumTimer() {
 }
 
 // giveUpReason returns why a write that may have been applied cannot be retried any longer, or "" if it can.
-func (c *callState) giveUpReason(ctx context.Context) string {
+func (c *writeCall) giveUpReason(ctx context.Context) string {
 	switch {
 	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
 		return "stopped retrying because the idempotency key may have expired"
@@ -181,7 +145,7 @@ func (c *callState) giveUpReason(ctx context.Context) string {
 
 // isFinalWriteFailure reports whether the failed attempt o determines the result of the whole write. If an earlier
 // attempt could have been applied, most failures leave the result unknown.
-func (c *callState) isFinalWriteFailure(o *attemptOutcome) bool {
+func (c *writeCall) isFinalWriteFailure(o *attemptOutcome) bool {
 	if !c.maybeApplied || o.err.Code == TookEffect {
 		return true
 	}
@@ -190,7 +154,7 @@ func (c *callState) isFinalWriteFailure(o *attemptOutcome) bool {
 
 // unknownOutcomeError returns the error of a write that may have been applied. It first waits until no earlier attempt
 // can still take effect.
-func (c *callState) unknownOutcomeError(ctx context.Context, reason string) error {
+func (c *writeCall) unknownOutcomeError(ctx context.Context, reason string) error {
 	c.waitForEarlierAttempts(ctx)
 	err := *c.lastErr
 	if reason != "" {

@@ -5,13 +5,29 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
+	"strconv"
+	"strings"
 	"time"
 )
 
 const listPath = "/key-value-store-keys"
+
+// maxPageKeys is the maximum number of keys on a page of a listing.
+const maxPageKeys = 1000
+
+// Range selects the keys of a listing. The zero Range selects all keys in byte order. End and Reverse need nodes of
+// release 0.6.0 or later.
+type Range struct {
+	Prefix  string // only keys that start with Prefix
+	After   string // if set, only keys greater than After
+	End     string // if set, only keys less than End
+	Limit   int    // if positive, only the first Limit keys
+	Reverse bool   // list the keys in descending order; After and End remain the lower and upper bounds
+}
 
 // Entry is a key with its value and expiry time.
 type Entry struct {
@@ -70,8 +86,13 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 // whole is therefore not causally consistent: it may contain a reply but not the post that it replies to. Use
 // [Store.Snapshot] for a consistent listing.
 func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error] {
+	return s.RangeKeys(ctx, Range{Prefix: prefix})
+}
+
+// RangeKeys is like [Store.Keys], but yields the keys that r selects.
+func (s *Store) RangeKeys(ctx context.Context, r Range) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		for a, err := range s.listPages(ctx, prefix, false) {
+		for a, err := range s.listPages(ctx, listing{Range: r}) {
 			if err != nil {
 				yield("", err)
 				return
@@ -87,8 +108,13 @@ func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error
 
 // Entries is like [Store.Keys], but also yields the values.
 func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
+	return s.RangeEntries(ctx, Range{Prefix: prefix})
+}
+
+// RangeEntries is like [Store.RangeKeys], but also yields the values.
+func (s *Store) RangeEntries(ctx context.Context, r Range) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		for a, err := range s.listPages(ctx, prefix, true) {
+		for a, err := range s.listPages(ctx, listing{Range: r, values: true}) {
 			if err != nil {
 				yield(Entry{}, err)
 				return
@@ -111,7 +137,7 @@ type Page struct {
 // Pages is like [Store.Entries], but yields whole pages. Each is causally consistent unless it is torn.
 func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
-		for a, err := range s.listPages(ctx, prefix, true) {
+		for a, err := range s.listPages(ctx, listing{Range: Range{Prefix: prefix}, values: true}) {
 			if err != nil {
 				yield(Page{}, err)
 				return
@@ -127,7 +153,7 @@ func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error]
 // snapshot: it contains no value without the writes that the value depends on. If the cluster cannot produce a
 // snapshot in time, Snapshot fails with [Unavailable].
 func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
-	for a, err := range s.listPages(ctx, prefix, true) {
+	for a, err := range s.listPages(ctx, listing{Range: Range{Prefix: prefix}, values: true}) {
 		if err != nil {
 			return nil, err
 		}
@@ -144,20 +170,53 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 	return nil, &Error{Code: Unavailable, Reason: "no node returned a consistent snapshot in time" + w.lastFailure, Cause: ctx.Err()}
 }
 
-// listPages returns an iterator that requests the keys with the given prefix one page at a time, and yields each
-// response. If values is true, the pages include the values.
-func (s *Store) listPages(ctx context.Context, prefix string, values bool) iter.Seq2[*nodeResponse, error] {
-	query := url.Values{"prefix": {prefix}}
-	if values {
-		query.Set("values", "true")
+// listing describes the requests for the pages of a range.
+type listing struct {
+	Range
+	values   bool // the pages include the values
+	verifies bool // the setting Default makes the pages linearizable if it can
+}
+
+// firstQuery returns the query for the first page, without its limit.
+func (l *listing) firstQuery() url.Values {
+	query := url.Values{"prefix": {l.Prefix}}
+	for name, value := range map[string]string{"after": l.After, "end": l.End} {
+		if value != "" {
+			query.Set(name, value)
+		}
 	}
+	for name, on := range map[string]bool{"values": l.values, "reverse": l.Reverse} {
+		if on {
+			query.Set(name, "true")
+		}
+	}
+	return query
+}
+
+// listPages returns an iterator that requests one page at a time, and yields each response.
+func (s *Store) listPages(ctx context.Context, l listing) iter.Seq2[*nodeResponse, error] {
 	return func(yield func(*nodeResponse, error) bool) {
-		for path := listPath + "?" + query.Encode(); path != ""; {
-			a, err := s.callWithFailover(ctx, &request{method: http.MethodGet, path: path, scope: prefix, slot: -1})
-			if !yield(a, err) || err != nil {
+		if l.Limit < 0 {
+			yield(nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the limit of a listing must not be negative, got %d", l.Limit)})
+			return
+		}
+		for query, left := l.firstQuery(), l.Limit; l.Limit == 0 || left > 0; {
+			if l.Limit > 0 {
+				query.Set("limit", strconv.Itoa(min(left, maxPageKeys)))
+			}
+			a, err := s.callWithFailover(ctx, &request{method: http.MethodGet, path: listPath + "?" + query.Encode(), scope: l.Prefix, slot: -1, verifies: l.verifies})
+			if err == nil {
+				left -= len(a.Keys) + len(a.Entries)
+			}
+			if !yield(a, err) || err != nil || a.Next == "" {
 				return
 			}
-			path = a.Next
+			_, next, _ := strings.Cut(a.Next, "?")
+			if query, err = url.ParseQuery(next); err != nil {
+				yield(nil, &Error{Code: Invalid, Reason: "the link to the next page is malformed: " + err.Error(), Cause: err})
+				return
+			}
+			query.Del("quorum") // each call decides that for itself
 		}
 	}
 }

@@ -18,6 +18,7 @@ const (
 	discoveryRetryInterval = time.Second      // between discoveries after a failure
 	discoveryTimeout       = 2 * time.Second  // for the status request to one node
 	failurePenalty         = 2 * time.Second  // how long other nodes are preferred after a failure
+	noQuorumPenalty        = 5 * time.Second  // how long other nodes are preferred after a node had no quorum
 	maxWriteDelay          = 2 * time.Second  // a write that is in transit for longer must not be applied
 )
 
@@ -33,19 +34,28 @@ type node struct {
 	latency      time.Duration // measured in the last discovery; 0 if unknown
 	avoidUntil   time.Time     // other nodes are preferred until then
 	unresponsive bool          // its last response did not arrive; it is tried last until one does
+	unreachable  bool          // moreover, that request failed, and was not merely slow
 	clockOffset  time.Duration // how far its clock is ahead at least, from the Date header (whole seconds)
 	clockKnown   bool          // clockOffset is set
-	windowKnown  bool          // it has responded to a status request, so window and oldRelease are set
-	window       time.Duration // how long it keeps idempotency keys; 0 if it did not report that
-	oldRelease   bool          // it predates 0.4.0: its status does not mention idempotency keys
-	rank         uint32        // a random tie-breaker that spreads clients over equally near nodes
+	probed       bool          // it has responded to a status request, so features is set
+	features     nodeFeatures
+	rank         uint32 // a random tie-breaker that spreads clients over equally near nodes
+
+	noQuorumUntil map[string]time.Time // by shard, or "" for an unknown one: it is assumed to have no quorum until then
 
 	healthCheck atomic.Pointer[healthCheck] // the check in flight, or nil; nodeSet.mu does not guard it
 }
 
-// nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, is in
-// the client's region, holds a replica of the key, is in the client's zone, and has a low latency, in that order. All
-// calls on a key prefer the same node, so that node already has the client's writes.
+// nodeFeatures is what the status of a node says about its release.
+type nodeFeatures struct {
+	window     time.Duration // how long it keeps idempotency keys; 0 if it did not report that
+	oldRelease bool          // it predates 0.4.0: its status does not mention idempotency keys
+	hasStreams bool          // it drops the idempotency record of a call when the next call of the keyStream arrives
+}
+
+// nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, has a
+// quorum if the call wants one, is in the client's region, holds a replica of the key, is in the client's zone, and has
+// a low latency, in that order. All calls on a key prefer the same node, so that node already has the client's writes.
 type nodeSet struct {
 	here          location // of the client
 	mu            sync.Mutex
@@ -54,9 +64,11 @@ type nodeSet struct {
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
 	avgLatency    time.Duration       // moving average of the response time
 	lastDiscovery time.Time
-	discovering   bool
-	mixedUntil    time.Time // until then, some member is assumed to predate 0.4.0
-	configErr     string    // why the configured nodes are unusable; "" if they are usable
+	discovering   chan struct{} // closed when the running discovery ends; nil if there is none
+	lastFailure   time.Time
+	multiRegion   map[string]bool // by shard, whether its replicas span regions; for "", whether all shards do
+	mixedUntil    time.Time       // until then, some member is assumed to predate 0.4.0
+	configErr     string          // why the configured nodes are unusable; "" if they are usable
 }
 
 // addConfiguredNode adds a node that is listed in the Config.
@@ -65,14 +77,11 @@ func (s *nodeSet) addConfiguredNode(baseURL string) {
 }
 
 // nodesByPreference returns the nodes in the order in which to try them for a key in the given hash slot. slot is -1
-// for a request without a key.
-func (s *nodeSet) nodesByPreference(slot int) []*node {
+// for a request without a key. With seekQuorum, nodes that recently had no quorum count as failed.
+func (s *nodeSet) nodesByPreference(slot int, seekQuorum bool) []*node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, owner, nearest := time.Now(), "", time.Duration(-1)
-	if slot >= 0 {
-		owner = s.shards[slot]
-	}
+	now, owner, nearest := time.Now(), s.ownerOf(slot), time.Duration(-1)
 	for _, n := range s.all {
 		if n.latency > 0 && (nearest < 0 || n.latency < nearest) {
 			nearest = n.latency
@@ -82,7 +91,7 @@ func (s *nodeSet) nodesByPreference(slot int) []*node {
 		if n.unresponsive {
 			c += 32
 		}
-		if n.avoidUntil.After(now) {
+		if n.avoidUntil.After(now) || seekQuorum && n.lacksQuorum(owner, now) {
 			c += 16
 		}
 		remote := s.here.Region != "" && n.location.Region != s.here.Region
@@ -103,6 +112,14 @@ func (s *nodeSet) nodesByPreference(slot int) []*node {
 	ordered := slices.Clone(s.all)
 	slices.SortFunc(ordered, func(a, b *node) int { return cmp.Or(cmp.Compare(cost(a), cost(b)), cmp.Compare(a.rank, b.rank)) })
 	return ordered
+}
+
+// ownerOf returns the shard of a slot, or "" if that is unknown or slot is -1. The caller must hold s.mu.
+func (s *nodeSet) ownerOf(slot int) string {
+	if slot < 0 {
+		return ""
+	}
+	return s.shards[slot]
 }
 
 // recordSlotOwnerAndLatency records which shard (owner) holds the given hash slot, and adds the response time to the
@@ -133,7 +150,7 @@ func (s *nodeSet) markResponsive(n *node, header http.Header) {
 	date, err := http.ParseTime(header.Get("Date"))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n.unresponsive = false; err == nil {
+	if n.unresponsive, n.unreachable = false, false; err == nil {
 		n.clockOffset, n.clockKnown = time.Until(date), true
 	}
 }
@@ -143,7 +160,16 @@ func (s *nodeSet) markResponsive(n *node, header http.Header) {
 func (s *nodeSet) recordFailure(n *node, unresponsive bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.avoidUntil, n.unresponsive = time.Now().Add(failurePenalty), unresponsive
+	s.lastFailure = time.Now()
+	n.avoidUntil, n.unresponsive = s.lastFailure.Add(failurePenalty), unresponsive
+}
+
+// recordUnreachable records that n refused or broke a connection, or failed a health check.
+func (s *nodeSet) recordUnreachable(n *node) {
+	s.recordFailure(n, true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.unreachable = true
 }
 
 // hedgeDelay returns how long a read waits for its first node before it also tries another.
@@ -157,21 +183,21 @@ func (s *nodeSet) hedgeDelay() time.Duration {
 func (s *nodeSet) isProbedAndResponsive(n *node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return n.windowKnown && !n.unresponsive
+	return n.probed && !n.unresponsive
 }
 
-// recordIdempotencyWindow records how long n keeps idempotency keys, and whether it predates 0.4.0.
-func (s *nodeSet) recordIdempotencyWindow(n *node, window time.Duration, oldRelease bool) {
+// recordFeatures records what the status of n says about its release.
+func (s *nodeSet) recordFeatures(n *node, features nodeFeatures) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.windowKnown, n.window, n.oldRelease = true, max(window, 0), oldRelease
+	n.probed, n.features = true, features
 }
 
-// idempotencyWindowOf returns how long n keeps idempotency keys, and whether it predates 0.4.0.
-func (s *nodeSet) idempotencyWindowOf(n *node) (window time.Duration, oldRelease bool) {
+// featuresOf returns what the status of n has said about its release.
+func (s *nodeSet) featuresOf(n *node) nodeFeatures {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return n.window, n.oldRelease
+	return n.features
 }
 
 // recordMixedVersions records that a node rejected an idempotency key because another member runs an older release.
@@ -186,7 +212,7 @@ func (s *nodeSet) recordMixedVersions() {
 func (s *nodeSet) hasMixedVersions() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Now().Before(s.mixedUntil) || slices.ContainsFunc(s.all, func(n *node) bool { return n.oldRelease && !n.unresponsive })
+	return time.Now().Before(s.mixedUntil) || slices.ContainsFunc(s.all, func(n *node) bool { return n.features.oldRelease && !n.unresponsive })
 }
 
 // recordLatency records the duration of a status request to n.
@@ -195,7 +221,7 @@ func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 	defer s.mu.Unlock()
 	n.latency = max(took, 1)
 	if !responded {
-		n.latency, n.unresponsive = 0, true
+		n.latency, n.unresponsive, n.unreachable = 0, true, true
 	}
 }
 
@@ -215,14 +241,15 @@ func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus
 			s.all = append(s.all, n)
 		}
 	}
-	s.lastDiscovery, s.discovering = time.Now(), false
+	s.endDiscovery()
 }
 
 // setConfigError makes every later call fail with the given reason.
 func (s *nodeSet) setConfigError(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.configErr, s.lastDiscovery, s.discovering = reason, time.Now(), false
+	s.configErr = reason
+	s.endDiscovery()
 }
 
 // configError returns why the configured nodes are unusable, or "" if they are usable.
@@ -238,9 +265,24 @@ func (s *nodeSet) tryStartDiscovery() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	since := time.Since(s.lastDiscovery)
-	if s.discovering || since < discoveryRetryInterval || since < discoveryInterval && !slices.ContainsFunc(s.all, func(n *node) bool { return n.avoidUntil.After(s.lastDiscovery) }) {
+	failing := s.lastFailure.Add(failurePenalty).After(s.lastDiscovery)
+	if s.discovering != nil || since < discoveryRetryInterval || since < discoveryInterval && !failing {
 		return false
 	}
-	s.discovering = true
+	s.discovering = make(chan struct{})
 	return true
+}
+
+// endDiscovery marks the running discovery as complete. The caller must hold s.mu.
+func (s *nodeSet) endDiscovery() {
+	close(s.discovering)
+	s.lastDiscovery, s.discovering = time.Now(), nil
+}
+
+// runningDiscovery returns a channel that is closed when the running discovery ends, or nil if there is none. It also
+// returns when the previous one ended.
+func (s *nodeSet) runningDiscovery() (done <-chan struct{}, previous time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.discovering, s.lastDiscovery
 }

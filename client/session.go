@@ -15,9 +15,10 @@ type session struct {
 
 	mu     sync.Mutex
 	tokens []string
-	calls  int    // in flight or queued
-	store  *Store // the Store of the latest call; nil before the first
-	scope  string // the key or prefix of the latest call
+	calls  int      // in flight or queued
+	store  *Store   // the Store of the latest call; nil before the first
+	scope  string   // the key or prefix of the latest call
+	leases []*Lease // acquired in this session; some may have ended
 }
 
 // sessionContextKey is the context key under which WithSession stores a session.
@@ -61,6 +62,23 @@ func (s *session) replaceTokens(superseded []string, tokens ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tokens = pruneRedundantTokens(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
+}
+
+// addLease records that the session has acquired l.
+func (s *session) addLease(l *Lease) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.leases = append(slices.DeleteFunc(s.leases, (*Lease).hasEnded), l)
+}
+
+// holdsLease reports whether a lease that the session has acquired is still held.
+func (s *session) holdsLease() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for len(s.leases) > 0 && s.leases[len(s.leases)-1].hasEnded() {
+		s.leases = slices.Delete(s.leases, len(s.leases)-1, len(s.leases))
+	}
+	return len(s.leases) > 0
 }
 
 // beginCall records that a call of the session has started, and returns the causal tokens to send with it.

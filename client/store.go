@@ -27,6 +27,13 @@ type Config struct {
 	// Zone and Region are the client's location, named as in the nodes' settings ZONE and REGION. The client prefers
 	// the nodes in its region, among those the replicas of a key, and among those the ones in its zone.
 	Zone, Region string
+
+	// Consistency is the setting of calls whose context has none from [WithConsistency]. If it is empty, it is [Default].
+	Consistency Consistency
+
+	// OnFallback, if set, is called when a write with the setting [Default] found no quorum, and was or may have been
+	// applied as a plain write. It receives the write's first key, and runs before the write returns.
+	OnFallback func(key string)
 }
 
 // Store is a client for one cluster. It is safe for concurrent use. It runs up to 256 calls at a time, and queues the
@@ -35,14 +42,17 @@ type Store struct {
 	http           http.Client
 	header         http.Header // sent with every request
 	timeout        time.Duration
+	consistency    Consistency
+	onFallback     func(key string)
+	streams        streamPool
 	defaultSession *session // used by calls whose context has no session
 	nodes          nodeSet
 	prefix         clusterTokenPrefix
 	inFlight       chan struct{} // holds an element for each call in flight
 
-	ctx       context.Context // canceled by Close
-	cancel    context.CancelFunc
-	discovery sync.WaitGroup
+	ctx        context.Context // canceled by Close
+	cancel     context.CancelFunc
+	background sync.WaitGroup // discoveries, and releases of abandoned leases
 
 	uploads uploadTimer
 }
@@ -52,7 +62,7 @@ type Store struct {
 func New(config Config) (*Store, error) {
 	s := &Store{
 		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
-		inFlight: make(chan struct{}, maxConcurrentCalls),
+		inFlight: make(chan struct{}, maxConcurrentCalls), consistency: cmp.Or(config.Consistency, Default), onFallback: config.OnFallback,
 		http: http.Client{
 			Transport:     config.Transport,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -62,7 +72,7 @@ func New(config Config) (*Store, error) {
 		protocols := new(http.Protocols)
 		protocols.SetHTTP1(true) // canceling a request closes its connection; HTTP/2 would keep using a dead one
 		s.http.Transport = &http.Transport{
-			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: batchConcurrency, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
+			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: maxConcurrentCalls, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
 		}
 	}
 	if secret := strings.TrimSpace(config.Secret); strings.ContainsFunc(secret, unicode.IsControl) {
@@ -72,6 +82,9 @@ func New(config Config) (*Store, error) {
 	}
 	if config.Patience < 0 {
 		return nil, fmt.Errorf("client: Config.Patience must not be negative, got %v", config.Patience)
+	}
+	if err := config.Consistency.validate(); err != nil {
+		return nil, fmt.Errorf("client: Config.Consistency: %w", err)
 	}
 	if len(config.Nodes) == 0 {
 		return nil, errors.New("client: Config.Nodes must list at least one node")
@@ -112,6 +125,6 @@ func parseNodeURL(text, scheme string) (string, error) {
 // Close closes idle connections and stops renewing leases. It does not interrupt calls in flight.
 func (s *Store) Close() {
 	s.cancel()
-	s.discovery.Wait()
+	s.background.Wait()
 	s.http.CloseIdleConnections()
 }

@@ -2,69 +2,38 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 )
-
-// maxQueryBytes is the maximum length of the query string of a read. It is 4 KiB less than a node's limit for the
-// request line and headers together, to leave room for the headers.
-const maxQueryBytes = 32 << 10
-
-// Read reads several keys from one consistent snapshot, which contains either all or none of the changes of any
-// [Store.Write]. Missing keys are omitted from the result.
-//
-// The keys are sent in the URL, where they may occupy at most 32 KiB; beyond that, Read fails with [Invalid]. Each
-// key needs 5 bytes plus its length, and a byte that is not an ASCII letter or digit may count as 3. A proxy may
-// impose a lower limit.
-func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, error) {
-	entries := make(map[string]Entry, len(keys))
-	if len(keys) == 0 {
-		return entries, nil
-	}
-	if slices.Contains(keys, "") {
-		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}
-	}
-	query := url.Values{"key": slices.Compact(slices.Sorted(slices.Values(keys)))}.Encode()
-	if len(query) > maxQueryBytes {
-		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys must fit in %d KiB of URL, got %d bytes; read fewer keys at once", maxQueryBytes>>10, len(query))}
-	}
-	a, err := s.callWithFailover(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, scope: keys[0], slot: -1})
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range a.Entries {
-		entries[entry.Key] = entry
-	}
-	return entries, nil
-}
 
 // Transact runs an optimistic read-modify-write transaction; it is [Store.Update] for several keys.
 //
 // It reads the keys from one snapshot and passes those that exist to decide. It then writes the parts that decide
 // returns, provided that none of the keys has changed since. Otherwise it reads the keys and calls decide again, so
 // decide must be safe to call repeatedly. If decide returns an error, Transact returns that error and writes nothing.
-// The limits of [Store.Read] and [Store.Write] apply: at most 128 keys, and at most 32 KiB of keys in the URL.
+// With the setting [Default], it first confirms with a linearizable read that decide has seen the current values. The
+// limit of [Store.Write] applies: at most 128 keys.
 //
 // The parts may also change other keys and place conditions on them. If such a condition or a bound fails, Transact
 // fails with [NotMet].
 func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {
-	for pause := time.Millisecond; ; pause = min(2*pause, minBackoff) {
-		read, err := s.Read(ctx, keys...)
-		if err != nil {
-			return nil, err
-		}
+	read, current, err := s.read(ctx, keys, false)
+	for pause := time.Millisecond; err == nil; pause = min(2*pause, minBackoff) {
 		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
 		for _, key := range keys {
-			entry, exists := read[key]
-			unchanged[key] = keyChange{key: key}.withOptions([]Option{conditionIfUnchanged(entry.Value, exists)})
+			unchanged[key] = checkIfUnchanged(key, read)
 		}
-		parts, err := decide(read)
-		if err != nil {
-			return nil, err
+		parts, refusal := decide(read)
+		if refusal != nil {
+			if current || !s.verifiesRefusals(ctx) {
+				return nil, refusal
+			}
+			read, current, err = s.read(ctx, keys, true)
+			if err == nil && !slices.ContainsFunc(keys, func(key string) bool { return checkIfUnchanged(key, read).condition != unchanged[key].condition }) {
+				return nil, refusal
+			}
+			continue
 		}
 		w := newWrite(parts)
 		for _, key := range keys {
@@ -72,15 +41,29 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		}
 		w.rejectCallerIdempotencyKey("Transact")
 		w.asTransaction = true
-		a, err := s.sendWrite(ctx, w)
-		if err == nil {
+		var a *nodeResponse
+		if a, err = s.sendWrite(ctx, w); err == nil {
 			return w.resultsByKey(a), nil
 		}
 		if key, failed := keyOfFailedCondition(err); !failed || !slices.Contains(keys, key) || !w.changeForKey(key).failedOnCondition(a) {
-			return nil, err
+			break
 		}
 		sleepContext(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever
+		read, current, err = s.read(ctx, keys, false)
 	}
+	return nil, err
+}
+
+// verifiesRefusals reports whether Update and Transact must confirm the values on which their callback has based an
+// error. Only a write would otherwise reveal that the values were stale.
+func (s *Store) verifiesRefusals(ctx context.Context) bool {
+	return s.consistencyOf(ctx) == Default && ctx.Err() == nil
+}
+
+// checkIfUnchanged returns a change that only requires key to be as it is in read.
+func checkIfUnchanged(key string, read map[string]Entry) keyChange {
+	entry, exists := read[key]
+	return keyChange{key: key}.withOptions([]Option{conditionIfUnchanged(entry.Value, exists)})
 }
 
 // failedOnCondition reports whether a rejected change failed because of its If-Match or If-None-Match condition, rather

@@ -14,16 +14,17 @@ import (
 //
 // change receives the current value, or nil if the key does not exist. It returns the new value, or nil to delete the
 // key. If another client writes the key first, change is called again with that client's value. If change returns an
-// error, Update returns that error and writes nothing.
+// error, Update returns that error and writes nothing. With the setting [Default], it first confirms with a
+// linearizable read that change has seen the current value.
 //
 // When clients keep conflicting on a key, the cluster queues them and reserves the key for each in turn for 50 ms, so
 // change should be fast.
 //
-// The options apply to the new value. Without [TTL] the new value does not expire, except that an unchanged value
-// keeps its expiry time.
+// The options apply to the new value. Without [TTL] or [KeepTTL] the new value does not expire, except that an
+// unchanged value keeps its expiry time.
 //
 // After an [Unknown] error, Get may return the old value even though the write was committed. To learn the committed
-// value, call Update again with a function that returns its input.
+// value, read with the setting [Strong].
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newSingleKeyWrite(newPutChange(key, nil), options)
 	if template.rejectCallerIdempotencyKey("Update"); template.changes[0].condition[0] != "" {
@@ -33,12 +34,18 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		return template.err
 	}
 	options = slices.Clip(options)
-	a, err := s.get(ctx, key)
-	for err == nil {
+	a, err := s.get(ctx, key, false)
+	for rejected := false; err == nil; { // a rejected write returns the committed value
 		old, when := a.Value, conditionIfUnchanged(a.Value, a.Exists)
 		value, changeErr := change(bytes.Clone(old))
 		if changeErr != nil {
-			return changeErr
+			if rejected || a.Committed || !s.verifiesRefusals(ctx) {
+				return changeErr
+			}
+			if a, err = s.get(ctx, key, true); err == nil && bytes.Equal(a.Value, old) {
+				return changeErr
+			}
+			continue
 		}
 		next, readOnly := newPutChange(key, value), false
 		switch raw, isRaw := value.(json.RawMessage); {
@@ -55,7 +62,7 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		if failed, _ := keyOfFailedCondition(err); failed != key || !w.changes[0].failedOnCondition(a) {
 			return err
 		}
-		if err = nil; readOnly && bytes.Equal(a.Value, old) {
+		if err, rejected = nil, true; readOnly && bytes.Equal(a.Value, old) {
 			break
 		}
 	}

@@ -34,7 +34,7 @@ type Result struct {
 //
 // If a condition or a bound fails, Write fails with [NotMet], and the error's Key identifies the change. A
 // transaction with a condition, a counter or a set needs a quorum in the shard of every key. Other transactions
-// proceed without a quorum if there is none, unless they have the option [RequireQuorum].
+// proceed without a quorum if there is none, unless they have the option [RequireQuorum] or the setting [Strong].
 func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, error) {
 	w := newWrite(parts)
 	w.asTransaction = true
@@ -74,6 +74,9 @@ type writeBuilder struct {
 	replicas      string // the query parameter w; "" if unset
 	requireQuorum bool
 	repeatable    bool
+	bulk          bool   // it is part of PutAll
+	committed     *bool  // set by the option Committed
+	unresolvedID  string // set by sendWrite; see request
 	idSource      idempotencyKeySource
 	id            string // the idempotency key, if idSource is callerIdempotencyKey
 	err           *Error // set if the write is invalid
@@ -139,11 +142,15 @@ func (s *Store) sendWrite(ctx context.Context, w *writeBuilder) (*nodeResponse, 
 	if w.idSource == callerIdempotencyKey && !isValidIdempotencyKey(w.id) {
 		w.markInvalid("", fmt.Sprintf("the idempotency key must have 1 to 255 printable ASCII characters and not start or end with a space or quote, got %.100q (%d bytes)", w.id, len(w.id)))
 	}
+	if w.committed != nil {
+		*w.committed = false
+	}
 	if w.err != nil {
 		return nil, w.err
 	}
 	r := w.buildRequest()
 	resp, err := s.callWithFailover(ctx, r)
+	w.unresolvedID = r.unresolvedID
 	if key, failed := keyOfFailedCondition(err); failed {
 		if c := w.changeForKey(key); c != nil && c.lease != nil && (!resp.Exists || etagOf(resp.Value) != etagOf(c.lease.value)) {
 			c.lease.cancel(ErrLeaseLost)
@@ -179,9 +186,12 @@ func (w *writeBuilder) buildRequest() *request {
 	first := &w.changes[0]
 	r := newSingleKeyRequest(http.MethodPost, first.key)
 	r.replicas, r.repeatable, r.idSource, r.id = w.replicas, w.repeatable, w.idSource, w.id
-	r.requireQuorum = w.requireQuorum
-	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.isConditional() || len(w.changes) > 1 && !c.isPutOrDelete() })
-	if w.asTransaction || len(w.changes) > 1 || first.lease != nil || first.condition[0] == ifValue {
+	r.requireQuorum, r.bulk, r.committed, r.severalKeys = w.requireQuorum, w.bulk, w.committed, len(w.changes) > 1
+	r.plainByOption = w.replicas == localReplicas || w.idSource == noIdempotencyKey && first.isUpdate()
+	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool {
+		return c.isConditional() || c.dependsOnExpiry() || len(w.changes) > 1 && !c.isPutOrDelete()
+	})
+	if w.asTransaction || len(w.changes) > 1 || first.lease != nil || first.condition[0] == ifValue || first.KeepTTL { // a PUT of 0.5.0 ignores keep-ttl
 		changes := make([]transactionChange, len(w.changes))
 		for i := range changes {
 			changes[i] = w.changes[i].toTransactionChange()

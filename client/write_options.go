@@ -8,7 +8,7 @@ import (
 
 // Option configures a write. The zero Option has no effect.
 //
-// [TTL], [SlidingTTL], [AtLeast], [AtMost] and conditions such as [IfAbsent] and [IfMatch] apply to one key.
+// [TTL], [SlidingTTL], [KeepTTL], [AtLeast], [AtMost] and conditions such as [IfAbsent] and [IfMatch] apply to one key.
 // All other options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and
 // the second kind to Write itself. A key has at most one condition: if its options have several, only the last applies.
 type Option struct {
@@ -36,6 +36,10 @@ func TTL(after time.Duration) Option { return ttlOption(after, false) }
 
 // SlidingTTL is like [TTL] for a counter or set, but each successful change with this option restarts the time to live.
 func SlidingTTL(after time.Duration) Option { return ttlOption(after, true) }
+
+// KeepTTL makes a Put or an Update keep the expiry time of the key. If the write also has the option [TTL], that applies
+// only if the key has no expiry time. The write needs a quorum, and all nodes must run release 0.6.0 or later.
+func KeepTTL() Option { return Option{applyKey: func(c *keyChange) { c.KeepTTL = true }} }
 
 func ttlOption(after time.Duration, refresh bool) Option {
 	seconds := json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10))
@@ -100,6 +104,12 @@ func writeConcernOption(replicas string) Option {
 // Nodes of release 0.4.0 do not support this option, and reject the write as [Invalid].
 func RequireQuorum() Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.requireQuorum = true }}
+}
+
+// Committed stores in the variable that the argument points to whether a quorum has committed the write. That is false
+// after a plain write, and after every error except [TookEffect]. See [Consistency].
+func Committed(result *bool) Option {
+	return Option{applyWrite: func(w *writeBuilder) { w.committed = result }}
 }
 
 // Repeatable declares that it is safe to apply the write twice, even some time apart, for example because the key has

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
 
 // Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],
-// [Remove] or [Check], or an [Option] for the whole write.
+// [Remove], [Touch] or [Check], or an [Option] for the whole write.
 type Part interface{ addToWrite(*writeBuilder) }
 
 // Put returns a [Part] that sets a key to the JSON encoding of value.
@@ -39,6 +40,11 @@ func Remove(key string, element any, options ...Option) Part {
 	return newSetRemoveChange(key, element).withOptions(options)
 }
 
+// Touch returns a [Part] that restarts the time to live of a key, like [Store.Touch].
+func Touch(key string, ttl time.Duration, options ...Option) Part {
+	return newTouchChange(key, ttl).withOptions(options)
+}
+
 // Check returns a [Part] that requires a key to meet a condition, such as [IfExists], without changing the key.
 func Check(key string, condition Option) Part {
 	return keyChange{key: key}.withOptions([]Option{condition})
@@ -57,6 +63,8 @@ type keyChange struct {
 	Holder  json.RawMessage   `json:"lease,omitempty"`
 	TTL     json.Number       `json:"ttl,omitempty"`
 	Refresh bool              `json:"refresh,omitempty"`
+	Touch   bool              `json:"touch,omitempty"`
+	KeepTTL bool              `json:"keep-ttl,omitempty"`
 
 	key       string
 	condition [2]string // name and value of a conditional header; empty if unconditional
@@ -71,6 +79,10 @@ func newPutChange(key string, value any) keyChange {
 }
 
 func newDeleteChange(key string) keyChange { return keyChange{key: key, Delete: true} }
+
+func newTouchChange(key string, ttl time.Duration) keyChange {
+	return keyChange{key: key, Touch: true}.withOptions([]Option{TTL(ttl)})
+}
 
 func newSetInsertChange(key string, element any) keyChange {
 	c := keyChange{key: key}
@@ -152,8 +164,11 @@ func (c *keyChange) isPutOrDelete() bool { return c.Value != nil || c.Delete }
 
 // modifiesKey reports whether the change modifies its key, as opposed to only checking it.
 func (c *keyChange) modifiesKey() bool {
-	return c.isPutOrDelete() || c.isUpdate() || c.Holder != nil
+	return c.isPutOrDelete() || c.isUpdate() || c.Holder != nil || c.Touch
 }
+
+// dependsOnExpiry reports whether the change keeps the value or the expiry time of its key, and replaces the other.
+func (c *keyChange) dependsOnExpiry() bool { return c.Touch || c.KeepTTL }
 
 // isConditional reports whether the change depends on the current value of its key.
 func (c *keyChange) isConditional() bool {
@@ -171,6 +186,8 @@ func (c *keyChange) invalidReason() string {
 		return "AtLeast and AtMost apply only to Add"
 	case c.Refresh && !c.isUpdate():
 		return "SlidingTTL applies only to Add, Insert and Remove"
+	case c.KeepTTL && !c.isPutOrDelete():
+		return "KeepTTL applies only to Put and Update; counters and sets keep their expiry time anyway"
 	case !c.modifiesKey() && !c.isConditional():
 		return "Check requires a condition, such as IfExists"
 	}
@@ -184,7 +201,7 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 		w.markInvalid(c.key, c.invalidReason())
 	}
 	if c.Delete {
-		c.TTL = "" // a deletion has no TTL, but Update passes the same options to puts and deletions
+		c.TTL, c.KeepTTL = "", false // a deletion has no TTL, but Update passes the same options to puts and deletions
 	}
 	other := w.changeForKey(c.key)
 	switch {
@@ -222,12 +239,17 @@ type transactionChange struct {
 	IfLease     int64           `json:"if-lease,omitempty"`
 }
 
+// encodeKey returns the form that a key has in a JSON body: a string, or an object if it is not valid UTF-8.
+func encodeKey(key string) any {
+	if utf8.ValidString(key) {
+		return key
+	}
+	return map[string]string{"url": url.PathEscape(key)}
+}
+
 // toTransactionChange returns the JSON form that the change has within a transaction.
 func (c *keyChange) toTransactionChange() transactionChange {
-	l := transactionChange{Key: c.key, keyChange: c}
-	if !utf8.ValidString(c.key) {
-		l.Key = map[string]string{"url": url.PathEscape(c.key)}
-	}
+	l := transactionChange{Key: encodeKey(c.key), keyChange: c}
 	switch header, tags := c.condition[0], c.condition[1]; {
 	case header == ifValue:
 		l.IfValue = json.RawMessage(tags)

@@ -15,11 +15,17 @@ import (
 	"github.com/sequitur-kv/sequitur/examples"
 )
 
-var errUnknownCommand = errors.New("unknown command")
+var (
+	errUnknownCommand = errors.New("unknown command")
+	errRefused        = errors.New("the key is missing") // returned by the callbacks of Update and Transact
+)
 
 func (s *goSession) run(ctx context.Context, command arguments) (any, error) {
+	if setting, ok := command.option("consistency").(string); ok {
+		ctx = client.WithConsistency(ctx, client.Consistency(setting))
+	}
 	for _, group := range []func(context.Context, string, arguments) (any, error){
-		s.runSession, s.runRead, s.runWatch, s.runWrite, s.runLease, s.runExample,
+		s.runSession, s.runRead, s.runWatch, s.runWrite, s.runUpdate, s.runLease, s.runExample,
 	} {
 		if result, err := group(ctx, command.text(0), command[1:]); !errors.Is(err, errUnknownCommand) {
 			return result, err
@@ -31,7 +37,7 @@ func (s *goSession) run(ctx context.Context, command arguments) (any, error) {
 func (s *goSession) runSession(ctx context.Context, command string, a arguments) (result any, err error) {
 	switch command {
 	case "session":
-		s.driver.sessions[a.text(0)] = &goSession{Store: s.Store, driver: s.driver, ctx: client.WithSession(ctx, a.text(1))}
+		s.driver.sessions[a.text(0)] = &goSession{Store: s.Store, driver: s.driver, fallbacks: s.fallbacks, ctx: client.WithSession(ctx, a.text(1))}
 	case "seen":
 		result = client.SessionState(ctx)
 	case "merge":
@@ -44,8 +50,14 @@ func (s *goSession) runSession(ctx context.Context, command string, a arguments)
 			n++
 		}
 		result = n
-	case "serve":
-		server := httptest.NewServer(client.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	case "fallbacks":
+		result = s.fallbacks.drain()
+	case "serve", "serve cookies":
+		middleware := client.Handler
+		if command == "serve cookies" {
+			middleware = client.CookieHandler
+		}
+		server := httptest.NewServer(middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			seen := client.SessionState(r.Context())
 			if _, err := s.Add(r.Context(), "visits", 1); err == nil {
 				fmt.Fprint(w, seen)
@@ -97,6 +109,9 @@ func (s *goSession) runRead(ctx context.Context, command string, a arguments) (r
 	case "entry":
 		e, _, err := s.GetEntry(ctx, a.text(0))
 		return shown(e), err
+	case "expiry":
+		e, _, err := s.GetEntry(ctx, a.text(0))
+		return max(0, e.Expires.Unix()), err
 	case "tag":
 		e, _, err := s.GetEntry(ctx, a.text(0))
 		return e.Tag(), err
@@ -114,9 +129,9 @@ func (s *goSession) runRead(ctx context.Context, command string, a arguments) (r
 		}
 		return values, err
 	case "keys":
-		return collect(s.Keys(ctx, a.text(0)), func(key string) any { return key })
+		return collect(s.RangeKeys(ctx, a.keyRange()), func(key string) any { return key })
 	case "entries":
-		return collect(s.Entries(ctx, a.text(0)), shown)
+		return collect(s.RangeEntries(ctx, a.keyRange()), shown)
 	case "torn":
 		return collect(s.Pages(ctx, a.text(0)), func(page client.Page) any { return page.Torn })
 	case "snapshot":
@@ -171,13 +186,47 @@ func (s *goSession) runWrite(ctx context.Context, command string, a arguments) (
 		return nil, s.Insert(ctx, a.text(0), a[1], a.options(2)...)
 	case "remove":
 		return nil, s.Remove(ctx, a.text(0), a[1], a.options(2)...)
+	case "touch":
+		return s.Touch(ctx, a.text(0), seconds(a[1]), a.options(2)...)
+	case "delete prefix":
+		return s.DeletePrefix(ctx, a.text(0))
+	case "write", "write holding", "committed", "removed":
+		return s.write(ctx, command, a)
+	}
+	return nil, errUnknownCommand
+}
+
+// orRefused returns the result of a command whose callback may refuse to write.
+func orRefused(result any, err error) (any, error) {
+	if errors.Is(err, errRefused) {
+		return "refused", nil
+	}
+	return result, err
+}
+
+func (s *goSession) runUpdate(ctx context.Context, command string, a arguments) (any, error) {
+	switch command {
 	case "update":
-		return client.Update(ctx, s.Store, a.text(0), func(n int64, _ bool) (int64, error) { return n + integer(a[1]), nil })
+		return client.Update(ctx, s.Store, a.text(0), func(n int64, _ bool) (int64, error) { return n + integer(a[1]), nil }, a.options(2)...)
+	case "increment existing":
+		return orRefused(client.Update(ctx, s.Store, a.text(0), func(n int64, exists bool) (int64, error) {
+			if !exists {
+				return 0, errRefused
+			}
+			return n + 1, nil
+		}))
+	case "publish":
+		_, err := s.Transact(ctx, []string{a.text(0)}, func(read map[string]client.Entry) ([]client.Part, error) {
+			draft, exists := read[a.text(0)]
+			if !exists {
+				return nil, errRefused
+			}
+			return []client.Part{client.Put(a.text(1), draft.Value), client.Delete(a.text(0))}, nil
+		})
+		return orRefused("published", err)
 	case "update away":
 		_, err := client.Update(ctx, s.Store, a.text(0), func(int, bool) (int, error) { return 0, client.ErrDelete })
 		return true, err
-	case "write", "write holding", "committed", "removed":
-		return s.write(ctx, command, a)
 	case "sum":
 		_, err := s.Transact(ctx, texts(a[1]), func(read map[string]client.Entry) ([]client.Part, error) {
 			sum := 0.0

@@ -44,6 +44,7 @@ type goSession struct {
 	driver    *goDriver
 	ctx       context.Context
 	transport *goTransport
+	fallbacks *fallbackLog
 	lease     *client.Lease
 	watcher   *client.Watcher
 	nextStep  func() (client.Step, error, bool)
@@ -97,15 +98,39 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 	secret, _ := config["secret"].(string)
 	zone, _ := config["zone"].(string)
 	region, _ := config["region"].(string)
+	consistency, _ := config["consistency"].(string)
+	fallbacks := new(fallbackLog)
 	store, err := client.New(client.Config{
 		Nodes: nodes, Secret: secret, Transport: transport, Patience: seconds(config["timeout"]), Zone: zone, Region: region,
+		Consistency: client.Consistency(consistency), OnFallback: fallbacks.add,
 	})
 	if err != nil {
 		return &client.Error{Code: client.Invalid, Reason: err.Error()}
 	}
 	g.t.Cleanup(store.Close)
-	g.sessions[name] = &goSession{Store: store, driver: g, ctx: client.WithSession(g.ctx), transport: transport}
+	g.sessions[name] = &goSession{Store: store, driver: g, ctx: client.WithSession(g.ctx), transport: transport, fallbacks: fallbacks}
 	return nil
+}
+
+// fallbackLog collects the keys of the writes that have fallen back to plain writes.
+type fallbackLog struct {
+	mu   sync.Mutex
+	keys list
+}
+
+func (l *fallbackLog) add(key string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keys = append(l.keys, key)
+}
+
+// drain returns the keys since its previous call.
+func (l *fallbackLog) drain() list {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	keys := append(list{}, l.keys...)
+	l.keys = nil
+	return keys
 }
 
 // goTransport records which nodes have responded.
@@ -162,6 +187,18 @@ type arguments list
 
 func (a arguments) text(i int) string { return a[i].(string) }
 
+// option returns an option of the command, which is a field of its last argument, or nil.
+func (a arguments) option(name string) any {
+	options, _ := a[len(a)-1].(object)
+	return options[name]
+}
+
+// keyRange converts the prefix and the options of a listing.
+func (a arguments) keyRange() client.Range {
+	end, _ := a.option("end").(string)
+	return client.Range{Prefix: a.text(0), End: end, Limit: int(integer(a.option("limit"))), Reverse: a.option("reverse") == true}
+}
+
 // options converts argument i, if there is one.
 func (a arguments) options(i int) (options []client.Option) {
 	if i >= len(a) {
@@ -173,6 +210,7 @@ func (a arguments) options(i int) (options []client.Option) {
 			"ttl": client.TTL(seconds(value)), "min": client.AtLeast(integer(value)), "max": client.AtMost(integer(value)),
 			"ifAbsent": client.IfAbsent(), "ifMatch": client.IfMatch(text), "ifValue": client.IfValue(value),
 			"quorum": client.RequireQuorum(), "id": client.IdempotencyKey(text), "replicas": client.WaitForMajority(),
+			"keepTtl": client.KeepTTL(),
 		}
 		switch option, ok := byName[name]; {
 		case name == "ttl" && a[i].(object)["refresh"] == true:
@@ -204,6 +242,8 @@ func (a arguments) parts(i int) (parts []client.Part) {
 				parts = append(parts, client.Put(key, value, options...))
 			case "delete":
 				parts = append(parts, client.Delete(key, options...))
+			case "touch":
+				parts = append(parts, client.Touch(key, seconds(change.(object)["ttl"]), options...))
 			case "add":
 				parts = append(parts, client.Add(key, integer(value), options...))
 			case "insert":

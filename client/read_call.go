@@ -1,0 +1,227 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// linearizableHedgeDelay is added to the hedging delay of a linearizable read. Such a read waits for the shard's
+	// leader, so a second request rarely helps, and would add load when the leader is busy.
+	linearizableHedgeDelay = 200 * time.Millisecond
+
+	// lastResortDelay is how long a read that has a response from a node without a quorum waits for a better one.
+	lastResortDelay = 500 * time.Millisecond
+)
+
+// readCall is a read in progress. It is hedged: while one node is slow, the request is also sent to the next.
+type readCall struct {
+	*callState
+	inFlight   []*node // nodes whose response is pending, in the order of sending
+	outcomes   chan attemptOutcome
+	done       chan struct{} // closed when the call returns
+	hedgeDelay time.Duration // how long the read waits before it also tries the next node
+
+	lastResort   *attemptOutcome  // a response from a node without a quorum; nil if none
+	lastResortAt <-chan time.Time // fires when the search for a better response ends
+}
+
+func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
+	c.outcomes, c.done = make(chan attemptOutcome), make(chan struct{})
+	defer close(c.done)
+	switch c.hedgeDelay = c.store.nodes.hedgeDelay(); {
+	case c.request.longPoll:
+		c.hedgeDelay = longPollHedgeDelay
+	case c.isLinearizable():
+		c.hedgeDelay += linearizableHedgeDelay
+	}
+	c.startRound()
+	for {
+		if c.sendToNextNode(ctx); len(c.inFlight) == 0 {
+			c.endTurn()
+		}
+		if resp, done, err := c.waitForOutcome(ctx); done {
+			return resp, err
+		}
+	}
+}
+
+func (c *readCall) isLinearizable() bool { return c.quorum != quorumIgnored && !c.request.longPoll }
+
+// avoidsIsolatedNodes reports whether a causal read looks for a node that has a quorum.
+func (c *readCall) avoidsIsolatedNodes() bool { return c.consistency == Default && !c.staysInRegion() }
+
+func (c *readCall) startRound() {
+	c.callState.startRound(c.quorum != quorumIgnored || c.avoidsIsolatedNodes())
+}
+
+// sendToNextNode sends the request to the next node of the round, if there is one.
+func (c *readCall) sendToNextNode(ctx context.Context) {
+	if c.tried == len(c.nodes) {
+		return
+	}
+	n, seen, linearizable := c.nodes[c.tried], c.roundTokens, c.isLinearizable()
+	c.tried++
+	c.inFlight = append(c.inFlight, n)
+	go func() {
+		read := c.store.readAtNode
+		if linearizable {
+			read = c.store.readLinearizablyAtNode
+		}
+		o := read(ctx, n, c.request, seen)
+		o.seen = seen
+		select {
+		case c.outcomes <- o:
+		case <-c.done:
+		}
+	}()
+}
+
+// readAtNode sends the read r to the node n once, and returns the outcome.
+func (s *Store) readAtNode(ctx context.Context, n *node, r *request, tokens []string) attemptOutcome {
+	// If the causal tokens are too long for a header, have the node merge them by repeating this read with batches of
+	// them. Reusing the read involves no other shard and needs no additional permission.
+	merged, failed := s.mergeTokensAtNode(ctx, n, r, tokens, maxHeaderTokenBytes)
+	if failed != nil {
+		return *failed
+	}
+	return s.roundTrip(ctx, n, r, r.path, merged)
+}
+
+// readLinearizablyAtNode is like readAtNode, but succeeds only if a quorum has confirmed the result.
+func (s *Store) readLinearizablyAtNode(ctx context.Context, n *node, r *request, tokens []string) attemptOutcome {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	defer time.AfterFunc(healthCheckAfter, func() { s.monitorHealth(ctx, n, abort) }).Stop()
+	withQuorum := *r
+	withQuorum.path = appendQuery(r.path, quorumParameter)
+	o := s.readAtNode(ctx, n, &withQuorum, tokens)
+	if o.err == nil && !o.response.Committed || o.rejectsQuorumParameter() { // older releases ignore or reject it
+		return skippedNode(n, r, needsRelease, "the node runs a release before 0.6.0, which has no linearizable reads; complete the upgrade")
+	}
+	return o
+}
+
+// appendQuery appends a parameter, of the form name=value, to a path that may already have a query.
+func appendQuery(path, parameter string) string {
+	if strings.Contains(path, "?") {
+		return path + "&" + parameter
+	}
+	return path + "?" + parameter
+}
+
+// waitForOutcome blocks until the call is done or it is time to try another node.
+func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done bool, err error) {
+	var timer <-chan time.Time
+	switch {
+	case len(c.inFlight) == 0:
+		timer = time.After(c.backoff)
+	case c.request.longPoll, c.tried < len(c.nodes):
+		timer = time.After(c.hedgeDelay)
+	case len(c.nodes) == 1 && c.request.key != "": // a load balancer may choose another node
+		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
+	}
+	select {
+	case o := <-c.outcomes:
+		i := slices.Index(c.inFlight, o.node)
+		if o.err == nil && !o.response.noQuorum {
+			c.markNodesSlow(c.inFlight[:i])
+		}
+		c.inFlight = slices.Delete(c.inFlight, i, i+1)
+		return c.handleOutcome(ctx, &o)
+	case <-timer:
+		if len(c.inFlight) == 0 {
+			c.backoff = min(2*c.backoff, maxBackoff)
+		}
+		if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
+			c.startRound()
+		}
+		c.hedgeDelay *= 2
+		return nil, false, nil
+	case <-c.lastResortAt:
+		c.markNodesSlow(c.inFlight)
+		return c.finish(c.lastResort)
+	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
+			c.markNodesSlow(c.inFlight)
+		}
+		if c.lastResort != nil {
+			return c.finish(c.lastResort)
+		}
+		return nil, true, c.timeoutError(ctx)
+	}
+}
+
+// markNodesSlow records that the given nodes did not respond in time, so that later calls try them last.
+func (c *readCall) markNodesSlow(nodes []*node) {
+	for _, n := range nodes {
+		c.store.nodes.recordFailure(n, true)
+	}
+}
+
+// handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
+func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
+	switch {
+	case o.err == nil && (!o.response.noQuorum || !c.avoidsIsolatedNodes()):
+		return c.finish(o)
+	case o.err == nil:
+		// Its token stays out of the session for now, because it may cover writes that the other nodes cannot get.
+		c.store.nodes.recordNoQuorum(o.node, c.request.slot)
+		if c.lastResort == nil {
+			c.lastResort, c.lastResortAt = o, time.After(lastResortDelay)
+		}
+	case o.err.Code == codeDropMetadata:
+		c.lastErr = o.err
+		c.dropRejectedTokens(o.seen)
+		c.startRound()
+	case !o.isTransient(), isUntrusted(o.err.Cause) && c.tried == len(c.nodes) && len(c.inFlight) == 0 && c.lastResort == nil:
+		return c.finish(o)
+	default:
+		c.handleTransientFailure(ctx, o)
+	}
+	if c.lastResort != nil && !c.mayFindQuorum(ctx) {
+		return c.finish(c.lastResort)
+	}
+	return nil, false, nil
+}
+
+// handleTransientFailure records a failed attempt. A read that only prefers a quorum becomes causal if there is none.
+func (c *readCall) handleTransientFailure(ctx context.Context, o *attemptOutcome) {
+	if o.needs() != "" || len(c.search.refused) == 0 { // the lack of a quorum explains more than a node that is down
+		c.lastErr = o.err
+	}
+	if o.needs() != needsRelease {
+		c.recordFailure(ctx, o)
+	}
+	if c.quorum == quorumPreferred && (o.needs() == needsRelease || c.noQuorumReachable(ctx)) {
+		c.quorum = quorumIgnored
+		c.startRound()
+	}
+}
+
+// mayFindQuorum reports whether a node that has not responded yet may have a quorum. It limits the rest of the round to
+// such nodes.
+func (c *readCall) mayFindQuorum(ctx context.Context) bool {
+	candidates := c.store.nodes.quorumCandidates(c.request.slot)
+	if len(candidates) == 0 { // a new client may not know the other nodes yet
+		ctx, cancel := context.WithTimeout(ctx, lastResortDelay)
+		defer cancel()
+		c.store.awaitDiscovery(ctx)
+		candidates = c.store.nodes.quorumCandidates(c.request.slot)
+	}
+	pending := slices.ContainsFunc(c.inFlight, func(n *node) bool { return slices.Contains(candidates, n) })
+	asked := c.nodes[:c.tried:c.tried]
+	c.nodes = append(asked, slices.DeleteFunc(candidates, func(n *node) bool { return slices.Contains(asked, n) })...)
+	return pending || c.tried < len(c.nodes)
+}
+
+// finish ends the call with the outcome o.
+func (c *readCall) finish(o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
+	if c.acceptToken(o); o.err != nil {
+		return o.response, true, o.finalError()
+	}
+	return o.response, true, nil
+}

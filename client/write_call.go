@@ -1,0 +1,176 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// writeCall is a write in progress. It is in flight at only one node at a time, and moves to another node only if it
+// was not applied, has an idempotency key, or is repeatable.
+type writeCall struct {
+	*callState
+	retryState
+	fellBack   bool // no reachable node had a quorum, so the attempts of this round are plain
+	oldCluster bool // the cluster's release cannot make the write a command
+	maybePlain bool // a plain attempt was or may have been applied
+	degraded   bool // that attempt would have been a command if there had been a quorum
+}
+
+// run sends the write, and reports the outcome to the pool of idempotency keys and to the caller's callbacks.
+func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
+	r := c.request
+	var stream *keyStream
+	if c.id = r.id; c.generatesKey() {
+		stream = c.store.streams.take()
+		c.id = stream.nextKey()
+	}
+	resp, err := c.tryNodes(ctx)
+	if errors.Is(err, Unknown) {
+		r.unresolvedID = c.id
+	} else if stream != nil && (err == nil || ctx.Err() == nil) {
+		c.store.streams.put(stream)
+	}
+	if r.committed != nil {
+		*r.committed = (err == nil || errors.Is(err, TookEffect)) && !c.maybePlain
+	}
+	if c.degraded && c.store.onFallback != nil {
+		c.store.onFallback(r.scope)
+	}
+	return resp, err
+}
+
+func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
+	for c.startRound(); ; {
+		if reason := c.giveUpReason(ctx); reason != "" {
+			return nil, c.unknownOutcomeError(ctx, reason)
+		}
+		if c.tried == len(c.nodes) {
+			if c.endTurn(); !sleepContext(ctx, c.backoff) {
+				return nil, c.timeoutError(ctx)
+			}
+			c.backoff, c.fellBack = min(2*c.backoff, maxBackoff), false // a quorum may have returned
+			c.startRound()
+			continue
+		}
+		c.tried++
+		o := c.attemptAtNode(ctx, c.nodes[c.tried-1])
+		o.seen = c.roundTokens
+		if resp, done, err := c.handleOutcome(ctx, &o); done {
+			return resp, err
+		}
+	}
+}
+
+func (c *writeCall) startRound() {
+	c.resetNoQuorumTimer()
+	c.callState.startRound(c.quorum == quorumRequired || c.prefersCommand())
+}
+
+// prefersCommand reports whether the write needs no quorum, but is currently sent as a command.
+func (c *writeCall) prefersCommand() bool {
+	return c.quorum == quorumPreferred && !c.fellBack && !c.oldCluster && !c.staysInRegion()
+}
+
+// attemptAtNode sends the write to the node n once, and returns the outcome. Only the outcome shows whether the write
+// was sent, so it always waits for one.
+func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
+	s, r, tokens := c.store, c.request, c.roundTokens
+	if countTokensWithinByteLimit(tokens, maxHeaderTokenBytes) < len(tokens) {
+		r, tokens = r.withTokensInBody(tokens), nil
+	}
+	if !c.retryDeadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, c.retryDeadline)
+		defer cancel()
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if !s.nodes.isProbedAndResponsive(n) { // learn the clock, release and regions first; the write reuses the connection
+		if _, err := s.fetchStatus(ctx, n, nodesPath); err != nil {
+			return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
+		}
+	}
+	attempt, reason := c.planAttempt(s.nodes.featuresOf(n))
+	if reason != "" {
+		return skippedNode(n, r, "", reason)
+	}
+	if err := ctx.Err(); err != nil {
+		return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
+	}
+	attempt.upload = s.uploads.allowance(ctx, len(r.body))
+	headers := make([][2]string, 0, 2)
+	if r.condition[0] != "" {
+		headers = append(headers, r.condition)
+	}
+	if attempt.id != "" {
+		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
+	}
+	defer time.AfterFunc(healthCheckAfter+attempt.upload, func() { s.monitorHealth(ctx, n, abort) }).Stop() // a check would queue behind the body
+	begin := time.Now()
+	o := s.roundTrip(ctx, n, r, attempt.pathWithQuery(r.path, s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
+	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
+	o.writeAttempt = attempt
+	return o
+}
+
+// handleOutcome processes the result of sending the write to one node, and reports whether the call is done.
+func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
+	c.acceptToken(o)
+	if c.recordPlainAttempt(o); o.err == nil {
+		return o.response, true, nil
+	}
+	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || len(c.search.refused) == 0) {
+		c.lastErr = o.err // an error stays Unknown, and the lack of a quorum explains more than a node that is down
+	}
+	if c.prepareSimplerRetry(ctx, o) {
+		c.tried--
+		return nil, false, nil
+	}
+	switch {
+	case o.err.Code == codeDropMetadata:
+		c.dropRejectedTokens(o.seen)
+		c.startRound()
+		return nil, false, nil
+	case !o.isTransient():
+		return c.finishWithError(ctx, o)
+	}
+	c.recordFailure(ctx, o)
+	switch {
+	case o.err.Code == Unknown && !c.recordUnknownOutcome(ctx, o):
+		return nil, true, c.unknownOutcomeError(ctx, "")
+	case isUntrusted(o.err.Cause) && c.tried == len(c.nodes): // the last node is untrusted too, so retrying cannot help
+		return c.finishWithError(ctx, o)
+	case ctx.Err() != nil:
+		return nil, true, c.timeoutError(ctx)
+	case c.mayFallBack() && c.noQuorumReachable(ctx):
+		c.waitForEarlierAttempts(ctx)
+		c.fellBack, c.search = true, quorumSearch{}
+		c.startRound()
+	}
+	return nil, false, nil
+}
+
+// mayFallBack reports whether the write may continue as a plain write if it finds no quorum. After an unknown outcome
+// that could apply it twice, which is acceptable only if it is repeatable, or keeps its idempotency key.
+func (c *writeCall) mayFallBack() bool {
+	return c.quorum == quorumPreferred && !c.fellBack && !c.oldCluster &&
+		(!c.maybeApplied || c.request.repeatable || c.request.allowsSingleReplica() && !c.staysInRegion())
+}
+
+// recordPlainAttempt notes whether the attempt o may have been applied as a plain write.
+func (c *writeCall) recordPlainAttempt(o *attemptOutcome) {
+	applied := o.err == nil || o.err.Code == TookEffect || o.err.Code == Unknown
+	if applied && !o.command && (o.response == nil || !o.response.Committed) {
+		c.maybePlain, c.degraded = true, c.degraded || c.quorum == quorumPreferred && (c.fellBack || !c.staysInRegion())
+	}
+}
+
+// finishWithError ends the call with the error of the failed attempt o. If a condition failed, the returned response
+// holds the current value of the key.
+func (c *writeCall) finishWithError(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
+	if !c.isFinalWriteFailure(o) {
+		return nil, true, c.unknownOutcomeError(ctx, "the retry was rejected: "+o.err.Reason)
+	}
+	return o.response, true, o.finalError()
+}
