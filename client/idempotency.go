@@ -106,11 +106,9 @@ func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) 
 		return false
 	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
 		return true // the response has shown that the shard spans regions
-	case c.tryDropIdempotencyKey(ctx):
-		c.fellBack = true
-		return true
 	}
-	return false
+	c.fellBack = c.tryDropIdempotencyKey(ctx)
+	return c.fellBack
 }
 
 // tryDropIdempotencyKey drops the idempotency key if that is safe, and reports whether it did.

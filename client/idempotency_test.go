@@ -34,6 +34,14 @@ const (
 
 	keepsIDs   = `200 {"cluster":"c","repeat-window-seconds":300}`
 	oldRelease = `200 {"cluster":"c"}`
+	hasStreams = `200 {"cluster":"c","repeat-window-seconds":300,"min-release":"0.6.0"}`
+	twoRegions = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}]}`
+
+	// Release 0.5.0 lists only the regions of the nodes.
+	derivedRegions = `200 {"cluster":"c","repeat-window-seconds":300,"nodes":[{"shard-id":"1","region":"e"},{"shard-id":"1","region":"w"}]}`
+	mixedRegions   = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"},{"shard-id":"2"}]}`
+	noQuorumIn1    = `503 {"error":"No quorum","code":"unavailable","needs":"quorum","shard-id":"1"}`
+	noSuchOption   = `400 {"error":"quorum has no meaning here","code":"invalid"}`
 )
 
 // writeRecorder is a RoundTripper that records writes and responds to each with the next of its lines. The last line
@@ -102,12 +110,17 @@ func write(parts ...client.Part) call {
 	return func(ctx context.Context, s *client.Store) error { return errOf(s.Write(ctx, parts...)) }
 }
 
+func with(setting client.Consistency, do call) call {
+	return func(ctx context.Context, s *client.Store) error { return do(client.WithConsistency(ctx, setting), s) }
+}
+
 func errOf[T any](_ T, err error) error { return err }
 
 // TestWriteRetries gives one write a sequence of responses and checks each attempt.
 func TestWriteRetries(t *testing.T) {
 	absent, own, repeatable := client.IfAbsent(), client.IdempotencyKey("own"), client.Repeatable()
-	quorum := client.RequireQuorum()
+	quorum, noID, plainPut := client.RequireQuorum(), client.WithoutIdempotencyKey(), with(client.Available, put())
+	values := write(client.Put("a", 1), client.Delete("b"))
 	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
 	for _, test := range []struct {
 		name  string
@@ -118,10 +131,10 @@ func TestWriteRetries(t *testing.T) {
 		want  error
 		after time.Duration
 	}{
-		{"a plain write needs no quorum", put(), nil, []string{busy, done}, "id1 w=1 0s, id1 w=1 0s", nil, 0},
-		{"its repetition waits for until", put(), nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
-		{"or for the node's second", put(), nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
-		{"a node may forward it just before it dies", put(), nil, []string{"broken after 5s", done}, "id1 w=1 0s, id1 6s", nil, 6 * time.Second},
+		{"a plain write needs no quorum", plainPut, nil, []string{busy, done}, "id1 w=1 0s, id1 w=1 0s", nil, 0},
+		{"its repetition waits for until", plainPut, nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
+		{"or for the node's second", plainPut, nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
+		{"a node may forward it just before it dies", plainPut, nil, []string{"broken after 5s", done}, "id1 w=1 0s, id1 6s", nil, 6 * time.Second},
 		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
 		{"so is one with copies", put(client.WaitForAllReplicas()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
 		{"the first answer was 412", put(absent), nil, []string{outcomeUnknown, unmet}, "id1 0s, id1 0s", client.NotMet, 0},
@@ -132,31 +145,57 @@ func TestWriteRetries(t *testing.T) {
 		{"it returns", add(), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 …", nil, 50 * time.Millisecond},
 		{"the window ends", add(), []string{`200 {"cluster":"c","repeat-window-seconds":4}`}, []string{outcomeUnknown, busy}, "id1 0s, id1 …", client.Unknown, 2550 * time.Millisecond},
 
-		{"an addition goes on without a quorum", add(), nil, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
-		{"and is not repeated then", add(), nil, []string{noQuorum, outcomeUnknown, done}, "id1 0s, 0s", client.Unknown, time.Second},
-		{"one with a bound does not", add(client.AtLeast(0)), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
-		{"values go on", write(client.Put("a", 1), client.Delete("b")), nil, []string{noQuorum, written}, "id1 0s, 0s", nil, 0},
-		{"a counter beside them does not", write(client.Put("a", 1), client.Add("b", 1)), nil, []string{noQuorum, written}, "id1 0s, id1 0s", nil, 0},
-		{"copies go on", put(client.WaitForMajority()), nil, []string{noQuorum, tookEffect}, "id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
-		{"a repeatable write goes on after a doubt", put(repeatable), nil, []string{"broken", noQuorum, done}, "id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
-		{"once the doubt is settled", add(repeatable), nil, []string{"broken", noQuorum, done}, "id1 0s, id1 0s, 3s", nil, 3 * time.Second},
+		{"a default write is a command", put(), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
+		{"it looks for a quorum at the other node", put(), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
+		{"it is plain if no node has one", put(), nil, []string{noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 w=1 0s", nil, 0},
+		{"a busy node may have one", put(), nil, []string{noQuorum, busy, done}, "id1 0s, id1 0s, id1 50ms", nil, 50 * time.Millisecond},
+		{"it is plain once a doubt is settled", put(), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 50ms, id1 w=1 1s", nil, time.Second},
+		{"it is a command again in the next round", put(), nil, []string{noQuorum, noQuorum, busy, busy, done},
+			"id1 0s, id1 0s, id1 w=1 0s, id1 w=1 0s, id1 50ms", nil, 50 * time.Millisecond},
+		{"an addition goes on without a quorum", add(), nil, []string{noQuorum, noQuorum, done}, "id1 0s, id1 0s, 0s", nil, 0},
+		{"and is not repeated then", add(), nil, []string{noQuorum, noQuorum, outcomeUnknown, done}, "id1 0s, id1 0s, 0s", client.Unknown, time.Second},
+		{"one with a bound does not", add(client.AtLeast(0)), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
+		{"values go on", values, nil, []string{noQuorum, noQuorum, written}, "id1 0s, id1 0s, 0s", nil, 0},
+		{"a counter beside them does not", write(client.Put("a", 1), client.Add("b", 1)), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
+		{"nor does KeepTTL", put(client.KeepTTL()), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
+		{"copies go on", put(client.WaitForMajority()), nil, []string{noQuorum, noQuorum, tookEffect},
+			"id1 w=majority 0s, id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
+		{"a repeatable write goes on after a doubt", with(client.Available, put(repeatable)), nil, []string{"broken", noQuorum, done},
+			"id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
+		{"once the doubt is settled", add(repeatable), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 50ms, 1s", nil, time.Second},
+
+		{"a write stays in its region", put(), []string{twoRegions}, []string{done}, "id1 w=1 0s", nil, 0},
+		{"also at release 0.5.0", put(), []string{derivedRegions}, []string{done}, "id1 w=1 0s", nil, 0},
+		{"also once its shard is known", put(), []string{mixedRegions}, []string{noQuorumIn1, done}, "id1 0s, id1 w=1 0s", nil, 0},
+		{"an addition there asks no other node", add(), []string{twoRegions}, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
+		{"a strong write leaves it", with(client.Strong, put()), []string{twoRegions}, []string{done}, "id1 quorum=true 0s", nil, 0},
+		{"a strong write has no fallback", with(client.Strong, put()), nil, []string{noQuorum}, "id1 quorum=true 0s, id1 …", client.Unavailable, 30 * time.Second},
+		{"an available addition is plain", with(client.Available, add()), nil, []string{done}, "0s", nil, 0},
+		{"so are available values", with(client.Available, values), nil, []string{written}, "w=1 0s", nil, 0},
+		{"but not a condition", with(client.Available, put(absent)), nil, []string{done}, "id1 0s", nil, 0},
+		{"an unknown setting", with("eventual", put()), nil, []string{done}, "", client.Invalid, 0},
 
 		{"RequireQuorum omits w=1", put(quorum), nil, []string{noQuorum, done}, "id1 quorum=true 0s, id1 quorum=true 0s", nil, 0},
-		{"RequireQuorum prevents the fallback", write(client.Put("a", 1), client.Delete("b"), quorum), nil, []string{noQuorum, written},
-			"id1 quorum=true 0s, id1 quorum=true 0s", nil, 0},
+		{"RequireQuorum prevents the fallback", write(client.Put("a", 1), client.Delete("b"), quorum), nil, []string{noQuorum},
+			"id1 quorum=true 0s, id1 …", client.Unavailable, 30 * time.Second},
 		{"RequireQuorum needs no id", put(quorum, client.WithoutIdempotencyKey()), nil, []string{done}, "quorum=true 0s", nil, 0},
 		{"RequireQuorum is kept after a rejection", put(quorum), nil, []string{invalid, done}, "id1 quorum=true 0s", client.Invalid, 0},
 		{"RequireQuorum skips old nodes", put(quorum), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
 
-		{"an own id may be a repetition", put(own), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
+		{"an own id may be a repetition", put(own), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
 		{"it is not ignored", put(own), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"no id", put(client.WithoutIdempotencyKey()), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
-		{"a batch has none", batch, nil, []string{done}, "0s", nil, 0},
+		{"no id", put(noID), nil, []string{outcomeUnknown, done}, "quorum=true 0s", client.Unknown, time.Second},
+		{"no id and no quorum", put(noID), nil, []string{noQuorum, noQuorum, done}, "quorum=true 0s, quorum=true 0s, 0s", nil, 0},
+		{"no id at release 0.4.0", put(noID), nil, []string{noSuchOption, done}, "quorum=true 0s, 0s", nil, 0},
+		{"an addition without one is plain", add(noID), nil, []string{done}, "0s", nil, 0},
+		{"a batch has none", batch, nil, []string{done}, "quorum=true 0s", nil, 0},
+		{"unless the nodes have streams", batch, []string{hasStreams}, []string{outcomeUnknown, done}, "id1 0s, id1 0s", nil, 0},
+		{"a plain batch never has one", with(client.Available, batch), []string{hasStreams}, []string{done}, "0s", nil, 0},
 
 		{"an earlier release", put(), []string{oldRelease}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"it gets no addition", add(), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"a proxy hides the window", add(), []string{"403 <html>"}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
+		{"a proxy hides the window", add(), []string{"403 <html>"}, []string{outcomeUnknown, done}, "quorum=true 0s", client.Unknown, time.Second},
 		{"a member is of an earlier release", put(absent), nil, []string{noRelease, done}, "id1 0s, 0s", nil, 0},
 		{"and a repetition meets it", put(absent), nil, []string{outcomeUnknown, noRelease}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
 	} {
@@ -200,7 +239,7 @@ func TestNoRetryAtOldRelease(t *testing.T) {
 func TestEarlierMemberIsRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{noRelease, done}}
-		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l})
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l, Consistency: client.Available})
 		for range 4 {
 			if err := store.Put(t.Context(), "x", 1); err != nil {
 				t.Fatal(err)

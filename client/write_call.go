@@ -28,7 +28,7 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 	resp, err := c.tryNodes(ctx)
 	if errors.Is(err, Unknown) {
 		r.unresolvedID = c.id
-	} else if stream != nil && (err == nil || ctx.Err() == nil) {
+	} else if stream != nil && (err == nil || ctx.Err() == nil && !errors.Is(err, Invalid)) { // the cluster may have rejected the key
 		c.store.streams.put(stream)
 	}
 	if r.committed != nil {
