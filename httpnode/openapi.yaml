@@ -44,6 +44,8 @@ paths:
       tags: [keys]
       summary: Read a key.
       security: [{secret: [read]}, {}]
+      parameters:
+        - $ref: "#/components/parameters/Quorum"
       responses:
         "200": {$ref: "#/components/responses/Found"}
         "304":
@@ -216,8 +218,9 @@ paths:
         - name: key
           in: query
           x-only: page
-          description: Keys to read as one consistent snapshot. It can be combined only with `session`.
+          description: Keys to read as one consistent snapshot. It can be combined only with `quorum` and `session`.
           schema: {type: array, items: {type: string}}
+        - {name: quorum, in: query, x-only: page, schema: {$ref: "#/components/schemas/Quorum"}}
         - name: session
           in: query
           x-only: page
@@ -254,6 +257,7 @@ paths:
         "200":
           description: A page of keys, or a watch stream.
           headers:
+            Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
             X-Causal-Metadata: {$ref: "#/components/headers/Token"}
             Set-Cookie: {$ref: "#/components/headers/SetCookie"}
           content:
@@ -764,6 +768,9 @@ components:
     Replayed:
       description: The response is replayed from an earlier request with the same `Idempotency-Key`.
       schema: {type: string, enum: ["true"]}
+    NoQuorum:
+      description: The node sees no quorum of a shard that it has read, so another node may have newer values.
+      schema: {type: string, enum: [none]}
     RetryAfter:
       description: The number of seconds to wait before a retry.
       schema: {type: integer}
@@ -802,6 +809,7 @@ components:
     Found:
       description: The key exists.
       headers:
+        Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
@@ -856,6 +864,7 @@ components:
       x-codes: [not-found]
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
+        Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
@@ -936,13 +945,15 @@ components:
     Quorum:
       type: boolean
       description: >-
-        If true, a quorum must commit the write. Without a quorum it is rejected with 503 and has no
-        effect. It cannot be combined with `w=1`. Release 0.4.0 rejects this option with 400.
+        If true, a quorum must commit a write, and a read includes all committed writes. Without a quorum,
+        the request is rejected with 503 and has no effect. It cannot be combined with `w=1`. Release 0.4.0
+        rejects this option with 400, and 0.5.0 ignores it in the GET of a key.
     Committed:
       type: boolean
       description: >-
         Whether a quorum committed the write. If false, it is only as durable as a plain write. A PUT
-        or DELETE has this field only if it has an `Idempotency-Key` or `quorum=true`.
+        or DELETE has this field only if it has an `Idempotency-Key` or `quorum=true`. A read has it only
+        with `quorum=true`.
     Until: {type: string, format: date-time, description: "A deadline. A write whose last byte arrives later is rejected with 503 and has no effect."}
     Amount:
       type: integer
@@ -1038,6 +1049,8 @@ components:
         error: {type: string, description: The error text. A reshard with too few nodes has it in `message` instead.}
         code: {$ref: "#/components/schemas/Code"}
         message: {$ref: "#/components/schemas/Message"}
+        needs: {type: string, enum: [quorum, release], description: The unmet requirement of this read.}
+        shard-id: {$ref: "#/components/schemas/ShardId"}
     KeyError:
       type: object
       description: An error with the current state of the key, if known. For a transaction, `key` is the key that failed.
@@ -1063,6 +1076,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         doesExist: {type: boolean, const: true}
         value: {$ref: "#/components/schemas/Value"}
+        committed: {$ref: "#/components/schemas/Committed"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
@@ -1110,6 +1124,7 @@ components:
         keys: {type: array, items: {$ref: "#/components/schemas/Key"}}
         entries: {type: array, items: {$ref: "#/components/schemas/Entry"}}
         next: {type: string, description: The path of the next page. Even a short or empty page may have one.}
+        committed: {$ref: "#/components/schemas/Committed"}
         torn: {type: boolean, description: The page may not be causally consistent.}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Entry:
@@ -1148,6 +1163,11 @@ components:
         address: {$ref: "#/components/schemas/Address"}
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
         repeat-window-seconds: {type: integer, description: How long idempotency keys are remembered. Absent before 0.4.0.}
+        min-release: {type: string, description: The oldest release that a member may run. Absent before 0.6.0.}
+        multi-region-shards:
+          type: array
+          description: The shards whose replicas are in more than one region. Absent before 0.6.0.
+          items: {$ref: "#/components/schemas/ShardId"}
         nodes:
           type: array
           items:
@@ -1170,6 +1190,7 @@ components:
         obstacle: {type: string, description: Why the node is not serving.}
         unready: {type: string, description: Why the node is not ready.}
         in-memory: {type: boolean, description: The node stores nothing on disk.}
+        require-quorum: {type: boolean, description: The node treats every request as if it had `quorum=true`.}
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
         epoch: {type: integer, description: The version of the configuration.}
         leader: {type: string, description: The leader of the configuration log. Empty if unknown.}

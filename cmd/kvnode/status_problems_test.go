@@ -120,3 +120,21 @@ func TestStatusNamesDeafNode(t *testing.T) {
 		t.Errorf("exit code %d, %v\n%s", code, err, stdout)
 	}
 }
+
+func TestStatusWarnsOfMixedQuorumSettings(t *testing.T) {
+	problems := func(settings ...bool) []clusterProblem {
+		s := &clusterStatus{Nodes: []nodeStatus{{Address: "down:1"}}}
+		for i, requires := range settings {
+			s.Nodes = append(s.Nodes, nodeStatus{Address: string(rune('a'+i)) + ":1", Status: &httpnode.Status{RequiresQuorum: requires}})
+		}
+		s.aggregateNodeReports()
+		return s.Problems
+	}
+	if got := slices.Concat(problems(true, true), problems(false, false)); len(got) > 0 {
+		t.Errorf("nodes that agree have the problems %v", got)
+	}
+	const want = "problem (mixed-settings): --require-quorum is set on a:1, c:1, but not on b:1; use the same value on all nodes"
+	if got := problems(true, false, true); len(got) != 1 || got[0].line() != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
