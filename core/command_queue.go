@@ -245,7 +245,7 @@ func (q *commandQueue) awaitCommit(c *call, cmd *command) {
 
 // persistIfForwarded records now that a forwarded command was accepted, so that its response needs no further sync.
 func (q *commandQueue) persistIfForwarded(c *call) {
-	if c.isForwardedByMember() {
+	if c.isForwardedByMember() && c.op.Writes() {
 		c.dedupRecordAt = q.dedup.persistAccepted(c.forwarder, c.counter)
 	}
 }

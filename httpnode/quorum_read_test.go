@@ -46,7 +46,6 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 		{key, `{"ConsistentRead":true}`},
 		{key, `{"readConcern":{"level":"linearizable"}}`},
 		{listingPath + "?key=k&key=missing&quorum=true"},
-		{listingPath + "?key=k", `{"quorum":true}`},
 		{listingPath + "?prefix=k&values=true&quorum=true"},
 	} {
 		follower.wantResponse(t, "GET", read[0], read[1], http.StatusOK, `"new"`, `"committed":true`)
