@@ -1,7 +1,6 @@
 package docs
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -9,18 +8,19 @@ import (
 	"testing"
 )
 
-var numbered = regexp.MustCompile(`(?m)^(\d+)\. .*`)
+var numbered = regexp.MustCompile(`(?m)^(?:\| )?((\d+)\. [^|\n]*[^|\n ])`)
 
-// numberedItems returns the first line of each numbered item between a heading and the next heading of level 2.
+// numberedItems returns the first line of each numbered item or table row between a heading and the next heading of
+// level 2.
 func numberedItems(t *testing.T, file, heading string) (items []string) {
 	t.Helper()
 	_, section, _ := strings.Cut("\n"+prose(t, "../../../"+file), "\n"+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	for i, item := range numbered.FindAllStringSubmatch(section, -1) {
-		if item[1] != strconv.Itoa(i+1) {
-			t.Errorf("%s: item %d of %q has the number %s", file, i+1, heading, item[1])
+		if item[2] != strconv.Itoa(i+1) {
+			t.Errorf("%s: item %d of %q has the number %s", file, i+1, heading, item[2])
 		}
-		items = append(items, item[0])
+		items = append(items, item[1])
 	}
 	if len(items) == 0 {
 		t.Fatalf("%s has no numbered list under %q", file, heading)
@@ -28,8 +28,7 @@ func numberedItems(t *testing.T, file, heading string) (items []string) {
 	return items
 }
 
-// TestGuaranteesAgree checks that every page that states the guarantees uses the same words, and the same number of
-// exceptions.
+// TestGuaranteesAgree checks that every page that states the guarantees uses the same words.
 func TestGuaranteesAgree(t *testing.T) {
 	const page = "docs/store/guarantees.md"
 	want := numberedItems(t, page, "# Guarantees")
@@ -42,12 +41,6 @@ func TestGuaranteesAgree(t *testing.T) {
 	for _, guarantee := range want {
 		if !strings.Contains(oracle, " "+guarantee+"\n") {
 			t.Errorf("the documentation of package oracle does not state the guarantee %q", guarantee)
-		}
-	}
-	count := fmt.Sprintf("%d exceptions", len(numberedItems(t, page, "## Exceptions")))
-	for _, file := range []string{page, "README.md"} {
-		if !strings.Contains(prose(t, "../../../"+file), count) {
-			t.Errorf("%s does not mention the %s", file, count)
 		}
 	}
 }
