@@ -199,7 +199,7 @@ func (cmd *command) applyChange() {
 	}
 	r := cmd.collector.resultForLookup(statusOfEffect(&effect), current, 0)
 	if c.step.ID != (hidden.ID{}) {
-		cmd.writes = append(cmd.writes, commandWrite{Version: newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief))})
+		cmd.writes = append(cmd.writes, commandWrite{Version: cmd.newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief))})
 		cmd.noteSender()
 	}
 	if written := cmd.appendWrites(); len(written) > 0 {
@@ -227,15 +227,15 @@ func (cmd *command) replayReceipt() bool {
 
 // rejectIfOutdated rejects a command with an idempotency key if it was sent so long ago that the record of an earlier
 // execution may have expired, and reports whether it did. It also rejects a command whose coordinator did not know of
-// the upgrade yet, because its ID would miss a record that names the client. A coordinator that is still waiting sends
-// the command again, with the time from the response.
+// an upgrade yet, because it would miss a record that names the client or a stream. A coordinator that is still waiting
+// sends the command again, with the time from the response.
 func (cmd *command) rejectIfOutdated() bool {
 	step := cmd.call.step
 	isRecent := step.Attempt.Time == 0 || cmd.time.Millis()-step.Attempt.Time.Millis() <= cmd.recordWindow(step.Brief).Milliseconds()/2
-	if isRecent && step.Digest != (hidden.Digest{}) {
+	if isRecent && step.Digest != (hidden.Digest{}) && !cmd.spansUpgrade(step) {
 		return false
 	}
-	cmd.reject(callResult{status: wire.StatusBusy, clock: cmd.time, reason: "The write was delayed for too long" + nothingWritten})
+	cmd.reject(resultForOutdated(cmd.time))
 	return true
 }
 

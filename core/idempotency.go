@@ -28,13 +28,17 @@ func (e *nodeEnv) recordWindow(brief bool) time.Duration {
 
 const reused = "The idempotency key was already used for a different write; use a new one" + nothingWritten
 
-// newReceipt returns the version that stores the effect of the call c, which was executed at the time t.
-func newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {
+// newReceipt returns the version that stores the effect of the call c, which was executed at the time t. It expires
+// after window, unless it is the record of a stream.
+func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {
 	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Digest: c.step.Digest, Clock: t, Effect: effect}
 	if effect.Failed() && len(effect.Value) > hidden.MaxShown {
 		receipt.Effect.Value, receipt.Large = nil, true
 	} else {
 		receipt.Large = omitHolder(&receipt.Effect, &c.step.Change)
+	}
+	if call := c.step.Call; call.Exists() {
+		return e.streamRecordVersion(call, c.slot, hidden.NewStreamReceipt(call.Number, receipt))
 	}
 	return store.Version{Key: hidden.ReceiptKey(c.slot, receipt.ID), Value: hidden.AppendReceipt(nil, &receipt), TTL: secondsOf(window)}
 }
@@ -81,6 +85,16 @@ func (ev *changeEvaluator) findReceipt(c *call, current *store.Version, lookup f
 // findReceipt.
 func (ev *changeEvaluator) resultFromReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (r callResult, found bool) {
 	receipt, kept := ev.findReceipt(c, current, lookup)
+	if call := c.step.Call; kept == nil && call.Exists() {
+		record, v := findStreamRecord(call, c.slot, lookup)
+		if reason := streamConflict(record, call, false); reason != "" {
+			return callResult{status: wire.StatusReused, reason: reason}, true
+		}
+		if record.Number == call.Number {
+			receipt, kept = record.Receipt(), v
+			receipt.Print = c.step.Print
+		}
+	}
 	switch {
 	case kept == nil:
 		return r, false

@@ -46,7 +46,14 @@ func recordID(step *hidden.Step, lookup func(key string) *store.Version) hidden.
 // decisionKeyToReplay returns the key under which to look for an earlier verdict on the command's transaction, whose
 // own decision has the key own.
 func (cmd *command) decisionKeyToReplay(own string) string {
-	sender := &cmd.call.step.Sender
+	step := cmd.call.step
+	if step.Call.Exists() { // its first attempt may have come before the upgrade
+		key := hidden.KeyOfKind(store.KindDecision, hidden.ReceiptKey(cmd.call.slot, step.ID))
+		if d, _ := cmd.findDecision(key); d.Verdict != hidden.Undecided {
+			return key
+		}
+	}
+	sender := &step.Sender
 	if id, found := earlierID(sender, cmd.lookup); found {
 		return hidden.DecisionKey(sender.Home, id)
 	}

@@ -42,7 +42,7 @@ func startTransaction(w *coordinatedWrite) {
 	// Release 0.4.0 kept the decision under the first key of the request, with a fingerprint of the request's order.
 	first := w.Changes[0].Key
 	query := hidden.Decision{Attempt: hidden.Attempt{Decision: hidden.DecisionKey(first, hidden.IDOf(first, w.ID))}}
-	j.decide(&query, hidden.Sender{}, j.seen, func(d *hidden.Decision, r callResult) {
+	j.decide(&query, &hidden.Step{}, j.seen, func(d *hidden.Decision, r callResult) {
 		switch {
 		case d == nil && r.status == wire.StatusUnknown:
 			j.respondToClient(callResult{status: wire.StatusBusy, reason: reasonNoResponse})
@@ -78,7 +78,9 @@ func (j *joint) attempt() {
 	if j.ID == "" {
 		binary.BigEndian.PutUint64(id[:], j.try.Nonce)
 	}
-	j.try.Decision = hidden.DecisionKey(home, id)
+	if j.try.Decision = hidden.DecisionKey(home, id); j.whole.Call.Exists() {
+		j.try.Decision = j.whole.Call.DecisionKey(home)
+	}
 	if j.Alone = j.Alone || !ch.configuration.HasShardLogs() && !j.NeedsQuorum(); j.Alone {
 		if j.try.Arbiter = ch.arbiterOf(shard.SlotOf(home)); j.try.Arbiter == 0 {
 			j.respondToClient(callResult{status: wire.StatusShardDown})
@@ -300,7 +302,7 @@ func (j *joint) fail(outcome wire.Outcome) {
 // propose requests the decision until it is known. For a failure, whole is the proposal with its value, however large.
 // inDoubt is set if an earlier request may have been executed.
 func (j *joint) propose(proposal, whole *hidden.Decision, inDoubt bool) {
-	j.decide(proposal, j.whole.Sender, j.seen, func(d *hidden.Decision, r callResult) {
+	j.decide(proposal, &j.whole, j.seen, func(d *hidden.Decision, r callResult) {
 		inDoubt = inDoubt || r.status == wire.StatusUnknown
 		switch {
 		case d == nil && (!inDoubt || r.status == wire.StatusReused):

@@ -125,7 +125,7 @@ func withTransactionID(v store.Version, nonce uint64) store.Version {
 func (cmd *command) transact() {
 	step := cmd.call.step
 	hasID, earlier := step.ID != hidden.ID{}, cmd.decisionKeyToReplay(step.Attempt.Decision)
-	if hasID && (cmd.replayDecision(earlier) || cmd.rejectIfUsedBySingleWrite(earlier) || cmd.rejectIfOutdated()) {
+	if hasID && (cmd.replayDecision(earlier) || cmd.rejectIfUsedByOtherWrite(earlier) || cmd.rejectIfOutdated()) {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()
@@ -224,7 +224,9 @@ func (cmd *command) decideInLog() {
 		d = hidden.Decision{Final: true, Fence: floor, Context: cmd.context}
 	case d.Verdict == hidden.Undecided:
 		cmd.changeTable(c.key).Floor, d.Fence = d.Attempt.Time, d.Attempt.Time
-	case cmd.rejectIfUsedBySingleWrite(earlier):
+	case cmd.spansUpgrade(c.step): // its coordinator makes another attempt
+		d = hidden.Decision{Final: true, Fence: cmd.abort(&d.Attempt), Context: cmd.context}
+	case cmd.rejectIfUsedByOtherWrite(earlier):
 		return
 	default:
 		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
@@ -246,19 +248,40 @@ func (cmd *command) decideInLog() {
 	cmd.submitDecision(&d)
 }
 
-// rejectIfUsedBySingleWrite rejects a transaction if a write of one key has used its idempotency key, and reports
-// whether it did.
-func (cmd *command) rejectIfUsedBySingleWrite(decisionKey string) bool {
-	if receipt := cmd.lookup(hidden.KeyOfKind(store.KindReceipt, decisionKey)); receipt == nil || receipt.Deleted {
+// abort makes sure that an attempt whose decision belongs to the command's slot never commits, and returns the floor.
+func (cmd *command) abort(a *hidden.Attempt) hlc.Time {
+	t := cmd.changeTable(cmd.call.key)
+	t.Floor = max(t.Floor, a.Time)
+	return t.Floor
+}
+
+// rejectIfUsedByOtherWrite rejects a transaction if a write of one key has used its idempotency key, or if a later call
+// has used its stream. It reports whether it did.
+func (cmd *command) rejectIfUsedByOtherWrite(decisionKey string) bool {
+	reason := cmd.transactionConflict()
+	if receipt := cmd.lookup(hidden.KeyOfKind(store.KindReceipt, decisionKey)); receipt != nil && !receipt.Deleted {
+		reason = reused
+	}
+	if reason == "" {
 		return false
 	}
-	cmd.submit(callResult{status: wire.StatusReused, reason: reused})
+	if step := cmd.call.step; step.Kind == hidden.Decide { // its intents are released, and the other record will expire
+		cmd.abort(&step.Proposal.Attempt)
+		cmd.appendWrites()
+	}
+	cmd.submit(callResult{status: wire.StatusReused, reason: reason})
 	return true
 }
 
-// keepOutcome stores the decision of a finished transaction, until its idempotency key expires.
+// keepOutcome stores the decision of a finished transaction, until its idempotency key expires or its stream moves on.
 func (cmd *command) keepOutcome(d hidden.Decision) {
 	d.Keys = nil
+	if call := hidden.StreamCallOfDecision(d.Attempt.Decision); call.Exists() {
+		// It is written even if it loses against a later call, whose record may be a plain write that only this node has.
+		record := hidden.StreamRecord{Number: call.Number, IsTransaction: true, Result: hidden.AppendDecision(nil, &d)}
+		cmd.writes = append(cmd.writes, commandWrite{Version: cmd.streamRecordVersion(call, cmd.call.slot, record)})
+		return
+	}
 	key := hidden.KeyOfKind(store.KindOutcome, d.Attempt.Decision)
 	cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, true, cmd.recordWindow(d.Brief))})
 }

@@ -136,9 +136,13 @@ func (j *joint) complete(d *hidden.Decision, commit, response callResult) {
 	})
 }
 
-// decide requests the decision on a proposal. then gets nil if the response has none.
-func (e *internalTask) decide(proposal *hidden.Decision, sender hidden.Sender, context causal.Context, then func(*hidden.Decision, callResult)) {
-	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal, Sender: sender}
+// decide requests the decision on a proposal. whole identifies its transaction, and is empty if the proposal has no
+// verdict. then gets nil if the response has no decision.
+func (e *internalTask) decide(proposal *hidden.Decision, whole *hidden.Step, context causal.Context, then func(*hidden.Decision, callResult)) {
+	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal, Sender: whole.Sender, KnowsStreams: whole.KnowsStreams, Call: whole.Call}
+	if step.Call.Exists() {
+		step.ID = whole.ID
+	}
 	e.sendRequest(internalRequest{key: proposal.Attempt.Decision, step: step, context: context, decided: proposal.Attempt.NeedsQuorum()}, func(r callResult) {
 		if !r.status.Succeeded() {
 			then(nil, r)

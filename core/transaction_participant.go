@@ -28,14 +28,16 @@ func (rs *replicaState) decisionAt(key string) (d hidden.Decision, v *store.Vers
 }
 
 // findDecision looks up a decision in the transaction table of its slot, then among the outcomes of finished
-// transactions, and finally under its own key.
+// transactions or the records of streams, and finally under its own key.
 func findDecision(key string, lookup func(key string) *store.Version) (hidden.Decision, *store.Version) {
 	if store.SystemKeyKind(key) != store.KindDecision {
 		return hidden.Decision{}, nil
 	}
 	table := store.TransactionTableOf(lookup(store.TransactionTableKey(shard.SlotOf(key))))
 	v := table.Find(key)
-	if v == nil {
+	if v == nil && hidden.StreamCallOfDecision(key).Exists() {
+		v = findStreamDecision(key, lookup)
+	} else if v == nil {
 		if v = lookup(hidden.KeyOfKind(store.KindOutcome, key)); v == nil || v.Deleted {
 			v = lookup(key)
 		}

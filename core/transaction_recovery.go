@@ -70,7 +70,7 @@ func (rc *recoverer) recover(v *store.Version) {
 	} else {
 		intent.Attempt = hidden.Attempt{Decision: v.Key, Arbiter: hidden.DecisionOf(v.Value).Attempt.Arbiter}
 	}
-	e.decide(&hidden.Decision{Attempt: intent.Attempt}, hidden.Sender{}, known, func(d *hidden.Decision, r callResult) {
+	e.decide(&hidden.Decision{Attempt: intent.Attempt}, &hidden.Step{}, known, func(d *hidden.Decision, r callResult) {
 		switch {
 		case d == nil:
 			done()

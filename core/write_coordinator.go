@@ -145,7 +145,10 @@ func (w *coordinatedWrite) identify(step *hidden.Step, home string) {
 	if w.ID != "" {
 		step.ID, step.Print = hidden.ClientIDOf(client, home, w.ID), w.print
 	}
-	if w.ID != "" && w.Credential != 0 && c != nil && c.MinRelease >= release.V060 {
+	if step.KnowsStreams = step.Brief && w.changer.hasStreams(); step.KnowsStreams {
+		step.Call = hidden.StreamCallOf(w.ID)
+	}
+	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() && c != nil && c.MinRelease >= release.V060 {
 		step.Sender = hidden.Sender{Credential: w.Credential, Name: client, Home: home, Key: w.ID}
 	}
 }

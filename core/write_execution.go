@@ -45,6 +45,10 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 			m.respondWhenConfirmed(c, r)
 			return
 		}
+		if m.spansUpgrade(c.step) {
+			m.respond(c, resultForOutdated(m.minTimestamp(c)))
+			return
+		}
 	}
 	merges := change.IsUpdate()
 	if c.step.Kind == hidden.Apply && !merges && m.promoteCounterReset(c, current) {
@@ -68,7 +72,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 		versions = append(versions, next)
 	}
 	if hasID {
-		versions = append(versions, newReceipt(c, m.minTimestamp(c), effect, min(m.config.RepeatWindow, aloneWindow)))
+		versions = append(versions, m.newReceipt(c, m.minTimestamp(c), effect, min(m.config.RepeatWindow, aloneWindow)))
 		versions = m.appendSenderName(versions, c)
 	}
 	if len(versions) > 0 {

@@ -21,6 +21,8 @@ func (m Mask) Version(v store.Version) store.Version {
 		v.Value = m(v.Value)
 	case kind == store.KindReceipt:
 		v.Value = m.receipts(v.Value)
+	case kind == store.KindStream:
+		v.Value = m.streamRecord(StreamRecordOf(&v)).Encode()
 	case kind == store.KindNames: // it has no values
 	case kind == store.KindIntent:
 		intent := IntentOf(&v)
@@ -128,11 +130,24 @@ func (m Mask) change(c *wire.Change) {
 
 func (m Mask) receipts(list []byte) (masked []byte) {
 	for _, first, rest := Next(list); len(first) > 0; _, first, rest = Next(rest) {
-		r := ReadReceipt(first)
-		r.Print, r.Digest, r.Effect.Value = blurred(r.Print), r.Digest.blurred(), m(r.Effect.Value)
+		r := m.receipt(ReadReceipt(first))
 		masked = AppendReceipt(masked, &r)
 	}
 	return masked
+}
+
+func (m Mask) receipt(r Receipt) Receipt {
+	r.Print, r.Digest, r.Effect.Value = blurred(r.Print), r.Digest.blurred(), m(r.Effect.Value)
+	return r
+}
+
+func (m Mask) streamRecord(s StreamRecord) StreamRecord {
+	if !s.IsTransaction {
+		return NewStreamReceipt(s.Number, m.receipt(s.Receipt()))
+	}
+	d := m.decision(DecisionOf(s.Result))
+	s.Result = AppendDecision(nil, &d)
+	return s
 }
 
 func (m Mask) decision(d Decision) Decision {

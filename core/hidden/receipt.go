@@ -5,6 +5,7 @@
 //	receipt.go      idempotency records: the first response to a write with an idempotency key
 //	fingerprint.go  the hashes that identify such a write and its changes
 //	sender.go       the names under which a client's secret has written
+//	stream.go       idempotency streams, which keep only the record of their latest call
 //	intent.go       a transaction's provisional write to one key
 //	decision.go     the record of whether a transaction commits
 //	step.go         the requests that a coordinating node sends to owners
@@ -46,9 +47,20 @@ func ReceiptKey(slot shard.Slot, id ID) string {
 // first.
 func AppendReceipt(buf []byte, r *Receipt) []byte {
 	var body [64]byte
-	rest := codec.AppendUint(appendFingerprint(body[:0], r.Print, r.Digest, false), uint64(r.Clock))
-	rest = codec.AppendBool(wire.AppendEffect(rest, &r.Effect), r.Large)
-	return codec.AppendBytes(append(buf, r.ID[:]...), rest)
+	return codec.AppendBytes(append(buf, r.ID[:]...), appendReceiptBody(body[:0], r))
+}
+
+// appendReceiptBody appends all fields of r except its ID.
+func appendReceiptBody(buf []byte, r *Receipt) []byte {
+	buf = codec.AppendUint(appendFingerprint(buf, r.Print, r.Digest, false), uint64(r.Clock))
+	return codec.AppendBool(wire.AppendEffect(buf, &r.Effect), r.Large)
+}
+
+// readBody decodes the output of appendReceiptBody.
+func (r *Receipt) readBody(body []byte) {
+	in := codec.NewReader(body)
+	r.Print, r.Digest, _ = readFingerprint(&in)
+	r.Clock, r.Effect, r.Large = hlc.Time(in.Uint()), wire.ReadEffect(&in), in.Bool()
 }
 
 // Next splits a list of receipts into the first one and the rest. first is empty if the list is empty or malformed.
@@ -66,9 +78,7 @@ func Next(list []byte) (id ID, first, rest []byte) {
 func ReadReceipt(list []byte) (receipt Receipt) {
 	r := codec.NewReader(list)
 	copy(receipt.ID[:], r.Raw(len(receipt.ID)))
-	r = codec.NewReader(r.Bytes())
-	receipt.Print, receipt.Digest, _ = readFingerprint(&r)
-	receipt.Clock, receipt.Effect, receipt.Large = hlc.Time(r.Uint()), wire.ReadEffect(&r), r.Bool()
+	receipt.readBody(r.Bytes())
 	return receipt
 }
 

@@ -34,12 +34,17 @@ type Step struct {
 	Keys    []string      // Resolve, Read
 	Query   Query         // Read
 
-	ID     ID     // Apply, Transact
+	ID     ID     // Apply, Transact; Decide with a Call
 	Print  uint32 // Apply, Transact
 	Digest Digest // Apply, Transact
 	Brief  bool   // Apply, Transact: the record is kept for a short time, since no application has chosen its ID
 	OldID  ID     // Apply, with a Digest: the ID that release 0.4.0 gives the write, if that differs
 	Sender Sender // Apply, Transact, Decide: with an idempotency key, once the cluster's minimum release is 0.6.0
+
+	// KnowsStreams is set in a brief Apply, Transact or Decide if its coordinator knows that the cluster's minimum
+	// release is 0.6.0. Only such a step can have a Call, and it then needs no Sender.
+	KnowsStreams bool
+	Call         StreamCall
 
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
@@ -49,8 +54,11 @@ type Step struct {
 	Proposal Decision // Decide. The verdict Undecided requests a fence that aborts its attempt
 }
 
-// hasSender is added to the kind in the encoding of a Step if its Sender follows.
-const hasSender = 0x80
+// Flags that are added to the kind in the encoding of a Step.
+const (
+	hasSender    = 0x80 // its Sender follows
+	knowsStreams = 0x40 // its Call follows
+)
 
 // Encode returns the value of the OpStep.
 func (s *Step) Encode() []byte {
@@ -58,6 +66,12 @@ func (s *Step) Encode() []byte {
 	if s.Sender.Credential != 0 {
 		buf[0] |= hasSender
 		buf = appendSender(buf, &s.Sender)
+	}
+	if s.KnowsStreams {
+		buf[0] |= knowsStreams
+		if buf = codec.AppendUint(buf, s.Call.Number); s.Call.Exists() {
+			buf = append(buf, s.Call.Stream[:]...)
+		}
 	}
 	switch s.Kind {
 	case Apply:
@@ -71,7 +85,9 @@ func (s *Step) Encode() []byte {
 	case Prepare:
 		buf = codec.AppendBool(appendAttempt(wire.AppendChangeOfKey(buf, &s.Change), &s.Attempt), s.Waits)
 	case Decide:
-		buf = AppendDecision(buf, &s.Proposal)
+		if buf = AppendDecision(buf, &s.Proposal); s.Call.Exists() {
+			buf = append(buf, s.ID[:]...)
+		}
 	case Settle:
 		buf = codec.AppendBool(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Here)
 	case Finish:
@@ -93,9 +109,14 @@ func (s *Step) Encode() []byte {
 func ReadStep(data []byte) (*Step, error) {
 	r := codec.NewReader(data)
 	first := r.Byte()
-	s := &Step{Kind: Kind(first &^ hasSender)}
+	s := &Step{Kind: Kind(first &^ (hasSender | knowsStreams)), KnowsStreams: first&knowsStreams != 0}
 	if first&hasSender != 0 {
 		s.Sender = readSender(&r)
+	}
+	if s.KnowsStreams {
+		if s.Call.Number = r.Uint(); s.Call.Exists() {
+			copy(s.Call.Stream[:], r.Raw(len(s.Call.Stream)))
+		}
 	}
 	switch s.Kind {
 	case Apply:
@@ -112,7 +133,9 @@ func ReadStep(data []byte) (*Step, error) {
 	case Prepare:
 		s.Change, s.Attempt, s.Waits = wire.ReadChangeOfKey(&r), readAttempt(&r), r.Bool()
 	case Decide:
-		s.Proposal = readDecision(&r)
+		if s.Proposal = readDecision(&r); s.Call.Exists() {
+			copy(s.ID[:], r.Raw(len(s.ID)))
+		}
 	case Settle:
 		s.Attempt, s.At, s.Here = readAttempt(&r), hlc.Time(r.Uint()), r.Bool()
 	case Finish:

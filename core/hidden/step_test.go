@@ -32,6 +32,9 @@ func steps() []*hidden.Step {
 		{Kind: hidden.Apply, Change: changes[0], ID: id, Sender: hidden.Sender{Credential: 1, Home: "a", Key: "retry"}},
 		{Kind: hidden.Decide, Proposal: hidden.Decision{Attempt: attempt}, Sender: hidden.Sender{Credential: 1 << 63, Name: "ada", Home: "a", Key: "retry"}},
 		{Kind: hidden.Transact, Changes: changes, Attempt: attempt, ID: id, Print: 5},
+		{Kind: hidden.Apply, Change: changes[0], ID: id, Brief: true, KnowsStreams: true},
+		{Kind: hidden.Transact, Changes: changes, Attempt: attempt, ID: id, KnowsStreams: true, Call: hidden.StreamCall{Stream: id, Number: 300}},
+		{Kind: hidden.Decide, Proposal: hidden.Decision{Attempt: attempt}, ID: id, KnowsStreams: true, Call: hidden.StreamCall{Stream: id, Number: 1}},
 		{Kind: hidden.Lock, Changes: changes, Attempt: attempt, Waits: true},
 		{Kind: hidden.Resolve, Keys: []string{"a", "b"}, Attempt: attempt, At: 7},
 	}

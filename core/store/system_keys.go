@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +22,22 @@ const (
 	KindDecision = 'd'
 	KindTable    = 't' // a TransactionTable
 	KindOutcome  = 'o' // the decision of a finished transaction of a shard's log; leaves no tombstone either
+	// KindStream is the record of the latest call on an idempotency stream, and leaves no tombstone. Its value begins
+	// with the call's number as a varint, and the higher number wins a conflict.
+	KindStream = 's'
 )
+
+// isIdempotencyRecord reports whether a system key of the given kind holds the result of a completed write.
+func isIdempotencyRecord(kind byte) bool {
+	return kind == KindReceipt || kind == KindOutcome || kind == KindStream
+}
+
+// compareCallNumbers orders two versions of a key of KindStream by the numbers of their calls.
+func compareCallNumbers(v, other *Version) int {
+	a, _ := binary.Uvarint(v.Value)
+	b, _ := binary.Uvarint(other.Value)
+	return cmp.Compare(a, b)
+}
 
 // SystemKeyKind returns the kind of a system key, or 0 for a client's key.
 func SystemKeyKind[Key string | []byte](key Key) byte {

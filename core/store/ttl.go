@@ -162,7 +162,7 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 			v := e.version()
 			v.Key = string(e.key()) // a copy, since expiryLog retains it
 			s.live--
-			if kind := SystemKeyKind(v.Key); (kind == KindReceipt || kind == KindOutcome) && !e.inTombstoneList {
+			if isIdempotencyRecord(SystemKeyKind(v.Key)) && !e.inTombstoneList {
 				st.discardIdempotencyRecord(e)
 				s.keys--
 				limit--

@@ -64,8 +64,13 @@ func (v *Version) Clock() hlc.Time { return v.Context.Clock() }
 
 // Compare orders two versions of a key that are not counters or sets: the last writer wins by (timestamp, replica id,
 // sequence number). Timestamps increase along causality and along the writes of one replica, so this order refines the
-// causal order.
+// causal order. The records of an idempotency stream are ordered by their calls first, since those can be concurrent.
 func (v *Version) Compare(other *Version) int {
+	if SystemKeyKind(v.Key) == KindStream {
+		if order := compareCallNumbers(v, other); order != 0 {
+			return order
+		}
+	}
 	if len(v.Notes)+len(other.Notes) > 0 && v.Metadata().Joint|other.Metadata().Joint != 0 { // all writes of a transaction share its timestamp
 		return cmp.Or(v.Rank().Compare(other.Rank()), cmp.Compare(v.Dot.Replica, other.Dot.Replica), cmp.Compare(v.Dot.Seq, other.Dot.Seq))
 	}

@@ -67,13 +67,25 @@ func (t *transactions) apply(e *wire.LogEntry) error {
 		}
 	}
 	for i := range e.Versions {
-		if v := &e.Versions[i]; store.SystemKeyKind(v.Key) == store.KindOutcome {
-			if d := hidden.DecisionOf(v.Value); d.Verdict == hidden.Committed && len(t.attemptWith(d.Attempt.Nonce).open) > 0 {
-				return fmt.Errorf("the commit of attempt %x of a transaction may expire, although it still has intents", d.Attempt.Nonce)
-			}
+		v := &e.Versions[i]
+		if d := decisionIn(v); store.SystemKeyKind(v.Key) != store.KindDecision && d.Verdict == hidden.Committed && len(t.attemptWith(d.Attempt.Nonce).open) > 0 {
+			return fmt.Errorf("the commit of attempt %x of a transaction may expire, although it still has intents", d.Attempt.Nonce)
 		}
 	}
 	return nil
+}
+
+// decisionIn returns the decision that v holds, or zero.
+func decisionIn(v *store.Version) hidden.Decision {
+	switch store.SystemKeyKind(v.Key) {
+	case store.KindDecision, store.KindOutcome:
+		return hidden.DecisionOf(v.Value)
+	case store.KindStream:
+		if record := hidden.StreamRecordOf(v); record.IsTransaction {
+			return hidden.DecisionOf(record.Result)
+		}
+	}
+	return hidden.Decision{}
 }
 
 // recordDecisions records the verdicts and the floor that a version holds.
@@ -90,8 +102,8 @@ func (t *transactions) recordDecisions(v *store.Version) error {
 			return fmt.Errorf("the floor of a slot goes back from %s to %s", t.floors[v.Key], table.Floor)
 		}
 		setEntry(&t.floors, v.Key, table.Floor)
-	case store.KindDecision, store.KindOutcome:
-		switch d := hidden.DecisionOf(v.Value); d.Verdict {
+	default:
+		switch d := decisionIn(v); d.Verdict {
 		case hidden.Committed:
 			return t.recordCommit(&d)
 		case hidden.Failed:

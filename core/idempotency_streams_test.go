@@ -1,0 +1,194 @@
+package core_test
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	inner "github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+func streamKey(n int) string { return fmt.Sprintf("%s0123456789abcdefABCDEF.%d", wire.StreamIDPrefix, n) }
+
+// addOnStream returns call n of a stream, which adds 1 to each of keys.
+func addOnStream(n int, keys []string) wire.Write {
+	return wire.Write{ID: streamKey(n), Changes: changeEach(keys, wire.Change{Action: wire.Add, Amount: 1})}
+}
+
+// putOnStream returns call n of a stream, a plain write that sets the key k to n.
+func putOnStream(n int) wire.Write {
+	return wire.Write{ID: streamKey(n), Alone: true, Changes: []wire.Change{{Key: "k", Action: wire.Put, Value: []byte(strconv.Itoa(n))}}}
+}
+
+func (c *cluster) wantWriteStatus(node string, w wire.Write, want wire.Status) {
+	c.t.Helper()
+	id := c.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})
+	if c.advance(time.Second); c.replies[id].Status != want {
+		c.t.Errorf("the write %q at %s got %v %q, want %v", w.ID, node, c.replies[id].Status, c.replies[id].Reason, want)
+	}
+}
+
+func (c *cluster) wantValues(keys []string, want string) {
+	c.t.Helper()
+	for _, key := range keys {
+		read := c.get("n1", key, "")
+		if c.settle(); string(c.replies[read].Value) != want {
+			c.t.Errorf("%s is %q, want %s", key, c.replies[read].Value, want)
+		}
+	}
+}
+
+// storedKeys returns the number of keys on the disks of all nodes, including system keys.
+func (c *cluster) storedKeys() (n int) {
+	for _, name := range c.names {
+		for _, r := range compacted(c.records(name)) {
+			if r.Key[0] == 'v' && len(r.Value) > 0 {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func TestStreamKeepsOnlyItsLatestRecord(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		c.wantReplayed(addOnStream(1, keys), false)
+		before := c.storedKeys()
+		for n := 2; n <= 5; n++ {
+			c.wantReplayed(addOnStream(n, keys), false)
+			c.wantReplayed(addOnStream(n, keys), true)
+			c.wantWriteStatus("n3", addOnStream(n-1, keys), wire.StatusReused)
+		}
+		c.wantValues(keys, "5")
+		if after := c.storedKeys(); after != before {
+			c.t.Errorf("the nodes stored %d keys after one call, and %d after five", before, after)
+		}
+		for _, n := range c.nodes {
+			n.skew += 6 * time.Minute
+		}
+		if c.advance(3 * time.Second); c.storedKeys() != before-2 {
+			c.t.Errorf("%d of %d keys remain after the window, want all but the two copies of the record", c.storedKeys(), before)
+		}
+	})
+}
+
+func TestStreamCallIsUsedOnce(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		w := addOnStream(1, keys)
+		w.Client, w.Credential = "ada", 7
+		c.wantReplayed(w, false)
+		w.Client = "" // a node without authentication
+		c.wantReplayed(w, true)
+		w.Changes[0].Amount++
+		c.wantWriteStatus("n1", w, wire.StatusReused)
+		c.wantValues(keys, "1")
+	})
+}
+
+func TestStreamReplaysFailure(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		w := addOnStream(1, keys)
+		w.Changes[0].Bounds = &wire.Bounds{Min: 2, Max: 9}
+		c.wantWriteStatus("n1", w, wire.StatusUnmet)
+		c.wantReplayed(wire.Write{ID: "other", Changes: addOnStream(1, keys).Changes}, false)
+		c.wantWriteStatus("n3", w, wire.StatusUnmet)
+		c.wantValues(keys, "1")
+	})
+}
+
+func TestStreamSpansReshard(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		c.wantReplayed(addOnStream(1, keys), false)
+		c.wantReplayed(addOnStream(2, keys), false)
+		id := c.do("n1", core.Request{Op: wire.OpReshard, Count: 1})
+		if c.advance(10 * time.Second); c.replies[id].Status != wire.StatusAnswered {
+			c.t.Fatalf("the reshard got %v", c.replies[id].Status)
+		}
+		c.wantReplayed(addOnStream(2, keys), true)
+		c.wantWriteStatus("n3", addOnStream(1, keys), wire.StatusReused)
+		c.wantValues(keys, "2")
+	})
+}
+
+// The calls of a stream may belong to different sessions, so a later call can have the earlier timestamp.
+func TestLaterCallWinsAgainstLaterTimestamp(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	c.nodes["n2"].skew = 200 * time.Millisecond
+	for n, node := range []string{"n2", "n3"} {
+		w := putOnStream(n + 1)
+		c.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})
+	}
+	c.advance(time.Second)
+	retry := putOnStream(2)
+	retry.Alone = false
+	c.wantReplayed(retry, true)
+	c.wantWriteStatus("n3", putOnStream(1), wire.StatusReused)
+}
+
+// The record of a plain write stands for that of an earlier command, so it must last as long.
+func TestPlainCallKeepsStreamForWholeWindow(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	c.wantReplayed(addOnStream(1, []string{"k"}), false)
+	c.wantReplayed(putOnStream(2), false)
+	for _, n := range c.nodes {
+		n.skew += 2 * time.Minute
+	}
+	c.advance(3 * time.Second)
+	c.wantWriteStatus("n1", addOnStream(1, []string{"k"}), wire.StatusReused)
+}
+
+func TestStreamSpansUpgrade(t *testing.T) {
+	c := newClusterOfRelease(t, release.V050)
+	single, transaction := addOnStream(1, []string{"a"}), addOnStream(2, []string{"b", "c"})
+	for _, w := range []wire.Write{single, transaction, putOnStream(3)} {
+		c.wantReplayed(w, false)
+		key := inner.StreamCallOf(w.ID).RecordKey(shard.SlotOf(w.Changes[0].Key))
+		if c.nodes["n1"].machine.Lookup(key) != nil {
+			t.Errorf("%q has a record that release 0.5.0 does not know", w.ID)
+		}
+	}
+	clear(c.cut)
+	c.advance(3 * time.Second)
+	c.wantMinRelease(release.V060)
+	for _, w := range []wire.Write{single, transaction, putOnStream(3)} {
+		c.wantReplayed(w, true)
+	}
+	c.wantValues([]string{"a", "b", "c"}, "1")
+}
+
+// A coordinator that has not learned of the upgrade does not name the stream, so its retry would miss the record.
+func TestStreamRetryAtNodeBeforeUpgrade(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	single, transaction := addOnStream(1, []string{"a"}), addOnStream(2, []string{"b", "c"})
+	c.wantReplayed(single, false)
+	c.wantReplayed(transaction, false)
+	id := inner.IDOf("b", transaction.ID)
+	attempt := inner.Attempt{Decision: inner.DecisionKey("b", id), Time: c.nodes["n1"].machine.Lookup("b").Clock(), Nonce: 1, Arbiter: inner.ByLog}
+	commit := inner.Decision{Verdict: inner.Committed, Attempt: attempt, Brief: true, Digest: inner.Digest{1}, Keys: []string{"b", "c"}}
+	m, from := c.nodes["n1"].machine, c.nodes["n2"].machine
+	for i, request := range []struct {
+		key  string
+		step inner.Step
+	}{
+		{"a", inner.Step{Kind: inner.Apply, Change: single.Changes[0], ID: inner.IDOf("a", single.ID), Digest: inner.Digest{1}, Brief: true}},
+		{"b", inner.Step{Kind: inner.Transact, Changes: transaction.Changes, Attempt: attempt, ID: id, Digest: inner.Digest{1}, Brief: true}},
+		{"b", inner.Step{Kind: inner.Lock, Changes: transaction.Changes, Attempt: attempt}},
+		{attempt.Decision, inner.Step{Kind: inner.Decide, Proposal: commit}},
+	} {
+		c.step("n1", core.Input{Kind: core.InputMessage, Message: &wire.Message{
+			Cluster: m.Configuration().Cluster, Epoch: 1, From: from.Incarnation(), To: m.Incarnation(),
+			Body: &wire.Forward{Counter: 1<<30 + uint64(i), Op: wire.OpStep, Key: request.key, Value: request.step.Encode(), If: wire.Condition{Asked: true}},
+		}})
+		c.settle()
+	}
+	c.advance(3 * time.Second)
+	c.wantValues([]string{"a", "b", "c"}, "1")
+}
