@@ -1,36 +1,52 @@
-import { compact, countFitting, fold, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, withTokens } from "./compact.js";
-import { StoreError } from "./errors.js";
-import { pathOf } from "./escape.js";
-import type { Node, Nodes } from "./nodes.js";
+import { compact, MAX_IDLE } from "./compact.js";
+import { hasCode, StoreError } from "./errors.js";
+import { TokenExchange } from "./exchange.js";
 import { RetryState } from "./idempotency.js";
-import { errorOf, isUntrusted, isUnsent, isWrite, noReply, readReply, type Reply, type Request } from "./request.js";
-import { MAX_DISPLACED, type Session } from "./session.js";
-import { abortable, now, Scope, sleep } from "./time.js";
-import { CLUSTER_PREFIX_LEN, type Token } from "./token.js";
+import type { Node } from "./node.js";
+import type { Nodes } from "./nodes.js";
+import { QuorumSearch } from "./quorum.js";
+import { errorOf, isRead, isResult, isUntrusted, isWrite, noReply, type Reply, type Request } from "./request.js";
+import { Sender } from "./sender.js";
+import type { Session } from "./session.js";
+import { now, Scope, sleep } from "./time.js";
 
 export const MIN_BACKOFF = 50; // bounds of the backoff, in ms, after a round in which all nodes failed
 export const MAX_BACKOFF = 1000;
-const FIRST_READ_TIMEOUT = 500; // ms that a read waits for its first node; doubles after each slow node
-const LONG_POLL_TIMEOUT = 2000; // the same for a long poll, which a node holds for about a second
+const FRESHER_READ_TIME = 500; // ms for which a read with a result starts requests to nodes that may have a quorum
 const NOT_STARTED = "the call was canceled or timed out before it started";
 const FINAL_STATUSES = [409, 412, 422]; // these statuses are the result of a write; others concern only one attempt
 
-export interface CallOptions {
-  /**
-   * Aborts the call, which then fails with "unknown" if a write is in flight, and otherwise with
-   * "unavailable".
-   */
-  signal?: AbortSignal;
+/** Runs one request until it has a result, or `timeout` ms have passed. `onFallback` is as in `Config`. */
+export async function call(
+  nodes: Nodes, session: Session, request: Request, signal: AbortSignal | undefined, timeout: number,
+  onFallback?: (key: string) => void,
+): Promise<Reply> {
+  const scope = new Scope(signal, timeout);
+  const deadline = now() + timeout;
+  session.calls++;
+  const running = new Call(nodes, session, request, scope.signal, deadline);
+  try {
+    return await running.run();
+  } finally {
+    if (--session.calls === 0 && running.node) { // merge the tokens left by concurrent calls
+      await compact(nodes, running.node, session, request.scope ?? request.key, MAX_IDLE, scope.signal);
+    }
+    scope.end();
+    if (running.appliedPlain && request.consistency === "default") onFallback?.(request.key);
+  }
 }
 
-/** One request with its retry loop: which failures lead to another node, and which end the call. */
-export class Call {
-  #readTimeout: number;
-  #node?: Node; // of the latest attempt
-  #seen: string[]; // what the call depends on
+/** One request with its retry loop: which failures lead to another node, which to a fallback, and which end it. */
+class Call {
+  node?: Node; // of the latest attempt
+  appliedPlain = false; // the write was applied without a quorum, although it would have preferred one
   #failure: StoreError;
+  #failureHasCause = false; // #failure names what the cluster lacks
   #hasTurn = false; // it counts toward the limit of the queue
+  #linearizable: boolean; // it is a read, and its attempts have quorum=true
+  #hopeless = false; // no failure in this round can go away by itself
   readonly #retry: RetryState;
+  readonly #tokens: TokenExchange;
   readonly #attempts: Scope; // ends with the signal, or at the retry deadline
 
   constructor(
@@ -40,54 +56,153 @@ export class Call {
     private readonly signal: AbortSignal,
     private readonly deadline: number, // when the signal aborts at the latest
   ) {
-    this.#readTimeout = request.longPoll ? LONG_POLL_TIMEOUT : FIRST_READ_TIMEOUT;
+    const { consistency, current = false } = request;
+    this.#linearizable = isRead(request) && (consistency === "strong" || (consistency === "default" && current));
     this.#failure = new StoreError("unavailable", NOT_STARTED, request.key);
-    this.#seen = session.texts();
     this.#retry = new RetryState(nodes, request);
     this.#attempts = new Scope(signal);
+    const sender = new Sender(nodes, this.#retry, this.#attempts.signal, deadline);
+    this.#tokens = new TokenExchange(nodes, session, (...args) => sender.send(...args));
   }
 
   async run(): Promise<Reply> {
     const { nodes, session, request, signal } = this;
-    session.calls++;
+    let definite = true;
     this.#hasTurn = !session.skipsQueue && (await nodes.queue.enter(signal));
     try {
       if (signal.aborted) throw new StoreError("unavailable", NOT_STARTED, request.key, "", signal.reason);
-      return await this.#tryAllNodes();
+      this.#retry.begin();
+      return await this.#tryRounds();
     } catch (error) {
+      definite = !signal.aborted && !hasCode(error, "unknown");
       if (error === this.#failure) await this.#waitSettled(); // so that it cannot overwrite a later write
       throw error;
     } finally {
+      this.#retry.end(definite);
       this.#attempts.end();
       this.#endTurn();
-      if (--session.calls === 0 && this.#node) { // merge the tokens left by concurrent calls
-        await compact(nodes, this.#node, session, request.scope ?? request.key, MAX_IDLE, signal);
-      }
     }
   }
 
-  async #tryAllNodes(): Promise<Reply> {
+  async #tryRounds(): Promise<Reply> {
     for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
-      let untrusted = true;
-      for (const node of this.#orderNodes()) {
-        if (this.signal.aborted || now() >= this.#retry.deadline) throw this.#failure;
-        let reply = await this.#tryNode(node);
-        if (this.#retry.retryWithoutId(reply)) reply = await this.#tryNode(node);
-        if (await this.#isFinal(node, reply)) return reply;
-        untrusted &&= isUntrusted(reply.cause);
-      }
-      if (untrusted || this.#retry.shouldGiveUp()) throw this.#failure; // retrying cannot help
+      this.#hopeless = true;
+      const reply = await this.#tryRound();
+      if (reply) return reply;
+      if (this.#hopeless || this.#retry.shouldGiveUp()) throw this.#failure; // retrying cannot help
       this.#endTurn(); // retries for an unavailable shard must not hold up calls for the others
       await sleep(backoff, this.#attempts.signal);
     }
   }
 
-  #orderNodes(): Node[] {
-    try {
-      return this.nodes.order(this.request.key);
-    } catch (error) {
-      throw this.#retry.maybeApplied ? this.#failure : error; // "invalid" would claim that the write was not applied
+  /** Tries each node once, and falls back as soon as all that could have a quorum have refused. */
+  async #tryRound(): Promise<Reply | undefined> {
+    const { nodes, request } = this;
+    const search = new QuorumSearch(nodes, request);
+    const failed = new Set<Node>(); // for another reason than a refusal
+    for (;;) {
+      const { refused } = search;
+      const searching = refused.length > 0 && this.#mayFallBack();
+      let node: Node | undefined;
+      if (searching) {
+        await search.dismissUnready(failed, this.signal);
+        if (search.candidates().length === 0) await nodes.awaitDiscovery((this.deadline - now()) / 2, this.signal);
+        const candidates = search.candidates();
+        if (candidates.length === 0) return this.#fallBack(refused);
+        node = candidates.find((candidate) => !failed.has(candidate));
+      }
+      node ??= nodes.order(request.key, this.#seeksQuorum()).find((n) => !failed.has(n) && !refused.includes(n));
+      if (!node) return undefined;
+      const reply = await this.#attempt(node, searching && !refused.includes(node));
+      if (await this.#isFinal(node, reply)) return this.#accept(await this.#findFresher(node, reply));
+      if (this.#isRefusal(reply)) search.recordRefusal(node, reply);
+      else failed.add(node);
     }
+  }
+
+  #seeksQuorum(): boolean {
+    const { consistency, needsQuorum, quorum, longPoll, plain } = this.request;
+    return Boolean(needsQuorum || quorum || longPoll) || (consistency !== "available" && !plain);
+  }
+
+  #isRefusal({ code, fields }: Reply): boolean {
+    const needs = code === "unavailable" && fields?.needs;
+    return needs === "quorum" || (needs === "release" && this.#linearizable);
+  }
+
+  #mayFallBack(): boolean {
+    if (isWrite(this.request)) return this.#retry.mayFallBack;
+    return this.#linearizable && this.request.consistency === "default";
+  }
+
+  /** Continues a read as a causal one, or sends a write as a plain one. The next round asks for a command again. */
+  async #fallBack(refused: Node[]): Promise<Reply | undefined> {
+    if (this.#linearizable) {
+      this.#linearizable = false;
+      return this.#tryRound();
+    }
+    await this.#waitSettled();
+    for (const node of refused) {
+      if (!this.#retry.mayFallBack) break;
+      this.#retry.fallingBack = true;
+      const reply = await this.#attempt(node);
+      this.#retry.fallingBack = false;
+      if (await this.#isFinal(node, reply)) return reply;
+    }
+    return undefined;
+  }
+
+  /** If a causal read was served without a quorum, briefly tries to get a result from a node that has one. */
+  async #findFresher(first: Node, lastResort: Reply): Promise<Reply> {
+    if (!lastResort.noQuorum || this.request.consistency !== "default") return lastResort;
+    const search = new QuorumSearch(this.nodes, this.request);
+    search.recordRefusal(first, lastResort);
+    const failed = new Set<Node>();
+    for (const end = now() + FRESHER_READ_TIME; now() < end && !this.signal.aborted; ) {
+      const node = search.promising().find((candidate) => !failed.has(candidate));
+      if (!node) break;
+      const reply = await this.#tokens.send(node, this.request);
+      if (isResult(reply) && !reply.noQuorum) return reply;
+      if (isResult(reply)) {
+        search.recordRefusal(node, reply);
+      } else {
+        failed.add(node);
+        node.recordFailure(!reply.fields, reply.abandoned);
+      }
+    }
+    return lastResort;
+  }
+
+  #accept(reply: Reply): Reply {
+    if (reply.noQuorum) this.#tokens.accept(reply);
+    return reply;
+  }
+
+  /**
+   * Sends the request to one node. With `probe`, a write first checks that the node is reachable: if it were sent to a
+   * dead one, its outcome would be unknown, which can rule out the fallback.
+   */
+  async #attempt(node: Node, probe = false): Promise<Reply> {
+    this.#checkProgress();
+    this.node = node;
+    if (probe && isWrite(this.request)) {
+      try {
+        await this.nodes.fetchStatus(node, this.#attempts.signal);
+        if (node.unreachable) throw new Error("a proxy cannot reach it");
+      } catch (error) {
+        return { ...noReply(error), abandoned: this.#attempts.signal.aborted };
+      }
+    }
+    const request = this.#linearizable ? { ...this.request, quorum: true } : this.request;
+    const reply = await this.#tokens.send(node, request);
+    return this.#retry.retryWithLess(node, reply) ? this.#tokens.send(node, request) : reply;
+  }
+
+  /** Throws if there must be no further attempt. */
+  #checkProgress(): void {
+    // After a possible write, "invalid" would claim that it was not applied.
+    if (this.nodes.configError) throw this.#retry.maybeApplied ? this.#failure : this.nodes.configError;
+    if (this.signal.aborted || now() >= this.#retry.deadline) throw this.#failure;
   }
 
   #endTurn(): void {
@@ -99,116 +214,38 @@ export class Call {
   async #isFinal(node: Node, reply: Reply): Promise<boolean> {
     const { code, fields, status = 0 } = reply;
     const retry = this.#retry;
-    if (!code || (code === "not-found" && fields?.doesExist === false)) return true;
+    if (isResult(reply) || code === "took-effect") this.appliedPlain = retry.fellBack && !fields?.committed;
+    if (isResult(reply)) {
+      const sawQuorum = isRead(this.request) ? !reply.noQuorum : fields?.committed;
+      if (sawQuorum) node.recordQuorum(fields?.["shard-id"] ?? "", true);
+      return true;
+    }
     const error = errorOf(reply, this.request.key, node);
+    if (status === 422) retry.discardStream(); // the cluster has seen a later key of the stream
     if (code === "took-effect" || FINAL_STATUSES.includes(status)) throw error;
-    // Once a write may have been applied, its error stays unknown. The call's own timeout explains nothing.
-    const timedOut = code === "unavailable" && reply.cause && now() >= this.deadline;
-    if (!(retry.maybeApplied || (timedOut && this.#failure.node))) this.#failure = error;
+    this.#recordError(error, reply);
     if (code !== "unavailable" && code !== "unknown") throw this.#failure;
+    this.#hopeless &&= isUntrusted(reply.cause) || reply.outdated === true;
     if (this.request.longPoll && this.signal.aborted) return false; // the end of a wait is not the node's fault
-    node.recordFailure(!fields);
+    // An old node is healthy, and still the best for other calls.
+    if (!(this.#linearizable && fields?.needs === "release")) node.recordFailure(!fields, reply.abandoned);
     retry.recordFailure(reply);
     if (code === "unknown") this.#attempts.limit(Math.max(retry.deadline - now(), 0));
     if (code === "unknown" && retry.singleReplica) await this.#waitSettled(); // no deduplication until then
     return false;
   }
 
+  /** Keeps the error that best explains why the call has not succeeded. */
+  #recordError(error: StoreError, { code, cause, fields }: Reply): void {
+    if (this.#retry.maybeApplied) return; // the error stays unknown
+    // Neither the call's own timeout nor a dead node explains as much as an earlier response.
+    const timedOut = now() >= this.deadline && this.#failure.node !== "";
+    if (code === "unavailable" && cause && (timedOut || this.#failureHasCause)) return;
+    this.#failure = error;
+    this.#failureHasCause = Boolean(fields?.needs);
+  }
+
   async #waitSettled(): Promise<void> {
     if (this.#retry.settledAt > now()) await sleep(this.#retry.settledAt - now(), this.signal);
-  }
-
-  /** Sends the request with the session's tokens, omitting any that the cluster rejects. */
-  async #tryNode(node: Node): Promise<Reply> {
-    const { nodes, session, request } = this;
-    const seen = this.#seen.filter((text) => text.startsWith(nodes.clusterPrefix));
-    const first = await this.#sendWithTokens(node, request, seen);
-    if (first.code !== "drop-metadata") return first;
-    // The request was not applied. Find the valid tokens by sending a read with each one alone.
-    const { clusterPrefix } = nodes;
-    nodes.clusterPrefix = "";
-    const good: string[] = [];
-    const path = request.method === "GET" ? request.path : pathOf(request.key);
-    const bad: Token[] = [];
-    const pending = new Set(session.tokens());
-    const { displaced } = session;
-    for (const token of pending) {
-      const { code } = await this.#sendWithTokens(node, { method: "GET", path, key: request.key }, [token.text]);
-      if (code === "drop-metadata" || code === "denied") {
-        bad.push(token);
-        for (const other of displaced.get(token.clusterPrefix) ?? []) pending.add(other);
-      } else {
-        good.push(token.text);
-      }
-    }
-    const own = bad.filter((token) => [clusterPrefix, nodes.clusterPrefix].includes(token.clusterPrefix));
-    session.reject(own); // keep other clusters' tokens
-    this.#seen = session.texts();
-    if (own.some((token) => token.components.size > 0 && displaced.get(token.clusterPrefix)?.length === MAX_DISPLACED)) {
-      const reason = "an imported token is corrupt, and the session may have lost valid ones";
-      return { code: "invalid", reason };
-    }
-    const reply = await this.#sendWithTokens(node, request, good);
-    return reply.code === "drop-metadata" ? { ...reply, code: "unavailable" } : reply; // a read missed a bad token
-  }
-
-  /** Sends a request with any number of tokens, and adds the response's token to the session. */
-  async #sendWithTokens(node: Node, request: Request, seen: string[]): Promise<Reply> {
-    let reply: Reply;
-    if (request.method === "GET") {
-      // Merging with the read itself needs no other shard and no other permission.
-      const folded = await fold(seen, MAX_HEADER, (batch) => this.#send(node, request, batch));
-      if (!Array.isArray(folded)) return folded;
-      reply = await this.#send(node, request, folded);
-    } else if (countFitting(seen, MAX_HEADER) < seen.length) {
-      reply = await this.#send(node, withTokens(request, seen), []);
-    } else {
-      reply = await this.#send(node, request, seen);
-    }
-    const token = reply.fields?.["causal-metadata"];
-    if (token) {
-      this.session.replace(seen, token);
-      this.nodes.clusterPrefix = token.slice(0, CLUSTER_PREFIX_LEN);
-    }
-    return reply;
-  }
-
-  async #send(node: Node, request: Request, seen: string[]): Promise<Reply> {
-    this.#node = node;
-    const { method, body, key } = request;
-    const writes = isWrite(request);
-    let headers = seen.length > 0 ? { ...request.headers, [TOKEN_HEADER]: seen.join(",") } : request.headers;
-    // A write waits while its node is healthy, but a read soon fails over.
-    const scope = new Scope(this.#attempts.signal, writes ? undefined : this.#readTimeout);
-    let { path } = request;
-    let sent = false;
-    let succeeded = false;
-    try {
-      if (writes) {
-        if (node.unresponsive || node.window === undefined) await this.nodes.fetchStatus(node, scope.signal);
-        const reason = this.#retry.skipReason(node);
-        if (reason) return { code: "unavailable", reason };
-        const [withQuery, idHeader] = this.#retry.attempt(node, this.deadline);
-        path = withQuery;
-        headers = { ...headers, ...idHeader };
-      }
-      if (scope.signal.aborted) throw scope.signal.reason;
-      // A health check would queue behind the body.
-      if (writes) void this.nodes.monitorHealth(node, scope, undefined, this.#retry.upload);
-      sent = true;
-      const response = await this.nodes.send(node, path, { method, body, headers, signal: scope.signal });
-      const reply = await abortable(readReply(response, writes), scope.signal);
-      const shard = reply.fields?.["shard-id"];
-      if (shard) this.nodes.recordShard(key, shard);
-      succeeded = !reply.code;
-      return reply;
-    } catch (error) {
-      if (scope.timedOut) this.#readTimeout *= 2;
-      // The reason for an abort may be the error of another request.
-      return noReply(error, writes && sent && (scope.signal.aborted || !isUnsent(error)));
-    } finally {
-      if (writes && sent) this.#retry.recordUpload(succeeded);
-      scope.end();
-    }
   }
 }

@@ -1,13 +1,14 @@
 import { keyOf, type ListedKey } from "./entry.js";
 import { StoreError } from "./errors.js";
-import { escape } from "./escape.js";
+import { bodyKey } from "./escape.js";
+import { rejectOmitted } from "./json.js";
 
 export const NO_TAG = '"none"'; // matches no value
 
 /**
  * A change to one key in a transaction, with the conditions that the key must meet.
  *
- * Set at most one action: `value`, `delete`, `add`, `insert` and/or `remove`, or `lease`. A change without
+ * Set at most one action: `value`, `delete`, `touch`, `add`, `insert` and/or `remove`, or `lease`. A change without
  * an action only checks its conditions. It may have `ifLease` and one other condition.
  */
 export interface Change {
@@ -15,6 +16,10 @@ export interface Change {
   value?: unknown;
   /** The time to live in seconds, rounded up. */
   ttl?: number;
+  /** With `value`: the key keeps its expiry time, and `ttl` applies only if it has none. Needs a quorum. */
+  keepTtl?: boolean;
+  /** Makes the key expire after `ttl` and keeps its value. A missing key stays missing. Needs a quorum. */
+  touch?: boolean;
   /** Restarts the `ttl` of a counter or set. Otherwise one that already has an expiry time keeps it. */
   refresh?: boolean;
   delete?: boolean;
@@ -52,25 +57,18 @@ export type ListedResult = Omit<Result, "key" | "expires" | "committed"> & { key
 export function fieldsOf(change: Change): object {
   for (const name of ["value", "lease", "ifValue", "add", "ifLease"] as const) {
     // Silently omitting the field would change the meaning of the change.
-    if (name in change) rejectNonJSON(change.key, name, change[name]);
+    if (name in change) rejectOmitted(change.key, name, change[name]);
   }
   for (const elements of [change.insert, change.remove]) {
-    if (Array.isArray(elements)) for (const element of elements) rejectNonJSON(change.key, "an element", element);
+    if (Array.isArray(elements)) for (const element of elements) rejectOmitted(change.key, "an element", element);
   }
-  const { key, ttl, delete: deletes, ifAbsent, ifValue, ifLease, ...same } = change;
+  const { key, ttl, keepTtl, delete: deletes, ifAbsent, ifValue, ifLease, ...same } = change;
   const fields = {
-    ...same, ifMatch: undefined, key: /[^\0-\x7f]/.test(key) ? { url: escape(key) } : key,
+    ...same, ifMatch: undefined, key: bodyKey(key), "keep-ttl": keepTtl || undefined, touch: change.touch || undefined,
     delete: deletes || undefined, ttl: ttl === undefined ? ttl : seconds(ttl), refresh: change.refresh || undefined,
     "if-none-match": ifAbsent ? "*" : undefined, "if-match": tagFor(key, change), "if-value": ifValue, "if-lease": ifLease,
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
-}
-
-/** Rejects values that JSON.stringify would omit or turn into null. */
-function rejectNonJSON(key: string, name: string, value: unknown): void {
-  if (["undefined", "function", "symbol"].includes(typeof value)) {
-    throw new StoreError("invalid", `cannot encode ${name} as JSON: unsupported type ${typeof value}`, key);
-  }
 }
 
 /** Returns `ifMatch`. Rejects one that is present but empty, which would make the write unconditional. */

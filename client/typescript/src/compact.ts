@@ -3,7 +3,8 @@
 // can compute a MAC.
 
 import { pathOf } from "./escape.js";
-import type { Node, Nodes } from "./nodes.js";
+import type { Node } from "./node.js";
+import type { Nodes } from "./nodes.js";
 import { noReply, readReply, type Reply, type Request } from "./request.js";
 import type { Session } from "./session.js";
 import { abortable, Scope } from "./time.js";

@@ -46,6 +46,11 @@ export function entryOf<T>({ key, value, expires, tag }: ListedEntry): Entry<T> 
   return entry;
 }
 
+/** Returns a text that is the same for two reads of a key unless its value or expiry time differs. */
+export function versionOf(entry?: Entry): string {
+  return JSON.stringify(entry ? [entry.tag ?? entry.value, entry.expires] : null);
+}
+
 export function pageOf<T>({ entries = [], torn = false }: { entries?: ListedEntry[]; torn?: boolean }): Page<T> {
   return { entries: entries.map((entry) => entryOf<T>(entry)), torn };
 }

@@ -1,4 +1,8 @@
+import type { ListedKey } from "./entry.js";
 import { StoreError } from "./errors.js";
+
+/** The path of listings, watches and transactions. */
+export const KEYS_PATH = "/key-value-store-keys";
 
 export function escape(text: string): string {
   return Array.from(text, (character) => {
@@ -9,6 +13,11 @@ export function escape(text: string): string {
     }
     return encodeURIComponent(character);
   }).join("");
+}
+
+/** Returns a key in the form for a request body. A JSON string cannot hold bytes that are not UTF-8. */
+export function bodyKey(key: string): ListedKey {
+  return /[^\0-\x7f]/.test(key) ? { url: escape(key) } : key;
 }
 
 /**

@@ -1,41 +1,80 @@
-import type { Node, Nodes } from "./nodes.js";
-import type { Reply, Request } from "./request.js";
+import type { Node } from "./node.js";
+import type { Nodes } from "./nodes.js";
+import { isWrite, type Reply, type Request } from "./request.js";
+import { GENERATED_PREFIX, type Stream } from "./streams.js";
 import { now } from "./time.js";
 
 const MAX_WRITE_DELAY = 2000; // a write that is in transit for more ms must not be applied
 const SETTLE_TIME = 1000; // a write that a node has forwarded is applied within this time, or never
 const SINGLE_REPLICA_WINDOW = 60_000; // the longest that the idempotency key of a write with w=1 is kept
-const GENERATED_PREFIX = "sequitur-auto-"; // marks a random idempotency key
-const GENERATED_WINDOW = 300_000; // the longest that a key with that prefix is kept
+const GENERATED_WINDOW = 300_000; // the longest that a generated key is kept
 const QUORUM_LOSS_TIMEOUT = 10_000; // retries stop after the quorum has been missing for this long
 const MIXED_VERSION_PERIOD = 5000; // how long writes omit idempotency keys after an old member was reported
 
-function randomId(): string {
-  const words = new Uint32Array(4).map(() => Math.random() * 2 ** 32); // Node 18 has no global crypto
-  return GENERATED_PREFIX + (globalThis.crypto?.getRandomValues(words) ?? words).join("-");
-}
-
-/** Tracks the attempts of one write: which of them carry its idempotency key, and when retries stop. */
+/** Tracks the attempts of one write: which are commands, which carry its idempotency key, and when retries stop. */
 export class RetryState {
   maybeApplied = false; // an earlier attempt may have been applied
   deadline = Infinity; // retries stop at this time
   settledAt = -Infinity; // after this time, no earlier attempt can still be applied
   singleReplica = false; // the last attempt had an idempotency key, but needed no quorum
+  fallingBack = false; // no reachable node has a quorum, so the next attempt is plain
+  fellBack = false; // the last attempt was plain, because a command had turned out to be impossible
   upload = 0; // the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
   readonly #size: number; // of the body, in bytes
-  #id: string;
+  #id = "";
+  #stream?: Stream; // the source of a generated idempotency key
   #window = 0; // how long the last attempt's idempotency key is kept; 0 if it had none
+  #addedQuorum = false; // the last attempt had quorum=true, to make it a command without an idempotency key
+  #commandRejected = false; // a node has rejected the option or the idempotency key that made the write a command
+  #plainUnknown = false; // an attempt with w=1 may have been applied
   #sent = 0; // when the last attempt was sent
   #quorumSeenAt = Infinity; // when a quorum last seemed available, once maybeApplied is set
 
   constructor(private readonly nodes: Nodes, private readonly request: Request) {
     this.#size = new TextEncoder().encode(request.body).length;
-    this.#id = request.id === true ? randomId() : request.id || "";
+  }
+
+  /** Chooses the idempotency key. A call that waits in the queue has none yet, so that it occupies no stream. */
+  begin(): void {
+    const { id } = this.request;
+    if (id !== true) {
+      this.#id = id || "";
+      return;
+    }
+    this.#stream = this.nodes.streams.take();
+    this.#id = this.#stream.nextKey();
+  }
+
+  discardStream(): void {
+    this.#stream = undefined;
+  }
+
+  /** Ends the call. Unless its result is `definite`, the cluster must keep its record, so the stream is not reused. */
+  end(definite: boolean): void {
+    if (definite && this.#stream) this.nodes.streams.release(this.#stream);
+    const left = this.deadline - now();
+    if (!definite && this.maybeApplied && left > 0) this.request.onUnknown?.(this.#id, left);
   }
 
   /** Whether the cluster may already know the idempotency key, from an attempt or from the caller. */
   get #idRequired(): boolean {
     return this.maybeApplied || typeof this.request.id === "string";
+  }
+
+  /** Whether the write is sent as a command, although it needs no quorum. */
+  get #prefersCommand(): boolean {
+    const { consistency, needsQuorum, quorum, id, plain, key } = this.request;
+    if (consistency !== "default" || needsQuorum || quorum || typeof id === "string" || plain) return false;
+    return isWrite(this.request) && !this.#commandRejected && !this.nodes.spansRegions(key);
+  }
+
+  /**
+   * Whether the write may become plain once no node has a quorum. After an unknown outcome, only an unconditional put
+   * or delete may, because it keeps its idempotency key.
+   */
+  get mayFallBack(): boolean {
+    const keepsId = this.request.method !== "POST" && !this.request.replicas && !this.#plainUnknown;
+    return this.#prefersCommand && (!this.maybeApplied || keepsId);
   }
 
   /** The deadline of the last attempt. The node's clock is known only to a second. */
@@ -58,28 +97,42 @@ export class RetryState {
   attempt(node: Node, callDeadline: number): [string, Record<string, string>] {
     const { method, path, needsQuorum, quorum, replicas } = this.request;
     this.#sent = now();
-    const simple = method !== "POST" && !this.#idRequired && !quorum;
-    const omitId = !this.#id || (simple && this.#sent < this.nodes.mixedUntil);
-    this.#window = omitId ? 0 : node.window ?? 0;
+    const simple = method !== "POST" && !quorum && (!this.#idRequired || this.fallingBack);
+    const mixed = simple && !this.#idRequired && this.#sent < this.nodes.mixedUntil;
+    const command = this.#prefersCommand && !this.fallingBack && !mixed;
+    const plainWithId = simple && !command && !needsQuorum && (!replicas || replicas === "local");
+    this.#window = !this.#id || mixed || (this.fallingBack && !plainWithId) ? 0 : node.window ?? 0;
     if (this.#id.startsWith(GENERATED_PREFIX)) this.#window = Math.min(this.#window, GENERATED_WINDOW);
     const timeout = Math.min(callDeadline, this.deadline) - this.#sent;
     this.upload = this.nodes.uploads.allowance(this.#size, timeout - 1000 - MAX_WRITE_DELAY - SETTLE_TIME);
-    this.singleReplica = simple && this.#window > 0 && !needsQuorum && (!replicas || replicas === "local");
+    this.singleReplica = plainWithId && this.#window > 0;
+    this.#addedQuorum = command && this.#window === 0 && !node.oldRelease;
+    const isCommand = this.#addedQuorum || (command && this.#window > 0);
+    this.fellBack = this.#commandRejected || (this.#prefersCommand && !isCommand);
     const query = new URLSearchParams(replicas ? { w: replicas } : this.singleReplica ? { w: "1" } : {});
     // With w=local, a generated idempotency key does not imply a quorum.
-    if (quorum || (replicas === "local" && this.#window > 0 && !this.singleReplica)) query.set("quorum", "true");
+    const localCommand = replicas === "local" && this.#window > 0 && !this.singleReplica;
+    if (quorum || this.#addedQuorum || localCommand) query.set("quorum", "true");
     if (node.clockOffset !== undefined) {
       query.set("until", new Date(this.#latestArrival + node.clockOffset).toISOString());
     }
     return [`${path}?${query}`, this.#window ? { "Idempotency-Key": this.#id } : {}];
   }
 
-  /** Reports whether the write was rejected only for its idempotency key, and can be resent without it. */
-  retryWithoutId({ fields }: Reply): boolean {
-    if (!this.#window || this.#idRequired || this.request.quorum) return false;
-    if (fields?.needs === "release" && this.request.method !== "POST") this.nodes.mixedUntil = now() + MIXED_VERSION_PERIOD;
-    else if (fields?.needs === "quorum" && !this.request.needsQuorum) this.#id = "";
-    else return false;
+  /** Reports whether the write was rejected only for what the client has added, and is to be resent without it. */
+  retryWithLess(node: Node, { code, fields }: Reply): boolean {
+    if (this.#idRequired || this.request.quorum) return false;
+    const mayBeOld = node.before060 || !node.status;
+    if (this.#addedQuorum && (fields?.needs === "release" || (code === "invalid" && mayBeOld))) {
+      this.#commandRejected = true; // release 0.4.0 has no such option
+    } else if (this.#window && fields?.needs === "release" && this.request.method !== "POST") {
+      this.nodes.mixedUntil = now() + MIXED_VERSION_PERIOD;
+    } else if (this.#window && fields?.needs === "quorum" && !this.request.needsQuorum && !this.#prefersCommand) {
+      this.#commandRejected = true;
+      this.#id = "";
+    } else {
+      return false;
+    }
     return true;
   }
 
@@ -96,6 +149,7 @@ export class RetryState {
       const window = this.singleReplica ? Math.min(this.#window, SINGLE_REPLICA_WINDOW) : this.#window;
       this.deadline = Math.min(this.deadline, this.#sent + window / 2);
       this.#quorumSeenAt = Math.min(this.#quorumSeenAt, now());
+      this.#plainUnknown ||= this.singleReplica;
       this.maybeApplied = true;
     } else if (this.maybeApplied && fields && fields.needs !== "quorum") {
       this.#quorumSeenAt = now();

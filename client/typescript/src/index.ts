@@ -5,30 +5,41 @@
  *     await store.put("greeting", "hello");
  *     console.log(await store.get("greeting"));
  *
- * Each call observes everything that its session has written or read before. The client discovers the
- * other nodes from the given ones, and fails over between them. It retries a write with the same
- * idempotency key, so the cluster applies the write exactly once. The exception is an unconditional put or
- * delete, which can be applied twice if its retry overtakes the replication of the first attempt.
+ * Each call observes everything that its session has written or read before. The client discovers the other nodes from
+ * the given ones, and fails over between them. It retries a write with the same idempotency key, so the cluster applies
+ * the write once. See `Consistency` for what happens without a quorum.
  *
  * Reading order:
  *
  *     store.ts         Store, the public API
  *     options.ts       its configuration and options
  *     change.ts        Change and Result, for transactions
+ *     write.ts         the requests for writes
+ *     listing.ts       the requests for listings and reads of several keys
+ *     json.ts          encoding values without loss
+ *     update.ts        compare-and-swap of one key
  *     transact.ts      optimistic read-modify-write transactions
  *     lease.ts         Lease and its renewal
  *     lease_queue.ts   waiting for a lease in order of arrival
  *     middleware.ts    carrying a session between HTTP services
+ *     cookie.ts        a session in cookies
+ *     redirect.ts      following redirects
  *     errors.ts        StoreError and its codes
  *     session.ts       the tokens of a session
  *     token.ts         pruning redundant tokens
  *     compact.ts       merging the remaining tokens on a node
  *     request.ts       requests and decoded responses
- *     call.ts          retries and failover
+ *     call.ts          retries, failover and fallback
+ *     quorum.ts        which nodes must refuse before a call falls back
+ *     exchange.ts      the tokens of a call
+ *     sender.ts        one HTTP request, with its timeout
  *     queue.ts         the limit on calls in flight
- *     idempotency.ts   which attempts of a write carry its idempotency key, and when retries stop
+ *     idempotency.ts   which attempts of a write are commands or carry its idempotency key, and when retries stop
+ *     streams.ts       generating idempotency keys
  *     upload.ts        the extra time that a large value needs on a slow link
  *     nodes.ts         node preference, discovery and health checks
+ *     node.ts          what is known about one node
+ *     regions.ts       which shards span regions
  *     time.ts          sleeping, timeouts and cancellation
  *     watch.ts         Watch: the event stream, and failover
  *     entry.ts         Entry, and decoding it from a response
@@ -36,14 +47,14 @@
  *
  * @module
  */
-export type { CallOptions } from "./call.js";
 export type { Change, Result } from "./change.js";
 export type { Entry, Page } from "./entry.js";
 export { hasCode, StoreError, type Code } from "./errors.js";
 export type { Lease } from "./lease.js";
-export { requestSession, sessionFetch, sessionHandler } from "./middleware.js";
+export { requestSession, sessionFetch, sessionHandler, type MiddlewareOptions } from "./middleware.js";
 export type {
-  AddOptions, Config, DeleteOptions, LeaseOptions, PutOptions, SetOptions, UpdateOptions, WriteOptions,
+  AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
+  UpdateOptions, WriteOptions,
 } from "./options.js";
 export { Store } from "./store.js";
 export type { Step, Watch } from "./watch.js";

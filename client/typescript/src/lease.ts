@@ -1,14 +1,24 @@
-import type { CallOptions } from "./call.js";
 import type { Change, Result } from "./change.js";
 import { hasCode, StoreError } from "./errors.js";
+import type { CallOptions, WriteOptions } from "./options.js";
+import type { Request } from "./request.js";
 import { now, Scope, sleep } from "./time.js";
 
 const RENEW_AFTER = 1 / 3; // fraction of the ttl
 const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock differences
+const FAILOVER_AFTER = 1 / 8; // fraction of the ttl; a node that has just been partitioned still passes health checks
+const MIN_FAILOVER = 250; // ms
+const CLEANUP_TIMEOUT = 30_000; // ms for releasing a lease that its caller never received
 
-/** The part of `Store` that a lease uses. */
-export interface LeaseStore {
-  write(changes: readonly Change[], options?: CallOptions): Promise<Result[]>;
+/** Runs a transaction, like `Store.write`. */
+export type Write = (
+  changes: readonly Change[], options: WriteOptions, extra?: Pick<Request, "attemptTimeout" | "onUnknown">,
+) => Promise<Result[]>;
+
+/** The two sessions that a lease uses. */
+export interface LeaseWriters {
+  caller: Write;
+  background: Write; // does not wait for the caller's causal dependencies, or for queued calls
 }
 
 /** A lock with a time to live, renewed in the background. Renewal keeps Node.js running until the lease ends. */
@@ -23,28 +33,34 @@ export class Lease {
   readonly signal = this.#scope.signal;
 
   private constructor(
-    private readonly store: LeaseStore,
-    private readonly renewer: LeaseStore,
+    private readonly writers: LeaseWriters,
     readonly key: string,
     private readonly value: unknown,
     private readonly ttl: number,
     private since: number, // the ttl cannot have started earlier
   ) {
-    this.number = (value as { number: number }).number;
+    this.number = numberOf(value);
     this.holding = { key, ifLease: this.number };
   }
 
   static async take(
-    store: LeaseStore, renewer: LeaseStore, key: string, holder: unknown, ttl: number, signal?: AbortSignal,
+    writers: LeaseWriters, key: string, holder: unknown, ttl: number, signal?: AbortSignal,
     changes: readonly Change[] = [],
   ): Promise<Lease> {
     const since = now();
-    const [result] = await store.write([{ key, lease: holder, ttl }, ...changes], { signal });
-    const lease = new Lease(store, renewer, key, result?.value, ttl, since);
+    const acquisition = [{ key, lease: holder, ttl }, ...changes];
+    // Only a retry can tell whether the lease was acquired, and with which fencing token. Holders need not be unique.
+    const onUnknown = (id: string, ms: number) => void abandon(writers.background, key, ttl, ms, async (signal) => {
+      const [result] = await writers.caller(acquisition, { id, signal }, { attemptTimeout: failoverTime(ttl) });
+      return numberOf(result?.value);
+    });
+    const [result] = await writers.caller(acquisition, { signal }, { onUnknown });
+    const lease = new Lease(writers, key, result?.value, ttl, since);
     if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) { // most of the ttl has passed
       await lease.#renew(signal).catch((error: unknown) => {
-        if (changes.length === 0) throw error;
-        lease.#scope.end(error); // the changes are committed, and an error would make the caller repeat them
+        lease.#scope.end(error);
+        void abandon(writers.background, key, ttl, Infinity, async () => lease.number);
+        if (changes.length === 0) throw error; // otherwise an error would make the caller repeat committed changes
       });
     }
     void lease.#keepAlive();
@@ -64,7 +80,7 @@ export class Lease {
     this.#scope.end(new Error("the lease was released"));
     if (this.#released && changes.length === 0) return;
     try {
-      await this.store.write([{ ...this.holding, delete: true }, ...changes], { signal });
+      await this.writers.caller([{ ...this.holding, delete: true }, ...changes], { signal });
     } catch (error) {
       if (changes.length > 0 && hasCode(error, "not-met", "invalid", "denied")) {
         await this.release({ signal }).catch(() => undefined); // the key expires by itself
@@ -86,11 +102,32 @@ export class Lease {
 
   async #renew(signal?: AbortSignal): Promise<void> {
     const since = now();
-    await this.renewer.write([{ ...this.holding, value: this.value, ttl: this.ttl }], { signal });
+    const { holding, value, ttl } = this;
+    await this.writers.background([{ ...holding, value, ttl }], { signal }, { attemptTimeout: failoverTime(ttl) });
     this.since = since;
   }
 
   #remaining(share: number): number {
     return Math.max(this.since + share * this.ttl * 1000 - now(), 0);
+  }
+}
+
+const numberOf = (value: unknown) => (value as { number: number }).number;
+
+const failoverTime = (ttl: number) => Math.max(FAILOVER_AFTER * ttl * 1000, MIN_FAILOVER);
+
+/** Releases a lease that nobody will use. `findNumber` returns its fencing token, and may take up to `ms`. */
+async function abandon(
+  write: Write, key: string, ttl: number, ms: number, findNumber: (signal: AbortSignal) => Promise<number>,
+): Promise<void> {
+  const scope = new Scope(undefined, Math.min(ms, ttl * 1000, CLEANUP_TIMEOUT));
+  try {
+    const ifLease = await findNumber(scope.signal);
+    scope.limit(Math.min(ttl * 1000, CLEANUP_TIMEOUT));
+    await write([{ key, ifLease, delete: true }], { signal: scope.signal }, { attemptTimeout: failoverTime(ttl) });
+  } catch {
+    // It was never acquired, or it expires by itself.
+  } finally {
+    scope.end();
   }
 }

@@ -1,15 +1,56 @@
 import { TOKEN_HEADER } from "./compact.js";
+import { replaceCookies, tokensInCookies } from "./cookie.js";
+import { followRedirects } from "./redirect.js";
 import type { Store } from "./store.js";
 
-/** Returns a `fetch` that sends a session to another service, and merges the response's session into it. */
+export interface MiddlewareOptions {
+  /**
+   * Also keeps the session in cookies, so that browsers need no further support. Services in Go and Python use the same
+   * cookies. They are `Secure` if the request came over TLS; behind a proxy, `X-Forwarded-Proto` determines this.
+   */
+  cookies?: boolean;
+}
+
+/**
+ * Returns a `fetch` that sends a session to another service, and merges the response's session into it.
+ *
+ * The session is also carried through redirects. A browser does not allow that, so a service that redirects browsers
+ * needs the option `cookies`.
+ */
 export function sessionFetch(session: Store, send: typeof fetch = fetch): typeof fetch {
-  return async (input, init) => {
+  return followRedirects(async (input, init) => {
     const headers = new Headers(init?.headers ?? (input instanceof Request ? input.headers : undefined));
     if (session.seen) headers.set(TOKEN_HEADER, session.seen);
     const response = await send(input, { ...init, headers });
     session.merge(response.headers.get(TOKEN_HEADER) ?? "");
     return response;
-  };
+  });
+}
+
+/** The session of one request that a service handles. */
+class ServedSession {
+  readonly store: Store;
+  readonly #cookieTokens?: string[]; // undefined without the option cookies
+  readonly #secure: boolean;
+
+  constructor(store: Store, header: (name: string) => string, tls: boolean, { cookies }: MiddlewareOptions) {
+    if (cookies) this.#cookieTokens = tokensInCookies(header("cookie"));
+    this.store = store.session([header(TOKEN_HEADER.toLowerCase()), ...(this.#cookieTokens ?? [])].join(","));
+    const scheme = header("x-forwarded-proto");
+    this.#secure = scheme ? /^https\s*(,|$)/i.test(scheme) : tls;
+  }
+
+  /** Adds the session to the headers of a response, and keeps the handler's own. */
+  respond(headers: Pick<Headers, "set" | "append">): void {
+    const { seen } = this.store;
+    if (seen) headers.set(TOKEN_HEADER, seen);
+    headers.append("Vary", TOKEN_HEADER); // a cached response is valid only for this session state
+    if (!this.#cookieTokens) return;
+    headers.append("Vary", "Cookie");
+    for (const cookie of replaceCookies(seen ? seen.split(",") : [], this.#cookieTokens, this.#secure)) {
+      headers.append("Set-Cookie", cookie);
+    }
+  }
 }
 
 /**
@@ -18,21 +59,35 @@ export function sessionFetch(session: Store, send: typeof fetch = fetch): typeof
  */
 export function sessionHandler(
   store: Store, handle: (request: Request, session: Store) => Response | Promise<Response>,
+  options: MiddlewareOptions = {},
 ): (request: Request) => Promise<Response> {
   return async (request) => {
-    const session = store.session(request.headers.get(TOKEN_HEADER) ?? "");
-    const original = await handle(request, session);
-    const response = new Response(original.body, original); // the original's headers may be immutable
-    if (session.seen) response.headers.set(TOKEN_HEADER, session.seen);
-    response.headers.append("Vary", TOKEN_HEADER); // a cached response is valid only for this session state
-    return response;
+    const header = (name: string) => request.headers.get(name) ?? "";
+    const session = new ServedSession(store, header, request.url.startsWith("https:"), options);
+    const withSession = (original: Response) => {
+      if (original.status < 200) return original; // an upgrade or a network error cannot be copied
+      const response = new Response(original.body, original); // the original's headers may be immutable
+      session.respond(response.headers);
+      return response;
+    };
+    try {
+      return withSession(await handle(request, session.store));
+    } catch (thrown) {
+      throw thrown instanceof Response ? withSession(thrown) : thrown; // some frameworks throw their redirects
+    }
   };
+}
+
+/** The part of Node's `IncomingMessage` that `requestSession` uses. */
+interface NodeRequest {
+  headers: Record<string, string | string[] | undefined>;
+  socket?: unknown;
 }
 
 /** The part of Node's `ServerResponse` that `requestSession` uses. */
 interface NodeResponse {
   getHeader(name: string): unknown;
-  setHeader(name: string, value: string): unknown;
+  setHeader(name: string, value: string | string[]): unknown;
   writeHead(...args: never[]): unknown;
 }
 
@@ -41,14 +96,39 @@ interface NodeResponse {
  * session to the caller, with all reads and writes before its header is written.
  */
 export function requestSession(
-  store: Store, request: { headers: Record<string, string | string[] | undefined> }, response: NodeResponse,
+  store: Store, request: NodeRequest, response: NodeResponse, options: MiddlewareOptions = {},
 ): Store {
-  const session = store.session(String(request.headers[TOKEN_HEADER.toLowerCase()] ?? ""));
-  const writeHead = response.writeHead.bind(response);
-  response.writeHead = (...args) => {
-    if (session.seen) response.setHeader(TOKEN_HEADER, session.seen);
-    response.setHeader("Vary", [response.getHeader("Vary") ?? [], TOKEN_HEADER].flat().join(", "));
-    return writeHead(...args);
+  const header = (name: string) => [request.headers[name] ?? []].flat().join(name === "cookie" ? "; " : ",");
+  const tls = Boolean((request.socket as { encrypted?: boolean } | undefined)?.encrypted);
+  const session = new ServedSession(store, header, tls, options);
+  const set = (name: string, value: string | string[]) => void response.setHeader(name, value);
+  const append = (name: string, value: string) => {
+    const values = [response.getHeader(name) ?? [], value].flat() as string[];
+    set(name, name === "Set-Cookie" ? values : values.join(", "));
   };
-  return session;
+  const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => unknown;
+  response.writeHead = (status: unknown, ...rest: unknown[]) => {
+    // Node would let these headers replace the session's, and would keep only the last of those with the same name.
+    const headers = rest.find((arg) => typeof arg === "object" && arg) ?? {};
+    for (const [name, value] of groupHeaders(headers)) set(name, value);
+    session.respond({ set, append });
+    return writeHead(status, ...rest.filter((arg) => typeof arg === "string"));
+  };
+  return session.store;
+}
+
+type NodeHeader = [name: string, value: string | string[]];
+
+/** Groups the headers of `writeHead` by name. They are an object, a list of pairs, or a list of names and values. */
+function groupHeaders(headers: object): Iterable<NodeHeader> {
+  let pairs: NodeHeader[];
+  if (!Array.isArray(headers)) pairs = Object.entries(headers);
+  else if (Array.isArray(headers[0])) pairs = headers;
+  else pairs = headers.flatMap((name, i): NodeHeader[] => (i % 2 === 0 ? [[name, headers[i + 1]]] : []));
+  const groups = new Map<string, NodeHeader>();
+  for (const [name, value] of pairs) {
+    const earlier = groups.get(name.toLowerCase());
+    groups.set(name.toLowerCase(), earlier ? [earlier[0], [earlier[1], value].flat()] : [name, value]);
+  }
+  return groups.values();
 }

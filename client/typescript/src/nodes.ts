@@ -1,70 +1,18 @@
 import { StoreError } from "./errors.js";
+import { Node, type Location, type Member, type Status } from "./node.js";
 import { Queue } from "./queue.js";
+import { MultiRegionShards } from "./regions.js";
+import { Streams } from "./streams.js";
 import { abortable, now, Scope, sleep } from "./time.js";
 import { UploadTimer } from "./upload.js";
 
 const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
 const DISCOVERY_RETRY_INTERVAL = 1000; // ms between discoveries after a failure
 const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
-const FAILURE_PENALTY = 2000; // how long other nodes are preferred after a failure
+const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
+const REDISCOVERY_WAIT = 250; // how long a fallback waits for the discovery that finds out
 const HEALTH_CHECK_TIME = 1000; // the wait before a health check, and the timeout of the check
 const MAX_CACHED_KEYS = 10_000; // the number of keys whose shard is cached
-
-export class Node {
-  member?: Member; // undefined until it has been discovered
-  latency = Infinity; // measured in the last discovery
-  avoidUntil = -Infinity; // other nodes are preferred until then
-  unresponsive = false; // its last response did not arrive
-  healthCheck?: Promise<unknown>; // the check that is in flight
-  window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
-  oldRelease = false; // it runs a release before 0.4.0
-  clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
-  readonly rank = Math.random(); // spreads clients over equally good nodes
-
-  constructor(readonly base: string, readonly configured = false) {}
-
-  /** Records a response, and the node's time if the response has it. */
-  recordContact(response: Response): void {
-    const date = Date.parse(response.headers.get("Date") ?? "");
-    if (date) this.clockOffset = date - now();
-    this.unresponsive = false;
-  }
-
-  /** Records how long the node keeps idempotency keys. A rejection does not override a known window. */
-  recordStatus(status?: Status): void {
-    if (!status?.address && this.window !== undefined) return;
-    this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
-    this.oldRelease = Boolean(status?.cluster) && !this.window;
-  }
-
-  /** Records a round-trip time, which is infinite if the node did not respond. */
-  recordLatency(latency: number): void {
-    this.latency = latency;
-    if (latency === Infinity) this.unresponsive = true;
-  }
-
-  recordFailure(silent: boolean): void {
-    this.avoidUntil = now() + FAILURE_PENALTY;
-    this.unresponsive = silent;
-  }
-}
-
-interface Location {
-  zone?: string;
-  region?: string;
-}
-
-interface Member extends Location {
-  address: string;
-  "shard-id": string;
-}
-
-interface Status {
-  address: string;
-  cluster: string;
-  "repeat-window-seconds"?: number;
-  nodes: Member[];
-}
 
 export function parseNodeUrl(text: string): string {
   try {
@@ -82,12 +30,15 @@ export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
   mixedUntil = -Infinity; // until then, some member is assumed not to support idempotency keys
   readonly queue = new Queue();
+  readonly streams = new Streams();
   readonly uploads = new UploadTimer();
   #all: Node[];
   readonly #owners = new Map<string, string>();
   readonly #headers: Record<string, string>;
   readonly #fetch: typeof fetch;
   #lastDiscovery = -Infinity; // Infinity while a discovery is running
+  #discovery?: { done: Promise<unknown>; awaitedUntil: number }; // the one that is running
+  #multiRegion?: MultiRegionShards; // undefined after a status has changed
   #configError = "";
   #cluster = ""; // the cluster id that the configured nodes last reported
 
@@ -99,22 +50,45 @@ export class Nodes {
     this.#fetch = (url, init) => send(url, init); // a browser's fetch throws if it is called as a method
   }
 
-  /** Returns the nodes in order of preference: responsive, same region, a replica of the key, same zone, fast. */
-  order(key = ""): Node[] {
-    if (this.#configError) throw new StoreError("invalid", this.#configError);
+  get count(): number {
+    return this.#all.length;
+  }
+
+  /** The error for every call, once a discovery has found that the configured nodes cannot be used. */
+  get configError(): StoreError | undefined {
+    return this.#configError ? new StoreError("invalid", this.#configError) : undefined;
+  }
+
+  /**
+   * Returns the nodes in order of preference: responsive, with a quorum if `byQuorum` is set, same region, a replica of
+   * the key, same zone, fast.
+   */
+  order(key = "", byQuorum = false): Node[] {
     this.discoverIfDue();
     const time = now();
-    const owner = this.#owners.get(key);
+    const owner = this.shardOf(key);
+    const needsQuorum = byQuorum && !this.spansRegions(key);
     const near = 2 * Math.min(...this.#all.map((node) => node.latency)) + 1;
     const { zone, region } = this.config;
     const cost = (n: Node) => {
       const otherRegion = Boolean(region) && n.member?.region !== region;
       const otherZone = otherRegion || (Boolean(zone) && n.member?.zone !== zone);
       const otherShard = !owner || n.member?.["shard-id"] !== owner;
-      const penalties = [n.unresponsive, n.avoidUntil > time, otherRegion, otherShard, otherZone, n.latency > near];
+      const unhealthy = [n.unresponsive, needsQuorum && n.lacksQuorum(owner), n.avoidUntil > time];
+      const penalties = [...unhealthy, otherRegion, otherShard, otherZone, n.latency > near];
       return penalties.reduce((sum, penalty) => 2 * sum + +penalty, 0) + n.rank;
     };
     return [...this.#all].sort((a, b) => cost(a) - cost(b));
+  }
+
+  /** Returns the shard of a key, or "" if it is not known. */
+  shardOf(key: string): string {
+    return this.#owners.get(key) ?? "";
+  }
+
+  /** Reports whether the replicas of a key are in several regions. If its shard is not known, all shards must be. */
+  spansRegions(key: string): boolean {
+    return (this.#multiRegion ??= new MultiRegionShards(this.#all)).has(this.shardOf(key));
   }
 
   recordShard(key: string, shard: string): void {
@@ -130,11 +104,11 @@ export class Nodes {
   }
 
   /** GETs a path from a node. A response with any status shows that it is alive, and reveals its clock. */
-  async fetchPath(node: Node, path: string, ms: number, signal?: AbortSignal): Promise<string> {
+  async fetchPath(node: Node, path: string, ms: number, signal?: AbortSignal): Promise<[code: number, body: string]> {
     const scope = new Scope(signal, ms);
     try {
       const response = await this.send(node, path, { signal: scope.signal });
-      return await abortable(response.text(), scope.signal);
+      return [response.status, await abortable(response.text(), scope.signal)];
     } finally {
       scope.end();
     }
@@ -142,15 +116,22 @@ export class Nodes {
 
   /** Fetches a node's cluster status. A rejection, or a response from something else, has no status fields. */
   async fetchStatus(node: Node, signal?: AbortSignal): Promise<Status | undefined> {
-    const text = await this.fetchPath(node, "/sequitur/nodes", DISCOVERY_TIMEOUT, signal);
+    const [code, text] = await this.fetchPath(node, "/sequitur/nodes", DISCOVERY_TIMEOUT, signal);
     let status: Status | undefined;
     try {
       status = JSON.parse(text);
     } catch {
       // Not JSON, such as the error page of a proxy.
     }
-    node.recordStatus(status);
+    node.recordStatus(code, status);
+    this.#multiRegion = undefined;
     return status;
+  }
+
+  /** Reports whether a node is ready, and does not warn that it has no quorum. */
+  async hasQuorum(node: Node, signal: AbortSignal): Promise<boolean> {
+    const response = this.fetchPath(node, "/readyz", HEALTH_CHECK_TIME, signal);
+    return response.then(([code, text]) => code < 500 && !text.includes('"warning"'), () => false);
   }
 
   /**
@@ -171,10 +152,24 @@ export class Nodes {
 
   discoverIfDue(): void {
     const failed = this.#all.some((node) => node.avoidUntil > this.#lastDiscovery);
-    if (now() - this.#lastDiscovery > (failed ? DISCOVERY_RETRY_INTERVAL : DISCOVERY_INTERVAL)) {
-      this.#lastDiscovery = Infinity;
-      void this.#runDiscovery().finally(() => (this.#lastDiscovery = now()));
-    }
+    const age = now() - this.#lastDiscovery;
+    if (age <= (failed ? DISCOVERY_RETRY_INTERVAL : DISCOVERY_INTERVAL)) return;
+    this.#lastDiscovery = Infinity;
+    const done = this.#runDiscovery().finally(() => {
+      this.#lastDiscovery = now();
+      this.#discovery = this.#multiRegion = undefined;
+    });
+    const wait = age === Infinity ? Infinity : age > DISCOVERY_STALE ? REDISCOVERY_WAIT : 0;
+    this.#discovery = { done, awaitedUntil: now() + wait };
+  }
+
+  /** Waits for up to `ms` for a discovery that may find more nodes: the first one, or briefly one after a pause. */
+  async awaitDiscovery(ms: number, signal: AbortSignal): Promise<void> {
+    const discovery = this.#discovery;
+    if (!discovery || discovery.awaitedUntil <= now()) return;
+    const scope = new Scope(signal, Math.min(ms, discovery.awaitedUntil - now()));
+    await abortable(discovery.done, scope.signal).catch(() => undefined);
+    scope.end();
   }
 
   /** Discovers the members that are reachable at their own address, and measures their latency. */

@@ -1,7 +1,29 @@
-import type { CallOptions } from "./call.js";
 import type { Change } from "./change.js";
 
+/**
+ * What a call guarantees, and what it needs.
+ *
+ * - "strong": every write is a command, which a quorum commits, and every read is linearizable. Without a quorum, a
+ *   call fails with "unavailable". Such reads need release 0.6.0 on all nodes.
+ * - "default": a write is a command while any reachable node has a quorum. Otherwise it is plain if it can be, which
+ *   `Config.onFallback` reports. Reads are causal, at a node with a quorum if there is one. They are linearizable, if
+ *   possible, while the session holds a lease. In a shard that spans regions, `put` and `delete` are plain and stay in
+ *   their region.
+ * - "available": a write is plain if it can be, and reads are causal, at the nearest replica. A plain change of a
+ *   counter or set, or a plain transaction, has no idempotency key, and is not retried after an unknown outcome.
+ *
+ * A plain write needs only one replica, but a concurrent command can overwrite it.
+ */
+export type Consistency = "strong" | "default" | "available";
+
 export interface Config {
+  /** The consistency of calls that do not set their own. */
+  consistency?: Consistency;
+  /**
+   * Called with the first key of a write with the default consistency that was plain for lack of a quorum, before the
+   * call returns. If it throws, the call fails with that error, although the write was applied.
+   */
+  onFallback?: (key: string) => void;
   /** The client's secret for a secured cluster. */
   secret?: string;
   /** The timeout of a call, including its retries. The default is 30,000. */
@@ -14,6 +36,25 @@ export interface Config {
   zone?: string;
   /** Replaces the global `fetch`, for example to trust another CA. */
   fetch?: typeof fetch;
+}
+
+export interface CallOptions {
+  /**
+   * Aborts the call, which then fails with "unknown" if a write is in flight, and otherwise with
+   * "unavailable".
+   */
+  signal?: AbortSignal;
+  /** Overrides the client's consistency. A watch is always causal. */
+  consistency?: Consistency;
+}
+
+export interface ListOptions extends CallOptions {
+  /** Lists only the keys before this one, in byte order. Needs release 0.6.0. */
+  end?: string;
+  /** Lists at most this many keys, over all pages. */
+  limit?: number;
+  /** Lists the keys in descending order. Needs release 0.6.0. */
+  reverse?: boolean;
 }
 
 export interface WriteOptions extends CallOptions {
@@ -64,6 +105,8 @@ export interface LeaseOptions extends CallOptions {
 export interface UpdateOptions extends CallOptions {
   /** The key expires after this many seconds, rounded up. */
   ttl?: number;
+  /** The key keeps its expiry time, and `ttl` applies only if it has none. Needs a quorum, and release 0.6.0. */
+  keepTtl?: boolean;
 }
 
 export interface PutOptions extends DeleteOptions, UpdateOptions {

@@ -1,23 +1,34 @@
 import type { ListedResult } from "./change.js";
 import { entryOf, keyOf, type Entry, type ListedEntry, type ListedKey } from "./entry.js";
 import { StoreError, type Code } from "./errors.js";
-import type { Node } from "./nodes.js";
+import type { Node } from "./node.js";
+import type { Consistency } from "./options.js";
 
 export interface Request {
   method: "GET" | "PUT" | "DELETE" | "POST";
   path: string; // for a read, includes the query
   key: string; // "" if there is none; the first key if there are several
+  severalKeys?: boolean;
   scope?: string; // if there is no key: a key or prefix that the request needs permission for
   body?: string;
   headers?: Record<string, string>;
   replicas?: string;
   id?: string | boolean; // the idempotency key; true: a random one
   needsQuorum?: boolean; // even without an idempotency key
+  plain?: boolean; // the caller's options rule out a command, unless the write needs one
   quorum?: boolean; // send quorum=true
+  consistency?: Consistency;
+  current?: boolean; // with the default consistency, this read is linearizable if any node can do that
   longPoll?: boolean; // it waits for a lease, and writes nothing
+  getPath?: string; // this POST is a read, which releases before 0.6.0 take as a GET of this path
+  since060?: boolean; // releases before 0.6.0 reject it as invalid
+  attemptTimeout?: number; // ms after which this write fails over even from a healthy node; doubles each time
+  /** Called if the write ends as unknown. For `ms` more milliseconds, a retry with `id` reveals its outcome. */
+  onUnknown?: (id: string, ms: number) => void;
 }
 
-export const isWrite = ({ method, longPoll }: Request): boolean => method !== "GET" && !longPoll;
+export const isRead = ({ method, getPath }: Request): boolean => method === "GET" || getPath !== undefined;
+export const isWrite = (request: Request): boolean => !isRead(request) && !request.longPoll;
 
 /** The JSON body of a response. */
 export interface Fields {
@@ -49,6 +60,21 @@ export interface Reply {
   tag?: string;
   status?: number;
   cause?: unknown;
+  noQuorum?: boolean; // the node has served a causal read, but sees no quorum
+  abandoned?: boolean; // the client stopped waiting, so the node may only be slow
+  outdated?: boolean; // the node's own release is too old for the request
+  sentTokens?: string[]; // those of the request, which the response's token replaces
+}
+
+/** Reports whether a reply is a success, or says that its key does not exist. */
+export function isResult({ code, fields }: Reply): boolean {
+  return !code || (code === "not-found" && fields?.doesExist === false);
+}
+
+/** Returns the reply for a node whose release is too old for a request. */
+export function outdated(detail: string): Reply {
+  const reason = `the node runs a release before 0.6.0, so the upgrade is incomplete: ${detail}`;
+  return { code: "unavailable", reason, fields: { needs: "release" }, outdated: true };
 }
 
 export function entryIn<T>({ fields, tag }: Reply, key: string): Entry<T> | undefined {
@@ -67,6 +93,7 @@ export function errorOf(reply: Reply, requestKey: string, node: Node): StoreErro
 export async function readReply(response: Response, writes: boolean): Promise<Reply> {
   const { status } = response;
   const tag = response.headers.get("ETag") ?? undefined;
+  const noQuorum = response.headers.get("Sequitur-Quorum") === "none";
   const text = await response.text();
   let fields: Fields | null = null;
   try {
@@ -75,9 +102,9 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
     // Not JSON, so classify the response by its status.
   }
   if (response.ok && fields?.ticket !== undefined) return { code: "", fields };
-  if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag };
+  if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag, noQuorum };
   if (status >= 400 && fields?.message && fields.error && fields.code) {
-    return { code: fields.code, reason: fields.error, fields, tag, status };
+    return { code: fields.code, reason: fields.error, fields, tag, status, noQuorum };
   }
   const reason = `the response with HTTP status ${status} is not from a Sequitur node; check the address and any proxy`;
   if (status === 401 || status === 403) return { code: "denied", reason };

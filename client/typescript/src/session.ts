@@ -14,6 +14,8 @@ export class Session {
   calls = 0;
   /** Its calls renew a lease, and do not count toward the limit of calls in flight. */
   skipsQueue = false;
+  /** The number of leases that it holds. */
+  leases = 0;
   /** The latest tokens that were pruned in favor of imported ones, by cluster prefix. */
   displaced: ReadonlyMap<string, Token[]> = new Map();
   #tokens: Token[] = [];

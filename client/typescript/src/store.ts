@@ -1,26 +1,34 @@
-import { Call, type CallOptions } from "./call.js";
-import {
-  fieldsOf, needsQuorum, NO_TAG, positive, resultOf, seconds, tagFor, type Change, type Result,
-} from "./change.js";
-import { keyOf, pageOf, PREFER_TAGS, type Entry, type Page } from "./entry.js";
-import { hasCode, StoreError } from "./errors.js";
-import { escape, inByteOrder, pathOf } from "./escape.js";
-import { Lease } from "./lease.js";
+import { call } from "./call.js";
+import { fieldsOf, positive, resultOf, seconds, type Change, type Result } from "./change.js";
+import { keyOf, pageOf, type Entry, type Page } from "./entry.js";
+import { StoreError } from "./errors.js";
+import { escape, inByteOrder, KEYS_PATH, pathOf } from "./escape.js";
+import { encode } from "./json.js";
+import { Lease, type Write } from "./lease.js";
 import { LeaseWaiter } from "./lease_queue.js";
+import { listPages, readRequest } from "./listing.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
 import type {
-  AddOptions, Config, DeleteOptions, LeaseOptions, PutOptions, SetOptions, UpdateOptions, WriteOptions,
+  AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
+  UpdateOptions, WriteOptions,
 } from "./options.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
 import { Session } from "./session.js";
-import { now, Scope } from "./time.js";
+import { Scope } from "./time.js";
 import { transact, type Decide } from "./transact.js";
+import { update } from "./update.js";
 import { Watch } from "./watch.js";
+import { deleteRequest, header, putRequest, rejectConditions, splitConditions, transactionRequest } from "./write.js";
 
-const LIST_PATH = "/key-value-store-keys";
 const DEFAULT_TIMEOUT = 30_000;
+const MAX_CHANGES = 128; // in a transaction
 
-/** A client with one session. Its methods fail with a StoreError. */
+/**
+ * A client with one session. Its methods fail with a StoreError.
+ *
+ * Values are stored as JSON. One whose content JSON would lose is "invalid", at any depth: a Map, a Set, binary data,
+ * an Error or NaN, for example. An object with a `toJSON` method, such as a Date, is stored as that method's result.
+ */
 export class Store {
   #nodes: Nodes;
   readonly #session = new Session();
@@ -33,6 +41,7 @@ export class Store {
     this.#config = { ...config };
     if (this.#given.length === 0) throw new StoreError("invalid", "nodes must list at least one node");
     positive("timeoutMs", config.timeoutMs ?? 1);
+    this.#consistency({});
     const secret = header("secret", config.secret?.trim() ?? "");
     this.#nodes = new Nodes(this.#given, secret, this.#config, config.fetch ?? fetch);
   }
@@ -62,34 +71,72 @@ export class Store {
 
   /** Returns the value of a key with its ETag and expiry time, or `undefined` if the key does not exist. */
   async getEntry<T = unknown>(key: string, options: CallOptions = {}): Promise<Entry<T> | undefined> {
-    return entryIn(await this.#call({ method: "GET", path: pathOf(key), key }, options), key);
+    return this.#getEntry(key, options);
   }
 
-  /** Reads several keys from one consistent snapshot. Missing keys are omitted. */
+  async #getEntry<T>(key: string, options: CallOptions, current = false): Promise<Entry<T> | undefined> {
+    return entryIn(await this.#call({ method: "GET", path: pathOf(key), key, current }, options), key);
+  }
+
+  /** Reads up to 10,000 keys from one consistent snapshot. Missing keys are omitted. */
   async read<T = unknown>(keys: readonly string[], options: CallOptions = {}): Promise<Map<string, Entry<T>>> {
+    return this.#read(keys, options);
+  }
+
+  async #read<T>(keys: readonly string[], options: CallOptions, current = false): Promise<Map<string, Entry<T>>> {
     if (!Array.isArray(keys) || keys.includes("")) {
       throw new StoreError("invalid", "keys must be an array of non-empty strings");
     }
-    const found = new Map<string, Entry<T>>();
-    const query = [...new Set(keys)].map((key) => "key=" + escape(key)).join("&");
-    if (!keys[0]) return found;
-    for await (const page of this.#pages(query, keys[0], options)) {
-      for (const entry of pageOf<T>(page).entries) found.set(entry.key, entry);
-    }
-    return found;
+    if (!keys[0]) return new Map();
+    const { fields = {} } = await this.#call({ ...readRequest(keys), current }, options);
+    return new Map(pageOf<T>(fields).entries.map((entry) => [entry.key, entry]));
   }
 
   /** Writes a value and returns its ETag, or `undefined` if a proxy drops the header. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
-    const request = write("PUT", key, options);
-    const ttl = options.ttl === undefined ? "" : `,"ttl":${seconds(options.ttl)}`;
-    request.body = `{"value":${encode(key, value)}${ttl}}`;
-    return (await this.#call(request, options)).tag;
+    const { ttl, keepTtl } = options;
+    if (!keepTtl) return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
+    // A node of release 0.5.0 would ignore the option in a PUT, but rejects it in a transaction.
+    const [conditions, others] = splitConditions(key, options);
+    return (await this.write([{ key, value, ttl, keepTtl, ...conditions }], others))[0]?.tag;
+  }
+
+  /**
+   * Makes a key expire `ttl` seconds from now, rounded up, and keeps its value. Reports whether the key existed; a
+   * missing key stays missing. Needs a quorum, and release 0.6.0.
+   */
+  async touch(key: string, ttl: number, options: DeleteOptions = {}): Promise<boolean> {
+    const [conditions, others] = splitConditions(key, options);
+    const [result] = await this.write([{ key, touch: true, ttl: seconds(ttl), ...conditions }], others);
+    return result?.existed === true;
   }
 
   /** Deletes a key and reports whether it existed. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
-    return !(await this.#call(write("DELETE", key, options), options)).code;
+    return !(await this.#call(deleteRequest(key, options, this.#consistency(options)), options)).code;
+  }
+
+  /**
+   * Deletes the keys that start with `prefix`, which must not be empty, and returns how many existed.
+   *
+   * It is not atomic: it lists the keys, and deletes them in transactions of up to 128. A key that is written meanwhile
+   * may remain. After an error some keys may be gone, and the call can be repeated.
+   */
+  async deletePrefix(prefix: string, options: Omit<WriteOptions, "id"> = {}): Promise<number> {
+    if (!prefix) throw new StoreError("invalid", "the prefix must not be empty, because that would delete every key");
+    if (typeof (options as WriteOptions).id === "string") {
+      throw new StoreError("invalid", "deletePrefix makes several writes, so it cannot have an id", prefix);
+    }
+    rejectConditions(prefix, options);
+    let count = 0;
+    const list = (request: Request) => this.#call({ ...request, current: true }, options);
+    for await (const { keys = [] } of listPages(list, prefix, false, {})) {
+      for (let i = 0; i < keys.length; i += MAX_CHANGES) {
+        const deletions = keys.slice(i, i + MAX_CHANGES).map((key) => ({ key: keyOf(key), delete: true }));
+        count += (await this.write(deletions, options)).filter((result) => result.existed).length;
+      }
+    }
+    return count;
   }
 
   /**
@@ -97,26 +144,28 @@ export class Store {
    * nothing is written, and the `key` of the "not-met" error identifies the change.
    */
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
-    if (!changes[0]) throw new StoreError("invalid", "a write must have at least one change");
-    const { key } = changes[0];
-    rejectConditions(key, options);
-    const fields = changes.map(fieldsOf);
-    const request: Request = {
-      method: "POST", path: LIST_PATH, key, body: encode(key, { changes: fields }),
-      replicas: options.replicas, id: idOf(options), needsQuorum: needsQuorum(fields), quorum: options.quorum,
-    };
+    return this.#write(changes, options);
+  }
+
+  readonly #write: Write = async (changes, options, extra) => {
+    const request = { ...transactionRequest(changes, options, this.#consistency(options)), ...extra };
     const { results = [], committed } = (await this.#call(request, options)).fields ?? {};
     return results.map((result) => resultOf(result, committed));
-  }
+  };
 
   /**
    * Reads keys from one snapshot, and writes the changes that `decide` returns if none of the keys has changed.
    *
-   * `decide` is called again after a conflict. If it throws, nothing is written. A failed bound, or a failed
-   * condition on another key, fails the call with "not-met".
+   * `decide` is called again after a conflict. If it throws, nothing is written. With the default consistency, the keys
+   * are then read again, linearizably if possible, and `decide` is called again if it has seen stale entries. A failed
+   * bound, or a failed condition on another key, fails the call with "not-met".
    */
-  transact<T = unknown>(keys: readonly string[], decide: Decide<T>, { signal }: CallOptions = {}): Promise<Result[]> {
-    return transact(this, keys, decide, { signal });
+  async transact<T = unknown>(
+    keys: readonly string[], decide: Decide<T>, options: CallOptions = {},
+  ): Promise<Result[]> {
+    const own = { signal: options.signal, consistency: this.#consistency(options) };
+    const readCurrent = () => this.#read<T>(keys, own, true);
+    return transact(this, keys, decide, own, own.consistency === "default" ? readCurrent : undefined);
   }
 
   /** Adds to a counter and returns the new value. */
@@ -135,9 +184,23 @@ export class Store {
     await this.write([{ key, remove: [element], ttl, refresh }], options);
   }
 
-  /** Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held. */
-  async tryAcquire(key: string, holder: unknown, { ttl, signal, changes }: LeaseOptions): Promise<Lease> {
-    return Lease.take(this, this.#leaseSession(), key, holder, seconds(ttl), signal, changes);
+  /**
+   * Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held.
+   *
+   * While this session holds a lease, its reads with the default consistency are linearizable if possible, so they see
+   * what earlier holders have written. After the error "unknown", the client completes the acquisition with its changes
+   * in the background, and releases the lease.
+   */
+  async tryAcquire(key: string, holder: unknown, options: LeaseOptions): Promise<Lease> {
+    const { ttl, signal, changes } = options;
+    this.#consistency(options); // it must be valid, although an acquisition is always a command
+    const writers = { caller: this.#write, background: this.#leaseSession().#write };
+    const lease = await Lease.take(writers, key, holder, seconds(ttl), signal, changes);
+    if (!lease.signal.aborted) {
+      this.#session.leases++;
+      lease.signal.addEventListener("abort", () => this.#session.leases--);
+    }
+    return lease;
   }
 
   /**
@@ -146,15 +209,16 @@ export class Store {
    */
   async acquire(key: string, holder: unknown, options: LeaseOptions & { waitMs?: number }): Promise<Lease> {
     const { ttl, signal, waitMs = Infinity, changes = [] } = options;
+    const consistency = this.#consistency(options);
     const tryAcquire = () => this.tryAcquire(key, holder, options);
     if (waitMs <= 0) return tryAcquire();
     encode(key, [{ key, lease: holder, ttl: seconds(ttl) }, ...changes].map(fieldsOf)); // fail before the wait
     const wait = new Scope(signal, waitMs);
     // The client's own timeout may be too short for a waiter to reach a second node.
-    const call = (request: Request, until: AbortSignal) =>
-      this.#leaseSession().#call(request, { signal: until }, DEFAULT_TIMEOUT);
-    const waiter = new LeaseWaiter(call, key, wait.signal, signal);
-    // If an attempt with an unknown outcome has acquired only the lease, it simply expires.
+    const send = (request: Request, until: AbortSignal) =>
+      this.#leaseSession().#call(request, { signal: until, consistency }, DEFAULT_TIMEOUT);
+    const waiter = new LeaseWaiter(send, key, wait.signal, signal);
+    // If an attempt with an unknown outcome has acquired only the lease, it is released in the background.
     return waiter.acquire(tryAcquire, changes.length === 0).finally(() => wait.end());
   }
 
@@ -169,57 +233,39 @@ export class Store {
    * Atomically replaces a value with the result of `change`, and returns the new value.
    *
    * `change` receives `undefined` if the key does not exist, and may return `undefined` to delete it. It
-   * is called again if another client writes the key first. Without `ttl` the new value does not expire,
-   * except that an unchanged value keeps its expiry time.
+   * is called again if another client writes the key first, or as in `transact`, if it has thrown on a stale value.
+   * Without `ttl` or `keepTtl` the new value does not expire, except that an unchanged value keeps its expiry time.
    */
   async update<T>(
     key: string,
     change: (old: T | undefined) => T | undefined | Promise<T | undefined>,
-    { ttl, signal }: UpdateOptions = {},
+    options: UpdateOptions = {},
   ): Promise<T | undefined> {
-    for (let entry = await this.getEntry<T>(key, { signal }); ; ) {
-      const tag = entry?.tag;
-      if (entry && !tag) {
-        throw new StoreError("invalid", "the response has no ETag header; check that no proxy drops it", key);
-      }
-      const old = entry?.expires && ttl === undefined ? encode(key, entry.value) : undefined;
-      const value = await change(entry?.value);
-      // A condition that never holds writes nothing, and the response contains the committed value.
-      const keep = value === undefined ? !entry : encode(key, value) === old;
-      try {
-        if (keep || value === undefined) await this.delete(key, { ifMatch: keep ? NO_TAG : tag, signal });
-        else await this.put(key, value, { ifAbsent: !entry, ifMatch: tag, ttl, signal });
-        return value;
-      } catch (error) {
-        if (!hasCode(error, "not-met")) throw error;
-        entry = error.current as Entry<T> | undefined;
-        if (keep && entry?.tag === tag) return value;
-      }
-    }
+    const readCurrent = () => this.#getEntry<T>(key, options, true);
+    return update(this, key, change, options, this.#consistency(options) === "default" ? readCurrent : undefined);
   }
 
   /** Yields the keys that start with `prefix`, in byte order. Each page is read at a different time. */
-  async *keys(prefix = "", options: CallOptions = {}): AsyncIterableIterator<string> {
-    for await (const page of this.#pages(`prefix=${escape(prefix)}`, prefix, options)) {
-      yield* (page.keys ?? []).map(keyOf);
-    }
+  async *keys(prefix = "", options: ListOptions = {}): AsyncIterableIterator<string> {
+    for await (const page of this.#pages(prefix, false, options)) yield* (page.keys ?? []).map(keyOf);
   }
 
   /** Like `keys`, but yields entries, which include the values. */
-  async *entries<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Entry<T>> {
+  async *entries<T = unknown>(prefix = "", options: ListOptions = {}): AsyncIterableIterator<Entry<T>> {
     for await (const page of this.pages<T>(prefix, options)) yield* page.entries;
   }
 
   /** Like `entries`, but yields whole pages. Each is causally consistent unless it is torn. */
-  async *pages<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Page<T>> {
-    for await (const page of this.#pages(`prefix=${escape(prefix)}&values=true`, prefix, options)) yield pageOf(page);
+  async *pages<T = unknown>(prefix = "", options: ListOptions = {}): AsyncIterableIterator<Page<T>> {
+    for await (const page of this.#pages(prefix, true, options)) yield pageOf(page);
   }
 
   /** Returns the entries whose key starts with `prefix`, in byte order, from one consistent snapshot. */
   async snapshot<T = unknown>(prefix = "", options: CallOptions = {}): Promise<Entry<T>[]> {
-    const first = await this.#pages(`prefix=${escape(prefix)}&values=true`, prefix, options).next();
+    const { signal, consistency } = options;
+    const first = await this.#pages(prefix, true, { signal, consistency }).next();
     if (!first.done && !first.value.next && !first.value.torn) return pageOf<T>(first.value).entries;
-    const scope = new Scope(options.signal, this.#config.timeoutMs ?? DEFAULT_TIMEOUT);
+    const scope = new Scope(signal, this.#config.timeoutMs ?? DEFAULT_TIMEOUT);
     try {
       for await (const { changes } of this.watch<T>(prefix, scope)) { // its first step is a snapshot of any size
         return inByteOrder([...changes.values()].flatMap((entry) => entry ?? []));
@@ -232,69 +278,25 @@ export class Store {
 
   /** Watches a prefix: yields all of its keys first, then each change. Each step is added to the session. */
   watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
-    const path = `${LIST_PATH}?prefix=${escape(prefix)}&pulse=1`;
+    const path = `${KEYS_PATH}?prefix=${escape(prefix)}&pulse=1`;
     return new Watch(this.#nodes, this.#session, path, prefix, options.signal);
   }
 
-  async *#pages(query: string, scope: string, options: CallOptions): AsyncGenerator<Fields, void> {
-    for (let path: string | undefined = `${LIST_PATH}?${query}`; path; ) {
-      const request: Request = { method: "GET", path, key: "", scope, headers: PREFER_TAGS };
-      const page: Fields = (await this.#call(request, options)).fields ?? {};
-      yield page;
-      path = page.next;
-    }
+  #pages(prefix: string, values: boolean, options: ListOptions): AsyncGenerator<Fields, void> {
+    return listPages((request) => this.#call(request, options), prefix, values, options);
+  }
+
+  #consistency({ consistency = this.#config.consistency ?? "default" }: CallOptions): Consistency {
+    if (["strong", "default", "available"].includes(consistency)) return consistency;
+    const reason = `consistency must be "strong", "default" or "available", got ${JSON.stringify(consistency)}`;
+    throw new StoreError("invalid", reason);
   }
 
   async #call(
-    request: Request, { signal }: CallOptions, timeout = this.#config.timeoutMs ?? DEFAULT_TIMEOUT,
+    request: Request, options: CallOptions, timeout = this.#config.timeoutMs ?? DEFAULT_TIMEOUT,
   ): Promise<Reply> {
-    const scope = new Scope(signal, timeout);
-    try {
-      return await new Call(this.#nodes, this.#session, request, scope.signal, now() + timeout).run();
-    } finally {
-      scope.end();
-    }
+    const current = request.current || this.#session.leases > 0;
+    const full = { ...request, consistency: this.#consistency(options), current };
+    return call(this.#nodes, this.#session, full, options.signal, timeout, this.#config.onFallback);
   }
-}
-
-function write(method: Request["method"], key: string, options: PutOptions): Request {
-  const { ifAbsent, quorum, replicas } = options;
-  rejectConditions(key, options, "ifAbsent", "ifMatch");
-  const ifMatch = tagFor(key, options);
-  const headers: Record<string, string> = ifMatch === undefined ? {} : { "If-Match": header("tag", ifMatch) };
-  if (ifAbsent) headers["If-None-Match"] = "*";
-  const needsQuorum = ifAbsent || ifMatch !== undefined;
-  return { method, path: pathOf(key), key, headers, replicas, id: idOf(options), needsQuorum, quorum };
-}
-
-/** Rejects options that look like conditions but are not supported. Ignoring one would make the write unconditional. */
-function rejectConditions(key: string, options: object, ...supported: string[]): void {
-  for (const [name, value] of Object.entries(options)) {
-    if (/^if/i.test(name) && value !== undefined && !supported.includes(name)) {
-      throw new StoreError("invalid", `this call has no option ${name}; set the condition on a change of write`, key);
-    }
-  }
-}
-
-function idOf({ id = true }: WriteOptions): string | boolean {
-  if (typeof id === "boolean" || (typeof id === "string" && header("id", id).trim())) return id;
-  throw new StoreError("invalid", `the id must be a non-empty string, or false for none, got ${JSON.stringify(id)}`);
-}
-
-function encode(key: string, value: unknown): string {
-  try {
-    const text: string | undefined = JSON.stringify(value, (_, part: unknown) => {
-      if (typeof part === "number" && !Number.isFinite(part)) throw new RangeError(`${part} would become null`);
-      return part;
-    });
-    if (text === undefined) throw new TypeError(`unsupported type ${typeof value}`);
-    return text;
-  } catch (error) {
-    throw new StoreError("invalid", `cannot encode the value as JSON: ${error}`, key, "", error);
-  }
-}
-
-function header(name: string, text: string): string {
-  if (/[^ -~]/.test(text)) throw new StoreError("invalid", `the ${name} must contain only printable ASCII characters`);
-  return text;
 }

@@ -1,7 +1,8 @@
 import { MIN_BACKOFF, MAX_BACKOFF } from "./call.js";
 import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, PREFER_TAGS, type Entry, type ListedEntry } from "./entry.js";
-import type { Node, Nodes } from "./nodes.js";
+import type { Node } from "./node.js";
+import type { Nodes } from "./nodes.js";
 import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
 import type { Session } from "./session.js";
 import { abortable, now, Scope, sleep } from "./time.js";
@@ -48,6 +49,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Step<T>, void> {
     for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
+      if (this.nodes.configError) throw this.nodes.configError;
       const order = this.nodes.order();
       let untrusted = 0;
       for (const node of order) {

@@ -25,4 +25,5 @@
 //	regions_test.go       cases: the nearest node, and w=local
 //	examples_test.go      a case that runs the examples while nodes are killed
 //	packages_test.go      installing the packages; Python's asyncio client
+//	typescript_test.go    runs testdata/*_test.mjs, for what only the TypeScript client has
 package clients

@@ -12,6 +12,7 @@ const stores = {};
 const watches = {};
 const leases = {};
 const reached = {}; // the nodes that have answered
+const fallbacks = {}; // the keys that onFallback has received
 let bursting = false;
 
 const shown = (entry) => entry && { key: entry.key, value: entry.value, expires: entry.expires > new Date(0) };
@@ -28,16 +29,28 @@ async function write(n, changes, ...more) {
 }
 
 // Starts a service behind each kind of middleware. It counts a visit, and responds with the session that it was given.
-async function serve(n) {
+async function serve(n, options) {
   const visit = (session, seen = session.seen) => session.add("visits", 1).then(() => seen);
-  const handle = sessionHandler(stores[n], async (_, session) => new Response(await visit(session)));
+  const handle = sessionHandler(stores[n], async (_, session) => new Response(await visit(session)), options);
   const server = createServer(async (request, response) => {
-    if (request.url === "/node") return response.end(await visit(requestSession(stores[n], request, response)));
+    if (request.url === "/node") return response.end(await visit(requestSession(stores[n], request, response, options)));
     const result = await handle(new Request("http://127.0.0.1/", { headers: request.headers }));
-    return response.writeHead(200, Object.fromEntries(result.headers)).end(await result.text());
+    return response.writeHead(200, [...result.headers]).end(await result.text());
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   return ["node", "fetch"].map((path) => `http://127.0.0.1:${server.address().port}/${path}`);
+}
+
+// A callback throws this when it finds no value.
+const refusal = new Error("refused");
+
+function refuse() {
+  throw refusal;
+}
+
+function refused(error) {
+  if (error !== refusal) throw error;
+  return "refused";
 }
 
 const commands = {
@@ -49,20 +62,27 @@ const commands = {
       origins.add(new URL(url).origin);
       return response;
     };
+    const keys = (fallbacks[n] = []);
+    const onFallback = (key) => keys.push(key);
     // Node has the authority from NODE_EXTRA_CA_CERTS.
-    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting });
+    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting, onFallback });
   },
   together: (n, ...list) => Promise.all(list.map((command) => run(n, ...command))),
   burst(n, ...list) {
     bursting = true;
     return commands.together(n, ...list).finally(() => (bursting = false));
   },
-  session: (n, name, seen) => void (stores[name] = stores[n].session(seen)),
+  session(n, name, seen) {
+    stores[name] = stores[n].session(seen);
+    fallbacks[name] = fallbacks[n];
+  },
   reached: (n) => reached[n].size,
+  fallbacks: (n) => fallbacks[n].splice(0),
   seen: (n) => stores[n].seen,
   merge: (n, seen) => stores[n].merge(seen),
-  get: (n, key) => stores[n].get(key).then((value) => (value === undefined ? "absent" : value)),
+  get: (n, key, options) => stores[n].get(key, options).then((value) => (value === undefined ? "absent" : value)),
   entry: async (n, key) => shown(await stores[n].getEntry(key)),
+  expiry: async (n, key) => ((await stores[n].getEntry(key))?.expires ?? 0) / 1000,
   tag: async (n, key) => (await stores[n].getEntry(key)).tag,
   put: async (n, key, value, options) => Boolean(await stores[n].put(key, value, options)),
   "abort put"(_, key) {
@@ -76,7 +96,14 @@ const commands = {
   },
   "put NaN": (n, key) => stores[n].put(key, [NaN]),
   delete: (n, key, options) => stores[n].delete(key, options),
-  update: (n, key, more) => stores[n].update(key, (old = 0) => old + more),
+  "delete prefix": (n, prefix, options) => stores[n].deletePrefix(prefix, options),
+  touch: (n, key, ttl, options) => stores[n].touch(key, ttl, options),
+  update: (n, key, more, options) => stores[n].update(key, (old = 0) => old + more, options),
+  "increment existing": (n, key, options) => stores[n].update(key, (old = refuse()) => old + 1, options).catch(refused),
+  publish(n, from, to, options) {
+    const decide = (read) => [{ key: to, value: (read.get(from) ?? refuse()).value }, { key: from, delete: true }];
+    return stores[n].transact([from], decide, options).then(() => "published", refused);
+  },
   "update away": async (n, key) => (await stores[n].update(key, () => undefined)) === undefined,
   add: (n, key, amount, options) => stores[n].add(key, amount, options),
   insert: (n, key, element, options) => stores[n].insert(key, element, options),
@@ -93,7 +120,8 @@ const commands = {
     const value = { nothing: undefined, function: () => 1 }[kind];
     return write(n, [{ key, ifMatch: "*", [field]: ["insert", "remove"].includes(field) ? [value] : value }]);
   },
-  read: async (n, keys) => Object.fromEntries([...(await stores[n].read(keys))].map(([key, entry]) => [key, entry.value])),
+  read: async (n, keys, options) =>
+    Object.fromEntries([...(await stores[n].read(keys, options))].map(([key, entry]) => [key, entry.value])),
   removed: async (n, changes) => (await stores[n].write(changes)).map((r) => r.removed),
   sum: (n, key, keys, more = []) =>
     stores[n].transact(keys, (read) => [{ key, value: [...read.values()].reduce((s, e) => s + e.value, 0) }, ...more]),
@@ -113,8 +141,8 @@ const commands = {
   "write holding": (n, changes) => write(n, changes, leases[n].holding),
   ended: (n) => leases[n].signal.aborted,
   release: (n, changes) => leases[n].release({ changes }),
-  keys: (n, prefix) => all(stores[n].keys(prefix)),
-  entries: async (n, prefix) => (await all(stores[n].entries(prefix))).map(shown),
+  keys: (n, prefix, options) => all(stores[n].keys(prefix, options)),
+  entries: async (n, prefix, options) => (await all(stores[n].entries(prefix, options))).map(shown),
   watch(n, prefix) {
     const end = new AbortController();
     const watch = stores[n].watch(prefix, { signal: end.signal });
@@ -129,7 +157,8 @@ const commands = {
   unwatch: (n) => watches[n].end.abort(),
   torn: async (n, prefix) => (await all(stores[n].pages(prefix))).map((page) => page.torn),
   snapshot: async (n, prefix) => (await stores[n].snapshot(prefix)).map(shown),
-  serve,
+  serve: (n) => serve(n),
+  "serve cookies": (n) => serve(n, { cookies: true }),
   call: async (n, url) => (await sessionFetch(stores[n])(url)).text(),
   "open accounts": (n, amounts) => openAccounts(stores[n], amounts),
   transfer: (n, ...rest) => transfer(stores[n], ...rest),

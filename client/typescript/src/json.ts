@@ -1,0 +1,64 @@
+import { StoreError } from "./errors.js";
+
+/** Returns a value as JSON. Fails with "invalid" if that would lose data at any depth. */
+export function encode(key: string, value: unknown): string {
+  try {
+    const text: string | undefined = JSON.stringify(value, rejectLoss);
+    if (text === undefined) throw new TypeError(`unsupported type ${typeof value}`);
+    return text;
+  } catch (error) {
+    throw new StoreError("invalid", `cannot encode the value as JSON: ${error}`, key, "", error);
+  }
+}
+
+/** Rejects a value that JSON.stringify would omit from an object, or replace by null in an array. */
+export function rejectOmitted(key: string, name: string, value: unknown): void {
+  if (["undefined", "function", "symbol"].includes(typeof value)) {
+    throw new StoreError("invalid", `cannot encode ${name} as JSON: unsupported type ${typeof value}`, key);
+  }
+  if (typeof (value as { toJSON?: unknown } | null)?.toJSON === "function") encode(key, value);
+}
+
+/** A replacer for JSON.stringify, which has already applied any `toJSON` method to `part`. */
+function rejectLoss(this: Record<string, unknown>, name: string, part: unknown): unknown {
+  const lost = describeLoss(this, name, part);
+  if (lost) throw new TypeError(name ? `${lost} (at ${JSON.stringify(name)})` : lost);
+  return part;
+}
+
+/** Describes how the member `name` of `parent` would be lost, or returns "" if it would not. */
+function describeLoss(parent: Record<string, unknown>, name: string, part: unknown): string {
+  if (typeof part === "number") return Number.isFinite(part) ? "" : `${part} would become null`;
+  if (typeof part === "symbol") return "unsupported type symbol";
+  if (typeof part === "function") return Array.isArray(parent) ? "unsupported type function" : ""; // a method is no data
+  if (part === null) return typeOf(parent[name]) === "Date" ? "an invalid Date would become null" : "";
+  if (typeof part !== "object" || Array.isArray(part)) return "";
+  const type = typeOf(part);
+  if (type === "Number") return describeLoss(parent, name, Number(part));
+  if (type === "String" || type === "Boolean" || !hidesContent(part, type)) return "";
+  const shown = type === "Object" ? part.constructor?.name : type;
+  return `the content of this ${shown} would be lost; convert it to an array, a string or a plain object`;
+}
+
+/** Unlike `instanceof`, this also recognizes objects from another realm, such as a test runner's sandbox. */
+function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+}
+
+/** Instances of these types can have enumerable properties, but their content is elsewhere. */
+const OPAQUE_TYPES = /^(Map|Set|WeakMap|WeakSet|(Shared)?ArrayBuffer|Blob|File|Error|RegExp|Promise)$/;
+
+/** Reports whether an object keeps its content outside its enumerable properties, which are all that JSON has. */
+function hidesContent(object: object, type: string): boolean {
+  if (OPAQUE_TYPES.test(type) || ArrayBuffer.isView(object)) return true;
+  if (Object.keys(object).length > 0) return false;
+  return type !== "Object" || Symbol.iterator in object || Symbol.asyncIterator in object || inheritsGetter(object);
+}
+
+/** Reports whether the class of an object has a getter, as one with private fields does. */
+function inheritsGetter(object: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(object);
+  if (!prototype) return false;
+  const properties = Object.entries(Object.getOwnPropertyDescriptors(prototype));
+  return properties.some(([name, { get }]) => get && name !== "__proto__") || inheritsGetter(prototype);
+}

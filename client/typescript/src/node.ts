@@ -1,0 +1,91 @@
+import { now } from "./time.js";
+
+const FAILURE_PENALTY = 2000; // ms for which other nodes are preferred after a failure
+const NO_QUORUM_PENALTY = 3000; // the same for one shard, after the node has reported that it sees no quorum
+
+export interface Location {
+  zone?: string;
+  region?: string;
+}
+
+export interface Member extends Location {
+  address: string;
+  "shard-id": string;
+}
+
+/** The response to /sequitur/nodes. */
+export interface Status {
+  address: string;
+  cluster: string;
+  "repeat-window-seconds"?: number;
+  "multi-region-shards"?: string[]; // absent before release 0.6.0
+  "min-release"?: string; // likewise
+  nodes: Member[]; // those that are up; empty if the node is not serving
+}
+
+/** What a client knows about one node. */
+export class Node {
+  member?: Member; // undefined until it has been discovered
+  status?: Status; // the latest that it has reported
+  latency = Infinity; // measured in the last discovery
+  avoidUntil = -Infinity; // other nodes are preferred until then
+  unresponsive = false; // its last response did not arrive in time
+  unreachable = false; // more than slow: a connection, a health check or a status request has failed
+  healthCheck?: Promise<unknown>; // the check that is in flight
+  window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
+  oldRelease = false; // it runs a release before 0.4.0
+  clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
+  readonly rank = Math.random(); // spreads clients over equally good nodes
+  readonly #noQuorumUntil = new Map<string, number>(); // by shard; "" stands for an unknown one
+
+  constructor(readonly base: string, readonly configured = false) {}
+
+  /** Whether its latest status shows a release before 0.6.0. */
+  get before060(): boolean {
+    return this.status !== undefined && this.status["min-release"] === undefined;
+  }
+
+  /** Records a response, and the node's time if the response has it. */
+  recordContact(response: Response): void {
+    const date = Date.parse(response.headers.get("Date") ?? "");
+    if (date) this.clockOffset = date - now();
+    this.unresponsive = this.unreachable = false;
+  }
+
+  /** Records the response to a status request. A rejection does not override a known status. */
+  recordStatus(code: number, status?: Status): void {
+    if (code >= 500) this.unreachable = true; // a node always has a status, so a proxy has failed to reach it
+    if (!status?.address && this.window !== undefined) return;
+    this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
+    this.oldRelease = Boolean(status?.cluster) && !this.window;
+    if (Array.isArray(status?.nodes)) this.status = status;
+  }
+
+  /** Records a round-trip time, which is infinite if the node did not respond. */
+  recordLatency(latency: number): void {
+    this.latency = latency;
+    if (latency === Infinity) this.unresponsive = this.unreachable = true;
+  }
+
+  /** Records a failed request. It was `silent` if it got no response, and `abandoned` if the client stopped waiting. */
+  recordFailure(silent: boolean, abandoned = false): void {
+    this.avoidUntil = now() + FAILURE_PENALTY;
+    this.unresponsive = silent;
+    if (!abandoned) this.unreachable = silent;
+  }
+
+  /** Records whether the node sees a quorum of a shard, which is "" if unknown. */
+  recordQuorum(shard: string, seen: boolean): void {
+    if (seen) for (const id of [shard, ""]) this.#noQuorumUntil.delete(id);
+    else this.#noQuorumUntil.set(shard, now() + NO_QUORUM_PENALTY);
+  }
+
+  /** Reports whether the node has recently seen no quorum of a shard, or of any shard if `shard` is "". */
+  lacksQuorum(shard: string): boolean {
+    for (const [id, until] of this.#noQuorumUntil) {
+      if (until <= now()) this.#noQuorumUntil.delete(id);
+      else if (id === shard || !id || !shard) return true;
+    }
+    return false;
+  }
+}

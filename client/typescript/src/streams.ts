@@ -1,0 +1,36 @@
+/** Marks an idempotency key as generated. */
+export const GENERATED_PREFIX = "sequitur-auto-";
+
+/**
+ * A sequence of idempotency keys for one call at a time. A key tells the cluster that the previous call is complete, so
+ * the cluster replaces that call's record instead of keeping both.
+ */
+export class Stream {
+  readonly #name = randomName();
+  #calls = 0;
+
+  nextKey(): string {
+    return `${GENERATED_PREFIX}s.${this.#name}.${++this.#calls}`;
+  }
+}
+
+/** The idle streams of a client. The latest is reused first, so there are only as many as concurrent calls. */
+export class Streams {
+  readonly #idle: Stream[] = [];
+
+  take(): Stream {
+    return this.#idle.pop() ?? new Stream();
+  }
+
+  /** Makes a stream available again. Its last call must have had a definite result. */
+  release(stream: Stream): void {
+    this.#idle.push(stream);
+  }
+}
+
+/** Returns 128 random bits in hexadecimal. */
+function randomName(): string {
+  const words = new Uint32Array(4).map(() => Math.random() * 2 ** 32); // Node 18 has no global crypto
+  globalThis.crypto?.getRandomValues(words);
+  return Array.from(words, (word) => word.toString(16).padStart(8, "0")).join("");
+}

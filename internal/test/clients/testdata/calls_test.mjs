@@ -1,0 +1,82 @@
+// These tests need a caller that can abort a call, or options that the shared tests cannot express.
+import assert from "node:assert/strict";
+import test from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Store } from "sequitur-kv";
+
+const node = process.env.STORE_NODE;
+const store = new Store(node);
+
+// Returns a client whose first transaction is applied, and whose caller then aborts instead of getting the response.
+function abortedClient() {
+  const end = new AbortController();
+  const ids = [];
+  const send = async (url, init) => {
+    const response = await fetch(url, init);
+    if (init.method !== "POST" || url.includes("/key-value-store/")) return response;
+    ids.push(init.headers["Idempotency-Key"]);
+    end.abort();
+    return response;
+  };
+  return { client: new Store(node, { fetch: send }), signal: end.signal, ids };
+}
+
+async function until(holds) {
+  for (let i = 0; i < 200 && !(await holds()); i++) await sleep(50);
+  assert.ok(await holds());
+}
+
+for (const method of ["tryAcquire", "acquire"]) {
+  test(`an aborted ${method} releases the lease, and applies its changes once`, async () => {
+    const { client, signal } = abortedClient();
+    const changes = [{ key: `${method}/count`, add: 1 }];
+    await assert.rejects(client[method](method, "ada", { ttl: 600, signal, changes }), { code: "unknown" });
+    await until(async () => (await store.get(method)) === undefined);
+    assert.equal(await store.get(`${method}/count`), 1);
+  });
+}
+
+test("an aborted tryAcquire leaves the lease of another client with the same holder", async () => {
+  const lease = await store.tryAcquire("shared", "ada", { ttl: 600 });
+  try {
+    const { client, signal, ids } = abortedClient();
+    await assert.rejects(client.tryAcquire("shared", "ada", { ttl: 600, signal }), { code: "unknown" });
+    await until(() => ids.length > 1);
+    await sleep(200);
+    await store.write([lease.holding]);
+  } finally {
+    await lease.release();
+  }
+});
+
+test("the stream of an aborted call is not reused", async () => {
+  const { client, signal, ids } = abortedClient();
+  await assert.rejects(client.add("streams", 1, { signal }), { code: "unknown" });
+  await client.add("streams", 1);
+  await client.session().add("streams", 1);
+  const [aborted, first, second] = ids.map((id) => id.match(/^sequitur-auto-s\.([0-9a-f]{32})\.(\d+)$/).slice(1));
+  assert.notEqual(first[0], aborted[0]);
+  assert.deepEqual([first[1], second], ["1", [first[0], "2"]]);
+});
+
+test("invalid options are rejected", async () => {
+  assert.throws(() => new Store(node, { consistency: "linearizable" }), { code: "invalid", message: /"linearizable"/ });
+  await store.put("options/a", 1);
+  const consistency = "Strong";
+  for (const call of [
+    () => store.get("options/a", { consistency }),
+    () => store.put("options/a", 2, { consistency }),
+    () => store.transact(["options/a"], () => [], { consistency }),
+    () => store.put("options/a", 2, { consistency: "strong", replicas: 1 }),
+    () => store.put("options/a", 2, { keepTtl: true, ifValue: 0 }),
+    () => store.put("options/a", 2, { keepTtl: true, ifMatch: undefined }),
+    () => store.touch("options/a"),
+    () => store.deletePrefix(),
+    () => store.deletePrefix("options/", { id: "own" }),
+    () => store.deletePrefix("options/", { ifMatch: "*" }),
+    ...[0, -1, 1.5, NaN].map((limit) => () => store.keys("", { limit }).next()),
+  ]) {
+    await assert.rejects(call, { code: "invalid" }, String(call));
+  }
+  assert.equal(await store.get("options/a"), 1);
+});
