@@ -74,10 +74,9 @@ func timeToLiveCases() []Case {
 	}, withIdempotentRetry("touch", postCase(key, `{"touch":true,"ttl":600}`, 200, expires)), []Case{
 		keep,
 		{
-			Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"login-{node}","if-value":2},{"key":"no-login","touch":true,"ttl":60}]}`, Status: 200,
+			Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"login-{node}","delete":true,"if-value":2},{"key":"no-login","touch":true,"ttl":60}]}`, Status: 200,
 			Want: `{"message":"Written successfully","committed":true,"results":[{"key":"login-{node}","existed":true},{"key":"no-login","existed":false}],"causal-metadata":"*"}`,
 		},
-		successfulDeleteCase(key),
 	})
 }
 
