@@ -145,7 +145,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 		after = max(after, Position(position))
 		return true
 	})
-	part, pending := l.appendPending(part, func(key string) bool { return q.SelectsKey(key) && key > q.After && (last || key <= up) }, &observed)
+	part, pending := l.appendPending(part, func(key string) bool { return q.PartCovers(key, up, last) }, &observed)
 	if pending {
 		after = l.latestPosition()
 	}
@@ -168,7 +168,7 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 // forEachSelectedKey iterates over the keys that q selects.
 func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
 	if len(q.Keys) == 0 {
-		return l.store.List(&l.servedShard.Slots, q.Prefix, q.After, yield)
+		return l.store.ListRange(&l.servedShard.Slots, store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse}, yield)
 	}
 	lastKey = q.After
 	for _, key := range q.Keys {

@@ -114,6 +114,11 @@ func routeShapes(size int) map[string]routeRow {
 		"GET " + listingPath: {small, []shape{
 			{name: "named keys", query: strings.ReplaceAll(sequence("key=%x", 30_000), ",", "&"), status: 200, factor: 72},
 		}},
+		"POST " + readPath: {size, []shape{
+			{name: "too many keys", body: `{"keys":` + zeros + `}`, status: 400, factor: 2},
+			{name: "short keys", body: `{"keys":[` + sequence(`"%x"`, 60_000) + `]}`, status: 200, factor: 48},
+			{name: "long keys", body: `{"keys":[` + sequence(`"%0200x"`, size) + `]}`, status: 200, factor: 12},
+		}},
 		"GET /key-value-store-view":               {size: small},
 		"PUT /key-value-store-view":               address,
 		"DELETE /key-value-store-view":            address,

@@ -112,7 +112,7 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		if rt.prefix != nil {
 			prefix = rt.prefix(r, params)
 		}
-		if rt.path == listingPath && rt.permission == auth.Write { // a transaction has its keys in the body
+		if rt.path == listingPath && rt.permission == auth.Write || rt.path == readPath { // the keys are in the body
 			n.handleOrDeny(w, r, params, rt, n.guard.AuthorizeForSomeKeys(r, rt.permission))
 			return
 		}

@@ -55,6 +55,7 @@
 // Listing and watching keys:
 //
 //	listing_handler.go       a page of keys: parameters, response and the link to the next page
+//	read_handler.go          the POST that reads several keys
 //	listing_page_builder.go  fetching a page of keys from the shards
 //	entry_json.go            the JSON form of one key and its value
 //	watch_stream.go          server-sent events: parameters, headers, event format and keep-alives

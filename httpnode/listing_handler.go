@@ -13,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
@@ -33,10 +34,14 @@ const (
 // listingKeyPrefix returns the longest common prefix of all keys that a listing request can return.
 func listingKeyPrefix(r *http.Request, _ httprouter.Params) string {
 	query := r.URL.Query()
-	keys := query["key"]
-	if len(keys) == 0 {
-		return query.Get("prefix")
+	if keys := query["key"]; len(keys) > 0 {
+		return commonPrefix(keys)
 	}
+	return query.Get("prefix")
+}
+
+// commonPrefix returns the longest prefix of all keys, of which there must be at least one.
+func commonPrefix(keys []string) string {
 	least, greatest := slices.Min(keys), slices.Max(keys)
 	n := 0
 	for n < len(least) && n < len(greatest) && least[n] == greatest[n] {
@@ -50,12 +55,16 @@ type listHandler struct {
 	*clientAPI
 	busy        chan struct{} // semaphore for pages being built
 	guard       *auth.Guard
-	broadcaster *watchBroadcaster // shared source of watch events
-	catchingUp  chan struct{}     // semaphore for watchers that are catching up
+	deny        func(http.ResponseWriter, *http.Request, *auth.Denial) // writes the response to a client that lacks a permission
+	broadcaster *watchBroadcaster                                      // shared source of watch events
+	catchingUp  chan struct{}                                          // semaphore for watchers that are catching up
 }
 
-func newListHandler(a *clientAPI, h *watchBroadcaster, guard *auth.Guard) *listHandler {
-	return &listHandler{clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: guard, broadcaster: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
+func (n *Node) newListHandler(a *clientAPI) *listHandler {
+	return &listHandler{
+		clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: n.guard, deny: n.writeDenial,
+		broadcaster: n.broadcaster, catchingUp: make(chan struct{}, maxConcurrentCatchUps),
+	}
 }
 
 // pageQuery holds the parameters of a listing request.
@@ -71,8 +80,7 @@ const malformedQueryFormat = "The query is malformed: %v; encode a percent sign 
 
 func parsePageQuery(raw string) (q pageQuery, problem string) {
 	q.Limit, q.Bytes = defaultPageKeys, maxPageBytes
-	var rest []string // the value of after-prefix
-	others := false   // a range parameter was given
+	others := false // a range parameter was given
 	parameters, err := url.ParseQuery(raw)
 	if err != nil {
 		return q, fmt.Sprintf(malformedQueryFormat, err)
@@ -89,17 +97,20 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 			q.Prefix = text
 		case name == "after":
 			q.After = text
-		case name == "after-prefix":
-			rest = texts
+		case name == "end":
+			q.End = text
+		case name == "after-prefix", name == "end-prefix": // they depend on prefix
 		case name == "limit" && text == "":
 		case name == "limit":
 			if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > maxPageKeys {
 				return q, fmt.Sprintf("limit is %.100q; a whole number from 1 to %d is expected", text, maxPageKeys)
 			}
-		case name == "values" && (text == "true" || text == "false"):
-			q.Values = text == "true"
+		case (name == "values" || name == "reverse") && text != "true" && text != "false":
+			return q, fmt.Sprintf("%s is %.100q; true or false is expected", name, text)
 		case name == "values":
-			return q, fmt.Sprintf("values is %.100q; true or false is expected", text)
+			q.Values = text == "true"
+		case name == "reverse":
+			q.Reverse = text == "true"
 		case name == "quorum" && (strings.EqualFold(text, "true") || strings.EqualFold(text, "false")):
 			q.quorum = strings.EqualFold(text, "true")
 		case name == "quorum":
@@ -109,43 +120,69 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		case name == sessionParameter:
 			return q, fmt.Sprintf("session is %.100q; cookie is expected", text)
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, after, after-prefix, limit, values, key, quorum and session. Encode an ampersand in a value as %%26", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, after, after-prefix, end, end-prefix, reverse, limit, values, key, quorum and session. Encode an ampersand in a value as %%26", name)
 		}
 	}
 	if q.Keys != nil {
 		if others {
 			return q, "key cannot be combined with any parameter other than quorum and session"
 		}
-		if slices.ContainsFunc(q.Keys, shard.IsSystemKey[string]) {
-			return q, reservedKeyMessage
-		}
-		slices.Sort(q.Keys)
-		q.Keys = slices.Compact(q.Keys)
-		q.Limit, q.Bytes, q.Values = len(q.Keys), maxSnapshotBytes, true
+		problem = q.prepareKeys()
+		return q, problem
 	}
-	if rest != nil {
+	if parameters.Has("after-prefix") {
 		if q.After != "" {
 			return q, "after and after-prefix cannot be combined"
 		}
-		q.After = q.Prefix + rest[0]
+		q.After = q.Prefix + parameters.Get("after-prefix")
+	}
+	if parameters.Has("end-prefix") {
+		if q.End != "" {
+			return q, "end and end-prefix cannot be combined"
+		}
+		q.End = q.Prefix + parameters.Get("end-prefix")
 	}
 	return q, ""
 }
 
-// nextPageURL returns the URL of the page that starts after the given key. If the key begins with the query's prefix,
-// the URL has only the rest of the key, so that long keys fit into a request.
-func (q pageQuery) nextPageURL(after string) string {
-	link := listingPath + "?"
-	rest, within := strings.CutPrefix(after, q.Prefix)
-	switch {
-	case within && q.Prefix != "":
-		link += "after-prefix=" + url.QueryEscape(rest) + "&"
-	case after > q.Prefix:
-		link += "after=" + url.QueryEscape(after) + "&"
+// prepareKeys makes q a read of q.Keys, and returns the reason if they are invalid.
+func (q *pageQuery) prepareKeys() (problem string) {
+	if slices.ContainsFunc(q.Keys, shard.IsSystemKey[string]) {
+		return reservedKeyMessage
+	}
+	slices.Sort(q.Keys)
+	q.Keys = slices.Compact(q.Keys)
+	q.Limit, q.Bytes, q.Values = len(q.Keys), maxSnapshotBytes, true
+	return ""
+}
+
+// formatBound returns the query parameter for a bound of the listing, followed by an ampersand. If the key begins with
+// the query's prefix, the parameter has only the rest of the key, so that long keys fit into a request.
+func (q *pageQuery) formatBound(name, key string) string {
+	if rest, within := strings.CutPrefix(key, q.Prefix); within && q.Prefix != "" {
+		name, key = name+"-prefix", rest
+	}
+	return name + "=" + url.QueryEscape(key) + "&"
+}
+
+// nextPageURL returns the URL of the page that follows the given key.
+func (q *pageQuery) nextPageURL(lastKey string) string {
+	link, after, end := listingPath+"?", lastKey, q.End
+	if q.Reverse {
+		after, end = q.After, lastKey
+	}
+	if after != "" && after >= q.Prefix {
+		link += q.formatBound("after", after)
+	}
+	if end != "" {
+		link += q.formatBound("end", end)
 	}
 	link += "limit=" + strconv.Itoa(q.Limit)
 	if q.Prefix != "" {
 		link += "&prefix=" + url.QueryEscape(q.Prefix)
+	}
+	if q.Reverse {
+		link += "&reverse=true"
 	}
 	if q.Values {
 		link += "&values=true"
@@ -166,10 +203,17 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	q.tags, q.quorum = prefersTags(r), q.quorum || h.engine.requireQuorum
 	session := cookieSession{wanted: q.cookie}
-	texts, ok := h.readCausalMetadata(w, r, &session)
-	if !ok {
+	if texts, ok := h.readCausalMetadata(w, r, &session); ok {
+		h.servePage(w, r, q, texts, &session)
+	}
+}
+
+// servePage responds to a listing or a read of several keys. texts holds the client's tokens.
+func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQuery, texts string, session *cookieSession) {
+	q.tags, q.quorum = prefersTags(r), q.quorum || h.engine.requireQuorum
+	if c := h.engine.currentConfiguration(); (q.End != "" || q.Reverse) && c != nil && c.MinRelease < release.V060 {
+		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: "end and reverse require that all members run release 0.6.0 or later"})
 		return
 	}
 	if q.Keys == nil {

@@ -210,6 +210,17 @@ paths:
           x-only: page
           description: Like `after`, with the prefix omitted.
           schema: {type: string}
+        - {name: end, in: query, x-only: page, description: Return only keys before this one., schema: {type: string}}
+        - name: end-prefix
+          in: query
+          x-only: page
+          description: Like `end`, with the prefix omitted.
+          schema: {type: string}
+        - name: reverse
+          in: query
+          x-only: page
+          description: List in descending order. `after` remains the lower bound, and `end` the upper one.
+          schema: {type: boolean}
         - name: limit
           in: query
           x-only: page
@@ -322,6 +333,48 @@ paths:
         "415": {$ref: "#/components/responses/Compressed"}
         "422": {$ref: "#/components/responses/Reused"}
         "503": {$ref: "#/components/responses/WriteFailed"}
+
+  /key-value-store-read:
+    post:
+      operationId: readKeys
+      tags: [keys]
+      summary: Read a snapshot of more keys than fit into a URL.
+      description: >-
+        The response is that of `listKeys` with `key`. The request writes nothing, so it is safe to retry. Its body may
+        have up to 2 MiB. Unknown fields and parameters are rejected with 400.
+      security: [{secret: [read]}, {}]
+      parameters:
+        - $ref: "#/components/parameters/Quorum"
+        - {name: Prefer, in: header, description: "With `tags`, each entry also has its entity tag.", schema: {type: string}}
+        - $ref: "#/components/parameters/TokenHeader"
+        - $ref: "#/components/parameters/TokenQuery"
+        - $ref: "#/components/parameters/Session"
+        - $ref: "#/components/parameters/SessionMarker"
+        - $ref: "#/components/parameters/RequestId"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [keys]
+              properties:
+                keys: {type: array, minItems: 1, maxItems: 10000, items: {$ref: "#/components/schemas/Key"}}
+                quorum: {$ref: "#/components/schemas/Quorum"}
+                causal-metadata: {$ref: "#/components/schemas/SentToken"}
+      responses:
+        "200":
+          description: The keys that exist, in byte order, with their values.
+          headers:
+            X-Causal-Metadata: {$ref: "#/components/headers/Token"}
+            Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Page"}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
 
   /key-value-store-view:
     parameters:

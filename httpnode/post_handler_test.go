@@ -239,7 +239,7 @@ func TestCrossSitePost(t *testing.T) {
 		{[]string{"Sec-Fetch-Site", "cross-site", "Content-Type", "text/plain; application/json"}, true},
 		{[]string{"Origin", "http://other.example"}, true},
 	} {
-		for target, body := range map[string]string{keyX: `{"add":1}`, listingPath: list(`{"key":"x","add":1}`)} {
+		for target, body := range map[string]string{keyX: `{"add":1}`, listingPath: list(`{"key":"x","add":1}`), readPath: `{"keys":["x"]}`} {
 			if w := do(n.Handler(), "POST", target, body, test.header...); (w.Code == http.StatusForbidden) != test.refused || w.Code == http.StatusBadRequest {
 				t.Errorf("%s %s: %d %s", target, test.header, w.Code, w.Body)
 			}

@@ -183,19 +183,26 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 		opts.parseQuery(r.URL.RawQuery)
 	}
 	opts.parseHeaders(r.Header)
-	var ok bool
-	if request.Tokens, ok = causalTokensOfRequest(r, opts.token); !ok {
+	request.Tokens = opts.readTokens(e, r, session)
+	if e.requireQuorum {
+		opts.quorum, opts.hasCopies = true, opts.copies != core.CopiesOne
+	}
+	request.Copies, request.Quorum = opts.copies, opts.quorum && !opts.op.Writes()
+}
+
+// readTokens returns the tokens in the body, query, headers and cookies of r. It must be called after the body and the
+// query have been parsed.
+func (opts *requestOptions) readTokens(e *engine, r *http.Request, session *cookieSession) string {
+	tokens, ok := causalTokensOfRequest(r, opts.token)
+	if !ok {
 		opts.recordError(wrongMetadataMessage)
 	}
 	session.wanted = opts.cookie
 	session.readCookies(e, r, opts.token.isString())
 	if !opts.token.isString() {
-		request.Tokens += string(opts.tokens) + session.commaPrefixedTokens()
+		tokens += string(opts.tokens) + session.commaPrefixedTokens()
 	}
-	if e.requireQuorum {
-		opts.quorum, opts.hasCopies = true, opts.copies != core.CopiesOne
-	}
-	request.Copies, request.Quorum = opts.copies, opts.quorum && !opts.op.Writes()
+	return tokens
 }
 
 // applyToWrite copies the idempotency key, the quorum option and the write concern w=1 (one replica suffices) from the

@@ -33,6 +33,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		clientAPI: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize,
 		maxSetSize: n.config.Machine.MaxSetBytes, authorizeChanges: n.authorizeChanges,
 	}
+	lists := n.newListHandler(a)
 	one := func(_ *http.Request, params httprouter.Params) string { return keyFromPath(params) }
 	return []route{
 		{get, keyPathPrefix + "*key", auth.Read, one, false, k.serveGet},
@@ -40,7 +41,8 @@ func (n *Node) routes(a *clientAPI) []route {
 		{del, keyPathPrefix + "*key", auth.Write, one, false, k.serveDelete},
 		{post, keyPathPrefix + "*key", auth.Write, one, false, k.servePost},
 		{post, listingPath, auth.Write, nil, false, k.serveTransaction}, // authorizeChanges checks each key
-		{get, listingPath, auth.Read, listingKeyPrefix, false, newListHandler(a, n.broadcaster, n.guard).serveListing},
+		{get, listingPath, auth.Read, listingKeyPrefix, false, lists.serveListing},
+		{post, readPath, auth.Read, nil, false, lists.serveRead}, // authorizeKeys checks each key
 
 		{get, "/key-value-store-view", auth.Observe, nil, false, a.serveGetView},
 		{put, "/key-value-store-view", auth.Administer, nil, true, a.serveAddNode},

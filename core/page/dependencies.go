@@ -1,13 +1,14 @@
 package page
 
 import (
-	"bytes"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -163,11 +164,12 @@ func (p *Page) applyChange(e *wire.Entry) {
 		p.recordWatchChange(e)
 		return
 	}
-	if string(e.Key) <= p.query.After || p.more && bytes.Compare(e.Key, p.lastKey) > 0 || !strings.HasPrefix(string(e.Key), p.query.Prefix) {
+	q := &p.query
+	if selected := (store.Range{Prefix: q.Prefix, After: q.After, End: q.End}); !selected.Contains(string(e.Key)) || p.more && precedes(q, p.lastKey, e.Key) {
 		return
 	}
-	at, found := slices.BinarySearchFunc(p.entries, e.Key, func(e wire.Entry, key []byte) int { return bytes.Compare(e.Key, key) })
-	switch {
+	at := sort.Search(len(p.entries), func(i int) bool { return !precedes(q, p.entries[i].Key, e.Key) })
+	switch found := at < len(p.entries) && string(p.entries[at].Key) == string(e.Key); {
 	case found && e.Deleted:
 		p.entries = slices.Delete(p.entries, at, at+1)
 	case found:

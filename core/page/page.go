@@ -16,7 +16,6 @@
 package page
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -36,6 +35,10 @@ type Query struct {
 	Least  *causal.Context // if not nil: the changes must cover at least this context
 	Since  *WatchPosition  // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
 
+	// End and Reverse must not be combined with Keys or Since, and need the minimum release 0.6.0.
+	End     string // if not empty, only keys less than this one
+	Reverse bool   // descending order
+
 	// Shared is for changes that several watchers share. The page then does not wait for the transactions of a skipped
 	// shard, and the caller must withhold it from the watchers for which Page.Undecided matches.
 	Shared bool
@@ -50,6 +53,22 @@ func (q *Query) setDefaults() {
 	if q.Rounds <= 0 {
 		q.Rounds = 16
 	}
+}
+
+// start returns the bound at which the page starts.
+func (q *Query) start() string {
+	if q.Reverse {
+		return q.End
+	}
+	return q.After
+}
+
+// precedes reports whether a comes before b in the order of q. In both orders, the empty string comes first.
+func precedes[A, B string | []byte](q *Query, a A, b B) bool {
+	if q.Reverse && len(a) > 0 && len(b) > 0 {
+		return string(a) > string(b)
+	}
+	return string(a) < string(b)
 }
 
 // Page is a page of keys, or a batch of changes for a watcher, that is being assembled from the responses of all
@@ -78,14 +97,19 @@ type Page struct {
 // page queries only the placeholder shard 0, and the response to that query explains why the node has no configuration.
 func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
-	p := &Page{query: q, configuration: c, tokens: tokens, lastKey: []byte(q.After)}
+	p := &Page{query: q, configuration: c, tokens: tokens, lastKey: []byte(q.start())}
 	if c == nil {
 		p.Sources = make([]ShardSource, 1)
 		return p
 	}
 	for i := range c.Shards {
-		s := ShardSource{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.ListingPart{Up: q.After}}
-		if s.idle = !s.hasQueriedKeys(&q); s.idle {
+		s := ShardSource{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.ListingPart{Up: q.start()}}
+		for _, key := range q.Keys {
+			if s.slots.Has(shard.SlotOf(key)) {
+				s.keys = append(s.keys, key)
+			}
+		}
+		if s.idle = len(q.Keys) > 0 && len(s.keys) == 0; s.idle {
 			s.part.Last, s.hasVector = true, true
 		}
 		p.Sources = append(p.Sources, s)
@@ -95,11 +119,6 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 		p.beginChangeQuery()
 	}
 	return p
-}
-
-// hasQueriedKeys reports whether the shard may have keys that q selects.
-func (s *ShardSource) hasQueriedKeys(q *Query) bool {
-	return len(q.Keys) == 0 || slices.ContainsFunc(q.Keys, func(key string) bool { return s.slots.Has(shard.SlotOf(key)) })
 }
 
 // MayEndEarly reports whether the page may be returned after a timeout with the keys collected so far. That is not so
@@ -114,7 +133,10 @@ func (p *Page) Tokens() string { return p.tokens }
 // it requests only a little more than that shard's share of the remaining keys.
 func (p *Page) NextQuery(s *ShardSource) wire.Listing {
 	left := p.query.Limit - len(p.entries)
-	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, Values: p.query.Values, Keys: p.query.Keys}
+	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, End: p.query.End, Values: p.query.Values, Keys: p.query.Keys}
+	if len(s.keys) > 0 {
+		question.Keys = s.keys
+	}
 	if p.configuration != nil {
 		question.Epoch = p.configuration.Epoch
 	}
@@ -130,6 +152,12 @@ func (p *Page) NextQuery(s *ShardSource) wire.Listing {
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {
 		question.Limit = left
 	}
+	if done, _ := slices.BinarySearch(question.Keys, s.part.Up); done < len(question.Keys) {
+		question.Keys = question.Keys[done:]
+	}
+	if p.query.Reverse {
+		question.After, question.End, question.Reverse = p.query.After, s.part.Up, true
+	}
 	return question
 }
 
@@ -144,7 +172,7 @@ func (p *Page) MergeToken(token string) {
 // then queries each source whose NeedsQuery method returns true. If timedOut is true, no more parts will arrive.
 func (p *Page) MergeResponses(timedOut bool) (needsMore bool) {
 	for !p.complete && !p.isFull() {
-		e, ok := p.takeSmallestKey()
+		e, ok := p.takeNextKey()
 		if !ok {
 			break
 		}
@@ -180,37 +208,37 @@ func (p *Page) needsMoreParts() bool {
 	return false
 }
 
-// takeSmallestKey takes the smallest key of all shards. ok is false if there are no more keys, or if a part that has
-// not arrived could hold a smaller one.
-func (p *Page) takeSmallestKey() (e wire.Entry, ok bool) {
-	smallest, bound, incomplete := p.sourceWithSmallestKey()
-	if smallest == nil || incomplete && string(smallest.entry.Key) > bound {
-		if incomplete && bound > string(p.lastKey) {
+// takeNextKey takes the first key of all shards. ok is false if there are no more keys, or if a part that has not
+// arrived could hold an earlier one.
+func (p *Page) takeNextKey() (e wire.Entry, ok bool) {
+	first, bound, incomplete := p.sourceWithNextKey()
+	if first == nil || incomplete && precedes(&p.query, bound, first.entry.Key) {
+		if incomplete && precedes(&p.query, p.lastKey, bound) {
 			p.lastKey = []byte(bound)
 		}
 		return wire.Entry{}, false
 	}
-	e = smallest.entry
-	smallest.entry, smallest.hasEntry = smallest.part.Next()
+	e = first.entry
+	first.entry, first.hasEntry = first.part.Next()
 	return e, true
 }
 
-// sourceWithSmallestKey returns the source whose next key is the smallest, or nil if no source has a key. If incomplete
-// is true, some shard has sent its keys only up to the key bound, and may have more.
-func (p *Page) sourceWithSmallestKey() (smallest *ShardSource, bound string, incomplete bool) {
+// sourceWithNextKey returns the source whose next key comes first, or nil if no source has a key. If incomplete is
+// true, some shard has sent its keys only up to the key bound, and may have more.
+func (p *Page) sourceWithNextKey() (first *ShardSource, bound string, incomplete bool) {
 	for i := range p.Sources {
 		switch s := &p.Sources[i]; {
 		case s.hasEntry:
-			if smallest == nil || bytes.Compare(s.entry.Key, smallest.entry.Key) < 0 {
-				smallest = s
+			if first == nil || precedes(&p.query, s.entry.Key, first.entry.Key) {
+				first = s
 			}
 		case !s.part.Last:
-			if !incomplete || s.part.Up < bound {
+			if !incomplete || precedes(&p.query, s.part.Up, bound) {
 				bound, incomplete = s.part.Up, true
 			}
 		}
 	}
-	return smallest, bound, incomplete
+	return first, bound, incomplete
 }
 
 // Entries returns the keys of the page or, for a watcher, the changes.
@@ -221,7 +249,7 @@ func (p *Page) Entries() []wire.Entry { return p.entries }
 func (p *Page) MayLackDependencies() bool { return p.torn }
 
 // RangeEndAndToken returns the key at which the page's range ends, and the causal token to return to the client. If
-// more is true, another page follows, which starts after lastKey.
+// more is true, another page follows, whose After is lastKey, or whose End if the order is descending.
 func (p *Page) RangeEndAndToken() (lastKey string, more bool, token []byte) {
 	return string(p.lastKey), p.more, p.readerToken()
 }

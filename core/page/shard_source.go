@@ -15,7 +15,8 @@ import (
 type ShardSource struct {
 	Shard shard.ID
 	slots *shard.Set
-	idle  bool // the shard has none of the requested keys, and is queried only for transaction decisions
+	keys  []string // those of Query.Keys that the shard has
+	idle  bool     // the shard has none of the requested keys, and is queried only for transaction decisions
 
 	part     wire.ListingPart // the last part received
 	hasEntry bool             // entry is valid; otherwise another part is needed

@@ -18,7 +18,7 @@ type keyIndex struct {
 	enabled bool // the index is being maintained
 	all     []*entry
 	sorted  int  // length of the sorted prefix of all
-	next    int  // index of the first key that the last call to List did not yield
+	next    int  // where the last call to List stopped: before the key at this index
 	moved   bool // next may be out of date
 }
 
@@ -29,12 +29,51 @@ func (n *keyIndex) add(e *entry) {
 	}
 }
 
+// Range selects the keys of a listing, and their order.
+type Range struct {
+	Prefix  string // only keys with this prefix
+	After   string // only keys greater than this one
+	End     string // if not empty, only keys less than this one
+	Reverse bool   // descending order
+}
+
+// Contains reports whether r selects key.
+func (r *Range) Contains(key string) bool {
+	return strings.HasPrefix(key, r.Prefix) && key > r.After && (r.End == "" || key < r.End)
+}
+
+// cursor returns the bound at which a listing of r starts.
+func (r *Range) cursor() *string {
+	if r.Reverse {
+		return &r.End
+	}
+	return &r.After
+}
+
+// seekKey returns the key before which a listing of r starts, or "" if it starts after all keys.
+func (r *Range) seekKey() string {
+	if !r.Reverse {
+		return max(r.Prefix, r.After+"\x00") // the smallest key greater than After
+	}
+	beyond := []byte(r.Prefix) // becomes the smallest key that follows all keys with the prefix
+	for len(beyond) > 0 && beyond[len(beyond)-1] == 0xff {
+		beyond = beyond[:len(beyond)-1]
+	}
+	if len(beyond) == 0 {
+		return r.End
+	}
+	if beyond[len(beyond)-1]++; r.End != "" && r.End < string(beyond) {
+		return r.End
+	}
+	return string(beyond)
+}
+
 // listingPosition is the position at which the last call to Store.List ended. The next call usually starts there, and
 // can then reuse the heap of each table's next key.
 type listingPosition struct {
-	slots         shard.Set
-	prefix, after string
-	heads         []nextKeyOfTable // a min-heap; nil before the first call
+	slots shard.Set
+	rest  Range            // the keys that remain
+	heads []nextKeyOfTable // a heap, with the next key first; nil before the first call
 }
 
 // buildKeyIndex starts maintaining the key index of a table.
@@ -67,8 +106,11 @@ func (n *keyIndex) sortNewKeys(limit int) int {
 	return len(fresh)
 }
 
-// searchKey returns the index of the first key that is not less than from.
+// searchKey returns the index of the first key that is not less than from. The empty string follows all keys.
 func (n *keyIndex) searchKey(from string) int {
+	if from == "" {
+		return len(n.all)
+	}
 	after := func(i int) bool { return i == len(n.all) || string(n.all[i].key()) >= from }
 	if i := n.next; i <= len(n.all) && after(i) && (i == 0 || !after(i-1)) {
 		return i
@@ -87,42 +129,47 @@ type nextKeyOfTable struct {
 // yield returns false. It returns the last key that it passed, and whether the listing is complete. To bound its work
 // it may stop early, even before the first key; the next call then continues.
 func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version, uint64) bool) (up string, last bool) {
+	return s.ListRange(slots, Range{Prefix: prefix, After: after}, yield)
+}
+
+// ListRange is like List, for the keys and the order of r. To continue, set r.After to up, or r.End if r.Reverse is
+// true.
+func (s *Store) ListRange(slots *shard.Set, r Range, yield func(*Version, uint64) bool) (up string, last bool) {
 	if !s.sortKeysIncrementally(slots) {
-		return after, false
+		return *r.cursor(), false
 	}
 	var u slabAllocator
-	s.seekAllTables(slots, prefix, after, &u)
+	s.seekAllTables(slots, r, &u)
 	l := &s.listing
-	heads := l.heads
+	heads, cursor, step := l.heads, l.rest.cursor(), 1
+	if r.Reverse {
+		step = -1
+	}
 	for looked := 0; len(heads) > 0; looked++ {
 		top := &heads[0]
-		e := top.table.keyIndex.all[top.table.keyIndex.next]
+		e := top.table.keyIndex.nextEntry(r.Reverse)
 		if looked == s.limits.Listed || !yield(u.copyVersion(e), top.table.durableAt(e)) {
 			l.heads = heads
-			return l.after, false
+			return *cursor, false
 		}
-		l.after = top.key
-		top.table.keyIndex.next++
+		*cursor = top.key
+		top.table.keyIndex.next += step
 		var more bool
-		if top.key, more = top.table.keyIndex.nextKey(prefix, &u); !more {
+		if top.key, more = top.table.keyIndex.nextKey(&r, &u); !more {
 			heads[0] = heads[len(heads)-1]
 			heads = heads[:len(heads)-1]
 		}
-		siftDown(heads, 0)
+		siftDown(heads, 0, r.Reverse)
 	}
 	l.heads = heads
-	return l.after, true
+	return *cursor, true
 }
 
-// seekAllTables finds the first key greater than after in each table, and builds a heap of these keys. When it
-// continues the previous listing, it searches only the tables that have changed since.
-func (s *Store) seekAllTables(slots *shard.Set, prefix, after string, u *slabAllocator) {
-	from := prefix
-	if after >= prefix {
-		from = after + "\x00" // the smallest key greater than after
-	}
-	l := &s.listing
-	goesOn := l.heads != nil && l.slots == *slots && l.prefix == prefix && l.after == after
+// seekAllTables finds the first key of r in each table, and builds a heap of these keys. When it continues the
+// previous listing, it searches only the tables that have changed since.
+func (s *Store) seekAllTables(slots *shard.Set, r Range, u *slabAllocator) {
+	from, l := r.seekKey(), &s.listing
+	goesOn := l.heads != nil && l.slots == *slots && l.rest == r
 	heads := l.heads[:0]
 	if goesOn {
 		heads = slices.DeleteFunc(l.heads, func(h nextKeyOfTable) bool {
@@ -135,33 +182,46 @@ func (s *Store) seekAllTables(slots *shard.Set, prefix, after string, u *slabAll
 			continue
 		}
 		st.keyIndex.next, st.keyIndex.moved = st.keyIndex.searchKey(from), false
-		if key, ok := st.keyIndex.nextKey(prefix, u); ok {
+		if key, ok := st.keyIndex.nextKey(&r, u); ok {
 			heads = append(heads, nextKeyOfTable{key, st})
 		}
 	}
 	if !goesOn || len(heads) != before || before != len(l.heads) {
 		for i := len(heads)/2 - 1; i >= 0; i-- {
-			siftDown(heads, i)
+			siftDown(heads, i, r.Reverse)
 		}
 	}
-	*l = listingPosition{slots: *slots, prefix: prefix, after: after, heads: heads}
+	*l = listingPosition{slots: *slots, rest: r, heads: heads}
 }
 
-// nextKey returns the key at which a listing continues in this index, if there is one and it begins with prefix.
-func (n *keyIndex) nextKey(prefix string, u *slabAllocator) (key string, ok bool) {
-	if n.next == len(n.all) {
+// nextEntry returns the entry at which a listing continues in this index, or nil.
+func (n *keyIndex) nextEntry(reverse bool) *entry {
+	i := n.next
+	if reverse {
+		i--
+	}
+	if i < 0 || i >= len(n.all) {
+		return nil
+	}
+	return n.all[i]
+}
+
+// nextKey returns the key at which a listing of r continues in this index, if there is one.
+func (n *keyIndex) nextKey(r *Range, u *slabAllocator) (key string, ok bool) {
+	e := n.nextEntry(r.Reverse)
+	if e == nil {
 		return "", false
 	}
-	key = u.copyKey(n.all[n.next])
-	return key, strings.HasPrefix(key, prefix)
+	key = u.copyKey(e)
+	return key, r.Contains(key)
 }
 
-// siftDown moves heads[i] down to its position in a min-heap.
-func siftDown(heads []nextKeyOfTable, i int) {
+// siftDown moves heads[i] down to its position in a min-heap or, if reverse is true, a max-heap. All keys differ.
+func siftDown(heads []nextKeyOfTable, i int, reverse bool) {
 	for {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(heads); child++ {
-			if heads[child].key < heads[least].key {
+			if (heads[child].key < heads[least].key) != reverse {
 				least = child
 			}
 		}
@@ -229,13 +289,13 @@ func (n *keyIndex) checkInvariants(entries *hashTable, systemKeys int) error {
 func (s *Store) checkListing() error {
 	heads := s.listing.heads
 	for i, h := range heads {
-		if i > 0 && h.key < heads[(i-1)/2].key {
+		if i > 0 && (h.key < heads[(i-1)/2].key) != s.listing.rest.Reverse {
 			return fmt.Errorf("the heap that merges slots for a key listing is out of order: key %q precedes key %q", heads[(i-1)/2].key, h.key)
 		}
 		if h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table {
 			continue // the next call to List searches this table again
 		}
-		if next, _ := h.table.keyIndex.nextKey(s.listing.prefix, new(slabAllocator)); next != h.key {
+		if next, _ := h.table.keyIndex.nextKey(&s.listing.rest, new(slabAllocator)); next != h.key {
 			return fmt.Errorf("key listing would continue with key %q in a slot whose next key is %q", h.key, next)
 		}
 	}

@@ -3,6 +3,7 @@ package store_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -30,10 +31,14 @@ func (w *writer) write(key string, deleted bool) {
 }
 
 // list lists all keys in parts of up to most keys, and calls between after each part.
-func (w *writer) list(slots *shard.Set, prefix string, most int, between func()) (keys []string) {
-	for after, last := "", false; !last; between() {
+func (w *writer) list(slots *shard.Set, r store.Range, most int, between func()) (keys []string) {
+	cursor := &r.After
+	if r.Reverse {
+		cursor = &r.End
+	}
+	for last := false; !last; between() {
 		n := 0
-		after, last = w.List(slots, prefix, after, func(v *store.Version, _ uint64) bool {
+		*cursor, last = w.ListRange(slots, r, func(v *store.Version, _ uint64) bool {
 			if n == most {
 				return false
 			}
@@ -51,7 +56,9 @@ func (w *writer) list(slots *shard.Set, prefix string, most int, between func())
 func TestListing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &writer{Store: store.New()}
-		key := rapid.StringMatching(`[a-c\x00é]{1,4}`)
+		key := rapid.StringMatching(`[a-c\x00éz]{1,4}`)
+		key = rapid.Map(key, func(k string) string { return strings.ReplaceAll(k, "z", "\xff") })
+		bound := rapid.OneOf(rapid.Just(""), key)
 		all := shard.All()
 		w.AddSlots(&all)
 		stays := map[string]bool{} // false if the key is deleted, or written during the listing
@@ -67,10 +74,11 @@ func TestListing(t *testing.T) {
 				slots.Add(slot)
 			}
 		}
-		prefix := rapid.SampledFrom([]string{"", "a", "b\x00", "é"}).Draw(t, "prefix")
+		prefix := rapid.SampledFrom([]string{"", "a", "b\x00", "é", "a\xff", "\xff"}).Draw(t, "prefix")
 		for range 2 {
 			touched := map[string]bool{}
-			got := w.list(&slots, prefix, rapid.IntRange(1, 20).Draw(t, "most"), func() {
+			r := store.Range{Prefix: prefix, After: bound.Draw(t, "after"), End: bound.Draw(t, "end"), Reverse: rapid.Bool().Draw(t, "reverse")}
+			got := w.list(&slots, r, rapid.IntRange(1, 20).Draw(t, "most"), func() {
 				for _, k := range rapid.SliceOfN(key, 0, 3).Draw(t, "meanwhile") {
 					deleted := rapid.Bool().Draw(t, "deleted")
 					w.write(k, deleted)
@@ -80,11 +88,14 @@ func TestListing(t *testing.T) {
 					collect(w.Store, hlc.Time(w.written), 10)
 				}
 			})
+			if r.Reverse {
+				slices.Reverse(got)
+			}
 			if !slices.IsSorted(got) || len(slices.Compact(slices.Clone(got))) != len(got) {
 				t.Fatalf("not in order, or twice: %q", got)
 			}
 			for k, exists := range stays {
-				in := len(k) >= len(prefix) && k[:len(prefix)] == prefix && slots.Has(shard.SlotOf(k))
+				in := strings.HasPrefix(k, prefix) && k > r.After && (r.End == "" || k < r.End) && slots.Has(shard.SlotOf(k))
 				if _, listed := slices.BinarySearch(got, k); !touched[k] && listed != (in && exists) {
 					t.Fatalf("%q exists: %v, is asked for: %v, is listed: %v", k, exists, in, listed)
 				}
@@ -120,6 +131,24 @@ func TestListingInShortSteps(t *testing.T) {
 	}
 	if seen != keys/10 || parts < 2*keys/1024 {
 		t.Errorf("%d keys in %d parts", seen, parts)
+	}
+}
+
+// A listing examines no key outside its range, not even a tombstone.
+func TestListingSeeks(t *testing.T) {
+	w := &writer{Store: store.New()}
+	for i := range 10_000 {
+		w.write(fmt.Sprintf("key-%04d", i), true)
+	}
+	all := shard.All()
+	w.list(&all, store.Range{}, 1024, func() {}) // builds the index
+	for _, r := range []store.Range{
+		{Prefix: "key-500", Reverse: true}, {Prefix: "key-", After: "key-4999", End: "key-5010"}, {After: "key-4999", End: "key-5010", Reverse: true},
+	} {
+		looked := 0
+		if _, last := w.ListRange(&all, r, func(*store.Version, uint64) bool { looked++; return true }); looked != 10 || !last {
+			t.Errorf("%+v examines %d versions, want 10; complete: %t", r, looked, last)
+		}
 	}
 }
 

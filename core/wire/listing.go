@@ -18,6 +18,10 @@ type Listing struct {
 	Limit  int    // maximum number of keys; with Since, a factor for the usual size of a part, or 0
 	Values bool   // include the values
 
+	// End and Reverse need release 0.6.0, and do not apply to Keys.
+	End     string // if not empty, only keys less than this one
+	Reverse bool   // descending order; ignored with Since
+
 	Keys  []string      // if not empty, only these keys; sorted
 	Since *ChangesSince // if not nil, query recent writes instead, in any order
 
@@ -40,6 +44,7 @@ const (
 	listingKeys = 1 << iota
 	listingSince
 	listingDecisions
+	listingRange
 	listingEnd
 )
 
@@ -60,6 +65,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	if l.Decisions {
 		more |= listingDecisions
 	}
+	if l.End != "" || l.Reverse {
+		more |= listingRange
+	}
 	if more == 0 {
 		return buf
 	}
@@ -70,6 +78,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	if s := l.Since; s != nil {
 		buf = causal.AppendVector(codec.AppendUint(buf, s.Epoch), s.Vector)
 		buf = codec.AppendBool(codec.AppendUint(buf, uint64(s.Expired)), s.Wait)
+	}
+	if more&listingRange != 0 {
+		buf = codec.AppendBool(codec.AppendString(buf, l.End), l.Reverse)
 	}
 	return buf
 }
@@ -94,11 +105,16 @@ func ReadListing(data []byte) (l Listing, err error) {
 	if more&listingSince != 0 {
 		l.Since = &ChangesSince{Epoch: r.Uint(), Vector: causal.ReadVector(&r, nil), Expired: hlc.Time(r.Uint()), Wait: r.Bool()}
 	}
+	if more&listingRange != 0 {
+		if l.End, l.Reverse = r.String(), r.Bool(); l.End == "" && !l.Reverse {
+			r.Fail()
+		}
+	}
 	return l, r.Close()
 }
 
-// SelectsKey reports whether the listing selects key: whether key is in Keys or, if Keys is empty, starts with Prefix.
-// System keys never match.
+// SelectsKey reports whether the listing selects key: whether key is in Keys or, if Keys is empty, starts with Prefix
+// and precedes End. System keys never match.
 func (l *Listing) SelectsKey(key string) bool {
 	if shard.IsSystemKey(key) {
 		return false
@@ -107,13 +123,23 @@ func (l *Listing) SelectsKey(key string) bool {
 		_, found := slices.BinarySearch(l.Keys, key)
 		return found
 	}
-	return strings.HasPrefix(key, l.Prefix)
+	return strings.HasPrefix(key, l.Prefix) && (l.End == "" || key < l.End)
+}
+
+// PartCovers reports whether key is selected, and within the part of a listing of keys that has the given fields Up and
+// Last.
+func (l *Listing) PartCovers(key, up string, last bool) bool {
+	reached := key <= up
+	if l.Reverse && len(l.Keys) == 0 {
+		reached = up != "" && key >= up
+	}
+	return l.SelectsKey(key) && key > l.After && (last || reached)
 }
 
 // ListingPart is one response to a Listing; a long listing takes several. Next iterates over its entries. A part may
 // have fewer entries than requested, or none, even if it is not the last.
 type ListingPart struct {
-	Up   string // the After of the next query: the last key covered, or the cursor of a Since query
+	Up   string // the next query's After (with Reverse, its End): the last key covered, or the cursor of a Since query
 	Last bool   // no parts follow
 
 	Pending [][]byte // transaction intents on the part's keys, each an encoded hidden.Pending

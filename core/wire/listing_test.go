@@ -20,6 +20,9 @@ func drawListing(t *rapid.T) *wire.Listing {
 		Limit: rapid.IntRange(0, 1<<30).Draw(t, "limit"), Values: rapid.Bool().Draw(t, "values"),
 		Keys: rapid.SliceOfN(rapid.String(), 0, 3).Draw(t, "keys"),
 	}
+	if rapid.Bool().Draw(t, "range") {
+		l.End, l.Reverse = string(drawBytes(t)), rapid.Bool().Draw(t, "reverse")
+	}
 	if rapid.Bool().Draw(t, "since") {
 		l.Since = &wire.ChangesSince{
 			Epoch: rapid.Uint64().Draw(t, "known epoch"), Vector: drawVector(t), Expired: hlc.Time(rapid.Uint64().Draw(t, "expired")),

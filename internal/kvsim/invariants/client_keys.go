@@ -47,6 +47,7 @@ func equivalentReadStatus(status wire.Status, value []byte) wire.Status {
 // listCursor is a client's position in a listing.
 type listCursor struct {
 	prefix, up string // the prefix, and the end of the last page
+	reverse    bool
 }
 
 // maxPageRounds is the maximum number of rounds in which a page fetches later changes, under the limits modifier.
@@ -75,10 +76,15 @@ func (c *client) fillListRequest(opIndex int32) {
 		}
 		r.requests[opIndex].Watch = c.watchers[watchTopicOf(o)].Next(o.Waits)
 	case listRange:
-		if c.cursor.prefix != o.Key || r.isAudit(opIndex) || o.After != "" {
-			c.cursor = listCursor{prefix: o.Key, up: o.After}
+		q.After, q.End, q.Reverse = o.After, o.End, o.Reverse
+		start := &q.After
+		if o.Reverse {
+			start = &q.End
 		}
-		q.After = c.cursor.up
+		if c.cursor.prefix != o.Key || c.cursor.reverse != o.Reverse || r.isAudit(opIndex) || *start != "" {
+			c.cursor = listCursor{prefix: o.Key, up: *start, reverse: o.Reverse}
+		}
+		*start = c.cursor.up
 	}
 }
 

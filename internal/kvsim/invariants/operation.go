@@ -26,7 +26,8 @@ type Operation struct {
 	Waits      bool              // watch: wait for the next event if there is none yet
 	Named      bool              // watch: Key is a list of keys, not a prefix
 	OmitValues bool              // OpList: omit values
-	After      string            // range listing: start after this key; "" continues from the last page
+	After, End string            // range listing: exclusive bounds; without one to start at, it continues from the last page
+	Reverse    bool              // range listing: descending order
 	Bytes      int               // range listing: size limit for keys and values; 0 for none
 	Shard      shard.ID          // OpKeyCount, OpShardMembers, OpAddMember
 	Member     int               // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode

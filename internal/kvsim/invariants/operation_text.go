@@ -71,15 +71,17 @@ func (r capsuleRequest) Text() (ask, flags string) {
 		shell.WordIf(r.Fresh, "fresh"), shell.WordIf(r.Waits, "waiting"), shell.WordIf(r.Both, "both"), tokenModeNames[r.Sends],
 		conditionNames()[r.If], r.Tags.format(), copiesNames()[r.Copies], formatTTL(r.TTL),
 		shell.WordIf(r.OmitValues, "bare"), shell.WordIf(r.After != "", "after="+escapeKey(r.After)), shell.WordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
+		shell.WordIf(r.End != "", "end="+escapeKey(r.End)), shell.WordIf(r.Reverse, "reverse"),
 	}
 	return ask, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
 // Simpler implements lab.Simplifier.
 func (r capsuleRequest) Simpler() []lab.Request {
-	less := slices.Repeat([]capsuleRequest{r}, 12)
+	less := slices.Repeat([]capsuleRequest{r}, 14)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
 	less[4].Sends, less[5].Tags, less[6].OmitValues, less[7].After, less[8].Bytes = lastToken, tagList{}, false, "", 0
+	less[12].End, less[13].Reverse = "", false
 	less[9].Value = strings.ReplaceAll(r.Value, shell.Padding, "")
 	if r.Tags.Count > 2 {
 		less[10].Tags = tagList{Count: 2, Place: min(r.Tags.Place, 2)}
@@ -152,6 +154,10 @@ func (r *capsuleRequest) parseListFlag(word string) bool {
 		r.OmitValues = true
 	case name == "after" && value != "" && r.Kind == listRange:
 		r.After = unescapeKey(value)
+	case name == "end" && value != "" && r.Kind == listRange:
+		r.End = unescapeKey(value)
+	case word == "reverse" && r.Kind == listRange:
+		r.Reverse = true
 	case name == "bytes" && bytes > 0 && r.Kind == listRange:
 		r.Bytes = bytes
 	default:

@@ -1,11 +1,13 @@
 package invariants
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -17,29 +19,42 @@ const listingsRules ruleGroup = "listings"
 
 var _ = listingsRules.define(rule{
 	name: "listing.has_what_was_asked_for", spec: 20, scenario: "listing", at: atPage,
-	description: "A page lists keys with the requested prefix, in byte order and without duplicates. It starts after " +
-		"the previous page, and does not exceed the requested limit.",
+	description: "A page lists keys with the requested prefix, in the requested order and without duplicates. It " +
+		"starts after the previous page, and exceeds neither the requested bounds nor the limit.",
 	check: func(r *run, o *observation) error {
-		plan, before := &r.plan[o.number], r.requests[o.number].Query.After
+		plan, q, before := &r.plan[o.number], &r.requests[o.number].Query, ""
 		list, page := r.pageEntries(o.number), r.opStates[o.number].page
 		for _, l := range list {
 			switch {
-			case l.key <= before:
+			case !listsBefore(q, before, l.key):
 				return fmt.Errorf("a page lists %q after %q", l.key, before)
-			case !plan.selectsKey(l.key):
+			case !plan.selectsKey(l.key) || !isWithinBounds(q, l.key):
 				return fmt.Errorf("a page for %s lists %q, which was not requested", plan.Key, l.key)
 			}
 			before = l.key
 		}
-		switch {
+		start := q.After
+		if q.Reverse {
+			start = q.End
+		}
+		switch before = cmp.Or(before, start); {
 		case len(list) > plan.Count:
 			return fmt.Errorf("a page lists %d keys, but the limit is %d", len(list), plan.Count)
-		case page.More && page.End < before:
+		case page.More && listsBefore(q, page.End, before):
 			return fmt.Errorf("a page ends with %q, but the next page would start after %q", before, page.End)
 		}
 		return nil
 	},
 })
+
+// listsBefore reports whether a comes before b in the order of q. The empty string stands for its beginning.
+func listsBefore(q *page.Query, a, b string) bool {
+	return a != b && (a == "" || b != "" && (a < b) != q.Reverse)
+}
+
+func isWithinBounds(q *page.Query, key string) bool {
+	return key > q.After && (q.End == "" || key < q.End)
+}
 
 var _ = listingsRules.define(rule{
 	name: "listing.tells_the_truth", spec: 20, scenario: "listing", at: atPage, needsHonestDisk: true,
@@ -221,7 +236,7 @@ func (r *run) hasNewerWrite(key string, w *writeRecord) bool {
 func (r *run) checkPageKeys(o *observation, least func(key int) *writeRecord, check func(key string, least, shown, gone *writeRecord) error) error {
 	list, page := r.pageEntries(o.number), r.opStates[o.number].page
 	for i, key := range r.keys {
-		if key <= r.requests[o.number].Query.After || page.More && key > page.End || !r.plan[o.number].selectsKey(key) {
+		if q := &r.requests[o.number].Query; !isWithinBounds(q, key) || page.More && listsBefore(q, page.End, key) || !r.plan[o.number].selectsKey(key) {
 			continue
 		}
 		var shown, gone *writeRecord

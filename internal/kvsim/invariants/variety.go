@@ -123,9 +123,18 @@ func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Op
 		o.Key, o.OmitValues = oneOf(&burst, prefixes...), burst.Below(3) == 0
 		o.Count = oneOf(&burst, o.Count, o.Count, 1, 2, maxPageKeys)
 		o.Bytes = oneOf(&burst, 0, 0, 1, 40, 2000)
+		bound := func(from *netsim.Stream) string {
+			key := oneOf(from, w.Names...)
+			return oneOf(from, key, key, key+"\x00", o.Key, "a", "\xff\xff")
+		}
 		if o.Number%burstLength == 0 && draw.Below(2) == 0 {
-			key := oneOf(draw, w.Names...)
-			o.After = oneOf(draw, key, key, key+"\x00", o.Key, "a", "\xff\xff")
+			o.After = bound(draw)
+		}
+		if burst.Below(3) == 0 {
+			o.End = bound(&burst)
+		}
+		if o.Reverse = burst.Below(3) == 0; o.Reverse {
+			o.After, o.End = o.End, o.After
 		}
 	case listKeys:
 		keys := o.namedKeys()

@@ -254,7 +254,7 @@ func (s *server) checkListingWaitsForSync(after core.Position, question *wire.Li
 		if p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
-		return key > question.After && (told.Last || key <= told.Up) && question.SelectsKey(key) &&
+		return question.PartCovers(key, told.Up, told.Last) &&
 			holdsSlotAtStage(s.machine.Configuration(), s.life, shard.SlotOf(key), view.Serving)
 	})
 }

@@ -1,5 +1,7 @@
 package api
 
+const readPath = "/key-value-store-read"
+
 // listingCases returns test cases that list keys from several shards, with values and with pagination.
 func listingCases() []Case {
 	const (
@@ -34,6 +36,11 @@ func listingCases() []Case {
 		page("&limit=2&after=list-{node}-b%26c", `"keys":["list-{node}-b/c","list-{node}-é"],"next":"`+ListingPath+`?after-prefix=%C3%A9&limit=2&prefix=list-{node}-"`),
 		page("&limit=2&after=list-{node}-%C3%A9", `"keys":[{"url":"list-{node}-%FF"}]`),
 		page("&limit=2&after-prefix=%C3%A9", `"keys":[{"url":"list-{node}-%FF"}]`),
+		page("&end=list-{node}-b/c&reverse=false", `"keys":["list-{node}-a","list-{node}-b&c"]`),
+		page("&end=list-{node}-c&limit=1", `"keys":["list-{node}-a"],"next":"`+ListingPath+`?after-prefix=a&end-prefix=c&limit=1&prefix=list-{node}-"`),
+		page("&reverse=true&limit=2", `"keys":[{"url":"list-{node}-%FF"},"list-{node}-é"],"next":"`+ListingPath+`?end-prefix=%C3%A9&limit=2&prefix=list-{node}-&reverse=true"`),
+		page("&reverse=true&end-prefix=%C3%A9&after=list-{node}-a", `"keys":["list-{node}-b/c","list-{node}-b&c"]`),
+		page("&end=a", `"keys":[]`),
 		page("b&values=true&limit=10000", `"entries":[{"key":"list-{node}-b&c","value":null},{"key":"list-{node}-b/c","value":null}]`),
 		page("é&values=true", `"entries":[{"key":"list-{node}-é","value":{"b":1.0,"a":[]}}]`),
 		Case{Method: "GET", Path: all + "a", Body: `{"causal-metadata":"{l}"}`, Status: 200,
@@ -44,6 +51,8 @@ func listingCases() []Case {
 		other("?key=list-{node}-a", `"entries":[{"key":"list-{node}-a","value":null}]`),
 		other("?key=list-{node}-%FF&key=list-{node}-a&key=list-{node}-none&key=&key=list-{node}-a",
 			`"entries":[{"key":"list-{node}-a","value":null},{"key":{"url":"list-{node}-%FF"},"value":null}]`),
+		Case{Method: "POST", Path: readPath, Body: `{"keys":[{"url":"list-{node}-%FF"},"list-{node}-a","list-{node}-none","","list-{node}-a"],"causal-metadata":"{l}"}`, Status: 200,
+			Want: `{"message":"Keys retrieved successfully","causal-metadata":"*","entries":[{"key":"list-{node}-a","value":null},{"key":{"url":"list-{node}-%FF"},"value":null}]}`},
 		watch("a", `[{"key":"list-{node}-a","value":null}]`),
 		watch("a&values=false", `[{"key":"list-{node}-a"}]`),
 	)
@@ -59,10 +68,15 @@ func badListingCases() []Case {
 	for _, query := range []string{
 		"limit=0", "limit=-1", "limit=10001", "limit=x", "limit=1e2", "limit=99999999999999999999", "values=yes", "values=", "values",
 		"prefix=a&prefix=b", "perfix=a", "prefix=%zz", "prefix=a;b", "prefix=a&b", "after=a&after-prefix=b",
+		"end=a&end-prefix=b", "reverse=1", "key=a&reverse=true",
 	} {
 		cases = append(cases, errorCase("GET", ListingPath+"?"+query, ``, 400, "*"))
 	}
+	for _, body := range []string{``, `{"keys":[]}`, `{"keys":"a"}`, `{"keys":[1]}`, `{"keys":["a"],"quorum":1}`, `{"keys":["a"],"consistent":true}`, `{"keys":["a"],"causal-metadata":7}`} {
+		cases = append(cases, errorCase("POST", readPath, body, 400, "*"))
+	}
 	return append(cases,
+		errorCase("POST", readPath+"?prefix=a", `{"keys":["a"]}`, 400, "*"),
 		errorCase("GET", ListingPath, `{"causal-metadata":7}`, 400, "*"),
 		errorCase("GET", ListingPath, `{"causal-metadata":"nonsense"}`, 400, "*"),
 		errorCase("GET", ListingPath+"/", ``, 404, "*"),
