@@ -6,29 +6,35 @@
 
 Each call observes everything that its session has written or read before. The client discovers the
 other nodes from the given ones, and fails over between them. It retries a write with the same
-idempotency key, so the cluster applies the write exactly once. The exception is an unconditional put or
-delete, which can be applied twice if its retry overtakes the replication of the first attempt.
+idempotency key, so the cluster applies the write exactly once. The exception is a plain put or delete,
+which can be applied twice; Store describes when a write is plain.
 
 Reading order:
 
     _store.py        Store, the public API
+    _consistency.py  the consistency setting
     _change.py       Change and Result, for transactions
+    _listing.py      listings, and reads of several keys
     _transact.py     optimistic read-modify-write transactions
     _lease.py        Lease and its renewal
     _lease_queue.py  waiting for a lease in order of arrival
     _async.py        AsyncStore, for asyncio; _cancel.py aborts its calls
-    middleware.py    carrying a session between HTTP services
+    middleware.py    carrying a session between HTTP services; _cookies.py keeps it in cookies
     _errors.py       an exception for each code
     _session.py      the tokens of a session
     _token.py        pruning redundant tokens
     _compact.py      merging the remaining tokens on a node
     _request.py      requests and decoded responses
     _call.py         retries and failover
-    _idempotency.py  which attempts of a write carry its idempotency key, and when retries stop
+    _quorum.py       whether any reachable node has a quorum
+    _idempotency.py  which attempts of a write are commands, and when retries stop
+    _streams.py      generated idempotency keys
     _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        node preference, discovery and health checks
+    _regions.py      which shards span several regions
     _http.py         a single HTTP request; the connection pool
     _watch.py        Watch: the event stream, and failover
+    _fork.py         state that a forked process must not share
     _entry.py        Entry, and decoding it from a response
     _escape.py       escaping keys for URLs
     _json.py         encoding and decoding JSON
@@ -36,13 +42,15 @@ Reading order:
 
 from ._async import AsyncLease, AsyncStore, AsyncWatch
 from ._change import Change, Result
+from ._consistency import Consistency
 from ._entry import Entry, Page
 from ._errors import Denied, Error, Invalid, NotMet, OutcomeUnknown, TookEffect, Unavailable
 from ._lease import Lease
-from ._store import DELETE, Store
+from ._store import Store
+from ._transact import DELETE
 from ._watch import Step, Watch
 
 __all__ = [
-    "DELETE", "AsyncLease", "AsyncStore", "AsyncWatch", "Change", "Denied", "Entry", "Error", "Invalid", "Lease",
-    "NotMet", "OutcomeUnknown", "Page", "Result", "Step", "Store", "TookEffect", "Unavailable", "Watch",
+    "DELETE", "AsyncLease", "AsyncStore", "AsyncWatch", "Change", "Consistency", "Denied", "Entry", "Error", "Invalid",
+    "Lease", "NotMet", "OutcomeUnknown", "Page", "Result", "Step", "Store", "TookEffect", "Unavailable", "Watch",
 ]

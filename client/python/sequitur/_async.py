@@ -17,7 +17,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._cancel import canceled, raise_if_canceled
 from ._change import Change, Result
+from ._consistency import Consistency
 from ._entry import Entry, Page
+from ._fork import ProcessLocal
 from ._http import TICK
 from ._lease import Lease
 from ._nodes import MAX_CALLS
@@ -31,6 +33,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 MAX_THREADS = 2 * MAX_CALLS  # leaves room for calls that are retrying
+
+_caller_loop: contextvars.ContextVar[asyncio.AbstractEventLoop] = contextvars.ContextVar("caller_loop")
 
 
 def _spawn(call: Callable[[], T]) -> futures.Future[T]:
@@ -52,6 +56,7 @@ async def _run(call: Callable[[], T], pool: futures.Executor | None = None) -> T
     """Run a blocking call in a thread, and abort it if the task is canceled."""
     event, context = threading.Event(), contextvars.copy_context()
     context.run(canceled.set, event)
+    context.run(_caller_loop.set, asyncio.get_running_loop())
     future = pool.submit(lambda: context.run(call)) if pool else _spawn(lambda: context.run(call))
     try:
         return await asyncio.wrap_future(future)
@@ -65,13 +70,11 @@ def _release_unclaimed(future: futures.Future[Any]) -> None:
     """Release a lease that was acquired just as its task was canceled. It would otherwise be renewed forever."""
     result: object = None if future.cancelled() or future.exception() else future.result()
     if isinstance(result, Lease):
-        _spawn(result.release)
+        result._abandon()
 
 
 def _on_loop(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Return a blocking function that calls function, which may be async, on the running event loop."""
-    loop = asyncio.get_running_loop()
-
+    """Return a blocking function that calls function, which may be async, on the loop of the current call."""
     async def call(argument: Any) -> Any:
         canceled.set(None)  # tasks that function starts must not inherit the event
         result = function(argument)
@@ -79,7 +82,7 @@ def _on_loop(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
     def block(argument: Any) -> Any:
         raise_if_canceled()
-        future = asyncio.run_coroutine_threadsafe(call(argument), loop)
+        future = asyncio.run_coroutine_threadsafe(call(argument), _caller_loop.get())
         try:
             while not future.done():
                 futures.wait([future], TICK)
@@ -93,7 +96,7 @@ def _on_loop(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 def _async(method: Callable[Concatenate[Store, P], T]) -> Callable[Concatenate[AsyncStore, P], Coroutine[Any, Any, T]]:
     async def call(self: AsyncStore, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await _run(lambda: method(self._store, *args, **kwargs), self._pool)
+        return await _run(lambda: method(self._store, *args, **kwargs), self._pool.get())
 
     functools.update_wrapper(call, method)
     return call
@@ -103,15 +106,20 @@ class AsyncStore:
     """Store for asyncio, with the same arguments and methods.
 
     Canceling a task ends its call: the connection is closed, and nothing is retried. A write that was
-    already sent may still be applied within a few seconds.
+    already sent may still be applied within a few seconds. on_fallback runs on the event loop, and
+    may be async.
     """
 
     def __init__(
         self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
         timeout: float = 30.0, discover: bool = True, zone: str = "", region: str = "",
+        consistency: Consistency = "default", on_fallback: Callable[[str], object] | None = None,
     ) -> None:
-        self._store = Store(nodes, secret=secret, tls=tls, timeout=timeout, discover=discover, zone=zone, region=region)
-        self._pool = futures.ThreadPoolExecutor(MAX_THREADS, "sequitur")
+        self._store = Store(
+            nodes, secret=secret, tls=tls, timeout=timeout, discover=discover, zone=zone, region=region,
+            consistency=consistency, on_fallback=_on_loop(on_fallback) if on_fallback else None,
+        )
+        self._pool = ProcessLocal(functools.partial(futures.ThreadPoolExecutor, MAX_THREADS, "sequitur"))
 
     def close(self) -> None:
         self._store.close()
@@ -140,6 +148,8 @@ class AsyncStore:
     snapshot = _async(Store.snapshot)
     put = _async(Store.put)
     delete = _async(Store.delete)
+    delete_prefix = _async(Store.delete_prefix)
+    touch = _async(Store.touch)
     write = _async(Store.write)
     add = _async(Store.add)
     insert = _async(Store.insert)
@@ -147,42 +157,59 @@ class AsyncStore:
 
     async def update(
         self, key: str, change: Callable[[Any], Any], *, default: Any = None, ttl: float | None = None,
+        keep_ttl: bool = False, consistency: Consistency | None = None,
     ) -> Any:
         """Like Store.update. change runs on the event loop, and may be async."""
-        return await _run(functools.partial(self._store.update, key, _on_loop(change), default=default, ttl=ttl))
+        store = self._store._with(consistency)
+        return await _run(lambda: store.update(key, _on_loop(change), default=default, ttl=ttl, keep_ttl=keep_ttl))
 
     async def transact(
         self, keys: Iterable[str], decide: Callable[[dict[str, Entry]], Iterable[Change] | Awaitable[Iterable[Change]]],
+        *, consistency: Consistency | None = None,
     ) -> list[Result]:
         """Like Store.transact. decide runs on the event loop, and may be async."""
-        return await _run(functools.partial(self._store.transact, keys, _on_loop(decide)))
+        return await _run(lambda: self._store.transact(keys, _on_loop(decide), consistency=consistency))
 
-    async def try_acquire(self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = ()) -> AsyncLease:
-        return await self.acquire(key, holder, ttl=ttl, wait=0, changes=changes)
+    async def try_acquire(
+        self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = (),
+        consistency: Consistency | None = None,
+    ) -> AsyncLease:
+        return await self.acquire(key, holder, ttl=ttl, wait=0, changes=changes, consistency=consistency)
 
     async def acquire(
         self, key: str, holder: Any, *, ttl: float, wait: float = math.inf, changes: Iterable[Change] = (),
+        consistency: Consistency | None = None,
     ) -> AsyncLease:
-        return AsyncLease(await _run(lambda: self._store.acquire(key, holder, ttl=ttl, wait=wait, changes=changes)))
+        store = self._store._with(consistency)
+        return AsyncLease(await _run(lambda: store.acquire(key, holder, ttl=ttl, wait=wait, changes=changes)))
 
-    async def keys(self, prefix: str = "") -> AsyncIterator[str]:
-        async for keys in self._iterate(self._store._key_pages(prefix)):
+    async def keys(
+        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
+        consistency: Consistency | None = None,
+    ) -> AsyncIterator[str]:
+        async for keys in self._iterate(self._store._with(consistency)._key_pages(prefix, end, limit, reverse)):
             for key in keys:
                 yield key
 
-    async def entries(self, prefix: str = "") -> AsyncIterator[Entry]:
-        async for page in self.pages(prefix):
+    async def entries(
+        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
+        consistency: Consistency | None = None,
+    ) -> AsyncIterator[Entry]:
+        async for page in self.pages(prefix, end=end, limit=limit, reverse=reverse, consistency=consistency):
             for entry in page.entries:
                 yield entry
 
-    def pages(self, prefix: str = "") -> AsyncIterator[Page]:
-        return self._iterate(self._store.pages(prefix))
+    def pages(
+        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
+        consistency: Consistency | None = None,
+    ) -> AsyncIterator[Page]:
+        return self._iterate(self._store.pages(prefix, end=end, limit=limit, reverse=reverse, consistency=consistency))
 
     def watch(self, prefix: str = "") -> AsyncWatch:
         return AsyncWatch(self._store.watch(prefix))
 
     async def _iterate(self, items: Iterator[T]) -> AsyncIterator[T]:
-        while (item := await _run(lambda: next(items, None), self._pool)) is not None:
+        while (item := await _run(lambda: next(items, None), self._pool.get())) is not None:
             yield item
 
 
@@ -191,9 +218,16 @@ class AsyncLease:
 
     def __init__(self, lease: Lease) -> None:
         self._lease, self.key, self.number, self.holding = lease, lease.key, lease.number, lease.holding
-        self.ended = asyncio.Event()
-        """Set when the lease is released or lost, or may have expired."""
+        self._ended = ProcessLocal(asyncio.Event)  # a forked process has another event loop
         asyncio.wrap_future(_spawn(lease.ended.wait)).add_done_callback(lambda _: self.ended.set())
+
+    @property
+    def ended(self) -> asyncio.Event:
+        """Set when the lease is released or lost, or may have expired."""
+        event = self._ended.get()
+        if self._lease.ended.is_set():
+            event.set()
+        return event
 
     async def release(self, changes: Iterable[Change] = ()) -> None:
         self.ended.set()
@@ -212,7 +246,7 @@ class AsyncWatch:
 
     def __init__(self, watch: Watch) -> None:
         self._watch = watch
-        self._pending: asyncio.Task[Step | None] | None = None
+        self._pending: ProcessLocal[list[asyncio.Task[Step | None]]] = ProcessLocal(list)  # at most one
         self._close = weakref.finalize(self, watch.__exit__)
 
     @property
@@ -227,10 +261,12 @@ class AsyncWatch:
 
     async def __anext__(self) -> Step:
         watch = self._watch  # the thread must not keep self alive
-        pending = self._pending = self._pending or asyncio.create_task(_run(lambda: next(watch, None)))
-        await asyncio.wait([pending])  # a canceled wait neither cancels the task nor leaves a callback on it
-        self._pending = None
-        if (step := pending.result()) is None:
+        if not (pending := self._pending.get()):
+            pending.append(asyncio.create_task(_run(lambda: next(watch, None))))
+        task = pending[0]
+        await asyncio.wait([task])  # a canceled wait neither cancels the task nor leaves a callback on it
+        pending.clear()
+        if (step := task.result()) is None:
             raise StopAsyncIteration
         return step
 

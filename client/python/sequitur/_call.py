@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import math
 import ssl
 import threading
 import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import NoReturn
 
-from ._cancel import sleep
+from ._cancel import Canceled, sleep
 from ._compact import (
     COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, compact, count_fitting, fold, with_tokens,
 )
@@ -16,6 +19,7 @@ from ._escape import path_of
 from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
 from ._idempotency import RetryState
 from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
+from ._quorum import QuorumSearch, checked_strong
 from ._request import Reply, Request, read_reply
 from ._session import MAX_DISPLACED, Session
 from ._token import CLUSTER_PREFIX_LEN
@@ -23,58 +27,101 @@ from ._token import CLUSTER_PREFIX_LEN
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
 FIRST_READ_TIMEOUT = 0.5  # seconds that a read waits for its first node; doubles after each slow node
 LONG_POLL_TIMEOUT = 2.0  # the same for a long poll, which a node holds for about a second
-FINAL_STATUSES = (409, 412, 422)  # these statuses are the result of a write; others concern only one attempt
+ID_REUSED = 422
+FINAL_STATUSES = (409, 412, ID_REUSED)  # the result of a write; other statuses concern only one attempt
+QUORUM_SEARCH_TIME = 1.0  # seconds that a read spends on other nodes after a response from one without a quorum
+NO_ROUTE_STATUSES = (403, 404, 405)  # how release 0.5.0, or a proxy in front of it, rejects an unknown path
+
+
+class Impatient(TimeoutError):
+    """The client has stopped waiting for a node, which may be healthy."""
 
 
 class Call:
-    """One request, with its retries and failover."""
+    """One request, with its retries and failover. on_fallback receives the key of a write that fell back."""
 
-    def __init__(self, nodes: Nodes, session: Session, request: Request, timeout: float) -> None:
-        self._nodes, self._session, self._request = nodes, session, request
+    def __init__(
+        self, nodes: Nodes, session: Session, request: Request, timeout: float,
+        on_fallback: Callable[[str], object] | None = None,
+    ) -> None:
+        self._nodes, self._session, self._request, self._on_fallback = nodes, session, request, on_fallback
         self._seen = session.texts()  # what the call depends on
         self._deadline = time.monotonic() + timeout
-        self._read_timeout = LONG_POLL_TIMEOUT if request.long_poll else FIRST_READ_TIMEOUT
+        # The time after which a silent node is abandoned, although it may be healthy.
+        self._patience = LONG_POLL_TIMEOUT if request.long_poll else FIRST_READ_TIMEOUT
+        if request.writes:
+            self._patience = request.attempt_timeout
+        self._strong_read = not request.writes and request.consistency in ("strong", "current")
         self._node: Node | None = None  # of the latest attempt
         self._has_turn = False  # it counts toward MAX_CALLS
         self._retry = RetryState(nodes, request)
         self._failure: Error = Unavailable("no node responded in time", request.key)
+        self._failure_needs = ""
+
+    @property
+    def id_in_doubt(self) -> str:
+        """After run has raised: the idempotency key of a write that may have been applied, or ""."""
+        return self._retry.id_in_doubt
 
     def run(self) -> Reply:
-        self._session.enter()
+        self._session.enter(self)
         try:
             self._await_turn()
-            return self._try_all_nodes()
+            node, reply = self._try_all_nodes()
+            self._retry.complete(keep_stream=reply.status != ID_REUSED)
+        except Error:
+            if not self._retry.maybe_applied:
+                self._retry.complete(keep_stream=True)
+            raise
         finally:
             self._end_turn()
-            if self._session.leave() and self._node:  # merge the tokens left by concurrent calls
-                scope = self._request.key or self._request.scope
-                timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
-                compact(self._nodes, self._node, self._session, scope, MAX_IDLE, timeout)
+            if self._session.leave(self):
+                self._compact()
+        applied = reply.succeeded or reply.code == "took-effect"
+        if applied and self._on_fallback and self._retry.was_fallback(reply):
+            self._on_fallback(self._request.key)
+        if not reply.succeeded:
+            raise reply.error(self._request.key, node.base)
+        return reply
+
+    def _compact(self) -> None:
+        """Merge the tokens left by concurrent calls."""
+        if self._node:
+            timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
+            with suppress(Canceled):  # the result of the call must not be lost: it may be a lease
+                compact(
+                    self._nodes, self._node, self._session, self._request.key or self._request.scope, MAX_IDLE, timeout,
+                )
 
     def _await_turn(self) -> None:
         """Wait until the client has room for another call in flight."""
         if not self._session.skips_queue:
-            self._has_turn = self._nodes.queue.acquire(timeout=min(self._remaining(), threading.TIMEOUT_MAX))
+            queue = self._nodes.threads.get().queue
+            self._has_turn = queue.acquire(timeout=min(self._remaining(), threading.TIMEOUT_MAX))
             if not self._has_turn:
                 raise Unavailable("the call timed out before it started", self._request.key)
 
     def _end_turn(self) -> None:
         if self._has_turn:
             self._has_turn = False
-            self._nodes.queue.release()
+            self._nodes.threads.get().queue.release()
 
-    def _try_all_nodes(self) -> Reply:
+    def _try_all_nodes(self) -> tuple[Node, Reply]:
+        """Return the reply that is the definite result of the call, with its node."""
         backoff = MIN_BACKOFF
         while True:
-            untrusted = True
-            for node in self._order_nodes():
+            untrusted, search = True, QuorumSearch(self._nodes, self._request)
+            for node in self._round(search):
                 if self._remaining() <= 0:
                     self._give_up()
                 reply = self._try_node(node)
-                if self._retry.retry_without_id(reply):
+                if self._retry.resend_with_less(reply):
                     reply = self._try_node(node)
+                search.record(node, reply)
+                if reply.succeeded and reply.no_quorum:
+                    return node, self._read_at_quorum(search, node, reply)
                 if self._is_final(node, reply):
-                    return reply
+                    return node, reply
                 untrusted &= isinstance(reply.cause, ssl.SSLCertVerificationError)
             if untrusted or self._retry.should_give_up():  # retrying cannot help
                 self._give_up()
@@ -82,37 +129,90 @@ class Call:
             sleep(min(backoff, self._remaining()))
             backoff = min(2 * backoff, MAX_BACKOFF)
 
-    def _order_nodes(self) -> list[Node]:
+    def _round(self, search: QuorumSearch) -> Iterator[Node]:
+        """Yield each node. Once none is left that could have a quorum, fall back if the call may, and start over."""
+        self._retry.falling_back = False
+        for node in self._order_nodes(self._prefers_quorum()):
+            yield node
+            while search.should_repeat(node) and self._can_fall_back():
+                yield node
+            if self._can_fall_back() and search.is_exhausted(self._remaining()):
+                self._wait_settled()
+                self._strong_read, self._retry.falling_back = False, self._request.writes
+                for node in sorted(self._order_nodes(False), key=lambda node: not search.has_refused(node)):
+                    yield node
+                    if self._request.writes and not self._retry.falling_back:
+                        break
+                return
+
+    def _prefers_quorum(self) -> bool:
+        request = self._request
+        if request.writes:
+            return self._retry.prefers_quorum
+        if self._strong_read or request.long_poll:
+            return True
+        return request.consistency != "available" and not self._nodes.is_multi_region(request.keys)
+
+    def _can_fall_back(self) -> bool:
+        if self._request.writes:
+            return self._retry.can_fall_back
+        return self._strong_read and self._request.consistency == "current"
+
+    def _order_nodes(self, prefer_quorum: bool) -> list[Node]:
         try:
-            return self._nodes.order(self._request.key)
+            return self._nodes.order(self._request.key, prefer_quorum)
         except Invalid:
             if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
                 self._give_up()
             raise
 
+    def _read_at_quorum(self, search: QuorumSearch, first: Node, last_resort: Reply) -> Reply:
+        """Briefly look for a better response to a read than that of a node without a quorum."""
+        if self._request.consistency == "default":
+            self._deadline = min(self._deadline, time.monotonic() + QUORUM_SEARCH_TIME)
+            shard, now = self._nodes.shard_of(self._request.keys), time.monotonic()
+            for node in search.candidates():
+                untried = node is not first and not (node.unresponsive or node.avoid_until > now)
+                untried &= not node.lacks_quorum(shard)
+                while self._remaining() and (untried or search.should_repeat(node) and not node.lacks_quorum(shard)):
+                    reply, untried = self._try_node(node), False
+                    search.record(node, reply)
+                    if not reply.succeeded:
+                        self._record_failure(node, reply)
+                        break
+                    if not reply.no_quorum:
+                        return reply
+        self._adopt_token(last_resort)
+        return last_resort
+
     def _is_final(self, node: Node, reply: Reply) -> bool:
-        """Return whether reply is the result of the call. Raise if the call must not be retried."""
+        """Return whether reply is the result of the call. Raise if there is none, and the call must not be retried."""
         retry = self._retry
-        if not reply.code or reply.code == "not-found" and "doesExist" in reply.fields:
+        if reply.succeeded or reply.code == "took-effect" or reply.fields and reply.status in FINAL_STATUSES:
             return True
-        error = reply.error(self._request.key, node.base)
-        if reply.code == "took-effect" or reply.status in FINAL_STATUSES:
-            raise error
-        # Once a write may have been applied, its error stays unknown. The call's own timeout explains nothing.
-        timed_out = reply.code == "unavailable" and reply.cause and not self._remaining()
-        if not (retry.maybe_applied or timed_out and self._failure.node):
-            self._failure = error
+        # Once a write may have been applied, its error stays unknown. A silent node explains less than a missing
+        # quorum, and the call's own timeout explains nothing.
+        silent = reply.code == "unavailable" and reply.cause
+        explained = self._failure_needs or self._failure.node and not self._remaining()
+        if not (retry.maybe_applied or silent and explained):
+            self._failure, self._failure_needs = reply.error(self._request.key, node.base), reply.needs
         if reply.code not in ("unavailable", "unknown"):
             self._give_up()
         if self._remaining() or not self._request.long_poll:  # the end of a wait is not the node's fault
-            node.record_failure(silent=not reply.fields)
+            self._record_failure(node, reply)
         retry.record_failure(reply)
         if reply.code == "unknown" and retry.single_replica:  # a retry could not yet be deduplicated
             self._wait_settled()
         return False
 
+    def _record_failure(self, node: Node, reply: Reply) -> None:
+        if reply.needs != "quorum":  # that concerns only one shard, and QuorumSearch records it
+            slow = isinstance(reply.cause, Impatient) or not self._remaining()
+            node.record_failure(silent=not reply.fields, slow=slow)
+
     def _give_up(self) -> NoReturn:
-        self._wait_settled()  # so that the write cannot overwrite a later one
+        if self._request.attempt_timeout == math.inf:  # otherwise the caller has no time to wait
+            self._wait_settled()  # so that the write cannot overwrite a later one
         raise self._failure
 
     def _wait_settled(self) -> None:
@@ -126,7 +226,7 @@ class Call:
             return reply
         # The request was not applied. Find the valid tokens by sending a read with each one alone.
         cluster_prefix, nodes.cluster_prefix = nodes.cluster_prefix, ""
-        read = Request("GET", path_of(request.key) if request.writes else request.path)
+        read = Request("GET", path_of(request.key)) if request.writes else request
         pending, tried, good, bad = session.tokens(), set(), [], []
         displaced = session.displaced()
         while pending:
@@ -159,18 +259,26 @@ class Call:
             reply = self._send(node, with_tokens(request, seen), [])
         else:
             reply = self._send(node, request, seen)
+        reply.covered = seen
         if token := reply.fields.get("causal-metadata"):
-            self._session.replace(seen, token)
             self._nodes.cluster_prefix = token[:CLUSTER_PREFIX_LEN]
+        if not reply.no_quorum:  # its token may cover writes that no other node can get
+            self._adopt_token(reply)
         return reply
+
+    def _adopt_token(self, reply: Reply) -> None:
+        if token := reply.fields.get("causal-metadata"):
+            self._session.replace(reply.covered, token)
 
     def _send(self, node: Node, request: Request, seen: list[str]) -> Reply:
         self._node, path, sent = node, request.path, False
         headers = {**request.headers, TOKEN_HEADER: ",".join(seen)} if seen else request.headers
         try:
+            if self._strong_read:
+                path += "&quorum=true" if "?" in path else "?quorum=true"
             if request.writes:
                 if node.unresponsive or node.window is None:
-                    self._nodes.fetch_status(node, min(DISCOVERY_TIMEOUT, self._remaining()))
+                    self._nodes.fetch_status(node, min(DISCOVERY_TIMEOUT, self._patience, self._remaining()))
                 if skip_reason := self._retry.skip_reason(node):
                     return Reply("unavailable", skip_reason)
                 path, id_header = self._retry.attempt(node, self._remaining())
@@ -180,20 +288,23 @@ class Call:
             sent = True
             with self._nodes.transport.send(
                 node.base, request.method, path, headers, request.body, left,
-                self._wait_check(node, request),
+                self._wait_check(node, request), request.attempt_timeout,
             ) as response:
                 node.record_contact(response)
                 reply = read_reply(response, request.writes)
         except NETWORK_ERRORS as error:
-            if isinstance(error, NotSent) or not (sent and request.writes):
-                cause = error.__cause__ or error
-                return Reply("unavailable", f"no response from the node: {error}", cause=cause)
-            reply = Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
+            if sent and request.writes and not isinstance(error, NotSent):
+                reply = Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
+            else:
+                self._retry.record_not_sent()
+                return Reply("unavailable", f"no response from the node: {error}", cause=error.__cause__ or error)
         if request.writes:
-            self._retry.record_upload(reply)
-        if shard := reply.fields.get("shard-id"):
+            self._retry.record_reply(reply)
+        if (shard := reply.fields.get("shard-id")) and request.key and not request.other_keys:
             self._nodes.record_shard(request.key, shard)
-        return reply
+        if request.as_get and reply.status in NO_ROUTE_STATUSES:
+            return self._send(node, request.as_get, seen)
+        return checked_strong(reply) if self._strong_read else reply
 
     def _wait_check(self, node: Node, request: Request) -> WaitCheck:
         """Return the wait policy: a write waits while its node is healthy, but a read soon fails over."""
@@ -201,11 +312,11 @@ class Call:
 
         def wait_check(silent: float) -> None:
             in_time(silent)
+            if silent > self._patience:
+                self._patience *= 2
+                raise Impatient("timed out")
             if request.writes:
                 self._nodes.monitor_health(node, silent - self._retry.upload)  # a check would queue behind the body
-            elif silent > self._read_timeout:
-                self._read_timeout *= 2
-                raise TimeoutError("timed out")
 
         return wait_check
 

@@ -10,7 +10,9 @@ from typing import Any, Final
 
 from ._entry import expiry_of, key_of
 from ._errors import Invalid
-from ._escape import listed
+from ._escape import LIST_PATH, listed
+from ._json import encode
+from ._request import Reply, Request
 
 NO_TAG = '"none"'  # matches no value
 UNSET: Final = object()  # a sentinel, because None is a valid value
@@ -20,8 +22,8 @@ UNSET: Final = object()  # a sentinel, because None is a valid value
 class Change:
     """A change to one key in a transaction, with the conditions that the key must meet.
 
-    Set at most one action: value, delete, add, insert and/or remove, or lease. A change without an
-    action only checks its conditions. It may have if_lease and one other condition.
+    Set at most one action: value, delete, add, insert and/or remove, lease, or touch. A change without
+    an action only checks its conditions. It may have if_lease and one other condition.
     """
 
     key: str
@@ -42,6 +44,10 @@ class Change:
     if_lease: int | None = None
     refresh: bool = False
     """Restarts the ttl of a counter or set. Otherwise one that already has an expiry time keeps it."""
+    touch: bool = False
+    """Makes an existing key expire after ttl, and keeps its value. A missing key stays missing."""
+    keep_ttl: bool = False
+    """With value: the key keeps its expiry time, and ttl applies only if it has none."""
 
     def __post_init__(self) -> None:
         for name in ("insert", "remove"):
@@ -64,6 +70,23 @@ class Result:
     """How many distinct elements of remove were in the set. None if the node runs release 0.4.0."""
 
 
+def transaction(
+    changes: Iterable[Change], replicas: str | None = None, id: str | bool = True, quorum: bool = False,
+) -> Request:
+    changes = list(changes)
+    if not changes:
+        raise Invalid("a write must have at least one change")
+    (key, *other_keys), fields = [change.key for change in changes], [fields_of(change) for change in changes]
+    return Request(
+        "POST", LIST_PATH, key, encode(key, {"changes": fields}), {}, replicas, id, _needs_quorum(fields), quorum,
+        other_keys=tuple(other_keys), merges=any(change.keys() & {"add", "insert", "remove"} for change in fields),
+    )
+
+
+def results_of(reply: Reply) -> list[Result]:
+    return [_result_of(result, reply.fields.get("committed")) for result in reply.fields["results"]]
+
+
 def fields_of(change: Change) -> dict[str, Any]:
     values = {"value": change.value, "lease": change.lease, "if-value": change.if_value}
     others = {
@@ -72,7 +95,7 @@ def fields_of(change: Change) -> dict[str, Any]:
         "insert": as_list("elements", change.insert), "remove": as_list("elements", change.remove),
         "if-none-match": "*" if change.if_absent else None, "if-lease": change.if_lease,
         "if-match": None if change.if_match is None else tag_for(change.key, change.if_match),
-        "refresh": change.refresh or None,
+        "refresh": change.refresh or None, "touch": change.touch or None, "keep-ttl": change.keep_ttl or None,
     }
     fields = {name: value for name, value in others.items() if value is not None}
     return {**fields, **{name: value for name, value in values.items() if value is not UNSET}}
@@ -86,13 +109,13 @@ def tag_for(key: str, tag: str) -> str:
     return tag
 
 
-def needs_quorum(changes: list[dict[str, Any]]) -> bool:
+def _needs_quorum(changes: list[dict[str, Any]]) -> bool:
     """Return whether a transaction needs a quorum even without an idempotency key."""
     free = [{"key", "value", "ttl", "delete"}, {"key", "add", "insert", "remove"} if len(changes) == 1 else set()]
     return any(len(change) == 1 or not any(names.issuperset(change) for names in free) for change in changes)
 
 
-def result_of(fields: dict[str, Any], committed: bool | None) -> Result:
+def _result_of(fields: dict[str, Any], committed: bool | None) -> Result:
     key, existed, tag = key_of(fields["key"]), fields["existed"], fields.get("tag", "")
     return Result(key, existed, fields.get("value"), tag, expiry_of(fields), committed, fields.get("removed"))
 

@@ -8,6 +8,8 @@ from urllib.parse import quote
 from ._errors import Invalid
 
 KEY_PATH = "/key-value-store"
+LIST_PATH = "/key-value-store-keys"
+READ_PATH = "/key-value-store-read"
 
 
 def listed(key: str) -> str | dict[str, str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import os
 import socket
 import ssl
 import threading
@@ -15,6 +14,7 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnec
 from typing import Any
 
 from ._cancel import canceled, raise_if_canceled
+from ._fork import current_process
 
 CONNECT_TIMEOUT = 2.0
 TICK = 0.05  # seconds between calls of a WaitCheck
@@ -79,17 +79,17 @@ class Transport:
     def __init__(self, secret: str, tls: ssl.SSLContext | None) -> None:
         self._headers = {"Authorization": "Bearer " + secret} if secret else {}
         self._tls = tls
-        # Keyed by process id, because a forked process must not share connections, and by node.
-        self._idle: dict[tuple[int, str], deque[tuple[HTTPConnection, float]]] = defaultdict(deque)
+        # Keyed by process, because a forked process must not share connections, and by node.
+        self._idle: dict[tuple[object, str], deque[tuple[HTTPConnection, float]]] = defaultdict(deque)
 
     @contextmanager
     def send(
         self, base: str, method: str, path: str, headers: dict[str, str], body: bytes | None,
-        timeout: float, wait_check: WaitCheck,
+        timeout: float, wait_check: WaitCheck, connect_timeout: float = CONNECT_TIMEOUT,
     ) -> Iterator[HTTPResponse]:
         """Send a request within timeout. Only wait_check limits the wait for the response."""
-        idle = self._idle[os.getpid(), base]
-        connection = self._reuse(idle) or self._connect(base, min(timeout, CONNECT_TIMEOUT))
+        idle = self._idle[current_process(), base]
+        connection = self._reuse(idle) or self._connect(base, min(timeout, connect_timeout, CONNECT_TIMEOUT))
         reusable = False
         try:
             raise_if_canceled()
@@ -134,10 +134,11 @@ class Transport:
             raise NotSent(str(error)) from error
         return connection
 
-    def close(self) -> None:
-        for idle in list(self._idle.values()):
+    def close(self, base: str = "") -> None:
+        """Close the idle connections to one node, or to all. This does not affect their copies in a parent process."""
+        for (_, to), idle in list(self._idle.items()):
             with suppress(IndexError):
-                while True:
+                while base in ("", to):
                     idle.pop()[0].close()
 
 

@@ -15,14 +15,20 @@ from http.client import HTTPResponse
 from typing import Any
 from urllib.parse import urlsplit
 
+from ._cancel import sleep
 from ._errors import Invalid
+from ._fork import ProcessLocal
 from ._http import NETWORK_ERRORS, Transport, until
+from ._regions import Regions
+from ._streams import Streams
 from ._upload import UploadTimer
 
 DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
 DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 FAILURE_PENALTY = 2.0  # how long other nodes are preferred after a failure
+NO_QUORUM_PENALTY = 3.0  # the same after a node has reported that it has no quorum
+REDISCOVERY_WAIT = 0.25  # how long a node that was unreachable long ago has to show that it is back
 HEALTH_CHECK_TIME = 1.0  # the silence before a health check, and the timeout of the check
 MAX_CALLS = 256  # in flight; thousands of connections would make a busy node fail its health checks
 MAX_CACHED_KEYS = 10_000  # the number of keys whose shard is cached
@@ -38,6 +44,9 @@ class Node:
     latency: float = math.inf  # measured in the last discovery
     avoid_until: float = -math.inf  # other nodes are preferred until then
     unresponsive: bool = False  # its last response did not arrive
+    unreachable: bool = False  # it is unresponsive, and not merely slow
+    direct: bool = False  # base is the node's own address, and not that of a proxy
+    no_quorum_at: dict[str, float] = field(default_factory=dict)  # when it last had none, by shard; "" if unknown
     last_check: float = -math.inf  # the start of its latest health check
     last_failed_check: float = -math.inf  # the start of the latest one that failed
     window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
@@ -49,10 +58,36 @@ class Node:
         with suppress(TypeError, ValueError):
             date = parsedate_to_datetime(response.getheader("Date", ""))
             self.clock_offset = date.timestamp() - time.monotonic()
-        self.unresponsive = False
+        self.unresponsive = self.unreachable = False
 
-    def record_failure(self, silent: bool) -> None:
+    def record_failure(self, silent: bool, slow: bool = False) -> None:
         self.avoid_until, self.unresponsive = time.monotonic() + FAILURE_PENALTY, silent
+        self.unreachable = silent and (self.unreachable or not slow)
+
+    def record_no_quorum(self, shard: str) -> None:
+        self.no_quorum_at = {**self.no_quorum_at, shard: time.monotonic()}  # other threads may be iterating
+
+    def lacks_quorum(self, shard: str) -> bool:
+        """Report whether the node recently had no quorum of a shard or, if shard is empty, of any shard."""
+        last = self.no_quorum_at.get(shard, -math.inf) if shard else self.last_without_quorum
+        return time.monotonic() - last < NO_QUORUM_PENALTY
+
+    @property
+    def last_without_quorum(self) -> float:
+        return max(self.no_quorum_at.values(), default=-math.inf)
+
+
+class Threads:
+    """What the threads of one process share."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.queue = threading.Semaphore(MAX_CALLS)
+        self.discovery: threading.Thread | None = None
+
+    @property
+    def discovering(self) -> bool:
+        return bool(self.discovery and self.discovery.is_alive())
 
 
 def parse_node_url(text: str, scheme: str) -> str:
@@ -68,57 +103,80 @@ class Nodes:
     def __init__(self, bases: Iterable[str], transport: Transport, discover: bool, zone: str, region: str) -> None:
         self.transport = transport
         self.uploads = UploadTimer()
-        self.queue = threading.Semaphore(MAX_CALLS)
+        self.streams = Streams()
+        self.threads = ProcessLocal(Threads)
         self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
         self.mixed_until = -math.inf  # until then, some member is assumed not to support idempotency keys
         self._all = [Node(base, configured=True, other_region=bool(region), other_zone=bool(zone)) for base in bases]
         self._discover, self._zone, self._region = discover, zone, region
         self._owners: dict[str, str] = {}
-        self._lock = threading.Lock()
+        self._regions = Regions()
         self._last_discovery = -math.inf
-        self._discovery_thread: threading.Thread | None = None
         self._config_error = ""
         self._cluster = ""  # the cluster id that the configured nodes last reported
 
-    def order(self, key: str = "") -> list[Node]:
-        """Return the nodes in order of preference: responsive, same region, a replica of the key, same zone, fast."""
+    def order(self, key: str = "", prefer_quorum: bool = False) -> list[Node]:
+        """Return the nodes for a call to try, after checking the configuration and starting a discovery if due."""
         if self._config_error:
             raise Invalid(self._config_error)
         self.discover_if_due()
+        return self.ranked(key, prefer_quorum)
+
+    def ranked(self, key: str, prefer_quorum: bool) -> list[Node]:
+        """Sort the nodes: responsive, with a quorum if preferred, same region, a replica of key, same zone, fast."""
         nodes, now, owner = self._all, time.monotonic(), self._owners.get(key)
         near = 2 * min(node.latency for node in nodes) + 0.001
         return sorted(nodes, key=lambda n: (
-            n.unresponsive, n.avoid_until > now, n.other_region, n.shard != owner, n.other_zone, n.latency > near,
-            n.rank,
+            n.unresponsive, prefer_quorum and n.lacks_quorum(owner or ""), n.avoid_until > now, n.other_region,
+            n.shard != owner, n.other_zone, n.latency > near, n.rank,
         ))
+
+    def shard_of(self, keys: Iterable[str]) -> str:
+        """Return the shard of keys, or "" if it is unknown or there are several."""
+        shards = {self._owners.get(key, "") for key in keys}
+        return shards.pop() if len(shards) == 1 else ""
+
+    def is_multi_region(self, keys: Iterable[str]) -> bool:
+        """Report whether one of keys is known to have replicas in several regions."""
+        return any(self._regions.spans_several(self._owners.get(key, "")) for key in keys)
+
+    def may_be_balancer(self, node: Node) -> bool:
+        return self._all == [node] and not node.direct
 
     def record_shard(self, key: str, shard: str) -> None:
         if len(self._owners) >= MAX_CACHED_KEYS:
             self._owners.clear()
         self._owners[key] = shard
 
-    def fetch_path(self, node: Node, path: str, timeout: float) -> bytes:
-        """GET a path from a node. A response with any status shows that it is alive, and reveals its
-        clock.
-        """
+    def _fetch(self, node: Node, path: str, timeout: float) -> dict[str, Any]:
+        """GET a JSON object from a node, or {} if the response is none. Any response shows that the node is alive."""
         wait_check = until(time.monotonic() + timeout)
         with self.transport.send(node.base, "GET", path, {}, None, timeout, wait_check) as response:
             node.record_contact(response)
-            return response.read()
+            text = response.read()
+        with suppress(ValueError):
+            if isinstance(fields := json.loads(text), dict):
+                return fields
+        return {}
 
     def fetch_status(self, node: Node, timeout: float) -> dict[str, Any]:
-        """Fetch a node's cluster status. A rejection, or a response from something else, has no status
-        fields.
-        """
-        status = None
-        text = self.fetch_path(node, "/sequitur/nodes", timeout)
-        with suppress(ValueError):
-            status = json.loads(text)
-        status = status if isinstance(status, dict) else {}
+        """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
+        status = self._fetch(node, "/sequitur/nodes", timeout)
+        if status.get("cluster"):
+            self._regions.record(status)
         if "address" in status or node.window is None:
+            node.direct = node.base.partition("://")[2] == status.get("address")
             node.old_release = "cluster" in status and not status.get("repeat-window-seconds")
             node.window = status.get("repeat-window-seconds", 0)
         return status
+
+    def is_ready(self, node: Node, timeout: float) -> bool:
+        """Report whether a node is ready, and has a quorum of its own shard."""
+        try:
+            fields = self._fetch(node, "/readyz", min(HEALTH_CHECK_TIME, timeout))
+        except NETWORK_ERRORS:
+            return False
+        return bool(fields) and not fields.keys() & {"error", "warning"}
 
     def monitor_health(self, node: Node, silent: float) -> None:
         """Raise OSError if a node has failed a health check while a request has waited for silent seconds.
@@ -130,23 +188,34 @@ class Nodes:
             return
         now = time.monotonic()
         if node.last_failed_check <= now - silent:
-            with self._lock:
+            with self.threads.get().lock:
                 if now <= node.last_check + HEALTH_CHECK_TIME:
                     return
                 node.last_check = now
             with suppress(*NETWORK_ERRORS):  # NotSent must not escape, because the waiting request was sent
-                self.fetch_path(node, "/healthz", HEALTH_CHECK_TIME)
+                self._fetch(node, "/healthz", HEALTH_CHECK_TIME)
                 return
             node.last_failed_check = now
         raise TimeoutError("the node stopped responding")
 
     def discover_if_due(self) -> None:
-        with self._lock:
-            failed = any(node.avoid_until > self._last_discovery for node in self._all)
+        threads = self.threads.get()
+        with threads.lock:
+            failed = any(max(n.avoid_until, n.last_without_quorum) > self._last_discovery for n in self._all)
             due = time.monotonic() - self._last_discovery > (DISCOVERY_RETRY_INTERVAL if failed else DISCOVERY_INTERVAL)
-            if due and not (self._discovery_thread and self._discovery_thread.is_alive()):
-                self._discovery_thread = threading.Thread(target=self._run_discovery, name="sequitur", daemon=True)
-                self._discovery_thread.start()
+            if due and not threads.discovering:
+                threads.discovery = threading.Thread(target=self._run_discovery, name="sequitur", daemon=True)
+                threads.discovery.start()
+
+    def await_discovery(self, timeout: float) -> None:
+        """Wait for the first discovery, and briefly for a later one if the previous one is long past."""
+        self.discover_if_due()
+        begin, threads = time.monotonic(), self.threads.get()
+        if self._last_discovery > -math.inf:
+            recent = begin - self._last_discovery < DISCOVERY_RETRY_INTERVAL + 2 * DISCOVERY_TIMEOUT
+            timeout = 0 if recent else min(timeout, REDISCOVERY_WAIT)
+        while threads.discovering and time.monotonic() < begin + timeout:
+            sleep(0.01)
 
     def _run_discovery(self) -> None:
         """Discover the members that are reachable at their own address, and measure their latency."""
@@ -186,7 +255,7 @@ class Nodes:
             try:
                 status = self.fetch_status(node, DISCOVERY_TIMEOUT)
             except NETWORK_ERRORS:
-                node.latency, node.unresponsive = math.inf, True
+                node.latency, node.unresponsive, node.unreachable = math.inf, True, True
                 return
             node.latency = time.monotonic() - begin
             if status.get("cluster"):

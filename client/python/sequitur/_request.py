@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 from typing import Any
 
+from ._consistency import Level
 from ._entry import Entry, entry_of, key_of
 from ._errors import BY_CODE, Error, Invalid, NotMet
 from ._json import decode
@@ -24,10 +26,19 @@ class Request:
     quorum: bool = False  # send quorum=true
     scope: str = ""  # if key is empty: a key or prefix that the request needs permission for
     long_poll: bool = False  # it waits for a lease, and writes nothing
+    as_get: Request | None = None  # it is a read, and this is its equivalent for release 0.5.0
+    other_keys: tuple[str, ...] = ()  # the keys of a transaction after the first
+    merges: bool = False  # it changes a counter or a set
+    consistency: Level = "default"
+    attempt_timeout: float = math.inf  # a write fails over after this time, even if its node seems healthy
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        return (self.key, *self.other_keys)
 
     @property
     def writes(self) -> bool:
-        return self.method != "GET" and not self.long_poll
+        return self.method != "GET" and not (self.long_poll or self.as_get)
 
 
 @dataclass
@@ -40,6 +51,18 @@ class Reply:
     tag: str = ""
     status: int = 0
     cause: BaseException | None = None
+    no_quorum: bool = False  # a read was served by a node without a quorum, so it may be far behind
+    covered: list[str] = field(default_factory=list)  # the tokens of the request
+
+    @property
+    def needs(self) -> str:
+        """What the node lacks to serve the request: "quorum", "release" or ""."""
+        return str(self.fields.get("needs", ""))
+
+    @property
+    def succeeded(self) -> bool:
+        """Whether the request was served, even if its key does not exist."""
+        return not self.code or self.code == "not-found" and "doesExist" in self.fields
 
     def entry(self, key: str) -> Entry | None:
         return entry_of(key, self.fields, self.tag) if self.fields.get("doesExist") else None
@@ -62,16 +85,16 @@ def read_reply(response: HTTPResponse, writes: bool) -> Reply:
     if isinstance(fields, dict) and status == 200 and "ticket" in fields:
         return Reply("", "", fields, tag, status)
     if isinstance(fields, dict) and "message" in fields:
-        code = fields.get("code")
+        code, no_quorum = fields.get("code"), response.getheader("Sequitur-Quorum") == "none"
         if status < 300 and "causal-metadata" in fields:
-            return Reply("", "", fields, tag, status)
+            return Reply("", "", fields, tag, status, no_quorum=no_quorum)
         if status >= 400 and isinstance(code, str) and "error" in fields:
-            return Reply(code, fields["error"], fields, tag, status)
+            return Reply(code, fields["error"], fields, tag, status, no_quorum=no_quorum)
     reason = f"the response with HTTP status {status} is not from a Sequitur node; check the address and any proxy"
     if status in (401, 403):
-        return Reply("denied", reason)
+        return Reply("denied", reason, status=status)
     if status in (408, 429):
         return Reply("unavailable", reason)
     if 300 <= status < 500:
-        return Reply("invalid", reason)
+        return Reply("invalid", reason, status=status)
     return Reply("unknown" if writes else "unavailable", reason)

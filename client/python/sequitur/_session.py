@@ -6,6 +6,7 @@ import re
 import threading
 from collections.abc import Collection
 
+from ._fork import ProcessLocal
 from ._token import CLUSTER_PREFIX_LEN, Token, prune
 
 _TOKEN = re.compile(r"[A-Za-z0-9_-]{%d,}" % (CLUSTER_PREFIX_LEN + 1))
@@ -20,14 +21,15 @@ class Session:
     """
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = ProcessLocal(threading.Lock)
         self._tokens: list[Token] = []
         self._displaced: dict[str, list[Token]] = {}
-        self._calls = 0  # in flight or queued
+        self._calls: ProcessLocal[set[object]] = ProcessLocal(set)  # in flight or queued
+        self._leases: list[threading.Event] = []  # the events that end them
         self.skips_queue = False  # its calls renew a lease, and do not count toward MAX_CALLS
 
     def tokens(self, cluster_prefix: str = "") -> list[Token]:
-        with self._lock:
+        with self._lock.get():
             return [token for token in self._tokens if token.text.startswith(cluster_prefix)]
 
     def texts(self, cluster_prefix: str = "") -> list[str]:
@@ -35,7 +37,7 @@ class Session:
 
     def displaced(self) -> dict[str, list[Token]]:
         """Return the latest tokens that were pruned in favor of imported ones, by cluster prefix."""
-        with self._lock:
+        with self._lock.get():
             return self._displaced
 
     def merge(self, seen: str) -> None:
@@ -53,7 +55,7 @@ class Session:
         self._update({token.text for token in tokens}, [], restore=True)
 
     def _update(self, gone: Collection[str], new: list[Token], restore: bool = False) -> None:
-        with self._lock:
+        with self._lock.get():
             displaced = [token for tokens in self._displaced.values() for token in tokens if token.text not in gone]
             distinct = {token.text: token for token in self._tokens if token.text not in gone}
             for token in displaced + new if restore else new:
@@ -66,13 +68,23 @@ class Session:
                 for prefix in {token.cluster_prefix for token in self._tokens if token.imported and token.components}
             }
 
-    def enter(self) -> None:
+    def enter(self, call: object) -> None:
         """Record the start of a call."""
-        with self._lock:
-            self._calls += 1
+        with self._lock.get():
+            self._calls.get().add(call)
 
-    def leave(self) -> bool:
+    def leave(self, call: object) -> bool:
         """Record the end of a call, and report whether no other one is in flight."""
-        with self._lock:
-            self._calls -= 1
-            return self._calls == 0
+        with self._lock.get():
+            calls = self._calls.get()
+            calls.discard(call)
+            return not calls
+
+    def add_lease(self, ended: threading.Event) -> None:
+        """Record that the session holds a lease until ended is set."""
+        with self._lock.get():
+            self._leases = [event for event in self._leases if not event.is_set()] + [ended]
+
+    @property
+    def holds_lease(self) -> bool:
+        return not all(ended.is_set() for ended in self._leases)

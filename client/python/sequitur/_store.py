@@ -3,33 +3,31 @@
 from __future__ import annotations
 
 import copy
+import itertools
 import math
 import re
 import ssl
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 from ._call import Call
-from ._change import (
-    NO_TAG, Change, Result, fields_of, as_list, needs_quorum, positive, result_of, seconds, tag_for,
-)
-from ._entry import PREFER_TAGS, Entry, Page, key_of, page_of
-from ._errors import Invalid, NotMet, Unavailable
-from ._escape import escape, path_of
+from ._change import Change, Result, as_list, fields_of, positive, results_of, seconds, tag_for, transaction
+from ._consistency import Consistency, Level, checked
+from ._entry import Entry, Page, key_of, page_of
+from ._errors import Invalid, Unavailable
+from ._escape import LIST_PATH, escape, path_of
 from ._http import Transport
 from ._json import encode
 from ._lease import Lease
 from ._lease_queue import LeaseWaiter
+from ._listing import list_pages, read_request
 from ._nodes import Nodes, parse_node_url
 from ._request import Reply, Request
 from ._session import Session
-from ._transact import Decide, transact
+from ._transact import Decide, transact, update
 from ._watch import Watch
 
-LIST_PATH = "/key-value-store-keys"
-
-DELETE: Final = object()
-"""Return this from the function passed to Store.update to delete the key."""
+MAX_CHANGES = 128  # in a transaction
 
 Replicas = Literal["local", "majority", "all"]
 
@@ -45,18 +43,32 @@ class Store:
     zone and region are the client's location, named as in the nodes' settings. The client prefers the
     nodes in its region, among those the replicas of a key, and among those the ones in its zone.
 
-    Each write carries a random idempotency key, and is retried until its outcome is known. Pass a
+    consistency applies to every call that does not pass its own:
+
+      "strong"     Writes are committed by a quorum, and reads are linearizable. Without a quorum, calls fail.
+      "default"    Writes are committed while any reachable node has a quorum. Otherwise those that need none
+                   proceed as plain writes, and on_fallback is called with the key before they return. Reads
+                   are causal, from a node with a quorum if there is one, and strong while the session holds a
+                   lease. In a shard that spans regions, an unconditional put or delete is always plain.
+      "available"  Writes are plain wherever possible. Reads are causal, from the nearest replica.
+
+    A plain write can overwrite a concurrent write that it did not see, or be overwritten by it.
+
+    Each write carries a generated idempotency key, and is retried until its outcome is known. Pass a
     string as id to set your own key, so that a later call with the same id receives the original
     response. With id=False, a write that may have been applied is never retried.
 
     A write with quorum=True must be committed by a quorum, even if it could otherwise proceed without
     one. If there is none until the timeout, it raises Unavailable, and nothing is written. Nodes of
     release 0.4.0 reject such a write as Invalid.
+
+    A client may be used in a forked process. Its leases stay with the parent, and its watches start over.
     """
 
     def __init__(
         self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
         timeout: float = 30.0, discover: bool = True, zone: str = "", region: str = "",
+        consistency: Consistency = "default", on_fallback: Callable[[str], object] | None = None,
     ) -> None:
         given = [nodes] if isinstance(nodes, str) else nodes
         bases = [parse_node_url(text, "https" if tls else "http") for text in given]
@@ -66,6 +78,8 @@ class Store:
         self._nodes = Nodes(bases, transport, discover, zone, region)
         self._session = Session()
         self._timeout = positive("timeout", timeout)
+        self._consistency: Level = checked(consistency)
+        self._on_fallback = on_fallback
 
     def close(self) -> None:
         """Close the idle connections, which all sessions of this client share."""
@@ -93,77 +107,98 @@ class Store:
         """Add the state of another session, so that this one observes everything the other has seen."""
         self._session.merge(seen)
 
-    def get(self, key: str, default: Any = None) -> Any:
+    def get(self, key: str, default: Any = None, *, consistency: Consistency | None = None) -> Any:
         """Return the value of a key, or default if the key does not exist."""
-        entry = self.get_entry(key)
+        entry = self._with(consistency).get_entry(key)
         return entry.value if entry else default
 
-    def get_entry(self, key: str) -> Entry | None:
+    def get_entry(self, key: str, *, consistency: Consistency | None = None) -> Entry | None:
         """Return the value of a key with its ETag and expiry time, or None if the key does not exist."""
-        return self._call(Request("GET", path_of(key), key)).entry(key)
+        return self._with(consistency)._call(Request("GET", path_of(key), key)).entry(key)
 
-    def read(self, keys: Iterable[str]) -> dict[str, Entry]:
-        """Read several keys from one consistent snapshot. Missing keys are omitted."""
-        wanted = dict.fromkeys(as_list("keys", keys) or [])
-        if "" in wanted:
-            raise Invalid("the keys must not include an empty key")
-        query = "&".join("key=" + escape(key) for key in wanted)
-        pages = self._pages(query, next(iter(wanted))) if wanted else ()
-        return {entry.key: entry for page in pages for entry in page_of(page).entries}
+    def read(self, keys: Iterable[str], *, consistency: Consistency | None = None) -> dict[str, Entry]:
+        """Read up to 10,000 keys from one consistent snapshot. Missing keys are omitted."""
+        store, wanted = self._with(consistency), list(dict.fromkeys(as_list("keys", keys) or []))
+        entries = page_of(store._call(read_request(wanted)).fields).entries if wanted else []
+        return {entry.key: entry for entry in entries}
 
     def put(
-        self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
+        self, key: str, value: Any, *, ttl: float | None = None, keep_ttl: bool = False, if_absent: bool = False,
         if_match: str | None = None, replicas: Replicas | None = None, id: str | bool = True,
-        quorum: bool = False,
+        quorum: bool = False, consistency: Consistency | None = None,
     ) -> str:
         """Write a value and return its ETag, which is empty if a proxy drops the header.
 
-        The key expires after ttl seconds, rounded up. if_absent requires that the key does not exist,
-        and if_match that its value has the given ETag; otherwise NotMet is raised. replicas sets how
-        many replicas must have the write on disk before the call returns.
+        The key expires after ttl seconds, rounded up. With keep_ttl, which needs a quorum, a key that has an
+        expiry time keeps it. if_absent requires that the key does not exist, and if_match that its value has
+        the given ETag; otherwise NotMet is raised. replicas sets how many replicas must have the write on
+        disk before the call returns.
         """
+        store = self._with(consistency)
+        if keep_ttl:  # release 0.5.0 would ignore the option in a PUT, but rejects it in a transaction
+            change = Change(key, value, ttl, if_absent=if_absent, if_match=if_match, keep_ttl=True)
+            return store.write([change], replicas=replicas, id=id, quorum=quorum)[0].tag
         fields = {"value": value}
         if ttl is not None:
             fields["ttl"] = seconds(ttl)
         request = _write("PUT", key, if_absent, if_match, replicas, id, quorum)
         request.body = encode(key, fields)
-        return self._call(request).tag
+        return store._call(request).tag
 
     def delete(
         self, key: str, *, if_match: str | None = None, replicas: Replicas | None = None,
-        id: str | bool = True, quorum: bool = False,
+        id: str | bool = True, quorum: bool = False, consistency: Consistency | None = None,
     ) -> bool:
         """Delete a key and return whether it existed. The options are the same as for put."""
-        return not self._call(_write("DELETE", key, False, if_match, replicas, id, quorum)).code
+        return not self._with(consistency)._call(_write("DELETE", key, False, if_match, replicas, id, quorum)).code
+
+    def delete_prefix(self, prefix: str, *, consistency: Consistency | None = None) -> int:
+        """Delete the keys that start with prefix, which must not be empty, and return their number.
+
+        This is not atomic: an error can leave some of the keys, and a key that is written meanwhile may remain.
+        """
+        if not prefix:
+            raise Invalid("the prefix must not be empty")
+        store, count = self._with(consistency), 0
+        keys = store.keys(prefix)
+        while batch := [Change(key, delete=True) for key in itertools.islice(keys, MAX_CHANGES)]:
+            count += sum(result.existed for result in store.write(batch))
+        return count
+
+    def touch(
+        self, key: str, ttl: float, *, if_match: str | None = None, replicas: Replicas | None = None,
+        id: str | bool = True, consistency: Consistency | None = None,
+    ) -> bool:
+        """Make a key expire ttl seconds from now, and return whether it existed. This needs a quorum.
+
+        The key keeps its value, and a missing key stays missing. The options are the same as for put.
+        """
+        change = Change(key, touch=True, ttl=ttl, if_match=if_match)
+        return self._with(consistency).write([change], replicas=replicas, id=id)[0].existed
 
     def write(
         self, changes: Iterable[Change], *, replicas: Replicas | None = None, id: str | bool = True,
-        quorum: bool = False,
+        quorum: bool = False, consistency: Consistency | None = None,
     ) -> list[Result]:
         """Apply the changes as one atomic transaction, and return their results.
 
         If a condition fails, nothing is written, and the key of the NotMet error identifies the change.
         """
-        changes = list(changes)
-        if not changes:
-            raise Invalid("a write must have at least one change")
-        key, fields = changes[0].key, [fields_of(change) for change in changes]
-        body = encode(key, {"changes": fields})
-        request = Request("POST", LIST_PATH, key, body, {}, replicas, _id(id), needs_quorum(fields), quorum)
-        response = self._call(request).fields
-        return [result_of(result, response.get("committed")) for result in response["results"]]
+        return results_of(self._with(consistency)._call(transaction(changes, replicas, _id(id), quorum)))
 
-    def transact(self, keys: Iterable[str], decide: Decide) -> list[Result]:
+    def transact(self, keys: Iterable[str], decide: Decide, *, consistency: Consistency | None = None) -> list[Result]:
         """Read keys from one snapshot, and write the changes that decide returns if none of the keys has changed.
 
         decide receives the entries that exist, and is called again after a conflict. If it raises an
-        exception, nothing is written. A failed bound, or a failed condition on another key, raises NotMet.
+        exception, nothing is written; by default it is first called again if a strong read finds newer
+        entries. A failed bound, or a failed condition on another key, raises NotMet.
         """
-        return transact(self, as_list("keys", keys) or [], decide)
+        return transact(self._with(consistency), as_list("keys", keys) or [], decide)
 
     def add(
         self, key: str, amount: int, *, min: int | None = None, max: int | None = None, ttl: float | None = None,
         refresh: bool = False, replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
+        consistency: Consistency | None = None,
     ) -> int:
         """Add to a counter and return the new value. Raise NotMet if it would be below min or above max.
 
@@ -171,93 +206,95 @@ class Store:
         refresh. Every change of a counter that expires needs a quorum.
         """
         change = Change(key, add=amount, min=min, max=max, ttl=ttl, refresh=refresh)
-        return int(self.write([change], replicas=replicas, id=id, quorum=quorum)[0].value)
+        return int(self._with(consistency).write([change], replicas=replicas, id=id, quorum=quorum)[0].value)
 
     def insert(
         self, key: str, element: Any, *, ttl: float | None = None, refresh: bool = False,
         replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
+        consistency: Consistency | None = None,
     ) -> None:
         """Add an element to a set. Elements are compared by JSON value. ttl and refresh work as for add."""
-        self.write([Change(key, insert=[element], ttl=ttl, refresh=refresh)], replicas=replicas, id=id, quorum=quorum)
+        change = Change(key, insert=[element], ttl=ttl, refresh=refresh)
+        self._with(consistency).write([change], replicas=replicas, id=id, quorum=quorum)
 
     def remove(
         self, key: str, element: Any, *, ttl: float | None = None, refresh: bool = False,
         replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
+        consistency: Consistency | None = None,
     ) -> bool | None:
         """Remove an element from a set, and return whether it was there, or None if the node runs release 0.4.0."""
         change = Change(key, remove=[element], ttl=ttl, refresh=refresh)
-        removed = self.write([change], replicas=replicas, id=id, quorum=quorum)[0].removed
+        removed = self._with(consistency).write([change], replicas=replicas, id=id, quorum=quorum)[0].removed
         return None if removed is None else removed > 0
 
-    def try_acquire(self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = ()) -> Lease:
+    def try_acquire(
+        self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = (),
+        consistency: Consistency | None = None,
+    ) -> Lease:
         """Acquire a lease, which a thread renews until it ends. Raise NotMet if it is already held.
 
         changes are applied in the same transaction, so the lease is acquired only if their conditions hold.
-        Once they are committed, the lease is returned even if it has already ended.
+        Once they are committed, the lease is returned even if it has already ended. If the call fails but may
+        have acquired the lease, a thread releases it.
         """
-        return Lease(self, key, holder, seconds(ttl), changes)
+        return Lease(self._with(consistency), key, holder, seconds(ttl), changes)
 
     def acquire(
         self, key: str, holder: Any, *, ttl: float, wait: float = math.inf, changes: Iterable[Change] = (),
+        consistency: Consistency | None = None,
     ) -> Lease:
         """Like try_acquire, but wait for up to wait seconds while the lease is held or the cluster is unavailable.
 
         Waiters get the lease in order of arrival.
         """
-        ttl, changes = seconds(ttl), list(changes)
+        store, ttl, changes = self._with(consistency), seconds(ttl), list(changes)
         encode(key, [holder, *map(fields_of, changes)])  # report bad arguments before the wait
         waiter = LeaseWaiter(self._nodes, key, self._timeout, wait)
-        # If an attempt with an unknown outcome has acquired only the lease, it simply expires.
-        return waiter.acquire(lambda: self.try_acquire(key, holder, ttl=ttl, changes=changes), repeatable=not changes)
+        # An attempt with an unknown outcome may be repeated if it has acquired only the lease, which is released.
+        return waiter.acquire(lambda: store.try_acquire(key, holder, ttl=ttl, changes=changes), repeatable=not changes)
 
     def update(
-        self, key: str, change: Callable[[Any], Any], *, default: Any = None,
-        ttl: float | None = None,
+        self, key: str, change: Callable[[Any], Any], *, default: Any = None, ttl: float | None = None,
+        keep_ttl: bool = False, consistency: Consistency | None = None,
     ) -> Any:
         """Atomically replace a value with the result of change, and return the new value.
 
         change receives the current value, or default if the key does not exist. It may return DELETE.
-        It is called again if another client writes the key first. Without ttl the new value does not
-        expire, except that an unchanged value keeps its expiry time.
+        It is called again if another client writes the key first. Its exceptions are treated as in
+        transact. ttl and keep_ttl work as for put, but without ttl an unchanged value keeps its expiry time.
         """
-        entry = self.get_entry(key)
-        while True:
-            if entry and not entry.tag:
-                raise Invalid("the response has no ETag header; check that no proxy drops it", key)
-            old = encode(key, entry.value) if entry and entry.expires and ttl is None else None
-            value = change(entry.value if entry else copy.deepcopy(default))
-            # A condition that never holds writes nothing, and the response contains the committed value.
-            keep = not entry if value is DELETE else encode(key, value) == old
-            tag = entry.tag if entry else None
-            try:
-                if keep:
-                    self.delete(key, if_match=NO_TAG)
-                elif value is DELETE:
-                    self.delete(key, if_match=tag)
-                else:
-                    self.put(key, value, ttl=ttl, if_absent=not entry, if_match=tag)
-                return value
-            except NotMet as error:
-                entry = error.current
-                if keep and tag == (entry.tag if entry else None):
-                    return value
+        return update(self._with(consistency), key, change, default, ttl, keep_ttl)
 
-    def keys(self, prefix: str = "") -> Iterator[str]:
-        """Yield the keys that start with prefix, in byte order. Each page is read at a different time."""
-        for keys in self._key_pages(prefix):
+    def keys(
+        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
+        consistency: Consistency | None = None,
+    ) -> Iterator[str]:
+        """Yield up to limit keys that start with prefix and precede end, in byte order or its reverse.
+
+        Each page is read at a different time. A strong page includes everything committed before it began.
+        """
+        for keys in self._with(consistency)._key_pages(prefix, end, limit, reverse):
             yield from keys
 
-    def entries(self, prefix: str = "") -> Iterator[Entry]:
+    def entries(
+        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
+        consistency: Consistency | None = None,
+    ) -> Iterator[Entry]:
         """Like keys, but yield entries, which include the values."""
-        return (entry for page in self.pages(prefix) for entry in page.entries)
+        pages = self.pages(prefix, end=end, limit=limit, reverse=reverse, consistency=consistency)
+        return (entry for page in pages for entry in page.entries)
 
-    def pages(self, prefix: str = "") -> Iterator[Page]:
+    def pages(
+        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
+        consistency: Consistency | None = None,
+    ) -> Iterator[Page]:
         """Like entries, but yield whole pages. Each is causally consistent unless it is torn."""
-        return map(page_of, self._pages(f"prefix={escape(prefix)}&values=true", prefix))
+        call = self._with(consistency)._call
+        return map(page_of, list_pages(call, prefix, values=True, end=end, limit=limit, reverse=reverse))
 
-    def snapshot(self, prefix: str = "") -> list[Entry]:
+    def snapshot(self, prefix: str = "", *, consistency: Consistency | None = None) -> list[Entry]:
         """Return the entries whose key starts with prefix, in byte order, from one consistent snapshot."""
-        first = next(self._pages(f"prefix={escape(prefix)}&values=true", prefix))
+        first = next(list_pages(self._with(consistency)._call, prefix, values=True))
         if not (first.get("next") or first.get("torn")):
             return page_of(first).entries
         with self._watch(prefix, self._timeout) as watch:  # its first step is a snapshot of any size
@@ -273,18 +310,30 @@ class Store:
     def _watch(self, prefix: str, timeout: float) -> Watch:
         return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", prefix, timeout)
 
-    def _key_pages(self, prefix: str) -> Iterator[Iterator[str]]:
-        return (map(key_of, page["keys"]) for page in self._pages(f"prefix={escape(prefix)}", prefix))
+    def _key_pages(self, prefix: str, end: str | None, limit: int | None, reverse: bool) -> Iterator[Iterator[str]]:
+        pages = list_pages(self._call, prefix, values=False, end=end, limit=limit, reverse=reverse)
+        return (map(key_of, page["keys"]) for page in pages)
 
-    def _pages(self, query: str, scope: str) -> Iterator[dict[str, Any]]:
-        path = f"{LIST_PATH}?{query}"
-        while path:
-            page = self._call(Request("GET", path, headers=PREFER_TAGS, scope=scope)).fields
-            yield page
-            path = page.get("next", "")
+    def _with(self, consistency: Consistency | None) -> Store:
+        """Return a client with the same session and the given setting."""
+        return self if consistency is None else self._at(checked(consistency))
+
+    def _confirmer(self) -> Store | None:
+        """Return a client that confirms a causal read with a strong one, or None if the setting needs none."""
+        return self._at("current") if self._consistency == "default" else None
+
+    def _at(self, level: Level) -> Store:
+        other = copy.copy(self)
+        other._consistency = level
+        return other
+
+    def _prepare(self, request: Request) -> Call:
+        under_lease = self._consistency == "default" and not request.writes and self._session.holds_lease
+        request.consistency = "current" if under_lease else self._consistency
+        return Call(self._nodes, self._session, request, self._timeout, self._on_fallback)
 
     def _call(self, request: Request) -> Reply:
-        return Call(self._nodes, self._session, request, self._timeout).run()
+        return self._prepare(request).run()
 
 
 def _write(

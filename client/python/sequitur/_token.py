@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 from collections import Counter
 from dataclasses import dataclass
-from functools import cached_property
 from itertools import accumulate
 
 CLUSTER_PREFIX_LEN = 12
@@ -19,15 +18,18 @@ EPOCH, CLOCK = -1, -2  # the components that are not replica ids
 class Token:
     text: str
     imported: bool  # it did not come from a node, so it may be corrupt
+    _components: dict[tuple[str, int], int] | None = None  # cached_property has a lock, which a fork can leave held
 
     @property
     def cluster_prefix(self) -> str:
         return self.text[:CLUSTER_PREFIX_LEN]
 
-    @cached_property
+    @property
     def components(self) -> dict[tuple[str, int], int]:
         """The numbers in the token, by cluster and id. Nodes merge tokens by taking each maximum."""
-        return {(self.cluster_prefix, id): value for id, value in _decode(self.text).items()}
+        if self._components is None:
+            self._components = {(self.cluster_prefix, id): value for id, value in _decode(self.text).items()}
+        return self._components
 
 
 def _decode(text: str) -> dict[int, int]:

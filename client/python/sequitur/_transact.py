@@ -2,39 +2,68 @@
 
 from __future__ import annotations
 
+import copy
 import random
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import Protocol
+from typing import TYPE_CHECKING, Any, Final
 
 from ._call import MIN_BACKOFF
 from ._cancel import sleep
 from ._change import NO_TAG, UNSET, Change, Result
 from ._entry import Entry
 from ._errors import Invalid, NotMet
+from ._json import encode
+
+if TYPE_CHECKING:
+    from ._store import Store
+
+DELETE: Final = object()
+"""Return this from the function passed to Store.update to delete the key."""
 
 Decide = Callable[[dict[str, Entry]], Iterable[Change]]
 
 
-class TransactStore(Protocol):
-    """The part of Store that a transaction uses."""
+def update(
+    store: Store, key: str, change: Callable[[Any], Any], default: Any, ttl: float | None, keep_ttl: bool,
+) -> Any:
+    """Implement Store.update."""
+    entry, confirmer = store.get_entry(key), store._confirmer()
+    while True:
+        if entry and not entry.tag:
+            raise Invalid("the response has no ETag header; check that no proxy drops it", key)
+        tag = entry.tag if entry else None
+        old = encode(key, entry.value) if entry and entry.expires and ttl is None else None
+        try:
+            value = change(entry.value if entry else copy.deepcopy(default))
+        except Exception:
+            if not confirmer:
+                raise
+            entry, confirmer = confirmer.get_entry(key), None
+            if tag == (entry.tag if entry else None):
+                raise
+            continue
+        # A condition that never holds writes nothing, and the response contains the committed value.
+        keep = not entry if value is DELETE else encode(key, value) == old
+        try:
+            if keep:
+                store.delete(key, if_match=NO_TAG)
+            elif value is DELETE:
+                store.delete(key, if_match=tag)
+            else:
+                store.put(key, value, ttl=ttl, keep_ttl=keep_ttl, if_absent=not entry, if_match=tag)
+            return value
+        except NotMet as error:
+            entry, confirmer = error.current, None
+            if keep and tag == (entry.tag if entry else None):
+                return value
 
-    def get_entry(self, key: str) -> Entry | None:
-        ...
 
-    def read(self, keys: Iterable[str]) -> dict[str, Entry]:
-        ...
-
-    def write(self, changes: Iterable[Change]) -> list[Result]:
-        ...
-
-
-def transact(store: TransactStore, keys: list[str], decide: Decide) -> list[Result]:
+def transact(store: Store, keys: list[str], decide: Decide) -> list[Result]:
+    """Implement Store.transact."""
     pause = 0.001
     while True:
-        read = store.read(keys)
-        tags = {key: _tag_of(store, read[key]) if key in read else None for key in keys}
-        changes = list(decide(read))
+        tags, changes = _decide(store, keys, decide)
         changed = {change.key for change in changes}
         checks = [Change(key) for key in tags if key not in changed]
         try:
@@ -51,7 +80,26 @@ def transact(store: TransactStore, keys: list[str], decide: Decide) -> list[Resu
         pause = min(2 * pause, MIN_BACKOFF)
 
 
-def _tag_of(store: TransactStore, entry: Entry) -> str:
+def _decide(store: Store, keys: list[str], decide: Decide) -> tuple[dict[str, str | None], list[Change]]:
+    """Return the tags of keys, and the changes for that state. Raise decide's exception only for a current state."""
+    read, tags = _read(store, keys)
+    try:
+        return tags, list(decide(read))
+    except Exception:
+        if not (confirmer := store._confirmer()):
+            raise
+        read, current_tags = _read(confirmer, keys)
+        if current_tags == tags:
+            raise
+    return current_tags, list(decide(read))
+
+
+def _read(store: Store, keys: list[str]) -> tuple[dict[str, Entry], dict[str, str | None]]:
+    read = store.read(keys)
+    return read, {key: _tag_of(store, read[key]) if key in read else None for key in keys}
+
+
+def _tag_of(store: Store, entry: Entry) -> str:
     """Return the tag of an entry. Release 0.4.0 sends it only for a read of a single key."""
     if entry.tag:
         return entry.tag

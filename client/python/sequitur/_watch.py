@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import ssl
-import threading
 import time
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field
@@ -14,7 +13,8 @@ from ._call import MIN_BACKOFF, MAX_BACKOFF
 from ._cancel import raise_if_canceled
 from ._compact import COMPACT_TIMEOUT, MAX_HEADER, TOKEN_HEADER, compact, fold, merger
 from ._entry import PREFER_TAGS, Entry, entry_of, key_of
-from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT
+from ._fork import ProcessLocal
+from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT, TICK
 from ._json import decode
 from ._nodes import Node, Nodes
 from ._request import Reply, read_reply
@@ -37,15 +37,18 @@ class Step:
 
 
 class Watch:
-    """An iterator of steps, and a context manager. It resumes at another node if its node fails."""
+    """An iterator of steps, and a context manager. It resumes at another node if its node fails.
+
+    In a forked process it starts over on its own connection, with a step that has all keys.
+    """
 
     def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str, timeout: float = math.inf) -> None:
         self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
-        self._closed = threading.Event()
+        self._closed = False
         self._deadline = time.monotonic() + timeout
         self._last_event_id = ""  # the event id of the last complete step
         self._as_of = -math.inf
-        self._steps = self._run()
+        self._steps = ProcessLocal(self._run)
 
     @property
     def age(self) -> float:
@@ -54,13 +57,13 @@ class Watch:
 
     def close(self) -> None:
         """End the iteration. Thread-safe."""
-        self._closed.set()
+        self._closed = True
 
     def __iter__(self) -> Watch:
         return self
 
     def __next__(self) -> Step:
-        return next(self._steps)
+        return next(self._steps.get())
 
     def __enter__(self) -> Watch:
         return self
@@ -68,16 +71,16 @@ class Watch:
     def __exit__(self, *_: object) -> None:
         self.close()
         try:
-            self._steps.close()
+            self._steps.get().close()
         except ValueError:  # another thread is iterating, and will close the connection itself
             pass
 
     def _has_ended(self) -> bool:
         raise_if_canceled()
-        return self._closed.is_set() or time.monotonic() > self._deadline
+        return self._closed or time.monotonic() > self._deadline
 
     def _run(self) -> Generator[Step, None, None]:
-        backoff = MIN_BACKOFF
+        backoff, self._last_event_id = MIN_BACKOFF, ""
         while True:
             untrusted = True
             for node in self._nodes.order():
@@ -96,7 +99,9 @@ class Watch:
                     break
             if untrusted:
                 raise end.error("", node.base)
-            self._closed.wait(backoff)
+            resume = time.monotonic() + backoff
+            while time.monotonic() < resume and not self._has_ended():
+                time.sleep(TICK)
             backoff = min(2 * backoff, MAX_BACKOFF)
 
     def _listen(self, node: Node) -> Generator[Step, None, Reply]:

@@ -1,4 +1,4 @@
-"""Middleware that carries a session between HTTP services, in the header X-Causal-Metadata."""
+"""Middleware that carries a session between HTTP services in the header X-Causal-Metadata, or in cookies."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from urllib.request import BaseHandler, Request
 
 from ._async import AsyncStore
 from ._compact import TOKEN_HEADER
+from ._cookies import replace_tokens, request_tokens
 from ._store import Store
 
 __all__ = ["SESSION", "SessionHandler", "asgi", "wsgi"]
@@ -21,42 +22,65 @@ _Message = MutableMapping[str, Any]
 _ASGIApp = Callable[[_Message, Any, Any], Awaitable[None]]
 
 
-def wsgi(app: _WSGIApp, store: Store) -> _WSGIApp:
+def wsgi(app: _WSGIApp, store: Store, *, cookies: bool = False) -> _WSGIApp:
     """Give each request a session that continues the caller's, as environ[SESSION].
 
-    The response returns the session to the caller, with all reads and writes before start_response.
+    The response returns the session to the caller, with all reads and writes before start_response. With
+    cookies=True it is also kept in cookies, so that a browser needs no further support.
     """
     def handle(environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
-        session = environ[SESSION] = store.session(environ.get("HTTP_X_CAUSAL_METADATA", ""))
+        def header(name: str) -> str:
+            return str(environ.get("HTTP_" + name.upper().replace("-", "_"), ""))
+
+        exchange = _Exchange(store, header, environ.get("wsgi.url_scheme", ""), cookies)
+        environ[SESSION] = exchange.session
 
         def start(status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Any:
-            return start_response(status, [*headers, *_response_headers(session)], exc_info)
+            return start_response(status, [*headers, *exchange.response_headers()], exc_info)
 
         return app(environ, start)
 
     return handle
 
 
-def asgi(app: _ASGIApp, store: Store | AsyncStore) -> _ASGIApp:
+def asgi(app: _ASGIApp, store: Store | AsyncStore, *, cookies: bool = False) -> _ASGIApp:
     """Like wsgi, for an ASGI application. The session is scope[SESSION]."""
     async def handle(scope: _Message, receive: Any, send: Callable[[_Message], Awaitable[None]]) -> None:
-        seen = [value for name, value in scope.get("headers", ()) if name.lower() == TOKEN_HEADER.lower().encode()]
-        session = store.session(b",".join(seen).decode("latin-1"))
+        def header(name: str) -> str:
+            values = [value for key, value in scope.get("headers", ()) if key.lower() == name.lower().encode()]
+            return b",".join(values).decode("latin-1")
+
+        exchange = _Exchange(store, header, scope.get("scheme", ""), cookies)
 
         async def send_with_session(message: _Message) -> None:
             if message["type"] == "http.response.start":
-                added = [(name.lower().encode(), value.encode()) for name, value in _response_headers(session)]
+                added = [(name.lower().encode(), value.encode()) for name, value in exchange.response_headers()]
                 message = {**message, "headers": [*message.get("headers", ()), *added]}
             await send(message)
 
-        await app({**scope, SESSION: session}, receive, send_with_session)
+        await app({**scope, SESSION: exchange.session}, receive, send_with_session)
 
     return handle
 
 
-def _response_headers(session: Store | AsyncStore) -> list[tuple[str, str]]:
-    vary = ("Vary", TOKEN_HEADER)  # a cached response is valid only for this session state
-    return [vary, (TOKEN_HEADER, session.seen)] if session.seen else [vary]
+class _Exchange:
+    """The session of one request. header returns the values of a request header, joined by commas."""
+
+    def __init__(self, store: Store | AsyncStore, header: Callable[[str], str], scheme: str, cookies: bool) -> None:
+        self._cookies = cookies
+        self._sent = request_tokens(header("Cookie")) if cookies else []
+        self._secure = (header("X-Forwarded-Proto").partition(",")[0] or scheme).strip().lower() == "https"
+        self.session = store.session(",".join([header(TOKEN_HEADER), *self._sent]))
+
+    def response_headers(self) -> list[tuple[str, str]]:
+        seen = self.session.seen
+        headers = [("Vary", TOKEN_HEADER)]  # a cached response is valid only for this session state
+        if seen:
+            headers.append((TOKEN_HEADER, seen))
+        if self._cookies:
+            cookies = replace_tokens(seen.split(",") if seen else [], self._sent, self._secure)
+            headers += [("Vary", "Cookie"), *(("Set-Cookie", cookie) for cookie in cookies)]
+        return headers
 
 
 class SessionHandler(BaseHandler):

@@ -59,7 +59,7 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(await events.get(), "arrived")
             await self.cancel(task)
             self.assertEqual(await events.get(), "closed")
-            await asyncio.to_thread(store._pool.shutdown)  # returns only if the call has ended
+            await asyncio.to_thread(store._pool.get().shutdown)  # returns only if the call has ended
 
     async def test_cancel_reaches_callback(self) -> None:
         called = asyncio.Event()

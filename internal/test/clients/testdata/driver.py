@@ -25,6 +25,11 @@ Object = dict[str, Any]
 stores: dict[str, sequitur.Store] = {}
 watches: dict[str, sequitur.Watch] = {}
 leases: dict[str, sequitur.Lease] = {}
+fallbacks: list[str] = []
+
+
+class Refused(Exception):
+    """The error of a callback."""
 
 
 def shown(entry: sequitur.Entry | None) -> Object | None:
@@ -45,7 +50,7 @@ def changes_of(changes: list[Object]) -> list[sequitur.Change]:
 def open_store(name: str, nodes: list[str], config: Object) -> None:
     if "authority" in config:
         config["tls"] = ssl.create_default_context(cafile=config.pop("authority"))
-    stores[name] = sequitur.Store(nodes, **config)
+    stores[name] = sequitur.Store(nodes, on_fallback=fallbacks.append, **config)
 
 
 def together(name: str, *commands: list[Any]) -> list[Any]:
@@ -61,7 +66,8 @@ def burst(name: str, *commands: list[Any]) -> None:
         begun.wait()
         return turns.acquire(timeout=timeout)
 
-    with mock.patch.object(stores[name]._nodes, "queue", mock.Mock(acquire=acquire, release=turns.release)):
+    threads = stores[name]._nodes.threads.get()
+    with mock.patch.object(threads, "queue", mock.Mock(acquire=acquire, release=turns.release)):
         together(name, *commands)
 
 
@@ -119,6 +125,33 @@ def write_sum(name: str, key: str, keys: list[str], more: list[Object] = []) -> 
     ]))
 
 
+def take_fallbacks(_name: str) -> list[str]:
+    keys, fallbacks[:] = fallbacks[:], []
+    return keys
+
+
+def existing(value: Any) -> Any:
+    if value is None:
+        raise Refused
+    return value
+
+
+def increment_existing(name: str, key: str, options: Object = {}) -> Any:
+    return stores[name].update(key, lambda old: existing(old) + 1, **snake(options))
+
+
+def publish(name: str, source: str, target: str, options: Object = {}) -> str:
+    stores[name].transact([source], lambda read: [
+        sequitur.Change(target, existing(read.get(source)).value), sequitur.Change(source, delete=True),
+    ], **options)
+    return "published"
+
+
+def expiry(name: str, key: str) -> float:
+    entry = stores[name].get_entry(key)
+    return int(entry.expires.timestamp()) if entry and entry.expires else 0
+
+
 def call_service(name: str, url: str) -> Any:
     with build_opener(ProxyHandler({}), SessionHandler(stores[name])).open(url) as response:
         return response.read().decode()
@@ -136,13 +169,19 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "reached": lambda n: len(stores[n]._nodes._all),
     "seen": lambda n: stores[n].seen,
     "merge": lambda n, seen: stores[n].merge(seen),
-    "get": lambda n, key: stores[n].get(key, "absent"),
+    "get": lambda n, key, options={}: stores[n].get(key, "absent", **options),
     "entry": lambda n, key: shown(stores[n].get_entry(key)),
     "tag": tag,
     "put": lambda n, key, value, options={}: bool(stores[n].put(key, value, **snake(options))),
     "put NaN": lambda n, key: stores[n].put(key, [float("nan")]),
     "delete": lambda n, key, options={}: stores[n].delete(key, **snake(options)),
-    "update": lambda n, key, more: stores[n].update(key, lambda old: old + more, default=0),
+    "delete prefix": lambda n, prefix, options={}: stores[n].delete_prefix(prefix, **options),
+    "touch": lambda n, key, ttl, options={}: stores[n].touch(key, ttl, **snake(options)),
+    "expiry": expiry,
+    "fallbacks": take_fallbacks,
+    "increment existing": increment_existing,
+    "publish": publish,
+    "update": lambda n, key, more, options={}: stores[n].update(key, lambda v: v + more, default=0, **snake(options)),
     "update away": lambda n, key: stores[n].update(key, lambda _: sequitur.DELETE) is sequitur.DELETE,
     "add": lambda n, key, amount, options={}: stores[n].add(key, amount, **options),
     "insert": lambda n, key, element, options={}: stores[n].insert(key, element, **options),
@@ -154,7 +193,7 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "listed tags": listed_tags,
     "as read": as_read,
     "write no JSON": write_no_json,
-    "read": lambda n, keys: {key: entry.value for key, entry in stores[n].read(keys).items()},
+    "read": lambda n, keys, options={}: {key: e.value for key, e in stores[n].read(keys, **options).items()},
     "try acquire": lambda n, key, holder, ttl, changes=[]: hold(
         n, stores[n].try_acquire(key, holder, ttl=ttl, changes=changes_of(changes))),
     "acquire": lambda n, key, holder, ttl, wait, changes=[]: hold(
@@ -163,15 +202,16 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "write holding": lambda n, changes: write(n, changes, leases[n].holding),
     "ended": lambda n: leases[n].ended.is_set(),
     "release": lambda n, changes=[]: leases[n].release(changes_of(changes)),
-    "keys": lambda n, prefix: list(stores[n].keys(prefix)),
-    "entries": lambda n, prefix: [shown(entry) for entry in stores[n].entries(prefix)],
+    "keys": lambda n, prefix, options={}: list(stores[n].keys(prefix, **options)),
+    "entries": lambda n, prefix, options={}: [shown(entry) for entry in stores[n].entries(prefix, **options)],
     "watch": lambda n, prefix: watches.update({n: stores[n].watch(prefix)}),
     "step": step,
     "fresh": lambda n: watches[n].age < 2,
     "unwatch": lambda n: watches[n].close(),
     "torn": lambda n, prefix: [page.torn for page in stores[n].pages(prefix)],
     "snapshot": lambda n, prefix: [shown(entry) for entry in stores[n].snapshot(prefix)],
-    "serve": lambda n: services.serve(stores[n]),
+    "serve": lambda n: services.serve(stores[n], cookies=False),
+    "serve cookies": lambda n: services.serve(stores[n], cookies=True),
     "call": call_service,
     "open accounts": lambda n, amounts: bank.open_accounts(stores[n], amounts),
     "transfer": lambda n, *arguments: bank.transfer(stores[n], *arguments),
@@ -189,6 +229,8 @@ def run(name: str, command: str, *arguments: Any) -> Any:
 for line in sys.stdin.buffer:
     try:
         answer = {"result": run(*json.loads(line))}
+    except Refused:
+        answer = {"result": "refused"}
     except sequitur.Error as error:
         answer = {"error": error.code, "text": str(error), "result": shown(getattr(error, "current", None))}
     print(json.dumps(answer, default=lambda v: str(v).replace(" ", "T")), flush=True)  # a datetime or a Decimal

@@ -37,7 +37,10 @@ def as_wsgi(app: Any) -> Any:
         async def send(message: Any) -> None:
             sent.append(message)
 
-        headers = [(b"x-causal-metadata", environ.get("HTTP_X_CAUSAL_METADATA", "").encode())]
+        headers = [
+            (name.removeprefix("HTTP_").replace("_", "-").lower().encode(), value.encode())
+            for name, value in environ.items() if name.startswith("HTTP_")
+        ]
         asyncio.run(app({"type": "http", "headers": headers}, None, send))
         start_response("200 OK", [(name.decode(), value.decode()) for name, value in sent[0]["headers"]])
         return [sent[1]["body"]]
@@ -45,8 +48,9 @@ def as_wsgi(app: Any) -> Any:
     return handle
 
 
-def serve(store: Store) -> list[str]:
-    servers = [make_server("127.0.0.1", 0, app) for app in (wsgi(wsgi_app, store), as_wsgi(asgi(asgi_app, store)))]
+def serve(store: Store, cookies: bool) -> list[str]:
+    apps = wsgi(wsgi_app, store, cookies=cookies), as_wsgi(asgi(asgi_app, store, cookies=cookies))
+    servers = [make_server("127.0.0.1", 0, app) for app in apps]
     for server in servers:
         threading.Thread(target=server.serve_forever, daemon=True).start()
     return [f"http://127.0.0.1:{server.server_port}" for server in servers]
