@@ -23,6 +23,9 @@
 //	snapshots_test.go     cases: torn pages, snapshots, read-modify-write transactions
 //	lease_queue_test.go   cases: waiting for a lease, and changes together with a lease
 //	regions_test.go       cases: the nearest node, and w=local
+//	consistency_test.go   cases: the consistency settings, and the fallback to plain writes
+//	isolation_test.go     cases: nodes that are isolated or lag; leases that survive them
+//	ranges_test.go        cases: ranges, many keys, Touch and KeepTTL, cookies
 //	examples_test.go      a case that runs the examples while nodes are killed
 //	packages_test.go      installing the packages; Python's asyncio client
 //	typescript_test.go    runs testdata/*_test.mjs, for what only the TypeScript client has

@@ -36,6 +36,12 @@ var cases = map[string]func(*testing.T, *driver){
 	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
 	"reused address": testReusedAddress, "two clusters": testTwoClusters,
 	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
+	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
+	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,
+	"isolated node": testIsolatedNode, "read under lease": testReadUnderLease, "stale refusal": testStaleRefusal,
+	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,
+	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,
+	"touch and keep ttl": testTouchAndKeepTTL, "cookie middleware": testCookieMiddleware,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.

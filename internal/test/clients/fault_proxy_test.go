@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -23,15 +24,18 @@ const idHeader = "Idempotency-Key"
 type faultProxy struct {
 	url    string
 	handle atomic.Pointer[interceptor]
-	window atomic.Pointer[string] // if set, replaces the repeat window that the node reports
-	status atomic.Pointer[object] // if set, replaces the whole status
+	edit   atomic.Pointer[func(object)] // if set, changes the status that the node reports
+	status atomic.Pointer[object]       // if set, replaces the whole status
 
 	mu       sync.Mutex
 	requests []request // the requests on keys since the last call of set
 }
 
-// request holds the idempotency key and the parameter w of a recorded request.
-type request struct{ id, w string }
+// request holds the idempotency key and the parameters w and quorum of a recorded request.
+type request struct {
+	id, w  string
+	quorum bool
+}
 
 // interceptor handles a request on keys. n numbers the requests from 1.
 type interceptor func(n int64, w http.ResponseWriter, r *http.Request)
@@ -41,23 +45,21 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 	f := new(faultProxy)
 	f.routeTo(node)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch window := f.window.Load(); {
+		switch edit := f.edit.Load(); {
 		case strings.HasPrefix(r.URL.Path, "/key-value-store"):
 			f.mu.Lock()
-			f.requests = append(f.requests, request{r.Header.Get(idHeader), r.URL.Query().Get("w")})
+			f.requests = append(f.requests, request{r.Header.Get(idHeader), r.URL.Query().Get("w"), r.URL.Query().Has("quorum")})
 			n := len(f.requests)
 			f.mu.Unlock()
 			(*f.handle.Load())(int64(n), w, r)
 		case strings.HasPrefix(r.URL.Path, "/sequitur/") && f.status.Load() != nil:
 			_ = json.NewEncoder(w).Encode(f.status.Load()) // the client may be gone
-		case r.URL.Path == "/sequitur/nodes" && window != nil:
+		case r.URL.Path == "/sequitur/nodes" && edit != nil:
 			var status object
 			if json.Unmarshal(recordResponse(node, r).Body.Bytes(), &status) != nil {
 				panic(http.ErrAbortHandler)
 			}
-			if status["repeat-window-seconds"] = json.Number(*window); *window == "" {
-				delete(status, "repeat-window-seconds")
-			}
+			(*edit)(status)
 			_ = json.NewEncoder(w).Encode(status) // the client may be gone
 		default:
 			proxyTo(node, w, r)
@@ -79,7 +81,15 @@ func (f *faultProxy) set(d interceptor) {
 }
 
 // setWindow overrides how many seconds the node claims to keep idempotency keys. "" removes the field.
-func (f *faultProxy) setWindow(seconds string) { f.window.Store(&seconds) }
+func (f *faultProxy) setWindow(seconds string) {
+	f.editStatus(func(status object) {
+		if status["repeat-window-seconds"] = json.Number(seconds); seconds == "" {
+			delete(status, "repeat-window-seconds")
+		}
+	})
+}
+
+func (f *faultProxy) editStatus(edit func(status object)) { f.edit.Store(&edit) }
 
 func (f *faultProxy) routeTo(node *storetest.Node) {
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { proxyTo(node, w, r) })
@@ -107,6 +117,29 @@ func (f *faultProxy) attempts() (all []string) {
 			names[r.id] = fmt.Sprint("id", len(names))
 		}
 		all = append(all, strings.TrimSuffix(names[r.id]+" w="+r.w, " w="))
+	}
+	return all
+}
+
+// attemptsWithQuorum is like attempts, but appends " quorum" for a request with quorum=true.
+func (f *faultProxy) attemptsWithQuorum() []string {
+	all := f.attempts()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range all {
+		if f.requests[i].quorum {
+			all[i] += " quorum"
+		}
+	}
+	return all
+}
+
+// ids returns the idempotency keys of the requests so far.
+func (f *faultProxy) ids() (all []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.requests {
+		all = append(all, r.id)
 	}
 	return all
 }
@@ -156,15 +189,23 @@ func rejection(status int, code, needs string) http.HandlerFunc {
 	}
 }
 
+// replay returns a handler that repeats a recorded response.
+func replay(response *httptest.ResponseRecorder) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		maps.Copy(w.Header(), response.Header())
+		w.Header().Del("Date") // clients set their deadlines by it
+		w.WriteHeader(response.Code)
+		w.Write(response.Body.Bytes())
+	}
+}
+
 // cutOff returns a handler that forwards a request to node and breaks the connection after the given fraction of the
 // response body. With a negative fraction, it breaks the connection before the status.
 func cutOff(node *storetest.Node, share float64) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		whole := recordResponse(node, r)
 		if share >= 0 {
-			for name, values := range whole.Header() {
-				w.Header()[name] = values
-			}
+			maps.Copy(w.Header(), whole.Header())
 			w.WriteHeader(whole.Code)
 			w.Write(whole.Body.Bytes()[:int(share*float64(whole.Body.Len()))])
 			w.(http.Flusher).Flush()

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,6 +30,8 @@ func testLostResponses(t *testing.T, d *driver) {
 	lost("add", "n", -5, object{"min": 0}).returns(0)
 	lost("add", "n", -1, object{"min": 0}).fails("not-met").wantResult(entry("n", 0, false))
 	lost("insert", "n", "tea").fails("invalid")
+	lost("put", "k", 0).succeeds()
+	lost("delete", "k").returns(true)
 	lost("put", "k", 1, object{"ifAbsent": true}).succeeds()
 	lost("delete", "k", object{"ifMatch": "*"}).returns(true)
 	lost("write", list{object{"key": "n", "add": 1}, object{"key": "m", "add": 2}}).
@@ -43,7 +46,7 @@ func testLostResponses(t *testing.T, d *driver) {
 func testPlainWrite(t *testing.T, d *driver) {
 	node := storetest.New(t).Nodes[0]
 	f := newFaultProxy(t, node)
-	c := d.openPinned("a", 20, f.url)
+	c := d.open("a", object{"discover": false, "consistency": "available"}, f.url)
 	var until atomic.Value
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n == 1 {
@@ -200,7 +203,7 @@ func testEarlierRelease(t *testing.T, d *driver) {
 	f.interceptNext(node, tooOld)
 	c.do("put", "k", 1).succeeds()
 	c.do("delete", "k").returns(true)
-	f.wantAttempts(t, "id1 w=1", "none", "none")
+	f.wantAttempts(t, "id1", "none", "none")
 	for _, command := range []list{{"add", "n", 1}, {"put", "k", 1, object{"id": "own"}}} {
 		f.interceptNext(node, tooOld)
 		c.do(command...).succeeds()
@@ -245,7 +248,11 @@ func testPartition(t *testing.T, d *driver) {
 	small.do("add", "n", 10).returns(11)
 	small.do("insert", "s", "tea").succeeds()
 	small.do("write", list{object{"key": "x", "value": 1}, object{"key": "k", "delete": true}}).succeeds()
-	f.wantAttempts(t, "id1 w=1", "id2", "none", "id3", "none", "id4", "none")
+	// A single address may be asked several times for a quorum.
+	if got, want := slices.Compact(f.attempts()), []string{"id1", "id1 w=1", "id2", "none", "id3", "none", "id4", "none"}; !slices.Equal(got, want) {
+		t.Errorf("the client has sent %q, want %q", got, want)
+	}
+	small.do("fallbacks").returns(list{"k", "n", "s", "x"})
 
 	hasty := d.openPinned("c", 2, f.url)
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {

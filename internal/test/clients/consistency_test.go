@@ -1,0 +1,239 @@
+package clients
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+var (
+	strong    = object{"consistency": "strong"}
+	available = object{"consistency": "available"}
+)
+
+// testSettings checks what each setting sends, for a client and for a single call.
+func testSettings(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	values := list{object{"key": "x", "value": 1}, object{"key": "y", "delete": true}}
+	commands := []list{{"put", "k", 1}, {"get", "k"}, {"read", list{"k"}}, {"keys", "k"}, {"delete", "k"}, {"add", "n", 1}, {"committed", values}}
+	for setting, want := range map[string][]string{
+		"strong":    {"id1 quorum", "none quorum", "none quorum", "none quorum", "id2 quorum", "id3 quorum", "id4 quorum"},
+		"default":   {"id1", "none", "none", "none", "id2", "id3", "id4"},
+		"available": {"id1 w=1", "none", "none", "none", "id2 w=1", "none", "none w=1"},
+	} {
+		other := map[string]string{"strong": "available", "default": "strong", "available": "strong"}[setting]
+		for ofClient, ofCall := range map[string]object{setting: {}, other: {"consistency": setting}} {
+			c := d.open("a", object{"discover": false, "consistency": ofClient}, f.url)
+			f.routeTo(node)
+			for _, command := range commands {
+				c.do(append(slices.Clip(command), ofCall)...).succeeds()
+			}
+			if got := f.attemptsWithQuorum(); !slices.Equal(got, want) {
+				t.Errorf("a %s client with the options %v has sent %q, want %q", ofClient, ofCall, got, want)
+			}
+			c.do("fallbacks").returns(list{})
+		}
+	}
+	remote{d, "b"}.do("open", list{f.url}, object{"consistency": "eventual"}).fails("invalid")
+	remote{d, "a"}.do("get", "k", object{"consistency": "eventual"}).fails("invalid")
+}
+
+// testStreams checks that consecutive calls share a stream of idempotency keys until one has an unknown outcome.
+func testStreams(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
+	c.do("put", "k", 1).succeeds()
+	c.do("put", "k", 2, object{"ifAbsent": true}).fails("not-met")
+	c.do("add", "n", 1).succeeds()
+	stream, ok := strings.CutSuffix(f.ids()[0], ".1")
+	if !ok || !strings.HasPrefix(stream, "sequitur-auto-s.") || !slices.Equal(f.ids()[1:], []string{stream + ".2", stream + ".3"}) {
+		t.Fatalf("the idempotency keys are %q, want the first three of one stream", f.ids())
+	}
+	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+		if n == 1 {
+			cutOff(node, -1)(w, r)
+		}
+		rejection(http.StatusForbidden, "denied", "")(w, r)
+	})
+	c.do("add", "n", 1).fails("unknown")
+	f.routeTo(node)
+	c.do("add", "n", 1).returns(3)
+	if id := f.ids()[0]; strings.HasPrefix(id, stream) {
+		t.Errorf("the key %s continues a stream whose last call had an unknown outcome", id)
+	}
+}
+
+// testDeleteBesideSwap deletes a key while another client replaces it if it exists. In either order, the key is gone.
+func testDeleteBesideSwap(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	swapper, other := d.openPinned("a", 20, store.Nodes[0].Address), d.another()
+	deleters := []remote{other.openPinned("b", 20, store.Nodes[1].Address), other.openPinned("c", 20, store.Nodes[2].Address)}
+	for i := range 60 {
+		key, deleter := fmt.Sprint("login/", i), deleters[i%2]
+		swapper.do("put", key, "old", object{"replicas": "all"}).succeeds()
+		deleter.send("delete", key)
+		if o := swapper.do("put", key, "extended", object{"ifMatch": "*"}); o.Error != "" {
+			o.fails("not-met")
+		}
+		deleter.receive().returns(true)
+	}
+	for _, deleter := range deleters {
+		swapper.do("merge", deleter.do("seen").text()).succeeds()
+	}
+	swapper.do("keys", "login/").returns(list{})
+}
+
+// testPutOnce isolates a node just before it gets a write, whose response is then lost. If that node applied the write,
+// the retry must not apply it again over a later one.
+func testPutOnce(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	away, rest := store.Nodes[0], store.Nodes[1]
+	f := newFaultProxy(t, away)
+	c, other := d.openPinned("a", 30, f.url), newGoDriver(t).openPinned("b", 30, rest.Address)
+	c.do("put", "order", "new", object{"replicas": "all"}).succeeds()
+	var visible atomic.Bool
+	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+		if n > 1 {
+			proxyTo(rest, w, r)
+			return
+		}
+		store.Partition(away)
+		recordResponse(away, r)
+		var value string
+		if _, err := away.Client().Get(t.Context(), "order", &value); err != nil {
+			t.Error(err)
+		}
+		visible.Store(value == "paid")
+		if err := rest.Client().Put(t.Context(), "order", "canceled"); err != nil {
+			t.Error(err)
+		}
+		panic(http.ErrAbortHandler)
+	})
+	c.do("put", "order", "paid").succeeds()
+	if visible.Load() {
+		other.do("get", "order", strong).returns("canceled")
+	} else {
+		other.do("get", "order", strong).returns("paid")
+	}
+}
+
+// testCrashInPair stops either node of a shard of two, one of which is the leader. All calls that need no quorum must
+// work right away, and then be fast.
+func testCrashInPair(t *testing.T, d *driver) {
+	for name, crash := range map[string]func([]*storetest.Node){
+		"first dies": func(n []*storetest.Node) { n[0].Kill() }, "second dies": func(n []*storetest.Node) { n[1].Kill() },
+		"first hangs": func(n []*storetest.Node) { n[0].Hang() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			store := storetest.Start(t, 2, 1)
+			c := newDriver(t, d.command).open("a", object{}, store.Addresses()...)
+			c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
+			crash(store.Nodes)
+			c.do("put", "k", 1).succeeds()
+			c.do("fallbacks").returns(list{"k"})
+
+			const rounds = 10
+			begin := time.Now()
+			for i := range rounds {
+				c.do("put", "k", i).succeeds()
+				c.do("get", "k").returns(i)
+				c.do("add", "n", 1).returns(i + 1)
+				c.do("insert", "s", i).succeeds()
+				c.do("committed", list{object{"key": "x", "value": i}, object{"key": "y", "value": i}}, object{}).returns(list{false, false})
+				c.do("delete", "k").returns(true)
+				c.do("increment existing", "k").returns("refused")
+				c.do("fallbacks").returns(list{"k", "n", "s", "x", "k"})
+			}
+			if took := time.Since(begin); took > rounds*time.Second {
+				t.Errorf("%d rounds took %v, so calls wait for the node that is down", rounds, took)
+			}
+			store.Heal()
+			await(t, "writes are commands again", func() bool {
+				c.do("put", "k", 2).succeeds()
+				return c.do("fallbacks").is(list{})
+			})
+		})
+	}
+}
+
+// testMultiRegion checks that the default setting stays in the client's region, even if only another has a quorum.
+func testMultiRegion(t *testing.T, d *driver) {
+	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "west/a", "west/b")
+	east, c := sites[0], d.openAt("east/a", sites)
+	first := d.openAt("east/b", sites[:1])
+	first.do("put", "k", 0).succeeds()
+	east.wantAttempts(t, "id1 w=1")
+	c.awaitUse(east)
+	for _, s := range sites {
+		s.routeTo(s.node)
+	}
+	c.do("put", "k", 1).succeeds()
+	c.do("delete", "k").returns(true)
+	c.do("put", "k", 2, strong).succeeds()
+	c.do("fallbacks").returns(list{})
+	east.wantAttempts(t, "id1 w=1", "id2 w=1", "id3")
+
+	east.set(func(_ int64, w http.ResponseWriter, r *http.Request) { // as if the link between the regions were down
+		if r.Header.Get(idHeader) != "" && !r.URL.Query().Has("w") {
+			rejection(http.StatusServiceUnavailable, "unavailable", "quorum")(w, r)
+			return
+		}
+		proxyTo(east.node, w, r)
+	})
+	c.do("add", "n", 1).returns(1)
+	c.do("put", "k", 3).succeeds()
+	east.wantAttempts(t, "id1", "none", "id2 w=1")
+	sites[1].wantAttempts(t)
+	sites[2].wantAttempts(t)
+}
+
+// testStrongReadAtOldNode has a node that treats quorum=true as release 0.5.0 does: it ignores the option on a key, and
+// rejects it on a listing.
+func testStrongReadAtOldNode(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	old, current := newFaultProxy(t, node), newFaultProxy(t, node)
+	old.editStatus(func(status object) {
+		delete(status, "min-release")
+		delete(status, "multi-region-shards")
+	})
+	old.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		if query := r.URL.Query(); r.Method == http.MethodGet && query.Has("quorum") {
+			if r.URL.Path == "/key-value-store-keys" {
+				w.WriteHeader(http.StatusBadRequest)
+				fmt.Fprintf(w, `{"error":%q,"code":"invalid","message":"Error in GET"}`, oldListingError)
+				return
+			}
+			query.Del("quorum")
+			r.URL.RawQuery = query.Encode()
+		}
+		proxyTo(node, w, r)
+	})
+	c := d.openPinned("a", 1, old.url)
+	c.do("put", "k", 1).succeeds()
+	for _, command := range []list{{"get", "k", strong}, {"get", "missing", strong}, {"read", list{"k"}, strong}, {"keys", "k", strong}} {
+		c.do(command...).fails("unavailable").wantMessage("upgrade")
+		for range 4 { // some of these clients prefer the old node
+			d.openPinned("b", 20, old.url, current.url).do(command...).succeeds()
+		}
+	}
+
+	c = d.openPinned("c", 20, old.url) // the default setting does without
+	c.do("publish", "missing", "post").returns("refused")
+	c.do("increment existing", "missing").returns("refused")
+	c.do("try acquire", "lease", "ada", 600).succeeds()
+	c.do("get", "k").returns(1)
+	c.do("keys", "k").returns(list{"k"})
+}
+
+// oldListingError is the response of release 0.5.0 to a listing with quorum=true.
+const oldListingError = "OLD"
