@@ -44,10 +44,17 @@ type Lease struct {
 //
 // Any changes in parts are applied in the same transaction that acquires the lease. For example, with Check(job,
 // IfExists()) the lease is acquired only if the job still exists.
+//
+// If TryAcquire fails with [Unknown], for example because ctx has ended, the client releases in the background any
+// lease that it may have acquired. The changes in parts are not undone.
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	begin := time.Now() // the cluster starts the ttl later, so this is conservative
-	a, err := s.sendWrite(ctx, newAcquisition(key, holder, ttl, parts))
+	w := newAcquisition(key, holder, ttl, parts)
+	a, err := s.sendWrite(ctx, w)
 	if err != nil {
+		if w.unresolvedID != "" {
+			s.background.Go(func() { s.releaseAbandoned(w, ttl) })
+		}
 		return nil, err
 	}
 	var taken struct{ Number int64 }

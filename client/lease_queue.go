@@ -27,7 +27,7 @@ func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Du
 		l, err := s.TryAcquire(ctx, key, holder, ttl, parts...)
 		failed, _ := keyOfFailedCondition(err)
 		transient := errors.Is(err, Unavailable) && !isUntrusted(err) ||
-			errors.Is(err, Unknown) && len(parts) == 0 // if the lease was acquired after all, it simply expires
+			errors.Is(err, Unknown) && len(parts) == 0 // if the lease was acquired after all, TryAcquire releases it
 		if failed != key && !transient || ctx.Err() != nil {
 			if err != nil && ticket != "" {
 				go s.leaveQueue(key, ticket)

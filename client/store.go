@@ -122,7 +122,8 @@ func parseNodeURL(text, scheme string) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
-// Close closes idle connections and stops renewing leases. It does not interrupt calls in flight.
+// Close closes idle connections and stops renewing leases. It does not interrupt calls in flight. It waits up to 2 s
+// for the release of a lease whose acquisition has failed with [Unknown].
 func (s *Store) Close() {
 	s.cancel()
 	s.background.Wait()

@@ -235,5 +235,5 @@ func testStrongReadAtOldNode(t *testing.T, d *driver) {
 	c.do("keys", "k").returns(list{"k"})
 }
 
-// oldListingError is the response of release 0.5.0 to a listing with quorum=true.
-const oldListingError = "OLD"
+// oldListingError is the start of the response of release 0.5.0 to a listing with quorum=true.
+const oldListingError = `"quorum" is not a parameter of a listing; the parameters are prefix, after, after-prefix, limit, values, key and session`

@@ -1,0 +1,66 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+)
+
+// An acquisition with an unknown outcome may have left a lease that nobody renews or releases. The holder's name does
+// not identify that lease, because other clients may use the same name. So the client retries the acquisition with its
+// idempotency key, which returns the original response, and releases the lease in that response.
+
+const (
+	abandonedLeaseTimeout = time.Minute     // well within generatedKeyWindow
+	abandonedLeaseGrace   = 2 * time.Second // how long Close waits for the release
+
+	// lateWriteTime is how long after its call a write can still take effect: its deadline has a margin of a second for
+	// the node's clock, and forwarding takes up to another.
+	lateWriteTime = maxWriteDelay + 2*time.Second
+)
+
+// releaseAbandoned releases the lease, if any, that the acquisition w has acquired although its outcome was unknown.
+func (s *Store) releaseAbandoned(w *writeBuilder, ttl time.Duration) {
+	ctx, cancel := context.WithTimeout(withLeaseSession(context.Background()), min(ttl+lateWriteTime, abandonedLeaseTimeout))
+	defer cancel()
+	defer context.AfterFunc(s.ctx, func() {
+		sleepContext(ctx, abandonedLeaseGrace)
+		cancel()
+	})()
+	take := &w.changes[0]
+	if len(w.changes) > 1 && !s.awaitHolder(ctx, take) {
+		return // a retry would apply the other changes, long after the caller has given up
+	}
+	w.id, w.idSource, w.committed = w.unresolvedID, callerIdempotencyKey, nil
+	if acquired, err := s.sendUntilDefinite(ctx, w); err == nil {
+		release := newSingleKeyWrite(newDeleteChange(take.key), []Option{IfMatch(etagOf(acquired.Value))})
+		_, _ = s.sendUntilDefinite(ctx, release) // if this fails, the lease expires
+	}
+}
+
+// awaitHolder reports whether the lease has the holder that take names, or gets it while take can still be applied.
+func (s *Store) awaitHolder(ctx context.Context, take *keyChange) bool {
+	settledAt := time.Now().Add(lateWriteTime)
+	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
+		settled := time.Now().After(settledAt)
+		a, err := s.get(WithConsistency(ctx, Default), take.key, true)
+		var lease struct{ Holder json.RawMessage }
+		if err == nil && json.Unmarshal(a.Value, &lease) == nil && equalJSON(lease.Holder, take.Holder) {
+			return true
+		}
+		if err == nil && settled || !sleepContext(ctx, pause) {
+			return false
+		}
+	}
+}
+
+// sendUntilDefinite sends w until it has a definite result, or ctx ends. Config.Patience may be too short for that.
+func (s *Store) sendUntilDefinite(ctx context.Context, w *writeBuilder) (*nodeResponse, error) {
+	for {
+		a, err := s.sendWrite(ctx, w)
+		if !errors.Is(err, Unknown) && !errors.Is(err, Unavailable) || !sleepContext(ctx, minBackoff) {
+			return a, err
+		}
+	}
+}
