@@ -5,6 +5,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -22,6 +23,8 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-links", Nodes: 6, Shards: 2, CutsLinks: true}, 60, "the same as mixed, with single links failing in the middle of transactions"},
 	{mixed.Scenario{ID: "mixed-limited", Nodes: 6, Shards: 2, Limited: true}, 60, "the same as mixed, with low limits on log entries, terms and replication buffers"},
 	{mixed.Scenario{ID: "mixed-securing", Nodes: 6, Shards: 2, Securing: true}, 60, "the same as mixed, while the nodes disagree about the names of the clients"},
+	{mixed.Scenario{ID: "mixed-strong", Nodes: 6, Shards: 2, Consistency: workload.Strong}, 150, "the same as mixed, with only strong calls, whose whole history must be strictly serializable"},
+	{mixed.Scenario{ID: "mixed-settings", Nodes: 6, Shards: 2, Consistency: workload.AllSettings}, 100, "the same as mixed, with strong, default and available clients"},
 	{mixed.Scenario{ID: "mixed-regions", Nodes: 9, Shards: 3, Regions: 3}, 60, "the same on three shards that span three distant regions, one of which fails"},
 	{mixed.Scenario{ID: "mixed-large", Nodes: 18, Shards: 6}, 10, "the same on six shards of three nodes, too many for heartbeats between all of them"},
 }
@@ -39,14 +42,20 @@ func findMixed(name string) lab.System {
 // swarmMixedNames are the mixed scenarios that a random choice picks from. A repeated name is picked more often.
 var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions", "mixed-links", "mixed-limited"}
 
-// pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil.
+// pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil. In half of them, the clients have
+// consistency settings.
 func pickMixed(seed, oneIn uint64) lab.System {
 	draw := netsim.Seed(seed).Stream("mixed")
 	if i := int(draw.Below(oneIn * uint64(len(swarmMixedNames)))); i < len(swarmMixedNames) {
+		name := swarmMixedNames[i]
 		if draw.Below(24) == 0 { // its runs are slow
-			return findMixed("mixed-large")
+			name = "mixed-large"
 		}
-		return findMixed(swarmMixedNames[i])
+		s := findMixed(name).(mixed.Scenario)
+		if s.Consistency = []workload.Consistency{"", "", workload.Strong, workload.AllSettings}[draw.Below(4)]; s.Consistency != "" {
+			s.ID += "+consistency=" + string(s.Consistency)
+		}
+		return s
 	}
 	return nil
 }

@@ -20,19 +20,25 @@ const (
 	regionLatency = 20 * netsim.Millisecond
 )
 
-// WithParameters returns the scenario on another cluster, described by parameters such as "nodes=100".
+// WithParameters returns the scenario on another cluster or with other clients, described by parameters such as "nodes=100".
 func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
-	shardSize, hasShards := s.Nodes/s.Shards, false
+	base, shardSize, hasShards := s.ID, s.Nodes/s.Shards, false
 	for _, parameter := range parameters {
 		name, value, _ := strings.Cut(parameter, "=")
+		if s.ID += "+" + parameter; name == "consistency" {
+			if s.Consistency = workload.Consistency(value); s.Consistency != workload.Strong && s.Consistency != workload.AllSettings {
+				return s, fmt.Errorf("consistency must be %s or %s, got %q", workload.Strong, workload.AllSettings, value)
+			}
+			continue
+		}
 		count := map[string]*int{"nodes": &s.Nodes, "shards": &s.Shards, "regions": &s.Regions}[name]
 		if count == nil {
-			return s, fmt.Errorf("the scenario %s takes no modifiers, only nodes=N, shards=N and regions=N, got %q", s.ID, parameter)
+			return s, fmt.Errorf("the scenario %s takes no modifiers, only nodes=N, shards=N, regions=N and consistency=NAME, got %q", base, parameter)
 		}
 		if *count, err = strconv.Atoi(value); err != nil || *count < 1 {
 			return s, fmt.Errorf("%s must be a positive whole number, got %q", name, value)
 		}
-		s.ID, hasShards = s.ID+"+"+parameter, hasShards || name == "shards"
+		hasShards = hasShards || name == "shards"
 	}
 	if !hasShards {
 		s.Shards = max(1, s.Nodes/shardSize)

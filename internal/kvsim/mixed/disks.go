@@ -197,7 +197,7 @@ func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool
 		if a == nil || a.Life == 0 && hasQuorum { // all owners have the writes of a retired replica id
 			continue
 		}
-		for _, key := range keysOf(&r.log.Calls[i]) {
+		for _, key := range r.log.Calls[i].AllKeys() {
 			if slot := shard.SlotOf(key); a.Slots.Has(slot) && isMissing(dot, slot) {
 				return true
 			}

@@ -25,7 +25,7 @@ var liveness = oracle.Rule{
 }
 
 // Rules returns the correctness rules that are checked in every simulated run.
-func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
+func Rules() []oracle.Rule { return append(oracle.Rules(), liveness, usesQuorum) }
 
 // Exemptions returns the cases in which the rules returned by Rules are not enforced.
 func Exemptions() []oracle.Rule {
@@ -84,8 +84,7 @@ func (r *run) isPatient(operation int) bool {
 func (r *run) mustSucceed(calls []int) bool {
 	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
-	l := r.layoutAt(to)
-	if !r.isPatient(first.Operation) || l.Configuration == nil || r.gaveUpOnLocks(last) {
+	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) {
 		return false
 	}
 	damage := faults.DamageDuring(r.faults, r.Nodes, from, to)
@@ -96,13 +95,7 @@ func (r *run) mustSucceed(calls []int) bool {
 		!damage.None() && (!onlyOutages || first.Request.Tokens != "") {
 		return false
 	}
-	// A fault can delay a change of owners, so the change needs the same time to recover from. The bootstrap does not.
-	adopters, keys := r.adopters(l, from), []string(nil)
-	if l.Epoch == r.layouts[0].Epoch {
-		adopters, keys = r.adopters(l, first.At), r.neededKeys(last)
-	} else if damage.None() {
-		adopters = r.adopters(r.layouts[0], first.At)
-	}
+	adopters, keys := r.prerequisites(calls, damage)
 	contacted := calls[:1]
 	if damage.Surprising { // the first node may need longer than one attempt, after which the client tries the next
 		contacted = calls
@@ -121,11 +114,26 @@ func (r *run) mustSucceed(calls []int) bool {
 	})
 }
 
+// prerequisites returns what the calls of an operation need: one of the nodes that adopted the configuration early
+// enough, and the shards of some keys, or all shards if keys is nil.
+func (r *run) prerequisites(calls []int, damage *faults.Damage) (adopters netsim.NodeSet, keys []string) {
+	start, last := r.log.Attempts[calls[0]].At, calls[len(calls)-1]
+	// A fault can delay a change of owners, so the change needs the same time to recover from. The bootstrap does not.
+	switch l := r.layoutAt(netsim.Time(r.log.Calls[last].Returned)); {
+	case l.Epoch == r.layouts[0].Epoch:
+		return r.adopters(l, start), r.neededKeys(last)
+	case damage.None():
+		return r.adopters(r.layouts[0], start), nil
+	default:
+		return r.adopters(l, start-recoveryTime), nil
+	}
+}
+
 // isReadableWithoutQuorum reports whether call i is a GET that an intact replica can serve alone, because it has all
 // writes in the token, and none of them can belong to an unfinished transaction. keys is the result of neededKeys.
 func (r *run) isReadableWithoutQuorum(i int, keys []string, broken netsim.NodeSet) bool {
 	request, at := r.log.Attempts[i].Request, netsim.Time(r.log.Calls[i].Returned)
-	if request.Op != wire.OpGet || request.Tokens != "" && len(keys) > 1 {
+	if request.Op != wire.OpGet || request.Quorum || request.Tokens != "" && len(keys) > 1 {
 		return false
 	}
 	l := r.layoutAt(at)
@@ -141,7 +149,7 @@ func (r *run) gaveUpOnLocks(i int) bool {
 	if r.Regions == 0 || len(call.Changes) < 2 || call.ID != "" || attempt.Response != nil || r.plan[attempt.Operation].Request.(workload.Request).Aside {
 		return false
 	}
-	own := keysOf(call)
+	own := call.AllKeys()
 	return slices.ContainsFunc(r.log.Calls, func(other oracle.Call) bool {
 		return other.Name != call.Name && len(other.Changes) > 1 && other.Invoked < call.Returned && call.Invoked < other.Returned && writesAny(&other, own)
 	})
@@ -162,25 +170,16 @@ func (r *run) canRetry(i int) bool {
 // neededKeys returns the keys whose shards call i needs, or nil for all shards. Besides its own keys, those are the
 // smallest key of each transaction that may have locked one of them.
 func (r *run) neededKeys(i int) []string {
-	if r.log.Attempts[i].Request.Op == wire.OpList { // it may visit every shard
+	if r.log.Attempts[i].Request.Op == wire.OpList && !r.log.Calls[i].Strong { // it may visit every shard
 		return nil
 	}
-	own := keysOf(&r.log.Calls[i])
+	own := r.log.Calls[i].AllKeys()
 	keys := slices.Clone(own)
 	for j := range r.log.Calls {
 		other := &r.log.Calls[j]
 		if len(other.Changes) > 1 && other.Invoked < r.log.Calls[i].Returned && writesAny(other, own) {
-			keys = append(keys, slices.Min(keysOf(other)))
+			keys = append(keys, slices.Min(other.AllKeys()))
 		}
-	}
-	return keys
-}
-
-// keysOf returns the keys that a call reads or writes.
-func keysOf(call *oracle.Call) []string {
-	keys := slices.Clone(call.Keys)
-	for _, c := range call.Changes {
-		keys = append(keys, c.Key)
 	}
 	return keys
 }

@@ -113,8 +113,8 @@ func validate(c *lab.Case) error {
 }
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
-// session, one in a fresh session at each node, one of each key by a command, and a snapshot. Last, a client waits for
-// the lease, which has expired by then, so earlier waiters must not block it.
+// session, one in a fresh session at each node, one of each key by a command, a strong one if the clients have settings,
+// and a snapshot. Last, a client waits for the lease, which has expired by then, so earlier waiters must not block it.
 func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 	plan := slices.Clone(c.Operations)
 	for i := range workload.Clients + s.Nodes {
@@ -127,6 +127,11 @@ func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 		plan = append(plan, lab.Operation{
 			Client: workload.Clients, Number: finalNumber + i, At: c.Settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
 			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
+		})
+	}
+	if s.Consistency != "" {
+		plan = append(plan, lab.Operation{
+			Client: 1, Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Read, Keys: workload.Keys(), Quorum: true},
 		})
 	}
 	plan = append(plan, lab.Operation{
@@ -145,7 +150,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	}
 	hasZones := r.Nodes > 6 && c.Seed%2 == 0
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
-	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases, Securing: r.Securing}
+	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases, Securing: r.Securing, Cluster: r}
 	return netsim.Config[shell.Packet]{
 		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: network,
@@ -225,7 +230,10 @@ func (r *run) check(violation error) *lab.Failure {
 		call.QuorumUp, call.LostAt = r.hadQuorum(i), r.lostAt(i).Duration()
 	}
 	r.log.ClockErrors = faults.ClockErrors(r.faults)
-	v := oracle.Check(&r.log.History)
+	v := r.checkFallbacks()
+	if v == nil {
+		v = oracle.Check(&r.log.History)
+	}
 	if v == nil {
 		v = r.checkLiveness()
 	}

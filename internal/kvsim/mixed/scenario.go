@@ -13,6 +13,7 @@
 //	phases.go    the probes that trigger aimed faults
 //	quorum.go    whether the nodes that were up formed quorums
 //	liveness.go  which operations had to succeed
+//	fallback.go  which default calls had to use a quorum
 //	trace.go     the failure trace
 package mixed
 
@@ -42,6 +43,8 @@ type Scenario struct {
 	CutsLinks bool
 	// Securing gives the nodes different settings for authentication; see workload.Log.
 	Securing bool
+	// Consistency gives the clients consistency settings.
+	Consistency workload.Consistency
 	// Observe, if not nil, is called after a run with each request that a client has sent.
 	Observe func(r *shell.Request)
 	// ObserveHistory, if not nil, is called after a run with its requests and responses.
@@ -106,7 +109,7 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	})
 	shape := workload.Shape{
 		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Heals: outageEnd,
-		Failing: minority, Local: s.Regions > 0 || s.Nodes > 6, Transactional: faults.IsAimed(netsim.Seed(seed)),
+		Failing: minority, Local: s.Regions > 0 || s.Nodes > 6, Transactional: faults.IsAimed(netsim.Seed(seed)), Consistency: s.Consistency,
 	}
 	end := runEnd + netsim.Time(s.Nodes/10)*second // each node gets a final read
 	return lab.Case{

@@ -65,7 +65,7 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 	if call.NoQuorum && a.Request.Copies == core.CopiesOne {
 		text += ", w=1"
 	}
-	if call.RequireQuorum {
+	if call.RequireQuorum || a.Request.Quorum {
 		text += ", quorum"
 	}
 	text += map[core.WriteConcern]string{core.CopiesLocal: ", w=local", core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
@@ -79,6 +79,8 @@ func describeResponse(call *oracle.Call, a *workload.Attempt) string {
 	switch {
 	case a.Response == nil:
 		return "timed out"
+	case a.Response.NoQuorum && call.Status == oracle.Unknown:
+		return "ignored, because the node has no quorum"
 	case call.Status == oracle.Rejected:
 		return fmt.Sprintf("rejected (%s)", cmp.Or(a.Response.Reason, a.Response.Status.String()))
 	}
@@ -91,6 +93,9 @@ func describeResponse(call *oracle.Call, a *workload.Attempt) string {
 	}
 	if a.Request.Snapshot && !call.Barrier {
 		words = append(words, "stale")
+	}
+	if a.Response.NoQuorum {
+		words = append(words, "no quorum")
 	}
 	if call.Torn {
 		words = append(words, "torn")

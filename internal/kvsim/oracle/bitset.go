@@ -18,6 +18,13 @@ func (s bitset) with(i int) bitset {
 	return s
 }
 
+// without returns a copy of s that does not contain i.
+func (s bitset) without(i int) bitset {
+	s = slices.Clone(s)
+	s[i/64] &^= 1 << (i % 64)
+	return s
+}
+
 // union adds the elements of other, and reports whether s has grown.
 func (s bitset) union(other bitset) (grown bool) {
 	for i, word := range other {

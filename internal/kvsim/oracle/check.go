@@ -20,7 +20,7 @@ var (
 	ruleUpdate       = Rule{"oracle.no_lost_update", "an addition or insertion stays until a later write removes it"}
 	ruleExpiry       = Rule{"oracle.values_expire", "no value is seen after its time to live, at a node that is connected to a quorum, and an update moves the expiry time only if it requests that"}
 	ruleConverged    = Rule{"oracle.replicas_converge", "after the faults, all nodes return the same values"}
-	ruleSerializable = Rule{"oracle.strict_serializability", "commands take effect in one order that respects real time, and fencing tokens increase in that order"}
+	ruleSerializable = Rule{"oracle.strict_serializability", "commands and strong reads take effect in one order that respects real time, and fencing tokens increase in that order"}
 	ruleCausal       = Rule{"oracle.causal_convergence", "all sessions see the PUTs and DELETEs of a key in one order"}
 )
 

@@ -15,14 +15,16 @@
 //  6. A write with an idempotency key takes effect once.
 //  7. A reader sees all of a transaction or none of it.
 //  8. A rejected request or a failed condition changes no key.
+//  9. A read with a quorum is strictly serializable with all commands.
 //
 // A reset of a set removes the earlier insertions and keeps the later ones. A reset of a counter also discards later
 // plain additions that did not see it. An addition by a command can override a plain reset that it did not see, unless
 // the counter already had such an addition and a quorum was up. The response to a command must report that it was
 // committed. docs/store/guarantees.md lists all exceptions, and Exemptions those that the checks have to allow for.
 //
-// A snapshot is checked like any read of all keys. Unless it is marked as stale, it must also see every earlier command,
-// and every plain write that a majority has acknowledged.
+// A strong read, one with a quorum, is checked like any read, and must also see what a command would (guarantee 5). If
+// all calls are strong, the whole history must be strictly serializable. A strong page, and a snapshot that is not
+// marked as stale, must see every earlier command, and every plain write that a majority has acknowledged.
 //
 // Values must identify the writes that produced them; value.go explains how.
 //
@@ -36,7 +38,8 @@
 //	visibility.go  the causal past of each request, and the writes that it must see
 //	explain.go     whether a value is consistent with those writes
 //	expiry.go      when values expire, and updates of counters and sets that do
-//	serial.go      strict serializability of commands, with porcupine
+//	serial.go      strict serializability of commands and strong reads, with porcupine
+//	exact.go       its model of a key that only commands write
 //	causal.go      one order of resets for all sessions, with package checker
 //	bitset.go      sets of small integers
 package oracle

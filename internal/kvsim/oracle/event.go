@@ -19,7 +19,7 @@ type event struct {
 	result   int   // the first call with a definite response, or else the first call
 	name     string
 	command  bool
-	barrier  bool // see Call.Barrier
+	barrier  bool // a read that must see what a command would
 	status   Status
 	writes   []*write
 	observed []observedValue
@@ -48,6 +48,7 @@ type write struct {
 	// deletesAbsentKey marks the deletion of an absent key in a transaction, which may or may not count as a write.
 	deletesAbsentKey bool
 	expires          Time // see Result.Expires
+	removed          bool // see Result.Removed
 }
 
 func (w *write) replacesWholeValue() bool {
@@ -93,7 +94,7 @@ func (a *historyChecker) groupCallsIntoEvents() {
 		}
 		e := commands[identity]
 		if e == nil {
-			e = &event{index: len(a.events), result: i, name: c.Name, command: c.IsCommand(), barrier: c.Barrier, status: Rejected, invoked: c.Invoked}
+			e = &event{index: len(a.events), result: i, name: c.Name, command: c.IsCommand(), barrier: c.Barrier || c.Strong, status: Rejected, invoked: c.Invoked}
 			a.events = append(a.events, e)
 		}
 		if identity != "" {
@@ -157,7 +158,7 @@ func (a *historyChecker) initEvent(e *event) {
 		if e.status != Rejected && change.Action != Verify && (!needless || len(c.Changes) > 1) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			if result != nil {
-				w.expires = result.Expires
+				w.expires, w.removed = result.Expires, result.Removed
 			}
 			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
 		}

@@ -29,17 +29,20 @@ type Call struct {
 	Keys     []string // the keys to read; nil for a write
 	Changes  []Change // the changes to apply atomically; nil for a read
 	ID       string   // the idempotency key, or ""
+	Stream   string   // the stream of the idempotency key, or ""; a later call on it releases the key
 	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
 	Majority bool     // w=majority or w=all
 	// RequireQuorum makes the write a command, regardless of its changes.
 	RequireQuorum bool
+	// Strong makes a read of given keys strictly serializable with the commands and with the other such reads.
+	Strong bool
 
 	Status   Status
 	Results  []Result // one for each key or change; only the failed change if Status is Failed
 	Commit   Commit   // whether a quorum committed the write, according to the response
 	Replayed bool     // the response repeats that of an earlier call with the same idempotency key
 	Torn     bool     // the response says that its keys may not be consistent with each other
-	Barrier  bool     // a snapshot that is not marked as stale, which must see what a command would
+	Barrier  bool     // a strong page, or a snapshot that is not marked as stale, which must see what a command would
 
 	// The remaining fields are facts about the run that the client does not know.
 
@@ -59,7 +62,7 @@ const (
 	Unconfirmed               // applied, but not on as many replicas as requested
 	Failed                    // a condition or bound did not hold, or the value has the wrong type
 	Rejected                  // not executed
-	Reused                    // rejected, because the idempotency key belongs to another write
+	Reused                    // rejected, because the idempotency key belongs to another write, or has been released
 )
 
 // String returns the name of the status.
@@ -147,6 +150,15 @@ func NeedsQuorum(changes []Change) bool {
 // IsCommand reports whether the call is a command: a write that a quorum of replicas must accept.
 func (c *Call) IsCommand() bool {
 	return c.RequireQuorum || NeedsQuorum(c.Changes) || c.ID != "" && !c.NoQuorum
+}
+
+// AllKeys returns the keys that the call reads or writes.
+func (c *Call) AllKeys() []string {
+	keys := slices.Clone(c.Keys)
+	for i := range c.Changes {
+		keys = append(keys, c.Changes[i].Key)
+	}
+	return keys
 }
 
 // FirstAttempt returns the first call with the idempotency key of c, which is c itself if it has none.

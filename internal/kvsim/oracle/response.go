@@ -66,8 +66,11 @@ func (a *historyChecker) checkIdempotency() *Violation {
 			mayBeRecorded := other.Status != Rejected || slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() })
 			return other.ID == c.ID && other.Invoked < c.Returned && mayBeRecorded && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
 		}
-		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) {
-			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has")
+		releasesID := func(other Call) bool {
+			return c.Stream != "" && other.Stream == c.Stream && other.ID != c.ID && a.FirstAttempt(c).Invoked < other.Invoked && other.Invoked < c.Returned
+		}
+		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) && !slices.ContainsFunc(a.Calls, releasesID) {
+			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has or has released")
 		}
 		if c.ID == "" || !e.command || !c.Status.Definite() {
 			continue

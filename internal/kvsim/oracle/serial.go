@@ -11,9 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// The sequential model for the serializability check applies only commands, the writes that need a quorum. It treats
-// the other (plain) writes as outside interference: a command may observe the value of a plain PUT or DELETE instead of
-// the current value, at most once for each such write. The model ignores plain counter additions and set insertions.
+// The sequential model for the serializability check applies only commands, the writes that need a quorum, and strong
+// reads. It treats the other (plain) writes as outside interference: a command may observe the value of a plain PUT or
+// DELETE instead of the current value, at most once for each such write. The model ignores plain counter additions and
+// set insertions. exact.go has the model of a key without plain writes.
 
 // searchBudget limits the search for a serial order by steps instead of time, so that the verdict is the same on every
 // machine.
@@ -30,12 +31,24 @@ type keyState struct {
 	base    *write // nil if the key has no base
 	updates bitset // by write id
 	token   uint64 // the highest fencing token so far
+
+	// Only for an exact key:
+	exists bool
+	expiry *write // the write that started the time to live, or nil
 }
 
-// serialOp is an operation of the sequential model: a write that needs a quorum, with the values that it observed.
+func (k *keyState) baseLabel() string {
+	if k.base == nil {
+		return ""
+	}
+	return k.base.label
+}
+
+// serialOp is an operation of the sequential model: a command or a strong read, with the values that it observed.
 type serialOp struct {
 	*event
 	found []serialObservedValue
+	ends  *write // if not nil, the operation is the expiry of the time to live that this write started
 }
 
 // serialObservedValue is the value that a request observed for one key, without the counter additions and set
@@ -45,17 +58,19 @@ type serialObservedValue struct {
 	base    string
 	updates bitset
 	present bool // see observedValue.present
+	exists  bool
 }
 
 // serialModel specifies how the store would behave if it executed the writes that need a quorum one at a time.
 type serialModel struct {
 	*historyChecker
-	keys    map[string]int // index into serialState.keys
-	tracked bitset         // the updates by commands, except for elements that some request removes
+	keys    map[string]int  // index into serialState.keys
+	tracked bitset          // the updates by commands, except for removed elements of keys that are not exact
+	exact   map[string]bool // see isExact
 	tokens  map[string]uint64
 }
 
-// checkSerializability checks that the writes that need a quorum are strictly serializable, by searching for a serial
+// checkSerializability checks that the commands and strong reads are strictly serializable, by searching for a serial
 // order that produces their responses.
 func (a *historyChecker) checkSerializability() *Violation {
 	m, ops := a.newSerialModel()
@@ -70,7 +85,7 @@ func (a *historyChecker) checkSerializability() *Violation {
 		culprit := m.firstUnserializableEvent(subset)
 		suspects := slices.DeleteFunc(slices.Clone(ops), func(o serialOp) bool {
 			return o.knownAt != never || included[o.event] || o.invoked > culprit.knownAt ||
-				!slices.ContainsFunc(o.writes, func(w *write) bool { return a.requestChangesKey(culprit, w.Key) })
+				!slices.ContainsFunc(o.writes, func(w *write) bool { return slices.Contains(a.Calls[culprit.result].AllKeys(), w.Key) })
 		})
 		for _, o := range m.likeliestCauses(culprit, subset, suspects) {
 			included[o.event] = true
@@ -79,7 +94,7 @@ func (a *historyChecker) checkSerializability() *Violation {
 			continue
 		}
 		if ok, decided := m.searchSerialOrder(ops, culprit.knownAt); !ok && decided {
-			return a.violation(ruleSerializable, culprit.result, "took effect by %.3f s, but no order of the commands up to then explains their results", culprit.knownAt.Seconds())
+			return a.violation(ruleSerializable, culprit.result, "took effect by %.3f s, but no order of the commands and strong reads up to then explains their results", culprit.knownAt.Seconds())
 		}
 		if len(subset) == len(ops) {
 			return &Violation{Rule: ruleSerializable.Name, Call: -1, Undecided: true,
@@ -106,11 +121,6 @@ func (m *serialModel) likeliestCauses(culprit *event, ops, suspects []serialOp) 
 	return suspects
 }
 
-// requestChangesKey reports whether the request of e includes a change to key.
-func (a *historyChecker) requestChangesKey(e *event, key string) bool {
-	return slices.ContainsFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == key })
-}
-
 // firstUnserializableEvent returns the operation that ends the shortest prefix of the history that has no valid serial
 // order. The search must already have failed for the whole of ops.
 func (m *serialModel) firstUnserializableEvent(ops []serialOp) *event {
@@ -125,17 +135,17 @@ func (m *serialModel) firstUnserializableEvent(ops []serialOp) *event {
 }
 
 func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
-	m = &serialModel{historyChecker: a, keys: make(map[string]int), tracked: newBitset(a.total), tokens: make(map[string]uint64)}
+	m = &serialModel{historyChecker: a, keys: make(map[string]int), exact: make(map[string]bool), tracked: newBitset(a.total), tokens: make(map[string]uint64)}
 	for i := range a.Calls {
-		for _, change := range a.Calls[i].Changes {
-			if _, known := m.keys[change.Key]; !known {
-				m.keys[change.Key] = len(m.keys)
+		for _, key := range a.Calls[i].AllKeys() {
+			if _, known := m.keys[key]; !known {
+				m.keys[key], m.exact[key] = len(m.keys), a.isExact(key)
 			}
 		}
 	}
 	for _, e := range a.events {
 		for _, w := range e.writes {
-			if w.command && w.isAddOrInsert() && !a.isRemoved(w) {
+			if w.command && w.isAddOrInsert() && (m.exact[w.Key] || !a.isRemoved(w)) {
 				m.tracked.add(w.id)
 			}
 			if w.Action == Acquire && e.status.Definite() {
@@ -144,10 +154,10 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 		}
 	}
 	for _, e := range a.events {
-		// A write whose effect appears in no response can be left out, unless it can make a key absent or renew a
-		// lease.
-		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 }
-		if e.command && e.status != Rejected && (e.knownAt != never || slices.ContainsFunc(e.writes, leavesNoTrace)) {
+		// A write whose effect appears in no response can be left out, unless it can make a key absent, renew a
+		// lease, or change an exact key.
+		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 || m.exact[w.Key] }
+		if (e.command || a.Calls[e.result].Strong) && e.status != Rejected && (e.knownAt != never || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
 			if !a.mayFollowLostQuorumWrite(e) {
 				o.found = m.toSerialObservedValues(e.observed)
@@ -174,7 +184,7 @@ func (m *serialModel) toSerialObservedValues(observed []observedValue) (reduced 
 				updates.add(w.id)
 			}
 		}
-		reduced = append(reduced, serialObservedValue{key: v.key, base: v.base, updates: updates, present: v.present})
+		reduced = append(reduced, serialObservedValue{key: v.key, base: v.base, updates: updates, present: v.present, exists: v.exists})
 	}
 	return reduced
 }
@@ -183,15 +193,17 @@ func (m *serialModel) toSerialObservedValues(observed []observedValue) (reduced 
 // completed later as still pending. decided is false if the search reached its step limit.
 func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) (ok, decided bool) {
 	var history []porcupine.Operation
-	for _, o := range ops {
-		if o.invoked > moment {
-			continue
+	for i := range ops {
+		for _, o := range append(m.expiriesOf(&ops[i]), ops[i]) {
+			if o.invoked > moment {
+				continue
+			}
+			end := o.knownAt
+			if end > moment {
+				end = never
+			}
+			history = append(history, porcupine.Operation{Input: &o, Call: int64(o.invoked), Return: int64(end)})
 		}
-		end := o.knownAt
-		if end > moment {
-			end = never
-		}
-		history = append(history, porcupine.Operation{Input: &o, Call: int64(o.invoked), Return: int64(end)})
 	}
 	// Add a final marker operation. Writes with an unknown outcome that did not take effect are ordered after it.
 	// Allowing them to be no-ops at any position would multiply the number of orders to search.
@@ -216,13 +228,20 @@ func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) (ok, decide
 
 func (s *serialState) equal(other *serialState) bool {
 	return slices.Equal(s.used, other.used) && slices.EqualFunc(s.keys, other.keys, func(x, y keyState) bool {
-		return x.base == y.base && x.token == y.token && slices.Equal(x.updates, y.updates)
+		return x.base == y.base && x.token == y.token && x.exists == y.exists && x.expiry == y.expiry && slices.Equal(x.updates, y.updates)
 	})
 }
 
 // step returns the model's state after applying o to s, or nil if o's response is impossible in state s.
 func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	next := &serialState{keys: slices.Clone(s.keys), used: s.used}
+	if o.ends != nil {
+		k := &next.keys[m.keys[o.ends.Key]]
+		if k.expiry != o.ends {
+			return nil
+		}
+		m.clear(k)
+	}
 	for i := range o.found {
 		if !m.canObserveValue(next, o, &o.found[i]) {
 			return nil
@@ -237,6 +256,10 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 			k.token = token
 		}
 		switch {
+		case m.exact[w.Key]:
+			if !m.applyExactly(k, w) {
+				return nil
+			}
 		case w.deletesAbsentKey:
 		case w.replacesWholeValue():
 			k.base, k.updates = w, newBitset(m.total)
@@ -251,6 +274,9 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 // PUT or DELETE that needed no quorum, canObserveValue applies it to s.
 func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObservedValue) bool {
 	k := &s.keys[m.keys[v.key]]
+	if m.exact[v.key] {
+		return m.matchesExactly(k, o, v)
+	}
 	if v.present {
 		return slices.ContainsFunc(m.writes[v.key], func(w *write) bool {
 			inState := w == k.base || k.updates.has(w.id)
@@ -259,7 +285,7 @@ func (m *serialModel) canObserveValue(s *serialState, o *serialOp, v *serialObse
 			return w.createsValue() && w.event != o.event && (inState || outside)
 		})
 	}
-	if (k.base == nil && v.base == "" || k.base != nil && k.base.label == v.base) && slices.Equal(k.updates, v.updates) {
+	if k.baseLabel() == v.base && slices.Equal(k.updates, v.updates) {
 		return true
 	}
 	if !v.updates.isSubsetOf(k.updates) {

@@ -42,11 +42,13 @@ type decodedValue struct {
 	base    string   // identifies the reset; "" for a deletion, or if there was no reset
 	updates []string // the amounts or elements; one that was applied twice is listed twice
 	token   uint64   // the fencing token of a lease
+	exists  bool     // tells an empty set from an absent key
 }
 
 // decodeValue decodes a JSON value into the writes that produced it. If no combination of writes can produce text, the
 // base of the result matches no write.
 func decodeValue(text string) (v decodedValue) {
+	v.exists = text != ""
 	if elements, ok := strings.CutPrefix(text, "["); ok {
 		for element := range strings.SplitSeq(strings.TrimSuffix(elements, "]"), ",") {
 			if strings.HasPrefix(element, `"=`) {
@@ -65,7 +67,8 @@ func decodeValue(text string) (v decodedValue) {
 	}
 	sum, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || sum <= 0 {
-		return decodedValue{base: text}
+		v.base = text
+		return v
 	}
 	rest := sum % counterUnit
 	if sum > rest {

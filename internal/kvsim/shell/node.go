@@ -6,6 +6,7 @@
 //	node.go      the node and its packets
 //	page.go      assembling the pages of listings and watches
 //	snapshot.go  the barriers before a snapshot of the cluster
+//	quorum.go    strong reads of several keys, and the barrier before a strong page
 //	watcher.go   a client's copy of the keys that it watches
 //	records.go   the format of the simulated disk
 //	describe.go  descriptions of packets, for traces

@@ -55,6 +55,7 @@ type Pages struct {
 type pendingPage struct {
 	*page.Page
 	request    *Request
+	tokens     string // those of the request and, for a strong page, of its barrier
 	since      netsim.Time
 	requested  []core.RequestID // by source, the request in flight, or zero
 	deadlines  []netsim.Time    // by source, the deadline of the request in flight if it is a query for changes, or zero
@@ -65,6 +66,7 @@ type pendingPage struct {
 	failure    *core.Response
 	waits      []core.RequestID // by source, the requests for the next change; the page starts when one returns
 	changed    bool             // one of them has returned
+	reading    *core.Response   // the response to readWithQuorum
 	restarted  bool             // it is for a watcher that starts again after missing deletions
 	snapshot   *snapshot        // if not nil, waits holds barriers instead, and all must return
 }
@@ -95,11 +97,14 @@ func (ps *Pages) pausesCollection(now netsim.Clock) bool {
 
 // Start adds the page for a request. The caller must then call Advance.
 func (ps *Pages) Start(now netsim.Clock, r *Request, out *Outbox) {
-	p := &pendingPage{request: r, since: now.Mono, restarted: r.Watch != nil && r.Watch.Token == "" && now.Mono < ps.graceEnds}
+	p := &pendingPage{request: r, tokens: r.Tokens, since: now.Mono, restarted: r.Watch != nil && r.Watch.Token == "" && now.Mono < ps.graceEnds}
 	ps.restart(p)
 	ps.pending = append(ps.pending, p)
 	if r.Query.After != "" || r.Watch != nil {
 		out.Probe(ProbeNextPage)
+	}
+	if r.Quorum {
+		ps.readWithQuorum(now, p, out)
 	}
 	if r.Snapshot && ps.Machine.Configuration() != nil {
 		ps.runBarriers(now, p, out)
@@ -121,7 +126,7 @@ func (ps *Pages) restart(p *pendingPage) {
 	if s := p.snapshot; s != nil {
 		c, q.Least = s.configuration, &s.start
 	}
-	p.Page = page.New(c, q, p.request.Tokens)
+	p.Page = page.New(c, q, p.tokens)
 	p.requested, p.deadlines = make([]core.RequestID, len(p.Sources)), make([]netsim.Time, len(p.Sources))
 	p.completing, p.resumes = false, 0
 }
@@ -211,7 +216,9 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 			return false
 		}
 		ps.cancelParts(now, out, p.waits...)
-		p.waits = nil
+		if p.waits = nil; p.failure != nil || p.isStrongRead() {
+			return true
+		}
 		ps.restart(p)
 	}
 	if p.resumes != 0 && now.Mono >= p.resumes {
@@ -283,6 +290,8 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 			p.waits[at], p.changed = 0, true
 			if p.snapshot != nil {
 				p.handleBarrier(&r)
+			} else if p.request.Quorum {
+				p.handleQuorumRead(&r, now.Mono)
 			}
 		}
 		at := slices.Index(p.requested, r.ID)
@@ -321,6 +330,10 @@ func (p *pendingPage) response(out *Outbox) *Response {
 		return &Response{Response: core.Response{ID: p.request.ID, Status: f.Status, Reason: f.Reason, After: max(p.after, f.After)}}
 	}
 	r := &Response{Response: core.Response{ID: p.request.ID, Status: wire.StatusAnswered, After: p.after}, Entries: p.Entries()}
+	if p.isStrongRead() {
+		r.Entries, r.Token = entriesOf(p.reading.Value), p.reading.Token
+		return r
+	}
 	if p.request.Watch != nil {
 		r.Clock = p.WatchPosition().Expired
 	}

@@ -3,6 +3,7 @@ package workload
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -28,6 +29,7 @@ type Log struct {
 	// Securing makes the clients send secrets. A third of the nodes ignore them, as while a cluster is being secured. The
 	// others authenticate them, but under two different names.
 	Securing bool
+	Cluster  Cluster
 
 	oracle.History
 	Attempts []Attempt // by call
@@ -44,6 +46,7 @@ type Attempt struct {
 	At        netsim.Time
 	Request   *shell.Request
 	Response  *shell.Response // nil if there was none
+	FellBack  bool            // after this response, a client with the default setting did without a quorum
 }
 
 // Client sends the operations of one client, one at a time. It implements netsim.Node.
@@ -59,6 +62,7 @@ type Client struct {
 	seen    map[string]string // the last known value of each key
 	sent    map[string]*task  // writes by the idempotency key that the application chose
 	watcher shell.Watcher
+	stream  stream
 
 	task    *task
 	pending *shell.Request // of the current attempt, or nil between attempts
@@ -79,6 +83,7 @@ type task struct {
 	id           string      // the idempotency key of the next attempt
 	idExpires    netsim.Time // when retries with it stop
 	maybeApplied bool
+	search       *quorumSearch // nil unless the task has the default setting, and still insists on a quorum
 }
 
 // NewClient returns the client with the given index, which runs its operations of plan.
@@ -139,10 +144,13 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	call := oracle.Call{
 		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
 		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all",
-		RequireQuorum: t.Quorum, Final: c.plan[t.operation].At >= c.log.Phases.Settled,
+		RequireQuorum: t.Quorum && t.Changes != nil, Strong: t.Quorum && t.Kind == Read, Final: c.plan[t.operation].At >= c.log.Phases.Settled,
+	}
+	if t.Stream && t.id != "" {
+		call.Stream = t.id[:strings.LastIndexByte(t.id, '.')]
 	}
 	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
-	if t.ID == AutoID && t.id != "" && (t.Concern == "" || t.Concern == "local") && !t.Quorum && !t.maybeApplied && isPlainReset(t.Changes) {
+	if t.ID == AutoID && t.id != "" && (t.Concern == "" || t.Concern == "local") && !t.Quorum && t.search == nil && !t.maybeApplied && isPlainReset(t.Changes) {
 		call.NoQuorum = true
 	} else if t.Concern == "local" && t.id != "" {
 		call.RequireQuorum = true
@@ -189,7 +197,11 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	if o.At < c.log.Phases.Settled && (now > o.At+LongTimeout || t.deadline > c.log.Phases.Settled-LongTimeout) {
 		return nil
 	}
-	switch original := c.sent[t.ID]; {
+	original := c.sent[t.ID]
+	if t.Kind == Resend && t.Stream {
+		original = c.stream.older
+	}
+	switch {
 	case original != nil && now >= original.idExpires, original == nil && t.Kind == Resend:
 		return nil
 	case t.Kind == Resend:
@@ -211,8 +223,16 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	case t.Kind == Snapshot:
 		t.Keys, t.Aside = Keys(), true
 	}
-	if t.id = t.ID; t.ID == AutoID {
+	switch t.id = t.ID; {
+	case t.Kind == Resend:
+		t.id = original.id
+	case t.Stream:
+		t.id, t.idExpires = c.stream.next(o.Client), now+c.log.BriefWindow/2
+	case t.ID == AutoID:
 		t.id, t.idExpires = wire.GeneratedIDPrefix+t.name, now+c.log.BriefWindow/2
+	}
+	if t.Default {
+		t.search = c.newQuorumSearch(t.allKeys())
 	}
 	if c.resume != nil {
 		c.resume()
@@ -256,7 +276,7 @@ func (c *Client) fillFromLastSeen(planned []oracle.Change) []oracle.Change {
 
 // finishAttempt ends the current attempt, and decides whether to retry. response is nil after a timeout.
 func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
-	t, op := c.task, c.pending.Op
+	t, request := c.task, c.pending
 	c.pending, c.wake = nil, now+netsim.Microsecond // the oracle needs the next call to begin later
 	if t.Kind == Reshard {
 		c.task = nil
@@ -267,19 +287,28 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	}
 	call := &c.log.Calls[c.call]
 	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response
+	if t.search != nil && c.continueSearch(t, response) {
+		if t.Changes != nil {
+			call.Status = oracle.Rejected
+		}
+		return
+	}
 	if response != nil && t.Kind == Wait {
 		decodeWait(response, &t.Request, call)
 	} else if response != nil {
-		decode(response, op, call, c.start)
+		decode(response, request, call, c.start)
 	}
 	retry := call.Status == oracle.Rejected
 	switch {
 	case call.Status.Definite():
 		c.token = string(response.Token)
 		c.rememberValues(call)
+		if t.Stream && t.Kind == Write {
+			c.stream.complete(t, call.IsCommand() && c.log.FirstAttempt(call).IsCommand())
+		}
 	case call.Status == oracle.Unknown:
 		t.maybeApplied, retry = true, t.Changes == nil || t.id != ""
-	case response.Status == wire.StatusNoMajority && t.ID == AutoID && t.id != "" && !t.maybeApplied && !t.Quorum && !oracle.NeedsQuorum(t.Changes):
+	case response.Status == wire.StatusNoMajority && t.search == nil && t.ID == AutoID && t.id != "" && !t.maybeApplied && !t.Quorum && !oracle.NeedsQuorum(t.Changes):
 		if t.id = ""; c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
 			return
 		}

@@ -17,6 +17,7 @@ import (
 // encode returns the request that httpnode would pass to the machine for a call. write identifies the client.
 func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Request {
 	r := &shell.Request{}
+	r.Quorum = planned.Quorum && call.Changes == nil
 	r.Copies = map[string]core.WriteConcern{"local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[planned.Concern]
 	switch {
 	case planned.Kind == Wait:
@@ -95,11 +96,12 @@ func respell(text string) []byte {
 
 // decode fills in the outcome of a call. It uses only the parts of the response that the HTTP API shows. start is the
 // wall time at the start of the run.
-func decode(r *shell.Response, op core.Op, call *oracle.Call, start time.Time) {
+func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start time.Time) {
+	op := request.Op
 	switch call.Status = statusOf(r.Status); {
 	case !call.Status.Definite():
 	case op == wire.OpList:
-		call.Torn, call.Barrier = r.Torn, r.Barrier
+		call.Torn, call.Barrier = r.Torn, r.Barrier || request.Quorum
 		for _, key := range call.Keys {
 			result := oracle.Result{Key: key}
 			if at := slices.IndexFunc(r.Entries, func(e wire.Entry) bool { return string(e.Key) == key }); at >= 0 {

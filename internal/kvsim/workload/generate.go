@@ -34,6 +34,7 @@ type Shape struct {
 
 	Local         bool // some writes use w=local
 	Transactional bool // many writes are conditional, transactions or repeated
+	Consistency   Consistency
 }
 
 // ClientName returns the name of a client: A, B, …
@@ -74,6 +75,10 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 			g.addContendedRound(pick(&g, Keys()[1:]...), start)
 			continue
 		}
+		if shape.Consistency != "" && g.Below(4) == 0 {
+			pick(&g, g.addForkRound, g.addForkRound, g.addGuardedRound)(start)
+			continue
+		}
 		// In a round, the clients use mostly one key. They start either together or at any time.
 		key, spread := pick(&g, pick(&g, favorites...), pick(&g, Keys()...)), pick(&g, 20*netsim.Millisecond, shape.Round)
 		for client := range Clients {
@@ -111,6 +116,9 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	}
 	g.Stream = seed.Stream("operations during the outage")
 	g.addOutageRounds()
+	if shape.Consistency != "" {
+		g.applySettings()
+	}
 	plan := slices.Concat(g.plan[:]...)
 	shape.adjustTimeouts(seed.Stream("timeouts"), plan)
 	return plan
@@ -299,6 +307,10 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		r.Garbled, r.Once = true, true
 	}
 	g.add(o, r)
+	if g.Consistency != "" && o.At != g.Probe && g.Below(6) == 0 {
+		late := lab.Operation{Client: o.Client, At: o.At, Node: int(g.Below(uint64(g.Nodes))), Timeout: g.Round}
+		g.add(late, Request{Kind: Resend, Stream: true, Aside: true, Once: true})
+	}
 	if r.ID != name || !g.Chance(g.resends) {
 		return
 	}

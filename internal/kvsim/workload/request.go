@@ -3,7 +3,10 @@
 //
 //	request.go   requests, and their syntax in capsules
 //	generate.go  generating the requests for a seed
+//	consistency.go  the options and additional rounds of clients with a consistency setting
 //	client.go    sending them, with timeouts and retries
+//	fallback.go  the search for a quorum under the default setting
+//	stream.go  generated idempotency keys that release their predecessors
 //	encode.go    converting requests for the store, and responses for the oracle
 package workload
 
@@ -50,7 +53,9 @@ type Request struct {
 	Changes  []oracle.Change
 	ID       string // the idempotency key: "", AutoID, or one that the application chose
 	Concern  string // the write concern: "", "1", "local", "majority" or "all"
-	Quorum   bool   // require a quorum even if the changes need none
+	Quorum   bool   // a write requires a quorum even if its changes need none; a read or listing is strong
+	Default  bool   // do without a quorum only if no node has one
+	Stream   bool   // AutoID: take the key from a stream; Resend: repeat an older call of the stream
 	Reversed bool   // Resend: list the changes in reverse order
 	Shards   int
 	ticket   uint64 // Wait: from the last response
@@ -83,6 +88,8 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.ID != "", "id="+r.ID)
 	options = appendIf(options, r.Concern != "", "w="+r.Concern)
 	options = appendIf(options, r.Quorum, "quorum")
+	options = appendIf(options, r.Default, "default")
+	options = appendIf(options, r.Stream, "stream")
 	options = appendIf(options, r.Reversed, "reversed")
 	options = appendIf(options, r.Fresh, "fresh")
 	options = appendIf(options, r.Aside, "aside")
@@ -115,7 +122,7 @@ func appendIf(words []string, condition bool, word string) []string {
 
 // Simpler implements lab.Simplifier.
 func (r Request) Simpler() []lab.Request {
-	simpler := make([]lab.Request, 6)
+	simpler := make([]lab.Request, 8)
 	try := func(i int, applies bool, change func(r *Request)) {
 		if less := r; applies {
 			change(&less)
@@ -130,6 +137,8 @@ func (r Request) Simpler() []lab.Request {
 	try(3, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[1:] })
 	try(4, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[:len(r.Changes)-1] })
 	try(5, r.Quorum, func(r *Request) { r.Quorum = false })
+	try(6, r.Default, func(r *Request) { r.Default = false })
+	try(7, r.Stream, func(r *Request) { r.Stream = false })
 	return simpler
 }
 
@@ -163,6 +172,10 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.Concern = value
 		case flag == "quorum":
 			r.Quorum = true
+		case flag == "default":
+			r.Default = true
+		case flag == "stream":
+			r.Stream = true
 		case flag == "reversed":
 			r.Reversed = true
 		case flag == "fresh":
@@ -174,7 +187,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
@@ -228,14 +241,28 @@ func (r *Request) validate() error {
 		return fmt.Errorf("unknown key %q (known: %s)", keys[unknown], strings.Join(Keys(), ", "))
 	case r.Kind == Read && len(keys) == 0:
 		return errors.New("read needs at least one key")
-	case r.Kind != Write && (r.Concern != "" || r.Quorum || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend:
+	case r.Kind != Write && (r.Concern != "" || r.Quorum && r.Kind != Read && r.Kind != List || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend:
 		return fmt.Errorf("the option id, w, quorum or reversed does not apply to %s", r.Kind)
-	case r.Kind == Resend && (r.ID == "" || r.ID == AutoID):
-		return errors.New("resend needs the option id=NAME of an earlier write")
+	case r.Kind == Resend && (r.ID == AutoID || (r.ID != "") == r.Stream):
+		return errors.New("resend needs either the option id=NAME of an earlier write or the option stream")
+	case r.Stream && r.Kind != Resend && r.ID != AutoID:
+		return errors.New("the option stream needs id=auto")
+	case r.Default && !r.canFallBack():
+		return errors.New("the option default needs a read of one key or a write with id=auto, and excludes quorum and w=local")
 	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.Quorum || r.ID != ""):
 		return errors.New("w=1 cannot be combined with an idempotency key, the option quorum or changes that need a quorum")
 	}
 	return nil
+}
+
+// canFallBack reports whether the default setting applies to the request.
+func (r *Request) canFallBack() bool {
+	return !r.Quorum && (len(r.Keys) == 1 || r.ID == AutoID && r.Concern != "local")
+}
+
+// allKeys returns the keys that the request names.
+func (r *Request) allKeys() []string {
+	return (&oracle.Call{Keys: r.Keys, Changes: r.Changes}).AllKeys()
 }
 
 // isValid reports whether a change fits its kind of key.

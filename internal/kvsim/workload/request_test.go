@@ -12,6 +12,7 @@ import (
 func generated(seeds int) (all []Request) {
 	shape := Shape{Nodes: 6, Failing: 1, Local: true, From: netsim.Second, To: 11 * netsim.Second, Round: netsim.Second, Probe: 16 * netsim.Second}
 	for seed := range netsim.Seed(seeds) {
+		shape.Consistency = []Consistency{"", Strong, AllSettings}[seed%3]
 		for _, o := range Generate(seed, shape) {
 			all = append(all, o.Request.(Request))
 		}
@@ -42,7 +43,7 @@ func TestKeysGetEveryKindOfWrite(t *testing.T) {
 		conditional, withID, several bool
 	}
 	seen := make(map[use]bool)
-	for _, r := range generated(200) {
+	for _, r := range generated(400) {
 		for _, c := range r.Changes {
 			seen[use{c.Key, c.Action, c.If != oracle.Always, r.ID != "", len(r.Changes) > 1}] = true
 		}
@@ -88,7 +89,10 @@ func TestParseErrors(t *testing.T) {
 		`write l0 acquire "a" ttl=99`:   "unexpected",
 		"write n0 delete if-absent|w=1": "w=1",
 		"write n0 delete|w=1 quorum":    "w=1",
-		"read n0|quorum":                "does not apply",
+		"read n0 n1|default":            "one key",
+		"write n0 delete|default":       "id=auto",
+		"write n0 delete|stream":        "id=auto",
+		"watch|quorum":                  "does not apply",
 		"write n0 delete|w=2":           "unknown option",
 		"read n0|id=x":                  "does not apply",
 		"resend":                        "id=NAME",

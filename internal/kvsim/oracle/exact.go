@@ -1,0 +1,62 @@
+package oracle
+
+import "slices"
+
+// A key that only commands write needs no allowance for plain writes, so the sequential model holds its exact state:
+// each element, whether it exists, and which write started its time to live. The expiry is an operation of its own,
+// which the search places anywhere after its earliest time. If all writes are commands, all keys are exact.
+
+// isExact reports whether all writes of a key are commands, none of which may have been lost.
+func (a *historyChecker) isExact(key string) bool {
+	return !slices.ContainsFunc(a.writes[key], func(w *write) bool { return !w.command || w.lostAt != never })
+}
+
+// expiriesOf returns the expiries of exact keys that o may cause.
+func (m *serialModel) expiriesOf(o *serialOp) (expiries []serialOp) {
+	for _, w := range o.writes {
+		if w.TTL != 0 && m.exact[w.Key] {
+			expiries = append(expiries, serialOp{event: &event{invoked: m.earliestExpiry(w), knownAt: never}, ends: w})
+		}
+	}
+	return expiries
+}
+
+// matchesExactly reports whether v, which o has observed, is the state k of an exact key.
+func (m *serialModel) matchesExactly(k *keyState, o *serialOp, v *serialObservedValue) bool {
+	if k.expiry != nil && m.latestExpiry(k.expiry) < o.invoked {
+		return false
+	}
+	if v.present {
+		return k.exists
+	}
+	return k.exists == v.exists && k.baseLabel() == v.base && slices.Equal(k.updates, v.updates)
+}
+
+// applyExactly applies w to the state k of an exact key, and reports whether that explains the result of w.
+func (m *serialModel) applyExactly(k *keyState, w *write) bool {
+	switch w.Action {
+	case Delete:
+		m.clear(k)
+		return true
+	case Put, Acquire:
+		m.clear(k)
+		k.base = w
+	case Remove:
+		at := slices.IndexFunc(m.writes[w.Key], func(u *write) bool { return u.label == w.label && k.updates.has(u.id) })
+		if w.status.Definite() && w.removed != (at >= 0) {
+			return false
+		}
+		if at >= 0 {
+			k.updates = k.updates.without(m.writes[w.Key][at].id)
+		}
+	default:
+		k.updates = k.updates.with(w.id)
+	}
+	if k.exists = true; w.TTL != 0 && (k.expiry == nil || w.Refresh) {
+		k.expiry = w
+	}
+	return !w.isUpdate() || !w.status.Definite() || (w.expires != 0) == (k.expiry != nil)
+}
+
+// clear makes an exact key absent.
+func (m *serialModel) clear(k *keyState) { *k = keyState{updates: newBitset(m.total), token: k.token} }

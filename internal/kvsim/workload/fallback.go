@@ -1,0 +1,74 @@
+package workload
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Under the default setting, a client asks every responsive replica before it does without a quorum.
+
+// Cluster is what real clients learn from discovery and from refused connections.
+type Cluster interface {
+	// Replicas returns the nodes that serve a key, and reports whether they are in several regions.
+	Replicas(key string) (nodes []int, multiRegion bool)
+	// IsRunning reports whether a node accepts connections.
+	IsRunning(node int) bool
+}
+
+// quorumSearch is the state of an operation that looks for a node with a quorum.
+type quorumSearch struct {
+	untried []int       // the nodes that have neither denied having a quorum nor timed out
+	settled netsim.Time // when no attempt with an unknown outcome can arrive any more
+}
+
+// newQuorumSearch returns the search for an operation on the given keys, or nil if it stays in its region.
+func (c *Client) newQuorumSearch(keys []string) *quorumSearch {
+	s := new(quorumSearch)
+	for _, key := range keys {
+		replicas, multiRegion := c.log.Cluster.Replicas(key)
+		if s.untried = replicas; multiRegion {
+			return nil
+		}
+	}
+	if len(keys) > 1 || s.untried == nil { // the rejection names no shard
+		s.untried = make([]int, c.log.Nodes)
+		for node := range s.untried {
+			s.untried[node] = node
+		}
+	}
+	return s
+}
+
+// continueSearch handles the end of an attempt of a task that looks for a quorum. response is nil after a timeout. It
+// reports whether it has planned the next attempt, in which case the response is ignored.
+func (c *Client) continueSearch(t *task, response *shell.Response) bool {
+	s, attempt := t.search, &c.log.Attempts[c.call]
+	if response == nil || response.Status == wire.StatusUnknown {
+		s.settled = attempt.At + maxWriteDelay
+	}
+	denied := response != nil && (response.Status == wire.StatusNoMajority || response.NoQuorum && response.Status.Succeeded())
+	if response == nil || denied {
+		s.untried = slices.DeleteFunc(s.untried, func(node int) bool { return node == t.node })
+	}
+	if !denied || c.wake >= t.deadline {
+		return false
+	}
+	if at := slices.IndexFunc(s.untried, c.log.Cluster.IsRunning); at >= 0 {
+		t.node = s.untried[at]
+		return true
+	}
+	resends := isPlainReset(t.Changes) && t.Concern == "" // with w=1 and the same idempotency key
+	if oracle.NeedsQuorum(t.Changes) || t.Changes != nil && t.maybeApplied && (!resends || s.settled >= t.deadline) {
+		t.search = c.newQuorumSearch(t.allKeys())
+		return false
+	}
+	t.search, attempt.FellBack = nil, true
+	if resends {
+		c.wake, t.maybeApplied = max(c.wake, s.settled), false
+	}
+	return resends
+}
