@@ -8,13 +8,16 @@ import (
 
 // Causal returns a Judge that checks a history for causal convergence (causal consistency in which replicas agree on
 // the order of concurrent writes). Stores whose replicas accept writes independently give this guarantee. The access
-// function returns a call's key and value, and whether it is a write. Each value must be written only once per key, and
-// "" means no value.
+// function is as for Registers. Each value must be written only once per key, and "" means no value.
 func Causal(access func(c *Call) Access) Judge {
 	return func(h *History) *Failure {
 		history := checker.History{Sessions: h.Clients}
+		var caseNumbers []int
 		for i := range h.Calls {
 			c := &h.Calls[i]
+			if c.outcome() == Rejected {
+				continue
+			}
 			a := access(c)
 			o := checker.Operation{
 				Session: c.Client, Kind: checker.Read, Key: a.Key, Value: a.Value, Version: a.Value, Node: c.Node,
@@ -23,12 +26,12 @@ func Causal(access func(c *Call) Access) Judge {
 			if a.Write {
 				o.Kind = checker.Write
 			}
-			if c.Answer == nil {
+			if a.Unknown || c.outcome() == Unknown {
 				o.Outcome = checker.Indeterminate
 			}
-			history.Operations = append(history.Operations, o)
+			history.Operations, caseNumbers = append(history.Operations, o), append(caseNumbers, c.Operation)
 		}
-		return CheckCausal(history, func(operation int) int { return h.Calls[operation].Operation })
+		return CheckCausal(history, func(operation int) int { return caseNumbers[operation] })
 	}
 }
 

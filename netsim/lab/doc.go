@@ -31,8 +31,9 @@
 //	explore.go, plan_explore.go      exhaustive exploration of any system, and of a Plan
 //	fuzz_case.go, determinism.go     cases from fuzzer input; detecting nondeterminism
 //	registers.go, causal.go          history checks: linearizable registers; causal convergence
-//	linearizability.go               History, and the linearizability check for any model
-//	linearizability_search.go        limiting that check to a budget of steps
+//	history.go                       calls, their outcomes, and the type of history checks
+//	linearizability.go               the linearizability check for any model
+//	linearizability_search.go        limiting porcupine's search to a budget of steps
 //	deprecated.go                    former names
 //
 // A system that needs more than a Plan offers can implement System directly.

@@ -174,7 +174,7 @@ func (d *inevitabilitySearch) rerunFrom(at int, more func(t *rerunCounts) bool) 
 			group.Go(func() {
 				future := d.runCase.withSeedSwitchAt(d.points[at].at+1, uint64(t.runs+i+1), d.original.Faults)
 				r := d.runners[i].Replay(&future, Options{})
-				failed[i] = r.Failure != nil && r.Failure.Rule() == d.original.Failure.Rule()
+				failed[i] = r.Verdict == Violated && r.Failure.Rule() == d.original.Failure.Rule()
 			})
 		}
 		group.Wait()

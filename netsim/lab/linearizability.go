@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/internal/linearize"
 )
 
 // linearizabilityBudget is the maximum number of search steps for one partition of a history. It counts work, not time,
@@ -25,13 +25,27 @@ type linearizabilityCheck struct {
 	// operationsAsOf returns the history as it was known at the given time. Operations pending at that time may take
 	// effect at any later time, or never.
 	operationsAsOf func(moment int64) []porcupine.Operation
+	// pruned is true if operationsAsOf omits the pending operations that cannot matter. Porcupine's own search then
+	// usually suffices.
+	pruned bool
 }
 
 // verdictAsOf checks the history up to the given time. It returns Undecided if the budget runs out.
 func (s *linearizabilityCheck) verdictAsOf(moment int64) Verdict {
-	model := s.model
-	model.Partition = nil // the history is already partitioned
-	return SearchLinearization(model, s.operationsAsOf(moment), linearizabilityBudget)
+	operations := s.operationsAsOf(moment)
+	if s.pruned {
+		if verdict := SearchLinearization(s.model, operations, linearizabilityBudget); verdict != Undecided {
+			return verdict
+		}
+	}
+	switch linearize.Check(s.model, operations, s.end, linearizabilityBudget) {
+	case porcupine.Ok:
+		return Holds
+	case porcupine.Illegal:
+		return Violated
+	case porcupine.Unknown:
+	}
+	return Undecided
 }
 
 // check checks the whole history and returns nil if it is linearizable. Otherwise culprit is the operation with the
@@ -42,7 +56,7 @@ func (s *linearizabilityCheck) check() (f *Failure, culprit *porcupine.Operation
 		return nil, nil
 	case Undecided:
 		return &Failure{Kind: KindUndecided, Name: "linearizability", Explanation: fmt.Sprintf(
-			"linearizability is undecided: checking %s takes more than %d steps; try another seed, or shorter operations", s.what, linearizabilityBudget)}, nil
+			"linearizability is undecided: checking %s takes more than %d steps; use fewer requests or clients, partition the model, or mark rejections with Clients.Outcome", s.what, linearizabilityBudget)}, nil
 	case Violated:
 	}
 	f = &Failure{Kind: KindLinearizability, Name: "linearizability"}
@@ -78,17 +92,28 @@ func (s *linearizabilityCheck) describeOperation(o *porcupine.Operation) string 
 }
 
 // Linearizable returns a Judge that checks linearizability against a sequential model. The model's inputs are
-// requests and its outputs are responses. A nil output means that the client got no response, and the model must
-// accept it as matching any result.
+// requests and its outputs are responses. It never sees a rejected call. A call with an unknown outcome may take effect
+// at any time after its request, or never. Its output is nil, which the model must accept as matching any result.
+//
+// The search has a fixed budget of steps for each part from Model.Partition. If that runs out, the failure has the kind
+// KindUndecided, and the history may or may not be linearizable.
 func Linearizable(model porcupine.Model) Judge {
+	if model.Equal != nil && model.Hash == nil {
+		model.Hash = hashByReflection
+	}
 	return func(h *History) *Failure {
-		calls := make([]porcupine.Operation, len(h.Calls))
+		calls := make([]porcupine.Operation, 0, len(h.Calls))
 		for i := range h.Calls {
 			c := &h.Calls[i]
-			calls[i] = porcupine.Operation{ClientId: c.Client, Input: c.Request, Call: int64(c.Invoked), Output: c.Answer, Return: int64(c.Returned)}
-			if c.Answer == nil {
-				calls[i].Return = int64(h.End) + 1
+			o := porcupine.Operation{ClientId: c.Client, Input: c.Request, Call: int64(c.Invoked), Output: c.Answer, Return: int64(c.Returned)}
+			switch c.outcome() {
+			case Rejected:
+				continue
+			case Unknown:
+				o.Output, o.Return = nil, int64(h.End)+1
+			case Succeeded:
 			}
+			calls = append(calls, o)
 		}
 		parts := [][]porcupine.Operation{calls}
 		if model.Partition != nil {
@@ -131,37 +156,4 @@ func (h *History) operationNumber(o *porcupine.Operation) int {
 	}
 	i := slices.IndexFunc(h.Calls, func(c Call) bool { return c.Client == o.ClientId && int64(c.Invoked) == o.Call })
 	return h.Calls[i].Operation
-}
-
-// History holds the requests and responses that the clients of a run observed.
-type History struct {
-	Calls   []Call
-	Clients []string    // client names, indexed by Call.Client
-	Healed  netsim.Time // when the last fault was over
-	End     netsim.Time
-}
-
-// Call is one request of a client, with its response if there was one.
-type Call struct {
-	Client    int
-	Operation int    // index in Case.Operations, plus one
-	Node      string // the node that responded, or was tried last
-	Request   any
-	Answer    any // the response; nil if the outcome is unknown
-	// Invoked and Returned are the start and end of the call. Without a response, Returned is the time at which the
-	// client gave up.
-	Invoked, Returned netsim.Time
-}
-
-// Judge is a function that checks the history of client requests and responses, and returns nil if it is valid.
-type Judge func(h *History) *Failure
-
-// JudgeFunc adapts a check that returns an error to a Judge.
-func JudgeFunc(judge func(h *History) error) Judge {
-	return func(h *History) *Failure {
-		if err := judge(h); err != nil {
-			return &Failure{Kind: KindHistory, Name: "history", Explanation: err.Error()}
-		}
-		return nil
-	}
 }

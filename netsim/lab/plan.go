@@ -83,6 +83,9 @@ type Clients[M any] struct {
 	Fill func(request M, earlier []Call) M
 	// Answers reports whether message is the response to request. Messages can arrive late or twice.
 	Answers func(request, message M) bool
+	// Outcome classifies a response, for Plan.History and Plan.Liveness. By default every response means Succeeded. A
+	// rejection after a retry (see Insist) counts as Unknown, because an earlier attempt may have taken effect.
+	Outcome func(request, response M) Outcome
 	// Ask is the number of nodes that receive client requests, counted from the first node. The default is all nodes.
 	Ask int
 	// Patience is the request timeout. The default is 500 ms.

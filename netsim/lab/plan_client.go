@@ -16,7 +16,8 @@ type planClient[M any] struct {
 	waiting  bool // for the response to operations[next]
 	invoked  netsim.Time
 	deadline netsim.Time
-	node     int // target of the current request
+	node     int  // target of the current request
+	retried  bool // the current request was sent more than once
 	calls    []Call
 }
 
@@ -62,7 +63,7 @@ func (c *planClient[M]) currentRequest() M {
 func (c *planClient[M]) advance(now netsim.Clock, out *netsim.Outbox[M]) {
 	if c.waiting && now.Mono >= c.deadline {
 		if c.sim.Clients.Insist {
-			c.node = (c.node + 1) % c.sim.Clients.Ask
+			c.node, c.retried = (c.node+1)%c.sim.Clients.Ask, true
 			c.sendCurrentRequest(now, out)
 		} else {
 			c.completeRequest(now, nil)
@@ -77,7 +78,7 @@ func (c *planClient[M]) advance(now netsim.Clock, out *netsim.Outbox[M]) {
 			out.WakeAt(o.At)
 			return
 		}
-		c.waiting, c.invoked, c.node = true, now.Mono, o.Node
+		c.waiting, c.invoked, c.node, c.retried = true, now.Mono, o.Node, false
 		c.sendCurrentRequest(now, out)
 	}
 	if c.waiting {
@@ -105,8 +106,17 @@ func (c *planClient[M]) completeRequest(now netsim.Clock, answer any) {
 }
 
 func (c *planClient[M]) newCall(now netsim.Time, answer any) Call {
-	return Call{
+	call := Call{
 		Client: c.index, Operation: c.currentOperation() + 1, Node: c.sim.cast.Names[c.node],
 		Request: c.currentRequest(), Answer: answer, Invoked: c.invoked, Returned: now,
 	}
+	switch {
+	case answer == nil:
+		call.Outcome = Unknown
+	case c.sim.Clients.Outcome != nil:
+		if call.Outcome = c.sim.Clients.Outcome(call.Request.(M), answer.(M)); call.Outcome == Rejected && c.retried {
+			call.Outcome = Unknown
+		}
+	}
+	return call
 }

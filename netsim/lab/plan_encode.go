@@ -7,6 +7,9 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // encodeByReflection is the default Plan.Encode. It appends the whole content of a message by reflection, including
@@ -14,6 +17,12 @@ import (
 // are encoded as their type.
 func encodeByReflection[M any](buf []byte, m M) []byte {
 	return encodeValue(buf, reflect.ValueOf(&m).Elem(), 0)
+}
+
+// hashByReflection returns a hash of the whole content of a value, or zero if it is cyclic.
+func hashByReflection(value any) (hash uint64) {
+	defer func() { _ = recover() }()
+	return xxhash.Sum64(encodeByReflection(nil, value))
 }
 
 // maxEncodeDepth is the nesting depth at which a message is assumed to be cyclic.
@@ -42,10 +51,7 @@ func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
 		buf = binary.AppendUvarint(buf, uint64(v.Len()))
 		return append(buf, v.String()...)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			buf = encodeValue(buf, v.Field(i), depth+1)
-		}
-		return buf
+		return encodeStruct(buf, v, depth)
 	case reflect.Slice, reflect.Array:
 		buf = binary.AppendUvarint(buf, uint64(v.Len()))
 		for i := range v.Len() {
@@ -66,6 +72,27 @@ func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
 	default:
 		return append(buf, v.Type().String()...)
 	}
+}
+
+// encodeStruct encodes the fields of a struct. The protobuf runtime keeps its descriptors and a cached size in each
+// message, and fills them in on first use, so they are encoded as if they were still zero.
+func encodeStruct(buf []byte, v reflect.Value, depth int) []byte {
+	if isProtobufInternal(v.Type()) {
+		v = reflect.Zero(v.Type())
+	}
+	isProtobuf := v.NumField() > 0 && v.Field(0).Kind() == reflect.Struct && isProtobufInternal(v.Field(0).Type())
+	for i := range v.NumField() {
+		field := v.Field(i)
+		if isProtobuf && v.Type().Field(i).Name == "sizeCache" {
+			field = reflect.Zero(field.Type())
+		}
+		buf = encodeValue(buf, field, depth+1)
+	}
+	return buf
+}
+
+func isProtobufInternal(t reflect.Type) bool {
+	return strings.HasPrefix(t.PkgPath(), "google.golang.org/protobuf/internal/")
 }
 
 // containsReferences reports whether copies of a value of type t share memory.

@@ -135,14 +135,20 @@ func (p *planRun[M]) checkFinishedRun(w *netsim.World[M], violation error) *Fail
 		}
 		return f
 	}
+	var f *Failure
 	if p.History != nil {
-		if f := p.History(p.history(w)); f != nil {
-			if f.Operation > 0 {
-				f.Where = p.cast.Clients[p.runCase.Operations[f.Operation-1].Client]
-			}
-			return f
+		if f = p.History(p.history(w)); f != nil && f.Operation > 0 {
+			f.Where = p.cast.Clients[p.runCase.Operations[f.Operation-1].Client]
 		}
 	}
+	if f != nil && f.Kind != KindUndecided {
+		return f
+	}
+	return cmp.Or(p.checkLiveness(w), f)
+}
+
+// checkLiveness returns the first failure of a liveness check, or nil.
+func (p *planRun[M]) checkLiveness(w *netsim.World[M]) *Failure {
 	for _, c := range p.clients {
 		if c.waiting {
 			err := fmt.Errorf("%s has been waiting since %.3f s for a response to %s, long after all faults ended",
@@ -206,6 +212,9 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 		s := TraceEntry{At: call.Invoked, Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.Node, p.Describe(call.Request.(M)))}
 		if call.Answer != nil {
 			s.Text += "; response: " + p.Describe(call.Answer.(M))
+			if call.Outcome != Succeeded {
+				s.Text += " (" + call.Outcome.String() + ")"
+			}
 		} else {
 			s.Text += "; no response"
 		}

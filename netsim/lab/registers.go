@@ -46,16 +46,20 @@ func (a *Access) conditionAccepts(value string) bool {
 }
 
 // Registers returns a Judge that checks that each key is a linearizable register: a read returns the last value
-// written. The access function returns a call's key and value, and whether it is a write; the other fields are filled
-// in.
+// written. The access function returns a call's key and value, and whether it is a write. It may also set Unknown; the
+// other fields are filled in. It is not called for rejected calls.
 func Registers(access func(c *Call) Access) Judge {
 	return func(h *History) *Failure {
-		accesses := make([]Access, len(h.Calls))
+		accesses := make([]Access, 0, len(h.Calls))
 		for i := range h.Calls {
 			c := &h.Calls[i]
+			if c.outcome() == Rejected {
+				continue
+			}
 			a := access(c)
-			a.Client, a.Operation, a.Node, a.Unknown, a.Invoked, a.Returned = c.Client, c.Operation, c.Node, c.Answer == nil, c.Invoked, c.Returned
-			accesses[i] = a
+			a.Client, a.Operation, a.Node, a.Invoked, a.Returned = c.Client, c.Operation, c.Node, c.Invoked, c.Returned
+			a.Unknown = a.Unknown || c.outcome() == Unknown
+			accesses = append(accesses, a)
 		}
 		return CheckRegisters(accesses, h.Clients, h.End)
 	}
@@ -91,7 +95,7 @@ func splitByKey(history []Access, clients []string, end netsim.Time) (all []line
 		}
 		part := byKey[first:next]
 		all = append(all, linearizabilityCheck{
-			what: describeKeyHistory(part[0].Key), clients: clients, model: registerModel(), end: int64(end),
+			what: describeKeyHistory(part[0].Key), clients: clients, model: registerModel(), end: int64(end), pruned: true,
 			operationsAsOf: func(moment int64) []porcupine.Operation { return accessesAsOf(part, netsim.Time(moment), end) },
 		})
 		first = next
@@ -188,8 +192,8 @@ func valueOrNothing(value string) string {
 func DrawRegisters(w io.Writer, history []Access, end netsim.Time, faults []netsim.FaultReport, names []string) error {
 	var decided []porcupine.Operation
 	for _, s := range splitByKey(history, nil, end) {
-		if s.verdictAsOf(s.end) != Undecided { // omit keys that exceed the search budget
-			decided = append(decided, s.operationsAsOf(s.end)...)
+		if part := s.operationsAsOf(s.end); SearchLinearization(s.model, part, linearizabilityBudget) != Undecided { // omit keys that exceed the search budget
+			decided = append(decided, part...)
 		}
 	}
 	model := registerModel()

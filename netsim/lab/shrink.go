@@ -83,6 +83,8 @@ func (c *Capsule) checkShrinkable(r *Result) error {
 	switch rule := r.Failure.Rule(); {
 	case r.Failure != nil && r.Failure.Slow:
 		why = "each run takes seconds, and shrinking needs hundreds of runs"
+	case r.Verdict == Undecided:
+		why = "the run is undecided, so it may be correct"
 	case rule == c.Rule && rule != "":
 		return nil
 	case rule == "" && c.Rule == "":

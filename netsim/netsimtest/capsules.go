@@ -50,7 +50,10 @@ func replayCapsule(t testing.TB, file string, capsule *lab.Capsule) {
 		return
 	}
 	result := capsule.Run(nil)
-	if result.Verdict != lab.Holds {
+	if result.Verdict == lab.Undecided {
+		t.Logf("netsim: WARNING: %s has no verdict: %s", file, failureHeadline(&result))
+	}
+	if result.Verdict == lab.Violated {
 		if flagValue(traceFlag) == "true" {
 			capsule.Run(func(line string) { t.Log(line) })
 		}

@@ -46,7 +46,7 @@ func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 		c := build(seed)
 		w := c.run(t, seed)
 		if seed == 1 && build(1).run(t, 1).Digest() != w.Digest() {
-			t.Fatal(nondeterminismMessage)
+			t.Fatal(nondeterminismMessage(1))
 		}
 		events, faults, effective = events+w.Events(), faults+len(w.Faults()), effective+len(effectiveFaults(w))
 		promised = append(promised, c.Situations...)

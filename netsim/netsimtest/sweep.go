@@ -23,12 +23,16 @@ import (
 // capsuleDir is the directory for the replay files (capsules) of failed runs, relative to the test's directory.
 const capsuleDir = "testdata/netsim"
 
-const nondeterminismMessage = "netsim: seed 1 gives two different runs; the machine depends on something besides its inputs (map order, time.Now, a random source, memory shared between runs)"
-
 // Sweep searches for a failing seed on all processors. It first replays the saved failures, then runs the seeds from
 // 1 to seeds. At the first failure it shrinks the run, prints its trace, saves it as a capsule in testdata/netsim and
 // stops the test. It also fails if a probe in Plan.Sometimes was never hit, or a fault in Plan.Script never had an
 // effect.
+//
+// To detect nondeterminism, it runs each seed twice. Once the second runs have taken two seconds, it does so only for
+// every tenth seed and for failures.
+//
+// A seed that a check cannot decide is not a failure, and is neither shrunk nor saved. Sweep logs a warning, and fails
+// only if more than 5 % of the seeds are undecided.
 //
 // With -netsim.for=5m it runs as many fresh seeds as the time allows.
 func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
@@ -48,13 +52,14 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	replaySavedFailures(t, system)
 	first := system.Draw(1)
 	if difference := lab.FirstDifference(system, &first); difference != "" {
-		t.Fatalf("%s:\n  %s", nondeterminismMessage, difference)
+		t.Fatalf("%s:\n  %s", nondeterminismMessage(1), difference)
 	}
-	options := lab.SweepOptions{First: 1, Last: uint64(seeds), Workers: runtime.GOMAXPROCS(0), FirstFailure: true}
+	options := lab.SweepOptions{First: 1, Last: uint64(seeds), Workers: runtime.GOMAXPROCS(0)}
 	if count := uintFlagValue(seedsFlag); count != 0 {
 		options.Last = count
 	}
-	ctx := t.Context()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
 	if long := durationFlagValue(forFlag); long > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, long)
@@ -66,6 +71,9 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	faults, effective := 0, 0
 	var conditions []string // from a run without any response
 	options.Each = func(r *lab.Result) {
+		if r.Verdict == lab.Violated {
+			stop() // all earlier seeds have started, so the first violation is the same in every sweep
+		}
 		if r.Answered == 0 && len(r.Conditions) > 0 {
 			conditions = r.Conditions
 		}
@@ -79,9 +87,9 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 			}
 		}
 	}
-	swept := lab.Sweep(ctx, system, options)
-	if len(swept.Failures) > 0 {
-		shrinkAndReportFailure(t, system, &swept.Failures[0])
+	swept := lab.Sweep(ctx, &repeatingSystem{System: system}, options)
+	if i := slices.IndexFunc(swept.Failures, func(r lab.Result) bool { return r.Verdict == lab.Violated }); i >= 0 {
+		shrinkAndReportFailure(t, system, &swept.Failures[i])
 		return
 	}
 	t.Logf("netsim: %s, %s events, %s of %s faults had an effect, %s of coverage probes (new per 1,000 seeds: %v)",
@@ -94,9 +102,23 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	if swept.Operations > 0 && swept.Answered == 0 {
 		untested = append(untested, noResponsesMessage+formatNodeProblems(conditions))
 	}
+	if swept.Undecided*100 > swept.Seeds*maxUndecidedPercent {
+		untested = append(untested, describeUndecided(&swept))
+	} else if swept.Undecided > 0 {
+		t.Logf("netsim: WARNING: %s", describeUndecided(&swept))
+	}
 	if len(untested) > 0 {
 		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), describeReachedProbes(swept.Probes))
 	}
+}
+
+// maxUndecidedPercent is the share of undecided seeds above which a sweep has tested too little to pass.
+const maxUndecidedPercent = 5
+
+// describeUndecided describes a sweep whose only failures are undecided.
+func describeUndecided(s *lab.SweepResult) string {
+	return fmt.Sprintf("no violation, but %s of %s undecided; the first is -%s=%d: %s",
+		words.Grouped(s.Undecided), words.Counted(s.Seeds, "seed"), seedFlag, s.Failures[0].Seed, failureHeadline(&s.Failures[0]))
 }
 
 // unusedProbesAndFaults describes the required probes that were never hit and the scripted faults that never had an
@@ -184,8 +206,12 @@ func runSingleSeed(t testing.TB, system lab.System, seed uint64) {
 		return
 	}
 	result := system.Runner().Replay(&c, options)
-	if result.Verdict != lab.Holds {
+	switch checkDeterminism(system, &result); result.Verdict {
+	case lab.Violated:
 		shrinkAndReportFailure(t, system, &result)
+	case lab.Undecided:
+		t.Fatalf("netsim: seed %d has no verdict: %s", seed, failureHeadline(&result))
+	case lab.Holds:
 	}
 	if result.Operations > 0 && result.Answered == 0 {
 		t.Fatalf("netsim: seed %d tested nothing: %s", seed, noResponsesMessage+formatNodeProblems(result.Conditions))
@@ -195,6 +221,9 @@ func runSingleSeed(t testing.TB, system lab.System, seed uint64) {
 // shrinkAndReportFailure shrinks a failure, saves its capsule and stops the test.
 func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 	t.Helper()
+	if r.Failure.Kind == kindNondeterminism {
+		t.Fatalf("%s:\n  %s", nondeterminismMessage(r.Seed), r.Failure.Explanation)
+	}
 	if r.Failure.Slow {
 		t.Fatalf("netsim: seed %d: %s", r.Seed, failureHeadline(r))
 	}

@@ -168,7 +168,7 @@ var table = []packagePolicy{
 		// This package need not be deterministic, because it runs simulations in parallel. Each single simulation is
 		// deterministic.
 		packages: "./netsim/lab",
-		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", porcupine, xxhash},
+		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", "./internal/linearize", porcupine, xxhash},
 		never:    portable,
 	},
 	{
@@ -180,6 +180,7 @@ var table = []packagePolicy{
 	{packages: "./internal/base/words"},
 	{packages: "./internal/base/secret"},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
+	{packages: "./internal/linearize", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/tools/checkout", allow: []string{"./core/release"}},
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
 	{packages: "./internal/auth"},
