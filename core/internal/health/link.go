@@ -18,6 +18,8 @@ type inbound struct {
 	inGap    bool          // the next heartbeat is overdue
 	gaps     int           // how many gaps count against the link
 	gapUntil time.Duration // until when they count
+
+	lossyUntil time.Duration // the link is not good before this time, even if its heartbeats arrive
 }
 
 // gapAfter returns the time after which a heartbeat is overdue. It is just below the gap that one lost heartbeat leaves.
@@ -31,12 +33,17 @@ func (l *inbound) hear(c *Config, now time.Duration, isHeartbeat bool) {
 	if l.inGap {
 		l.gaps++
 		l.gapUntil = now + time.Duration(min(minLossMemory+2*(l.gaps-1), maxLossMemory))*c.HeartbeatInterval
+		if l.gaps > 1 {
+			l.lossyUntil = l.gapUntil
+		} else if now-l.beatAt > c.SuspectAfter { // under heavy loss, this heartbeat is a lucky one
+			l.lossyUntil = min(now+c.SuspectAfter, l.gapUntil)
+		}
 	}
 	l.beatAt, l.inGap = now, false
 }
 
-// update judges the link, and returns the time at which the judgment changes unless a message arrives. One gap, as from
-// a restart or a pause, counts only while it lasts. A second one marks the link as lossy for a while.
+// update judges the link, and returns the time at which the judgment changes unless a message arrives. One short gap
+// counts only while it lasts. A long one, or a second one, marks the link as lossy for a while.
 func (l *inbound) update(c *Config, now time.Duration) (next time.Duration) {
 	if !l.inGap && now >= l.gapUntil {
 		l.gaps = 0
@@ -50,9 +57,9 @@ func (l *inbound) update(c *Config, now time.Duration) (next time.Duration) {
 	case l.inGap:
 		l.quality = wire.LinkLossy
 		return silentAt
-	case l.gaps > 1:
+	case now < l.lossyUntil:
 		l.quality = wire.LinkLossy
-		return min(silentAt, l.beatAt+c.gapAfter(), l.gapUntil)
+		return min(silentAt, l.beatAt+c.gapAfter(), l.lossyUntil)
 	}
 	l.quality = wire.LinkGood
 	return min(silentAt, l.beatAt+c.gapAfter())

@@ -171,7 +171,8 @@ func (m *Monitor) SetStopping(member int, stopping bool) {
 // Restarted records that a member has started a new process. That explains any gap in its heartbeats.
 func (m *Monitor) Restarted(now time.Duration, member int) {
 	p := &m.peers[member]
-	p.in.gaps, p.in.gapUntil, p.stopping, p.changedAt, m.stale = 0, 0, false, now, true
+	p.in.gaps, p.in.gapUntil, p.in.lossyUntil, p.in.beatAt = 0, 0, 0, max(p.in.beatAt, now)
+	p.stopping, p.changedAt, m.stale = false, now, true
 }
 
 // Resume restarts all measurements, because this node was paused.
