@@ -70,7 +70,9 @@ func (l *Log) skipTransferredEntries() {
 	}
 	l.stepDown() // another leader has committed entries
 	if termOf(applied) > l.term {
-		l.enterTerm(termOf(applied), 0)
+		if l.enterTerm(termOf(applied), 0); l.canTransfer() {
+			l.lookForLeader() // or its next command would depose that leader
+		}
 	}
 	l.applied, l.ready.Skipped = applied, applied
 	if len(l.entries) > 0 && l.entries[0].Prev != applied {
