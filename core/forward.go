@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -78,9 +79,19 @@ func (m *Machine) forwardToMember(c *call, target int, final bool) {
 		}
 		c.deadline = m.mono + m.config.ForwardTimeout
 	}
-	if c = m.suspendCall(c, callForwarded, m.config.ForwardTimeout, m.config.RetryInterval); c != nil {
+	retryAfter := m.config.RetryInterval
+	if c.op.Writes() && m.monitor != nil {
+		retryAfter = m.resendInterval()
+	}
+	if c = m.suspendCall(c, callForwarded, m.config.ForwardTimeout, retryAfter); c != nil {
 		m.sendForward(c, target, final)
 	}
+}
+
+// resendInterval returns how long a forwarded write waits for its reply before it is sent again. After two heartbeat
+// intervals, a link that broke before the write has been detected, and the write takes another route.
+func (m *Machine) resendInterval() time.Duration {
+	return min(m.config.RetryInterval, 2*m.config.HeartbeatInterval)
 }
 
 // sendForward sends c to the member target in a Forward message. If final is set, the target must not forward the call
@@ -109,12 +120,15 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	m.sendToMember(target, after, c.forward)
 }
 
-// resendForwardedWrite sends a forwarded write a second time, to the same incarnation and with the same counter, so it
-// still runs at most once. The first attempt may have gone to a process that was not listening yet.
+// resendForwardedWrite sends a forwarded write again, to the same incarnation and with the same counter, so it still runs
+// at most once. The write or its reply may have been lost. Release 0.5.0 resends it only once.
 func (m *Machine) resendForwardedWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
 	if c.isFromLocalRestore() {
 		return // imports have their own retries
+	}
+	if m.monitor != nil {
+		m.waiting.reschedule(c, m.mono+m.resendInterval()+time.Duration(len(c.forward.Value))*m.config.Limits.ResendPerByte)
 	}
 	if target := m.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && m.detector.Up(target) && m.isWriteDelayAfterPauseOver() {
 		m.sendToMember(target, c.after, c.forward)
@@ -191,6 +205,9 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 			return
 		case taken.wasAccepted(f.Counter):
 			m.probe(ProbeForwardDuplicate)
+			if sent := taken.replyTo(f); sent != nil {
+				m.sendToMember(from, sent.after, sent.reply)
+			}
 			return
 		}
 		taken.markAccepted(f.Counter) // persisted with the write, or with its rejection
@@ -247,6 +264,9 @@ func (m *Machine) replyToForwardedCall(c *call, r callResult) {
 	default:
 		m.mergeContexts(c, r)
 		reply.Context = causal.Pack(m.reply)
+	}
+	if c.op.Writes() && m.monitor != nil {
+		m.dedup.keepReply(c, reply, r.after)
 	}
 	m.sendReplyToForwarder(c, reply, r.after)
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // dedupWindow remembers which forwarded writes from one sender have been accepted, so that none is executed twice. It
@@ -13,6 +14,19 @@ type dedupWindow struct {
 	highest      uint64
 	window       uint64   // number of counters tracked, up to highest
 	acceptedBits []uint64 // bit ring indexed by counter modulo window; grows on demand
+
+	replies []sentReply // ring indexed by counter modulo its length; not persisted
+}
+
+// sentReply is the reply to a forwarded write. It is repeated for a duplicate of the write, since it may have been lost.
+type sentReply struct {
+	reply *wire.Reply
+	after Position
+
+	// These identify the write. A sender whose disk has lost data may use the counter for another one.
+	key     string
+	request uint64
+	sent    wire.Stamp
 }
 
 // forwardDeduplicator holds a dedupWindow for each incarnation that forwards writes to this node.
@@ -69,6 +83,31 @@ func (w *dedupWindow) markAccepted(counter uint64) {
 	w.highest = max(w.highest, counter)
 	word, bit := w.bitForCounter(counter)
 	*word |= bit
+}
+
+// keepReply remembers the reply to the forwarded write c, unless it is large.
+func (d *forwardDeduplicator) keepReply(c *call, reply *wire.Reply, after Position) {
+	if len(reply.Value) > d.config.Limits.ReplyBytes {
+		return
+	}
+	w := d.windowFor(c.forwarder)
+	if w.replies == nil {
+		w.replies = make([]sentReply, d.config.Limits.Replies)
+	}
+	w.replies[c.counter%uint64(len(w.replies))] = sentReply{reply: reply, after: after, key: c.key, request: c.origin, sent: c.sent}
+}
+
+// replyTo returns the reply to a forwarded write. It returns nil if the write is still in progress, or if its reply was
+// not kept.
+func (w *dedupWindow) replyTo(f *wire.Forward) *sentReply {
+	if w.replies == nil {
+		return nil
+	}
+	r := &w.replies[f.Counter%uint64(len(w.replies))]
+	if r.reply == nil || r.reply.Counter != f.Counter || r.key != f.Key || r.request != f.Request || r.sent != f.Sent {
+		return nil
+	}
+	return r
 }
 
 // persistAccepted records on disk that a forwarded write was accepted. The records form a ring buffer, so this

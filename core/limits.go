@@ -16,6 +16,8 @@ type Limits struct {
 	Entries       int // configuration log entries that trigger compaction; 1,024
 	Counters      int // numbers for forwarded requests that one record reserves; 4,096
 	Executed      int // size of the deduplication window per incarnation; must be the same in all boots; 65,536
+	Replies       int // replies to forwarded writes that are kept per incarnation, to be repeated; 256
+	ReplyBytes    int // size of the largest value in such a reply; 1 KiB
 	AdminRequests int // waiting administrative requests; 64
 	Changes       int // versions examined for a watcher in one step; 1,024
 	Uncommitted   int // entries that the leader of a shard's log has in flight; 2
@@ -32,8 +34,8 @@ type Limits struct {
 	// TermWrites is how many sequence numbers the leader of a shard's log uses before it steps down, so that its term
 	// never runs out of them. The default is half of wire.IDsPerTerm.
 	TermWrites int
-	// ResendPerByte delays the repetition of large entries of a shard's log, which take a while to send and to sync.
-	// The default is 100 ns.
+	// ResendPerByte delays the repetition of large forwarded writes and entries of a shard's log, which take a while to
+	// send and to sync. The default is 100 ns.
 	ResendPerByte time.Duration
 	// Contended is how many versions of a key must cause conditional writes to fail before further conditional writes
 	// to that key are queued. The default is 8.
@@ -71,6 +73,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Entries, 1024)
 	setDefault(&l.Counters, 1<<12)
 	setDefault(&l.Executed, 1<<16)
+	setDefault(&l.Replies, 256)
+	setDefault(&l.ReplyBytes, 1<<10)
 	setDefault(&l.AdminRequests, 64)
 	setDefault(&l.Changes, 1024)
 	setDefault(&l.Uncommitted, 2)

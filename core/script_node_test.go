@@ -48,6 +48,7 @@ func (d directive) limits() func(*core.Config) {
 		c.CopyBytes = d.number("copy-bytes")
 		c.DependencyWait = d.duration(d.option("dependency-wait"))
 		c.Limits.Executed = d.number("forwards-remembered")
+		c.Limits.Replies = d.number("replies-kept")
 		c.Limits.Counters = d.number("forwards-reserved")
 		c.Limits.AdminRequests = d.number("max-administrative")
 		c.Limits.Changes = d.number("changes-looked")

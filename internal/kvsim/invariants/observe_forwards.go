@@ -20,10 +20,14 @@ type forwardedRequest struct {
 	request uint64     // request ID at the forwarding node
 	gone    causal.Dot // the deletion behind a "not found" reply
 	listing *wire.Listing
+
+	reply        *wire.Reply // the latest one, from an earlier step
+	repliedAfter core.Position
 }
 
 // observeForwarding records the forwarded request or reply that an outgoing message carries, if any.
-func (r *run) observeForwarding(s *server, m *wire.Message) {
+func (r *run) observeForwarding(s *server, send *core.OutgoingMessage) {
+	m := send.Message
 	switch b := m.Body.(type) {
 	case *wire.Forward:
 		way := forwardedRequest{op: b.Op, decided: b.If.Asked, request: r.planNumberOfRequest(m.From, b.Request)}
@@ -33,7 +37,7 @@ func (r *run) observeForwarding(s *server, m *wire.Message) {
 			}
 		}
 		if first := r.forwards[forwardID{m.From, b.Counter}]; first.request == way.request {
-			way.gone = first.gone // a retransmission, which may already have a reply
+			way.gone, way.reply, way.repliedAfter = first.gone, first.reply, first.repliedAfter // a retransmission, which may already have a reply
 		}
 		r.forwards[forwardID{m.From, b.Counter}] = way
 		if number := int(way.request) - 1; number >= 0 && number < len(r.opStates) {
@@ -41,7 +45,11 @@ func (r *run) observeForwarding(s *server, m *wire.Message) {
 			r.opStates[number].forwarded = r.opStates[number].forwarded || !b.Final
 		}
 	case *wire.Reply:
-		s.recordTombstoneOfReply(m, b)
+		if f, ok := r.forwards[forwardID{m.To, b.Counter}]; ok && f.reply != b {
+			f.reply, f.repliedAfter = b, send.After
+			r.forwards[forwardID{m.To, b.Counter}] = f
+			s.recordTombstoneOfReply(m, b)
+		}
 		if f, ok := receivedBody[*wire.Forward](r); ok && b.Status == wire.StatusWaiting && f.Request > 0 && f.Request <= uint64(len(r.opStates)) {
 			r.opStates[f.Request-1].waited = true
 		}

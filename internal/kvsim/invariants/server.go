@@ -274,7 +274,7 @@ func (s *server) applyOutput(now netsim.Clock, out *core.Output, outbox *netsim.
 	s.waits.recordStep(now, out)
 	for i := range out.Sends {
 		s.sendOrBatch(now, &out.Sends[i], outbox)
-		r.observeForwarding(s, out.Sends[i].Message)
+		r.observeForwarding(s, &out.Sends[i])
 		if r.trace.wanted {
 			s.explainSend(out.Sends[i].To, out.Sends[i].Message)
 		}

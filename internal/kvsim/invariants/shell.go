@@ -214,6 +214,8 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.Uncommitted, 1, 4},
 		{&l.CommandBytes, 100, 1000},
 		{&l.TermWrites, 10, 200},
+		{&l.Replies, 1, 8},
+		{&l.ReplyBytes, 1, 40},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

@@ -105,6 +105,9 @@ func (s *server) checkReplyWaitsForSync(r *run, after core.Position, m *wire.Mes
 	if b.Status == wire.StatusWaiting || b.Status == wire.StatusFull { // these guarantee nothing
 		return nil
 	}
+	if first := r.forwards[forwardID{m.To, b.Counter}]; first.reply == b && after >= first.repliedAfter {
+		return nil // a repetition, which waits at least as long as the reply that was checked
+	}
 	if r.forwards[forwardID{m.To, b.Counter}].op.Writes() && !r.impact.diskLied { // after a false sync, two forwarded requests may share a counter
 		from := codec.AppendFixed64([]byte{recordExecuted}, uint64(m.To))
 		taken := func(p *unsyncedRecord) bool { // its own marker, or one that makes it too old
