@@ -115,7 +115,7 @@ func tryMergeBatches(waiting, next *core.OutgoingMessage) bool {
 	a, ok := first.Body.(*wire.Batch)
 	b, also := m.Body.(*wire.Batch)
 	if !ok || !also || a.Replica != b.Replica || a.To != b.From || a.Slots != b.Slots || len(a.Writes)+len(b.Writes) > maxBatchedWrites ||
-		first.Cluster != m.Cluster || first.Epoch != m.Epoch || first.From != m.From || first.To != m.To || first.Route != m.Route {
+		first.Cluster != m.Cluster || first.Epoch != m.Epoch || first.From != m.From || first.To != m.To || !isSameRoute(first.Route, m.Route) {
 		return false
 	}
 	both, body := *first, *a
@@ -123,6 +123,10 @@ func tryMergeBatches(waiting, next *core.OutgoingMessage) bool {
 	both.Body = &body
 	waiting.Message, waiting.After = &both, max(waiting.After, next.After)
 	return true
+}
+
+func isSameRoute(a, b *wire.Route) bool {
+	return a == b || a != nil && b != nil && slices.Equal(a.Via, b.Via)
 }
 
 // varyNodeSettings gives a node its own settings, which are the same at every start. Even timeouts that are normally
