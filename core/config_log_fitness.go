@@ -11,15 +11,16 @@ import (
 // isUnfit reports whether a member has been impaired for a while, and a quorum of the voters would serve the log clearly
 // better.
 func (l *configLog) isUnfit(member int) bool {
-	if l.monitor == nil {
-		return false
-	}
+	return l.monitor != nil && l.monitor.IsWorseThanAny(member) && l.hasBetterQuorum(member)
+}
+
+func (l *configLog) hasBetterQuorum(member int) bool {
 	impairment, since := l.monitor.Impairment(member)
 	isBetter := func(id consensus.ID) bool {
 		i := l.configuration.MemberOf(view.IncarnationID(id))
-		return i >= 0 && l.isVoterAvailable(i) && l.impairmentOf(i)+health.Margin <= impairment
+		return i >= 0 && l.impairmentOf(i)+health.Margin <= impairment && l.isVoterAvailable(i)
 	}
-	return impairment >= health.Margin && l.mono-since >= l.config.HeartbeatInterval*3/2 && len(l.Status().Voters) > 0 && l.HasQuorum(isBetter)
+	return l.mono-since >= l.config.HeartbeatInterval*3/2 && l.HasQuorum(isBetter)
 }
 
 // replaceLeaderIfNeeded shortens the wait for an election if the leader is unfit, or has given up its vote. Only the

@@ -1,7 +1,7 @@
 package health
 
 import (
-	"slices"
+	"math"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -49,8 +49,10 @@ func (p *peer) isBeyondLossyLinks() bool {
 // others may simply be down.
 func (m *Monitor) updateImpairments(now time.Duration) {
 	isDirect, isConnected := m.reachesMajority()
-	m.isolated = !isConnected
-	m.cutOff = m.isolated && slices.ContainsFunc(m.peers, func(p peer) bool { return p.isBeyondLossyLinks() })
+	m.isolated, m.cutOff, m.least = !isConnected, false, math.MaxInt
+	for i := 0; i < len(m.peers) && m.isolated && !m.cutOff; i++ {
+		m.cutOff = m.peers[i].isBeyondLossyLinks()
+	}
 	for i := range m.peers {
 		p, impairment := &m.peers[i], 0
 		switch {
@@ -73,7 +75,7 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 		if impairment >= Margin != (p.impairment >= Margin) {
 			p.changedAt = now
 		}
-		p.impairment = impairment
+		p.impairment, m.least = impairment, min(m.least, impairment)
 	}
 }
 
@@ -98,6 +100,11 @@ func (m *Monitor) IsCutOff() bool { return m.cutOff }
 // at which it last became impaired or recovered.
 func (m *Monitor) Impairment(member int) (impairment int, since time.Duration) {
 	return m.peers[member].impairment, m.peers[member].changedAt
+}
+
+// IsWorseThanAny reports whether a member, which may be this node, is clearly worse than the least impaired one.
+func (m *Monitor) IsWorseThanAny(member int) bool {
+	return m.peers[member].impairment >= m.least+Margin
 }
 
 // HasSlowDisk reports whether the syncs of a member, which may be this node, are clearly slower than a fast disk's.

@@ -37,9 +37,14 @@ type Monitor struct {
 	isolated      bool         // no paths of good links lead to a majority of its shard
 	cutOff        bool         // see IsCutOff
 	report        *wire.Health // of this node; nil if nothing is wrong
+	least         int          // the lowest impairment of any member
 
 	due   time.Duration // no link changes its quality before this time
 	stale bool          // the conclusions must be drawn again
+
+	// Buffers that are reused between updates.
+	relays   []int
+	badLinks []wire.Link
 }
 
 // peer is the knowledge of one member.
@@ -54,7 +59,7 @@ type peer struct {
 	since     time.Duration // start of that contact, or of this node's attention
 
 	report *wire.Health       // from its last heartbeat in this contact, or nil
-	links  []wire.LinkQuality // by member: the worse direction of each link in report; nil if all are good
+	links  []wire.LinkQuality // by member: the worse direction of each link in report; empty if all are good
 	out    wire.LinkQuality   // of the link from this node, according to report
 	agrees bool               // its last report, even of an earlier contact, lists its link to this node; so it has not just died
 	deaf   bool               // out is silent, although it should have heard this node by now
@@ -62,6 +67,7 @@ type peer struct {
 	wayBack      *wire.Route // the reverse of a route that it uses, and that this node cannot find itself
 	wayBackUntil time.Duration
 	path         path
+	through      *wire.Route // the last route that ended with this member as a relay
 	impairment   int
 	changedAt    time.Duration // when impairment last crossed Margin, or the member restarted
 }
@@ -78,7 +84,7 @@ func New(config Config, now time.Duration, members []Member, self int, old *Moni
 				p.in.beatAt = max(p.in.beatAt, now)
 			}
 		}
-		p.Member, p.wayBack = member, nil // its relays may have left
+		p.Member, p.links, p.wayBack = member, nil, nil // its relays may have left
 	}
 	for i := range m.peers {
 		m.index(&m.peers[i])
@@ -93,12 +99,17 @@ func (m *Monitor) find(life view.IncarnationID) int {
 	if m == nil || life == 0 {
 		return -1
 	}
-	return slices.IndexFunc(m.peers, func(p peer) bool { return p.Life == life })
+	for i := range m.peers {
+		if m.peers[i].Life == life {
+			return i
+		}
+	}
+	return -1
 }
 
 // index derives the qualities of a member's links from its report.
 func (m *Monitor) index(p *peer) {
-	if p.links, p.out = nil, wire.LinkGood; p.report == nil {
+	if p.links, p.out = p.links[:0], wire.LinkGood; p.report == nil {
 		return
 	}
 	for _, l := range p.report.Links {
@@ -106,8 +117,8 @@ func (m *Monitor) index(p *peer) {
 		if other == m.self {
 			p.out = l.In
 		} else if other >= 0 && p.Neighbor {
-			if p.links == nil {
-				p.links = make([]wire.LinkQuality, len(m.peers))
+			if len(p.links) == 0 {
+				p.links = append(p.links, make([]wire.LinkQuality, len(m.peers))...)
 			}
 			p.links[other] = max(l.In, l.Out)
 		}
@@ -157,7 +168,7 @@ func (m *Monitor) SetReport(now time.Duration, member int, report *wire.Health) 
 }
 
 func isSameReport(a, b *wire.Health) bool {
-	if a == nil || b == nil {
+	if a == nil || b == nil || a == b {
 		return a == b
 	}
 	return a.Impairment == b.Impairment && a.Outranked == b.Outranked && a.Isolated == b.Isolated && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
@@ -219,9 +230,10 @@ func (m *Monitor) NextWakeTime(latest time.Duration) time.Duration {
 
 // Update draws the conclusions from the inputs so far, and reports whether any may have changed.
 func (m *Monitor) Update(now time.Duration) (changed bool) {
-	if now < m.due && !m.stale {
-		return false
-	}
+	return (now >= m.due || m.stale) && m.update(now)
+}
+
+func (m *Monitor) update(now time.Duration) (changed bool) {
 	m.due = never
 	for i := range m.peers {
 		p := &m.peers[i]
@@ -253,18 +265,18 @@ func (m *Monitor) Update(now time.Duration) (changed bool) {
 
 func (m *Monitor) updateReport() {
 	own := m.peers[m.self].impairment
-	r := &wire.Health{SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own), Isolated: m.isolated}
+	r := wire.Health{Links: m.badLinks[:0], SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own), Isolated: m.isolated}
 	for i := range m.peers {
 		p := &m.peers[i]
 		if r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own; p.direct() != wire.LinkGood {
 			r.Links = append(r.Links, wire.Link{Peer: p.Life, In: p.in.quality, Out: p.out})
 		}
 	}
-	if r.Impairment == 0 && r.Links == nil {
-		r = nil
-	}
-	if !isSameReport(r, m.report) {
-		m.report = r
+	if m.badLinks = r.Links; r.Impairment == 0 && len(r.Links) == 0 {
+		m.report = nil
+	} else if !isSameReport(&r, m.report) {
+		r.Links = append([]wire.Link(nil), r.Links...)
+		m.report = new(r)
 	}
 }
 

@@ -32,8 +32,7 @@ func (m *Monitor) costOf(quality wire.LinkQuality) int {
 // findRoutes runs Dijkstra's algorithm. It takes the links of a relay from the relay's report, so a member that is out of
 // contact gets a route as soon as any relay reaches it.
 func (m *Monitor) findRoutes() {
-	var relays []int
-	allGood := true
+	relays, allGood := m.relays[:0], true
 	for i := range m.peers {
 		p := &m.peers[i]
 		p.path = path{quality: p.direct(), cost: m.costOf(p.direct())}
@@ -44,7 +43,7 @@ func (m *Monitor) findRoutes() {
 			relays = append(relays, member)
 		}
 	}
-	for {
+	for m.relays = relays; ; {
 		nearest := -1
 		for at, relay := range relays {
 			if p := &m.peers[relay].path; p.quality != wire.LinkSilent && (nearest < 0 || p.cost < m.peers[relays[nearest]].path.cost) {
@@ -91,10 +90,13 @@ func (m *Monitor) extendPaths(relay int) {
 	var route *wire.Route
 	for i := range m.peers {
 		to, quality := &m.peers[i], wire.LinkGood
-		if from.links != nil {
+		if to.path.quality == wire.LinkGood && to.path.route == nil { // no path is better than a good direct link
+			continue
+		}
+		if len(from.links) > 0 {
 			quality = from.links[i]
 		}
-		if to.links != nil {
+		if len(to.links) > 0 {
 			quality = max(quality, to.links[relay])
 		}
 		cost := from.path.cost + m.costOf(quality)
@@ -102,12 +104,20 @@ func (m *Monitor) extendPaths(relay int) {
 			continue
 		}
 		if route == nil {
-			var via []view.IncarnationID
-			if from.path.route != nil {
-				via = slices.Clone(from.path.route.Via)
-			}
-			route = &wire.Route{Via: append(via, from.Life)}
+			route = from.routeThrough()
 		}
 		to.path = path{quality: max(from.path.quality, quality), cost: cost, route: route}
 	}
+}
+
+// routeThrough returns the route that follows the path to p, and continues with p as a relay.
+func (p *peer) routeThrough() *wire.Route {
+	var via []view.IncarnationID
+	if p.path.route != nil {
+		via = p.path.route.Via
+	}
+	if p.through == nil || !slices.Equal(p.through.Via[:len(p.through.Via)-1], via) {
+		p.through = &wire.Route{Via: append(slices.Clip(via), p.Life)}
+	}
+	return p.through
 }
