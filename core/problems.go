@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -35,7 +36,7 @@ const (
 func (m *Machine) Problems() (problems []Problem) {
 	for i := range m.problems.open {
 		if p := &m.problems.open[i]; len(p.warned) > 0 && m.configuration != nil {
-			problems = append(problems, p.Problem)
+			problems = append(problems, Problem{Kind: p.kind, Member: p.member, Shard: p.shard, Text: p.describe()})
 		}
 	}
 	return problems
@@ -47,15 +48,31 @@ type problemTracker struct {
 	commands *commandQueue
 
 	open    []openProblem
+	spare   []openProblem // reused by look
 	failing []failingShard
 }
 
 // openProblem is a problem that was present at the last look.
 type openProblem struct {
-	Problem
-	subject   string // the link, disk or shard; its kind may change meanwhile
+	problemSubject
+	kind      ProblemKind   // may change while the subject stays the same
+	describe  func() string // returns its text; most problems end before that is needed
 	confirmAt time.Duration
 	warned    []ProblemKind // empty until it is confirmed
+}
+
+// problemSubject is the link, disk or shard that has a problem.
+type problemSubject struct {
+	what   string // such as "the disk of "
+	member string
+	shard  shard.ID
+}
+
+func (s problemSubject) String() string {
+	if s.member != "" {
+		return s.what + s.member
+	}
+	return s.what + s.shard.String()
 }
 
 // failingShard describes the commands for a shard that have failed since the last one succeeded.
@@ -82,29 +99,31 @@ func (t *problemTracker) noteCommand(id shard.ID, status Status) {
 // look compares the current problems with those of the last heartbeat interval.
 func (t *problemTracker) look() {
 	before := t.open
-	t.open = nil
+	t.open, t.spare = t.spare[:0], before
 	t.findProblemsOfMembers()
 	t.findProblemsOfShards()
 	for i := range t.open {
 		p := &t.open[i]
-		if at := slices.IndexFunc(before, func(b openProblem) bool { return b.subject == p.subject }); at >= 0 {
-			p.confirmAt, p.warned = before[at].confirmAt, before[at].warned
-			before = slices.Delete(before, at, at+1)
+		for j := range before {
+			if b := &before[j]; b.problemSubject == p.problemSubject {
+				p.confirmAt, p.warned, b.warned = b.confirmAt, b.warned, nil
+				break
+			}
 		}
-		if isNews := len(p.warned) == 0 || p.Kind != ProblemLossyLink && !slices.Contains(p.warned, p.Kind); isNews && t.mono >= p.confirmAt {
-			p.warned = append(p.warned, p.Kind)
-			t.out.Warnings = append(t.out.Warnings, p.Text)
+		if isNews := len(p.warned) == 0 || p.kind != ProblemLossyLink && !slices.Contains(p.warned, p.kind); isNews && t.mono >= p.confirmAt {
+			p.warned = append(p.warned, p.kind)
+			t.out.Warnings = append(t.out.Warnings, p.describe())
 		}
 	}
-	for _, p := range before {
-		if len(p.warned) > 0 {
-			t.log("the problem with %s is no longer observed", p.subject)
+	for i := range before {
+		if len(before[i].warned) > 0 {
+			t.log("the problem with %s is no longer observed", before[i].problemSubject)
 		}
 	}
 }
 
-func (t *problemTracker) add(subject string, patience time.Duration, p Problem) {
-	t.open = append(t.open, openProblem{Problem: p, subject: subject, confirmAt: t.mono + patience})
+func (t *problemTracker) add(subject problemSubject, kind ProblemKind, patience time.Duration, describe func() string) {
+	t.open = append(t.open, openProblem{problemSubject: subject, kind: kind, describe: describe, confirmAt: t.mono + patience})
 }
 
 func (t *problemTracker) findProblemsOfMembers() {
@@ -112,58 +131,61 @@ func (t *problemTracker) findProblemsOfMembers() {
 		return
 	}
 	for member := range t.configuration.Members {
-		address := t.addressOf(member)
 		if t.monitor.HasSlowDisk(member) {
-			text := fmt.Sprintf("the disk of %s is slow: its syncs take %v or more", address, t.monitor.Report(member).SyncLatency)
-			t.add("the disk of "+address, t.config.HeartbeatInterval, Problem{Kind: ProblemSlowDisk, Member: address, Text: text})
+			address, latency := t.addressOf(member), t.monitor.Report(member).SyncLatency
+			t.add(problemSubject{what: "the disk of ", member: address}, ProblemSlowDisk, t.config.HeartbeatInterval, func() string {
+				return fmt.Sprintf("the disk of %s is slow: its syncs take %v or more", address, latency)
+			})
 		}
-		if kind, text := t.describeLink(member); kind != "" {
-			t.add("the link with "+address, t.config.SuspectAfter, Problem{Kind: kind, Member: address, Text: text + t.describeRoute(member)})
+		if in, out := t.monitor.Link(member); max(in, out) != wire.LinkGood && t.monitor.IsInContact(member) {
+			t.addBadLink(member, in, out)
 		}
 	}
 }
 
-// describeLink returns the problem of the direct link to a member, or "".
-func (t *problemTracker) describeLink(member int) (ProblemKind, string) {
-	in, out := t.monitor.Link(member)
-	if max(in, out) == wire.LinkGood || !t.monitor.IsInContact(member) {
-		return "", ""
-	}
-	from, to := t.config.Address, t.addressOf(member)
-	if in > out {
-		from, to = to, from
-	}
+// addBadLink adds the problem of the direct link to a member.
+func (t *problemTracker) addBadLink(member int, in, out wire.LinkQuality) {
+	kind, format := ProblemLossyLink, "heartbeats from %s to %s are lost or late: the link is lossy, or the sender stalls"
 	switch {
 	case min(in, out) == wire.LinkSilent:
-		return ProblemBrokenLink, fmt.Sprintf("the link between %s and %s is down", from, to)
+		kind, format = ProblemBrokenLink, "the link between %s and %s is down"
 	case max(in, out) == wire.LinkSilent:
-		return ProblemOneWayLink, fmt.Sprintf("the link from %s to %s is down, although the opposite direction works", from, to)
+		kind, format = ProblemOneWayLink, "the link from %s to %s is down, although the opposite direction works"
 	}
-	return ProblemLossyLink, fmt.Sprintf("heartbeats from %s to %s are lost or late: the link is lossy, or the sender stalls", from, to)
+	c, route := t.configuration, t.routeTo(member)
+	t.add(problemSubject{what: "the link with ", member: t.addressOf(member)}, kind, t.config.SuspectAfter, func() string {
+		from, to := t.config.Address, c.Members[member].Address
+		if in > out {
+			from, to = to, from
+		}
+		return fmt.Sprintf(format, from, to) + describeRoute(c, route)
+	})
 }
 
-func (t *problemTracker) describeRoute(member int) string {
-	route := t.routeTo(member)
+func describeRoute(c *view.Configuration, route *wire.Route) string {
 	if route == nil {
 		return ""
 	}
 	var relays []string
 	for _, id := range route.Via {
-		relays = append(relays, t.addressOf(t.configuration.MemberOf(id)))
+		relays = append(relays, c.Members[c.MemberOf(id)].Address)
 	}
 	return "; messages are relayed by " + strings.Join(relays, " and ")
 }
 
 func (t *problemTracker) findProblemsOfShards() {
 	if l := t.commands.logs.Open(); l != nil && !t.commands.logs.IsQuorumAvailable(l.ShardLog) {
-		text := fmt.Sprintf("%s has no quorum of shard %s, and serves only plain requests for it; unavailable: %s", t.config.Address, l.Shard, t.unavailableVoters(l.ShardLog))
-		t.add("the quorum of shard "+l.Shard.String(), t.config.HeartbeatInterval, Problem{Kind: ProblemNoQuorum, Shard: l.Shard, Text: text})
+		id, unavailable := l.Shard, t.unavailableVoters(l.ShardLog)
+		t.add(problemSubject{what: "the quorum of shard ", shard: id}, ProblemNoQuorum, t.config.HeartbeatInterval, func() string {
+			return fmt.Sprintf("%s has no quorum of shard %s, and serves only plain requests for it; unavailable: %s", t.config.Address, id, unavailable)
+		})
 	}
 	t.failing = slices.DeleteFunc(t.failing, func(f failingShard) bool { return t.mono-f.last > 2*t.config.ForwardTimeout })
 	for _, f := range t.failing {
 		if span := f.last - f.first; span >= t.config.SuspectAfter {
-			text := fmt.Sprintf("the last %d commands for shard %s have failed at %s, over %v", f.count, f.id, t.config.Address, span.Round(time.Second))
-			t.add("the commands of shard "+f.id.String(), 0, Problem{Kind: ProblemFailingCommands, Shard: f.id, Text: text})
+			t.add(problemSubject{what: "the commands of shard ", shard: f.id}, ProblemFailingCommands, 0, func() string {
+				return fmt.Sprintf("the last %d commands for shard %s have failed at %s, over %v", f.count, f.id, t.config.Address, span.Round(time.Second))
+			})
 		}
 	}
 }
