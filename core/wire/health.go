@@ -36,7 +36,8 @@ func (b *HealthChange) append(buf []byte) []byte {
 
 func (b *HealthChange) read(r *codec.Reader) {
 	if b.Serial = readSerial(r); r.Bool() {
-		b.Health = readHealth(r)
+		b.Health = new(Health)
+		b.Health.read(r)
 	}
 }
 
@@ -65,15 +66,16 @@ func (h *Health) append(buf []byte) []byte {
 	return appendFlags(append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment), h.Outranked, h.Isolated)
 }
 
-func readHealth(r *codec.Reader) *Health {
-	h := new(Health)
+func (h *Health) read(r *codec.Reader) {
 	quality := func() LinkQuality { return LinkQuality(r.UintMax(uint64(LinkSilent))) }
-	for range r.Count(incarnationBytes) {
-		h.Links = append(h.Links, Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()})
+	if n := r.Count(incarnationBytes); n > 0 {
+		h.Links = make([]Link, n)
+	}
+	for i := range h.Links {
+		h.Links[i] = Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()}
 	}
 	h.SyncLatency, h.Impairment = time.Duration(r.UintMax(math.MaxInt64)), r.Byte()
 	h.Outranked, h.Isolated = readFlags(r)
-	return h
 }
 
 // incarnationBytes is the size of an encoded incarnation id.
@@ -90,15 +92,20 @@ func (route *Route) append(buf []byte) []byte {
 	return buf
 }
 
-func readRoute(r *codec.Reader) *Route {
-	route := &Route{Via: make([]view.IncarnationID, r.Count(incarnationBytes))}
-	for i := range route.Via {
-		route.Via[i] = view.IncarnationID(r.Fixed64())
+// readRoute decodes a route. It returns last, which may be nil, if that is the same route.
+func readRoute(r *codec.Reader, last *Route) *Route {
+	var buf [4]view.IncarnationID
+	via := buf[:0]
+	for range r.Count(incarnationBytes) {
+		via = append(via, view.IncarnationID(r.Fixed64()))
 	}
-	if len(route.Via) == 0 {
+	if len(via) == 0 {
 		r.Fail()
 	}
-	return route
+	if last != nil && slices.Equal(last.Via, via) {
+		return last
+	}
+	return &Route{Via: append([]view.IncarnationID(nil), via...)}
 }
 
 // IsRelayedBy reports whether m travels through a member. m may be nil.

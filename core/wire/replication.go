@@ -60,7 +60,7 @@ func (b *Heartbeat) read(r *codec.Reader) {
 		b.Serial, b.Full, b.Restoring = readSerial(r), r.Bool(), r.Bool()
 	}
 	if b.Health != nil {
-		b.Health = readHealth(r)
+		b.Health.read(r)
 	}
 	b.Have = causal.ReadCoverage(r)
 	b.Copied, b.ToCopy = r.Uint(), r.Uint()

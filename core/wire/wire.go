@@ -199,7 +199,7 @@ func appendHeader(buf []byte, m *Message) []byte {
 // *VersionError for another wire version, ErrUnknownKind for an unknown kind, and otherwise codec.ErrMalformed.
 func Decode(data []byte) (*Message, error) {
 	m := new(Message)
-	kind, encoded, err := m.readHeader(data)
+	kind, encoded, err := m.readHeader(data, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -210,8 +210,9 @@ func Decode(data []byte) (*Message, error) {
 	return m, nil
 }
 
-// readHeader decodes the header into m and returns the encoded body.
-func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
+// readHeader decodes the header into m and returns the encoded body. It reuses lastRoute, which may be nil, if the
+// message has the same route.
+func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte, err error) {
 	r := codec.NewReader(data)
 	if v := r.Byte(); v != Version && r.Err() == nil {
 		return 0, nil, &VersionError{Theirs: v}
@@ -222,7 +223,7 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 	m.Cluster, m.Epoch = token.ClusterID(r.Fixed64()), r.Uint()
 	m.From, m.To = view.IncarnationID(r.Fixed64()), view.IncarnationID(r.Fixed64())
 	if m.Route = nil; k == kindRelayed {
-		m.Route = readRoute(&r)
+		m.Route = readRoute(&r, lastRoute)
 		if k = kind(r.Byte()); k == 0 || k == kindRelayed {
 			r.Fail()
 		}
@@ -250,26 +251,37 @@ func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 type Decoder struct {
 	message Message
 	reader  codec.Reader
-	last    [kindEnd]struct {
-		encoded []byte
-		body    Body
-	}
+	route   *Route // of the last relayed message
+	last    [kindEnd]decodedBody
+	relayed [8]decodedBody // the last heartbeats of other members, by a hash of their incarnations
+}
+
+// decodedBody is a body and its encoding.
+type decodedBody struct {
+	kind    kind
+	encoded []byte
+	body    Body
 }
 
 // Decode is like the function Decode, except that messages may share bodies, and the rest of the result is valid only
 // until the next call.
 func (d *Decoder) Decode(data []byte) (*Message, error) {
-	kind, encoded, err := d.message.readHeader(data)
+	kind, encoded, err := d.message.readHeader(data, d.route)
 	if err != nil {
 		return nil, err
 	}
 	last := &d.last[kind]
-	if last.body == nil || !bytes.Equal(last.encoded, encoded) {
+	if d.message.Route != nil {
+		if d.route = d.message.Route; kind == kindHealthHeartbeat {
+			last = &d.relayed[d.message.From>>1%view.IncarnationID(len(d.relayed))]
+		}
+	}
+	if last.kind != kind || !bytes.Equal(last.encoded, encoded) {
 		body, err := readBody(&d.reader, kind, encoded)
 		if err != nil {
 			return nil, err
 		}
-		last.encoded, last.body = append(last.encoded[:0], encoded...), body
+		last.kind, last.encoded, last.body = kind, append(last.encoded[:0], encoded...), body
 	}
 	d.message.Body = last.body
 	return &d.message, nil
