@@ -205,7 +205,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 			return
 		case taken.wasAccepted(f.Counter):
 			m.probe(ProbeForwardDuplicate)
-			if sent := taken.replyTo(f); sent != nil {
+			if sent := m.dedup.replyTo(life, f); sent != nil {
 				m.sendToMember(from, sent.after, sent.reply)
 			}
 			return

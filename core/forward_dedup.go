@@ -15,7 +15,7 @@ type dedupWindow struct {
 	window       uint64   // number of counters tracked, up to highest
 	acceptedBits []uint64 // bit ring indexed by counter modulo window; grows on demand
 
-	replies []sentReply // ring indexed by counter modulo its length; not persisted
+	replies []sentReply // ring indexed by counter modulo Limits.Replies; grows on demand, and is not persisted
 }
 
 // sentReply is the reply to a forwarded write. It is repeated for a duplicate of the write, since it may have been lost.
@@ -90,20 +90,21 @@ func (d *forwardDeduplicator) keepReply(c *call, reply *wire.Reply, after Positi
 	if len(reply.Value) > d.config.Limits.ReplyBytes {
 		return
 	}
-	w := d.windowFor(c.forwarder)
-	if w.replies == nil {
-		w.replies = make([]sentReply, d.config.Limits.Replies)
+	w, at := d.windowFor(c.forwarder), int(c.counter%uint64(d.config.Limits.Replies))
+	if lacks := at + 1 - len(w.replies); lacks > 0 {
+		w.replies = append(w.replies, make([]sentReply, lacks)...)
 	}
-	w.replies[c.counter%uint64(len(w.replies))] = sentReply{reply: reply, after: after, key: c.key, request: c.origin, sent: c.sent}
+	w.replies[at] = sentReply{reply: reply, after: after, key: c.key, request: c.origin, sent: c.sent}
 }
 
 // replyTo returns the reply to a forwarded write. It returns nil if the write is still in progress, or if its reply was
 // not kept.
-func (w *dedupWindow) replyTo(f *wire.Forward) *sentReply {
-	if w.replies == nil {
+func (d *forwardDeduplicator) replyTo(sender view.IncarnationID, f *wire.Forward) *sentReply {
+	w, at := d.windowFor(sender), int(f.Counter%uint64(d.config.Limits.Replies))
+	if at >= len(w.replies) {
 		return nil
 	}
-	r := &w.replies[f.Counter%uint64(len(w.replies))]
+	r := &w.replies[at]
 	if r.reply == nil || r.reply.Counter != f.Counter || r.key != f.Key || r.request != f.Request || r.sent != f.Sent {
 		return nil
 	}

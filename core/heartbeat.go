@@ -72,10 +72,10 @@ func (m *Machine) newHeartbeat() *wire.Heartbeat {
 
 // currentHeartbeat returns the heartbeat to send. It reuses the previous one, with its serial, if nothing has changed.
 func (m *Machine) currentHeartbeat() *wire.Heartbeat {
-	b, last := m.newHeartbeat(), m.heartbeat
-	if last == nil || last.Serial.Boot != m.serial.Boot || !last.Have.Equal(b.Have) ||
-		last.Copied != b.Copied || last.ToCopy != b.ToCopy || last.Full != b.Full || last.Restoring != b.Restoring || last.Health != b.Health {
-		b.Serial, m.heartbeat = m.nextSerial(), b
+	if last := m.heartbeat; last == nil || last.Serial.Boot != m.serial.Boot || !last.Have.Equal(m.advertised.have) || last.Health != m.ownHealth() ||
+		last.Copied != m.transfers.copied || last.ToCopy != m.transfers.toCopy || last.Full != m.readOnly || last.Restoring != m.imports.inProgress {
+		m.heartbeat = m.newHeartbeat()
+		m.heartbeat.Serial = m.nextSerial()
 	}
 	return m.heartbeat
 }

@@ -151,7 +151,7 @@ func (pl *placement) broadcast(body wire.Body) {
 
 func (pl *placement) fillAndSendMessage(m *wire.Message, member int, route *wire.Route, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
-	*m = wire.Message{Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.identity.Life, To: to.Life, Body: body, Route: route}
+	m.Cluster, m.Epoch, m.From, m.To, m.Body, m.Route = pl.configuration.Cluster, pl.configuration.Epoch, pl.identity.Life, to.Life, body, route
 	if route != nil {
 		to = &pl.configuration.Members[pl.configuration.MemberOf(route.Via[0])]
 	}
