@@ -62,8 +62,8 @@ func (e *effortCounters) countStep(s *server) {
 		switch body := out.Sends[i].Message.Body.(type) {
 		case *wire.Heartbeat, *wire.HealthChange, *wire.Ping: // pings take the place of heartbeats
 			e.heartbeats++
-		case interface{ Header() *wire.LogHeader }:
-			seals = e.countLogMessage(s, out.Sends[i].Message.Body, body.Header().Log) || seals
+		case *wire.LogVote, *wire.LogAppend, *wire.LogAck:
+			seals = e.countLogMessage(s, body, body.(interface{ Header() *wire.LogHeader }).Header().Log) || seals
 		default:
 			e.countMessage(reflect.TypeOf(body))
 		}

@@ -145,26 +145,28 @@ func (r *run) markActive(factorIndex int, from, to netsim.Time) {
 }
 
 // stepFactors and probeFactors index the features that are detected in steps, so that a step need not test all
-// features.
-var stepFactors, probeFactors = func() (steps []int, probes map[core.Probe]int) {
+// features. stepFactorHooks is the union of their hooks.
+var stepFactors, stepFactorHooks, probeFactors = func() (steps []int, hooks hook, probes map[core.Probe]int) {
 	probes = make(map[core.Probe]int)
 	for i := range features {
 		if features[i].hook != 0 || features[i].importing != nil {
-			steps = append(steps, i)
+			steps, hooks = append(steps, i), hooks|features[i].hook
 		}
 		for _, probe := range features[i].probes {
 			probes[probe] = i
 		}
 	}
-	return steps, probes
+	return steps, hooks, probes
 }()
 
 // markFeaturesOfStep marks the features that are active in a server's latest step.
 func (r *run) markFeaturesOfStep(s *server, when hook) {
 	now := r.world.Now()
-	for _, i := range stepFactors {
-		if f := &features[i]; when&f.hook != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
-			r.markActive(i, now, now)
+	if when&stepFactorHooks != 0 || len(r.backups.of) > 0 {
+		for _, i := range stepFactors {
+			if f := &features[i]; when&f.hook != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
+				r.markActive(i, now, now)
+			}
 		}
 	}
 	for _, probe := range r.output.Probes {

@@ -114,12 +114,12 @@ func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	for _, probe := range *processState[crashProbes](s) {
 		out.Probe(string(probe))
 	}
-	s.step(now, core.Input{Kind: core.InputWake}, out)
+	s.stepWith(now, core.InputWake, nil, out)
 }
 
 // Wake implements netsim.Node.
 func (s *server) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
-	s.step(now, core.Input{Kind: core.InputWake}, out)
+	s.stepWith(now, core.InputWake, nil, out)
 }
 
 // Synced implements netsim.Syncer.
@@ -129,7 +129,7 @@ func (s *server) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outb
 	if s.durable == s.position {
 		s.markAllSynced()
 	}
-	s.step(now, core.Input{Kind: core.InputWake}, out)
+	s.stepWith(now, core.InputWake, nil, out)
 }
 
 // Receive implements netsim.Node.
@@ -151,7 +151,7 @@ func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 	if b, ok := message.Body.(*wire.Batch); ok && s.run.impact.diskLied {
 		s.run.recordDuplicateDots(b)
 	}
-	s.step(now, core.Input{Kind: core.InputMessage, Message: message}, out)
+	s.stepWith(now, core.InputMessage, message, out)
 }
 
 // receiveRequest handles a client's request. Each request has its own connection, so a duplicate is an artifact of
@@ -205,12 +205,19 @@ func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.
 
 // step feeds one input to the machine, runs the rules on its output, and performs the output's effects.
 func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[Packet]) {
-	r, out := s.run, &s.run.output
+	s.input.Request = input.Request
+	s.stepWith(now, input.Kind, input.Message, outbox)
+	s.input.Request = core.Request{}
+}
+
+// stepWith is like step for an input without a request. It avoids copies of the input, which is large.
+func (s *server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.Message, outbox *netsim.Outbox[Packet]) {
+	r, input, out := s.run, &s.input, &s.run.output
+	s.leaverSilence = s.longestLeaverSilence(now.Mono.Duration() - input.Mono)
+	input.Kind, input.Message, r.received = kind, message, message
 	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), shell.MemoryOf(outbox)
-	s.leaverSilence = s.longestLeaverSilence(input.Mono - s.input.Mono)
-	s.input, r.received = input, input.Message
-	s.machine.Step(input, out)
+	s.machine.Step(*input, out)
 	s.transmitRelayed(out, outbox)
 	s.appendRecords(out, outbox)
 	s.observeStep(outbox)

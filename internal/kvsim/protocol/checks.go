@@ -17,22 +17,53 @@ type stepChecker struct {
 }
 
 func (s *stepChecker) check() error {
-	t := s.clusterTransactions()
-	if t.configuration == nil || t.configuration.Index < s.Configuration.Index {
-		t.configuration = s.Configuration
-	}
-	for _, w := range s.Output.Accepted {
-		if w.Made != nil {
-			t.recordIntents(w.Made)
+	if s.configuration != s.Configuration {
+		s.configuration = s.Configuration
+		if t := s.clusterTransactions(); t.configuration == nil || t.configuration.Index < s.Configuration.Index {
+			t.configuration = s.Configuration
 		}
 	}
-	if m := s.Received; m != nil && m.Cluster == s.Configuration.Cluster && !m.IsRelayedBy(s.Incarnation) {
+	for i := range s.Output.Accepted {
+		if w := &s.Output.Accepted[i]; w.Made != nil {
+			s.clusterTransactions().recordIntents(w.Made)
+		}
+	}
+	if m := s.Received; m != nil && concernsLogs(m) && m.Cluster == s.Configuration.Cluster && !m.IsRelayedBy(s.Incarnation) {
 		if err := s.checkReceived(m); err != nil {
 			return err
 		}
 		s.noteReceived(m)
 	}
-	s.noteSoleVoters()
+	if len(s.commands) > 0 {
+		s.noteSoleVoters()
+	}
+	if out := s.Output; len(out.Records)+len(out.Accepted)+len(out.Probes)+len(out.Replies) > 0 {
+		if err := s.checkWrites(); err != nil {
+			return err
+		}
+	}
+	for i := range s.Output.Sends {
+		if m := s.Output.Sends[i].Message; concernsLogs(m) && !m.IsRelayedBy(s.Incarnation) {
+			if err := cmp.Or(s.checkSent(m), s.checkDisowned(m)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// concernsLogs reports whether m is of a type that the checks examine. Most messages are not.
+func concernsLogs(m *wire.Message) bool {
+	switch m.Body.(type) {
+	case *wire.Forward, *wire.Reply, *wire.LogVote, *wire.LogAck, *wire.LogAppend:
+		return true
+	default:
+		return false
+	}
+}
+
+// checkWrites checks the records and the writes of this step, and its responses to clients.
+func (s *stepChecker) checkWrites() error {
 	records := decodeRecords(s.Output.Records)
 	for i := 0; i < len(s.Configuration.Logs) && len(s.Output.Records) > 0; i++ {
 		if err := s.checkRecords(&s.Configuration.Logs[i], records); err != nil {
@@ -40,18 +71,10 @@ func (s *stepChecker) check() error {
 		}
 	}
 	s.noteLeaderPhases(records)
-	if err := cmp.Or(s.checkLogged(), s.checkRejections()); err != nil {
+	if err := s.checkLogged(); err != nil {
 		return err
 	}
-	for _, send := range s.Output.Sends {
-		if send.Message.IsRelayedBy(s.Incarnation) {
-			continue
-		}
-		if err := cmp.Or(s.checkSent(send.Message), s.checkDisowned(send.Message)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.checkRejections()
 }
 
 // clusterTransactions returns the transactions of this node's cluster.
@@ -86,7 +109,7 @@ func setEntry[K comparable, V any](m *map[K]V, key K, value V) {
 
 // whenDurable calls record once the records of this step are durable, or never if a crash loses them.
 func (s *stepChecker) whenDurable(record func() error) {
-	s.pending = append(s.pending, pendingFact{s.Output.Position, record})
+	s.pending, s.hasPending = append(s.pending, pendingFact{s.Output.Position, record}), true
 }
 
 // checkReceived checks that a message has not left its sender before the records that it reports were durable.

@@ -44,6 +44,7 @@ type Observer struct {
 	logs         map[logID]*log
 	transactions map[token.ClusterID]*transactions
 	processes    []process // by node
+	hasPending   bool      // some process may have pending facts
 	violation    *Violation
 	phases       []Phase // of the last step
 }
@@ -94,6 +95,8 @@ type process struct {
 	logged     map[requestID]*loggedWrite
 	awaitsLock bool          // a command has met a lock since it last logged one
 	pending    []pendingFact // in the order of their positions
+
+	configuration *view.Configuration // at its last step
 }
 
 // pendingFact is what a record will prove once it is durable.
@@ -114,9 +117,17 @@ type Disks interface {
 // Sync must be called after each event, because a node may send messages without a step when a sync completes. It must
 // also be called when a process ends, because the same event may erase its disk.
 func (o *Observer) Sync(disks Disks) {
+	if o.hasPending {
+		o.syncAll(disks)
+	}
+}
+
+func (o *Observer) syncAll(disks Disks) {
+	o.hasPending = false
 	for node := range o.processes {
 		if p := &o.processes[node]; len(p.pending) > 0 && o.violation == nil {
 			o.report(disks.Now(), node, p.sync(core.Position(disks.Durable(netsim.NodeID(node)))))
+			o.hasPending = o.hasPending || len(p.pending) > 0
 		}
 	}
 }
