@@ -79,3 +79,27 @@ func TestNewConfigurationKeepsKnowledge(t *testing.T) {
 		t.Errorf("the new member has the impairment %d; in contact: %t", impairment, m.IsInContact(3))
 	}
 }
+
+// Member 1 sends its messages through member 2, which is not a neighbor of this node.
+func TestWayBackIsAsGoodAsItsLinks(t *testing.T) {
+	for _, test := range []struct {
+		name       string
+		relayLinks []wire.Link // in the report of member 2
+		peerLinks  []wire.Link // in that of member 1, besides its silent link to this node
+		isGood     bool
+	}{
+		{name: "good", isGood: true},
+		{name: "first link lossy", relayLinks: []wire.Link{{Peer: lifeOf(0), In: wire.LinkLossy}}},
+		{name: "last link lossy", peerLinks: []wire.Link{{Peer: lifeOf(2), In: wire.LinkLossy}}},
+	} {
+		members := []health.Member{{Life: lifeOf(0)}, {Life: lifeOf(1), Neighbor: true}, {Life: lifeOf(2)}}
+		m := health.New(health.Config{HeartbeatInterval: heartbeat, SuspectAfter: suspect}, 0, members, 0, nil)
+		m.Hear(ms, 1, &wire.Route{Via: []view.IncarnationID{lifeOf(2)}}, true)
+		m.SetReport(ms, 1, &wire.Health{Links: append(test.peerLinks, wire.Link{Peer: lifeOf(0), In: wire.LinkSilent})})
+		m.SetReport(ms, 2, &wire.Health{Links: test.relayLinks})
+		m.Update(ms)
+		if impairment, _ := m.Impairment(1); m.Route(1) == nil || (impairment == 0) != test.isGood {
+			t.Errorf("%s: the route is %v, and the impairment %d", test.name, m.Route(1), impairment)
+		}
+	}
+}

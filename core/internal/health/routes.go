@@ -57,10 +57,24 @@ func (m *Monitor) findRoutes() {
 		relays = slices.Delete(relays, nearest, nearest+1)
 	}
 	for i := range m.peers {
-		if p := &m.peers[i]; p.wayBack != nil && p.path.quality != wire.LinkGood {
-			p.path = path{route: p.wayBack}
+		if p := &m.peers[i]; p.wayBack != nil && m.qualityOfWayBack(p) < p.path.quality {
+			p.path = path{quality: m.qualityOfWayBack(p), route: p.wayBack}
 		}
 	}
+}
+
+// qualityOfWayBack rates the way back to p by its first and its last link. Nothing is known of those between the relays.
+func (m *Monitor) qualityOfWayBack(p *peer) wire.LinkQuality {
+	via := p.wayBack.Via
+	quality := m.peers[m.find(via[0])].direct()
+	if p.report != nil {
+		for _, l := range p.report.Links {
+			if l.Peer == via[len(via)-1] {
+				quality = max(quality, l.In, l.Out)
+			}
+		}
+	}
+	return quality
 }
 
 // learnWayBack remembers the reverse of a route from p if it has a relay that is not a neighbor. In a large cluster, p
