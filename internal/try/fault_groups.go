@@ -117,6 +117,7 @@ const clientCount = 3
 func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.Message] {
 	starts := t.report.StartsWithin + t.machines[0].program.Warms
 	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.simulatedMachines(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
+	plan.Liveness.MayStall = true // the workload has its own check for recovery
 	if len(t.checks()) > 0 {
 		plan.Eventually = outside.NoRows(t.checks()...)
 	}

@@ -32,6 +32,8 @@ type Plan[M any] struct {
 	Sometimes []string
 	// History checks the requests and responses that the clients observed.
 	History Judge
+	// Liveness says when requests must succeed. By default, the system must not fall silent for good.
+	Liveness Liveness
 
 	// Faults configures the generation of random faults. Unset fields have the defaults of netsim.Swarm, except that a
 	// quarter of the faults are triggered by coverage probes. Its fields Targets, Begin and End are set automatically.
@@ -141,6 +143,9 @@ func New[M any](p Plan[M]) (System, error) {
 	case s.Ends <= s.Heals:
 		return nil, fmt.Errorf("lab: the end of the run, Plan.Ends (%v), is not after the end of faults, Plan.Heals (%v)", s.Ends, s.Heals)
 	}
+	if err := p.Liveness.validate(&s.cast); err != nil {
+		return nil, err
+	}
 	if p.Script != "" {
 		var err error
 		if s.script, err = netsim.ParseSchedule(p.Script, s.cast.Names); err != nil {
@@ -232,7 +237,7 @@ func (s *planSystem[M]) Draw(seed uint64) Case {
 	if s.script == nil {
 		swarm := s.Faults
 		swarm.Targets, swarm.Begin, swarm.End = cmp.Or(s.Hit, s.cast.faultTargets()), s.Begins, s.Heals
-		c.Faults = append(swarm.Draw(netsim.Seed(seed)), s.generateInterrupts(netsim.Seed(seed))...)
+		c.Faults = append(s.Liveness.drawFaults(swarm, netsim.Seed(seed)), s.generateInterrupts(netsim.Seed(seed))...)
 	}
 	for client := range s.Clients.Count {
 		for number := range s.Clients.Requests {

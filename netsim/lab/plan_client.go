@@ -15,6 +15,7 @@ type planClient[M any] struct {
 
 	waiting  bool // for the response to operations[next]
 	invoked  netsim.Time
+	sent     netsim.Time // the latest attempt
 	deadline netsim.Time
 	node     int  // target of the current request
 	retried  bool // the current request was sent more than once
@@ -34,6 +35,7 @@ func (c *planClient[M]) Receive(now netsim.Clock, from netsim.NodeID, m M, out *
 	if !c.waiting || !c.sim.Clients.Answers(c.currentRequest(), m) {
 		return // a response to an earlier request
 	}
+	c.endAttempt(now, m)
 	c.node = int(from)
 	c.completeRequest(now, m)
 	c.advance(now, out)
@@ -62,6 +64,7 @@ func (c *planClient[M]) currentRequest() M {
 // started by Phases.Settled are skipped.
 func (c *planClient[M]) advance(now netsim.Clock, out *netsim.Outbox[M]) {
 	if c.waiting && now.Mono >= c.deadline {
+		c.endAttempt(now, nil)
 		if c.sim.Clients.Insist {
 			c.node, c.retried = (c.node+1)%c.sim.Clients.Ask, true
 			c.sendCurrentRequest(now, out)
@@ -87,7 +90,7 @@ func (c *planClient[M]) advance(now netsim.Clock, out *netsim.Outbox[M]) {
 }
 
 func (c *planClient[M]) sendCurrentRequest(now netsim.Clock, out *netsim.Outbox[M]) {
-	c.deadline = now.Mono + c.sim.runCase.Operations[c.currentOperation()].Timeout
+	c.sent, c.deadline = now.Mono, now.Mono+c.sim.runCase.Operations[c.currentOperation()].Timeout
 	m := c.currentRequest()
 	if c.sim.messagesShareMemory && c.sim.Clone == nil { // copy it: the receiver may modify it, and it may be resent
 		text, _ := messageRequest[M]{m}.Text()
@@ -96,6 +99,16 @@ func (c *planClient[M]) sendCurrentRequest(now netsim.Clock, out *netsim.Outbox[
 		}
 	}
 	out.Send(netsim.NodeID(c.node), m, 0)
+}
+
+// endAttempt records the end of the latest attempt. The response is nil after a timeout.
+func (c *planClient[M]) endAttempt(now netsim.Clock, answer any) {
+	if c.sim.Liveness.Recovery > 0 {
+		c.sim.attempts = append(c.sim.attempts, attempt{
+			operation: c.currentOperation() + 1, node: netsim.NodeID(c.node), sent: c.sent, ended: now.Mono,
+			succeeded: c.newCall(now.Mono, answer).Outcome == Succeeded,
+		})
+	}
 }
 
 // completeRequest finishes the current request with its response, which is nil after a timeout.

@@ -32,11 +32,14 @@ type planRun[M any] struct {
 	*planSystem[M]
 	runCase    *Case
 	clients    []*planClient[M]
+	attempts   []attempt    // only with Liveness.Recovery
+	reordered  bool         // an exploration chooses the order of events, so the case alone does not repeat the run
 	probes     []TraceEntry // probe hits, for the failure trace
 	activities activityLog  // texts from Outbox.ReportActivity, for the failure trace
 }
 
 func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
+	p.reordered = walk != nil
 	if o.Tell {
 		o.Observe = p.observeForTrace(o.Observe)
 	}
@@ -107,9 +110,6 @@ func (p *planRun[M]) newClient(index int) netsim.Node[M] {
 	return c
 }
 
-// answeredRule is the name of the liveness check that every request eventually gets a response.
-const answeredRule = "answered"
-
 func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	const mostPending = 200_000
 	if w.Events() > p.MaxEvents || w.Pending() > mostPending {
@@ -145,27 +145,6 @@ func (p *planRun[M]) checkFinishedRun(w *netsim.World[M], violation error) *Fail
 		return f
 	}
 	return cmp.Or(p.checkLiveness(w), f)
-}
-
-// checkLiveness returns the first failure of a liveness check, or nil.
-func (p *planRun[M]) checkLiveness(w *netsim.World[M]) *Failure {
-	for _, c := range p.clients {
-		if c.waiting {
-			err := fmt.Errorf("%s has been waiting since %.3f s for a response to %s, long after all faults ended",
-				p.cast.Clients[c.index], c.invoked.Duration().Seconds(), p.Describe(c.currentRequest()))
-			f := newRuleFailure(KindPromise, answeredRule, err)
-			f.At, f.Operation = w.Now(), c.currentOperation()+1
-			return f
-		}
-	}
-	if p.Eventually != nil {
-		if err := p.Eventually(w); err != nil {
-			f := newRuleFailure(KindPromise, "eventually", err)
-			f.At = w.Now()
-			return f
-		}
-	}
-	return nil
 }
 
 // newRuleFailure converts the error of a check to a Failure. If the error has a Rule method, it overrides the rule's

@@ -4,7 +4,7 @@
 //	faults.go    the random faults
 //	aimed.go     the faults that begin in a phase of a command, a transaction or a transfer of leadership
 //	minority.go  the faults of the minority that stays broken
-//	damage.go    which nodes and links the faults of a run have left intact
+//	outages.go   which nodes were out of the cluster, and which clocks were wrong
 package faults
 
 import (

@@ -3,6 +3,7 @@ package faults
 import (
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -21,7 +22,7 @@ func TestMinority(t *testing.T) {
 				reports = append(reports, netsim.FaultReport{Effect: f, Began: f.At, Ended: shape.Heals, Touched: 1})
 			}
 		}
-		damage := DamageDuring(reports, shape.Nodes, shape.To, shape.Heals)
+		damage := impact.DamageDuring(reports, shape.Nodes, shape.To, shape.Heals)
 		if minority.Len() != 2 || damage.None() || damage.Surprising || !damage.Tolerable(func(broken netsim.NodeSet) bool { return broken&^minority == 0 }) {
 			t.Errorf("seed %d: the minority is %b, and the faults are %+v", seed, minority, reports)
 		}
@@ -29,28 +30,6 @@ func TestMinority(t *testing.T) {
 	for _, kind := range []netsim.FaultKind{netsim.Block, netsim.Loss, netsim.SlowSync, netsim.ShortMemory, netsim.Isolate, netsim.Crash, netsim.Pause} {
 		if kinds[kind] < 10 {
 			t.Errorf("%v occurs %d times, want at least 10", kind, kinds[kind])
-		}
-	}
-}
-
-// TestTolerable compares the search with a trial of all sets, for all patterns of broken links between four nodes.
-func TestTolerable(t *testing.T) {
-	links := [][2]netsim.NodeID{{0, 1}, {2, 0}, {0, 3}, {1, 2}, {3, 1}, {2, 3}}
-	for pattern := range 1 << len(links) {
-		var reports []netsim.FaultReport
-		for i, l := range links {
-			if pattern>>i&1 != 0 {
-				reports = append(reports, netsim.FaultReport{Effect: netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(l[0]), Peers: netsim.Nodes(l[1])}, Ended: 2, Touched: 1})
-			}
-		}
-		for intact := range netsim.NodeSet(16) {
-			want := true
-			for _, f := range reports {
-				want = want && (f.Effect.Nodes|f.Effect.Peers)&^intact != 0
-			}
-			if got := DamageDuring(reports, 4, 1, 2).Tolerable(func(broken netsim.NodeSet) bool { return broken&intact == 0 }); got != want {
-				t.Errorf("pattern %06b: the nodes %04b are connected: got %t, want %t", pattern, intact, got, want)
-			}
 		}
 	}
 }

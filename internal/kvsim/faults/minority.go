@@ -3,6 +3,7 @@ package faults
 import (
 	"math/bits"
 
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -72,7 +73,7 @@ func impair(draw *netsim.Stream, nodes, neighbors, others netsim.NodeSet) []nets
 		return [][]netsim.Fault{lossy, lossy[:1], lossy[1:]}[draw.Below(3)]
 	case 7, 8: // a node considers its disk hanging after 0.6 to 1.2 s
 		longest := []netsim.Time{1200 * milli, 1200 * milli, 3 * netsim.Second}[draw.Below(3)]
-		return []netsim.Fault{{Kind: netsim.SlowSync, Nodes: nodes, Amount: draw.Between(slowSync, longest) / milli * milli}}
+		return []netsim.Fault{{Kind: netsim.SlowSync, Nodes: nodes, Amount: draw.Between(impact.EvidentSyncDelay, longest) / milli * milli}}
 	default:
 		return []netsim.Fault{{Kind: netsim.ShortMemory, Nodes: nodes}}
 	}

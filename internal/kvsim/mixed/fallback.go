@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -48,7 +48,7 @@ func (r *run) checkFallbacks() *oracle.Violation {
 // from them to the client.
 func (r *run) couldReachQuorum(calls []int) bool {
 	start, to := r.log.Attempts[calls[0]].At, netsim.Time(r.log.Calls[calls[len(calls)-1]].Returned)
-	damage := faults.DamageDuring(r.faults, r.Nodes, start-recoveryTime, to)
+	damage := impact.DamageDuring(r.faults, r.Nodes, start-recoveryTime, to)
 	if r.layoutAt(to).Configuration == nil || damage.RandomUntil > start {
 		return false
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
@@ -87,7 +88,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) {
 		return false
 	}
-	damage := faults.DamageDuring(r.faults, r.Nodes, from, to)
+	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
 	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
 		return false
 	}
@@ -116,7 +117,7 @@ func (r *run) mustSucceed(calls []int) bool {
 
 // prerequisites returns what the calls of an operation need: one of the nodes that adopted the configuration early
 // enough, and the shards of some keys, or all shards if keys is nil.
-func (r *run) prerequisites(calls []int, damage *faults.Damage) (adopters netsim.NodeSet, keys []string) {
+func (r *run) prerequisites(calls []int, damage *impact.Damage) (adopters netsim.NodeSet, keys []string) {
 	start, last := r.log.Attempts[calls[0]].At, calls[len(calls)-1]
 	// A fault can delay a change of owners, so the change needs the same time to recover from. The bootstrap does not.
 	switch l := r.layoutAt(netsim.Time(r.log.Calls[last].Returned)); {

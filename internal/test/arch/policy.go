@@ -168,7 +168,7 @@ var table = []packagePolicy{
 		// This package need not be deterministic, because it runs simulations in parallel. Each single simulation is
 		// deterministic.
 		packages: "./netsim/lab",
-		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", "./internal/linearize", porcupine, xxhash},
+		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", "./internal/impact", "./internal/linearize", porcupine, xxhash},
 		never:    portable,
 	},
 	{
@@ -180,6 +180,7 @@ var table = []packagePolicy{
 	{packages: "./internal/base/words"},
 	{packages: "./internal/base/secret"},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
+	{packages: "./internal/impact", allow: []string{"./netsim"}, never: portable},
 	{packages: "./internal/linearize", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/tools/checkout", allow: []string{"./core/release"}},
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
@@ -273,7 +274,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./internal/kvsim/...",
-		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/kvsim/...", "./internal/base/words"},
+		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact", "./internal/kvsim/...", "./internal/base/words"},
 		testAllow: []string{"./netsim/netsimtest/..."},
 		never:     portable,
 	},

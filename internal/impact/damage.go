@@ -1,18 +1,19 @@
-package faults
+// Package impact determines which nodes and links the faults of a simulated run have left intact. Liveness checks use it
+// to decide which requests had to succeed.
+package impact
 
 import (
 	"math/bits"
 
-	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 const (
 	// A fault that delays messages or syncs by at most harmlessDelay is within the range of the simulated hardware,
 	// unless such faults add up to more than twice as much.
-	harmlessDelay = 25 * milli
-	// slowSync is the least delay of syncs that a store is expected to notice.
-	slowSync = 400 * milli
+	harmlessDelay = 25 * netsim.Millisecond
+	// EvidentSyncDelay is the least delay of syncs that a store is expected to notice.
+	EvidentSyncDelay = 400 * netsim.Millisecond
 )
 
 // Damage describes what the faults of a run did to the servers during a period.
@@ -34,14 +35,14 @@ func DamageDuring(reports []netsim.FaultReport, nodes int, from, to netsim.Time)
 	d := &Damage{servers: netsim.FirstNodes(nodes)}
 	var delays netsim.Time
 	for i := range reports {
-		if f := &reports[i]; overlaps(f, from, to) && isSmallDelay(&f.Effect) {
+		if f := &reports[i]; Overlaps(f, from, to) && isSmallDelay(&f.Effect) {
 			delays += f.Effect.Amount
 		}
 	}
 	for i := range reports {
 		f := &reports[i]
 		harmless := f.Effect.Kind == netsim.Duplicate || f.Effect.Kind == netsim.Echo || isSmallDelay(&f.Effect) && delays <= 2*harmlessDelay
-		if overlaps(f, from, to) && !harmless {
+		if Overlaps(f, from, to) && !harmless {
 			d.add(&f.Effect)
 			surprising := f.Began > from || !isEvident(&f.Effect)
 			if d.Surprising = d.Surprising || surprising; surprising && f.Effect.Kind == netsim.Loss {
@@ -52,9 +53,9 @@ func DamageDuring(reports []netsim.FaultReport, nodes int, from, to netsim.Time)
 	return d
 }
 
-// overlaps reports whether a fault had an effect that may have lasted into a period.
-func overlaps(f *netsim.FaultReport, from, to netsim.Time) bool {
-	ended := f.Ended + clockError(f) // hybrid clocks stay ahead until the true time has caught up
+// Overlaps reports whether a fault had an effect that may have lasted into a period.
+func Overlaps(f *netsim.FaultReport, from, to netsim.Time) bool {
+	ended := f.Ended + ClockError(f) // hybrid clocks stay ahead until the true time has caught up
 	if f.Effect.Kind == netsim.Delay || f.Effect.Kind == netsim.Reorder {
 		ended += f.Effect.Amount
 	}
@@ -74,7 +75,7 @@ func isEvident(f *netsim.Fault) bool {
 	case netsim.Loss:
 		return 2*uint64(f.Chance.Num) >= uint64(f.Chance.Den)
 	case netsim.SlowSync:
-		return f.Amount >= slowSync
+		return f.Amount >= EvidentSyncDelay
 	default:
 		return false
 	}
@@ -133,37 +134,8 @@ func (d *Damage) Tolerable(tolerates func(broken netsim.NodeSet) bool) bool {
 	return search(d.nodes)
 }
 
-// Outages returns the nodes that were out of the cluster for the whole of a period. only is false if any other fault
-// had an effect in that period. If it is true, those nodes took no part in any request to the others.
-func Outages(reports []netsim.FaultReport, nodes int, from, to netsim.Time) (out netsim.NodeSet, only bool) {
-	for i := range reports {
-		f := &reports[i]
-		switch kind := f.Effect.Kind; {
-		case !overlaps(f, from, to):
-		case f.Began > from || f.Ended < to && kind != netsim.Kill:
-			return 0, false
-		case kind == netsim.Crash || kind == netsim.Pause || kind == netsim.Kill || kind == netsim.Wipe,
-			kind == netsim.Isolate && (f.Effect.Peers == 0 || f.Effect.Nodes|f.Effect.Peers == netsim.FirstNodes(nodes)):
-			out |= f.Effect.Nodes
-		default:
-			return 0, false
-		}
-	}
-	return out, true
-}
-
-// ClockErrors returns the periods in which a wall clock was wrong.
-func ClockErrors(reports []netsim.FaultReport) (errors []oracle.ClockError) {
-	for i := range reports {
-		if f := &reports[i]; clockError(f) > 0 {
-			errors = append(errors, oracle.ClockError{From: f.Began.Duration(), To: f.Ended.Duration(), Amount: clockError(f).Duration()})
-		}
-	}
-	return errors
-}
-
-// clockError returns the most by which a fault has made a clock wrong.
-func clockError(f *netsim.FaultReport) netsim.Time {
+// ClockError returns the most by which a fault has made a clock wrong.
+func ClockError(f *netsim.FaultReport) netsim.Time {
 	switch f.Effect.Kind {
 	case netsim.Skew, netsim.Jump:
 		return max(f.Effect.Amount, -f.Effect.Amount)

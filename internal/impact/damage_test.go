@@ -1,0 +1,29 @@
+package impact
+
+import (
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// TestTolerable compares the search with a trial of all sets, for all patterns of broken links between four nodes.
+func TestTolerable(t *testing.T) {
+	links := [][2]netsim.NodeID{{0, 1}, {2, 0}, {0, 3}, {1, 2}, {3, 1}, {2, 3}}
+	for pattern := range 1 << len(links) {
+		var reports []netsim.FaultReport
+		for i, l := range links {
+			if pattern>>i&1 != 0 {
+				reports = append(reports, netsim.FaultReport{Effect: netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(l[0]), Peers: netsim.Nodes(l[1])}, Ended: 2, Touched: 1})
+			}
+		}
+		for intact := range netsim.NodeSet(16) {
+			want := true
+			for _, f := range reports {
+				want = want && (f.Effect.Nodes|f.Effect.Peers)&^intact != 0
+			}
+			if got := DamageDuring(reports, 4, 1, 2).Tolerable(func(broken netsim.NodeSet) bool { return broken&intact == 0 }); got != want {
+				t.Errorf("pattern %06b: the nodes %04b are connected: got %t, want %t", pattern, intact, got, want)
+			}
+		}
+	}
+}

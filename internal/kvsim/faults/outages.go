@@ -1,0 +1,36 @@
+package faults
+
+import (
+	"github.com/sequitur-kv/sequitur/internal/impact"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Outages returns the nodes that were out of the cluster for the whole of a period. only is false if any other fault
+// had an effect in that period. If it is true, those nodes took no part in any request to the others.
+func Outages(reports []netsim.FaultReport, nodes int, from, to netsim.Time) (out netsim.NodeSet, only bool) {
+	for i := range reports {
+		f := &reports[i]
+		switch kind := f.Effect.Kind; {
+		case !impact.Overlaps(f, from, to):
+		case f.Began > from || f.Ended < to && kind != netsim.Kill:
+			return 0, false
+		case kind == netsim.Crash || kind == netsim.Pause || kind == netsim.Kill || kind == netsim.Wipe,
+			kind == netsim.Isolate && (f.Effect.Peers == 0 || f.Effect.Nodes|f.Effect.Peers == netsim.FirstNodes(nodes)):
+			out |= f.Effect.Nodes
+		default:
+			return 0, false
+		}
+	}
+	return out, true
+}
+
+// ClockErrors returns the periods in which a wall clock was wrong.
+func ClockErrors(reports []netsim.FaultReport) (errors []oracle.ClockError) {
+	for i := range reports {
+		if f := &reports[i]; impact.ClockError(f) > 0 {
+			errors = append(errors, oracle.ClockError{From: f.Began.Duration(), To: f.Ended.Duration(), Amount: impact.ClockError(f).Duration()})
+		}
+	}
+	return errors
+}
