@@ -20,6 +20,7 @@ type command struct {
 	*changeEvaluator
 	contests *contests
 	holds    *readHolds
+	awaited  awaitedKeys
 	batch    shardlog.Batch
 	call     *call
 
@@ -103,26 +104,6 @@ func (cmd *command) read(key string) *store.Version {
 	return v
 }
 
-// isLocked reports whether a transaction holds an intent on key. The call then keeps waiting, unless it is the first
-// attempt of another transaction, which is rejected so that it releases its own locks.
-func (cmd *command) isLocked(key string) bool {
-	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() && len(cmd.holds.all) == 0 {
-		return false
-	}
-	c, slot := cmd.call, shard.SlotOf(key)
-	locks := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
-	locked := cmd.holds.delays(key) || slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return locks(&v) }) ||
-		slices.ContainsFunc(cmd.store.OpenTransactionsInSlot(slot), func(v *store.Version) bool { return locks(v) && hidden.IntentOf(v).Arbiter == 0 })
-	switch {
-	case !locked:
-	case c.step != nil && c.step.Kind == hidden.Lock && !c.step.Waits:
-		cmd.reject(c.rejection(wire.StatusBusy, keyLocked))
-	default:
-		cmd.verdict = verdictLocked
-	}
-	return locked
-}
-
 // rejectIfMemoryShort rejects the command if memory is too short for a change, and reports whether it did.
 func (cmd *command) rejectIfMemoryShort(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
 	lacks := cmd.lacksMemoryFor(cmd.call, change, current, effect)
@@ -152,7 +133,7 @@ func (cmd *command) advanceForLeases(changes ...wire.Change) {
 // evaluateSingleChange evaluates the only change of a command, and adds its write. ok is false if the call has to wait
 // or was rejected.
 func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Version, effect wire.Effect, ok bool) {
-	if cmd.isLocked(change.Key) {
+	if cmd.isLocked(change) {
 		return nil, effect, false
 	}
 	cmd.advanceForLeases(*change)

@@ -36,6 +36,7 @@ type commandQueue struct {
 	raft      *configLog
 
 	holds     readHolds
+	awaited   awaitedKeys
 	unblocked bool // a waiting command may be able to run
 	ready     shardlog.Ready
 }
@@ -181,6 +182,7 @@ func (q *commandQueue) evaluateWaiting() {
 			return
 		}
 		q.unblocked = false
+		clear(q.awaited)
 		for _, c := range q.waiting.all() {
 			if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
 				continue
@@ -201,7 +203,10 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		q.leases.wait(c)
 		return
 	}
-	cmd := command{changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone()}
+	cmd := command{
+		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, awaited: q.awaited,
+		batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
+	}
 	if cmd.run(); cmd.unlocked {
 		q.unblock()
 	}
@@ -210,6 +215,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 	}
 	switch cmd.verdict {
 	case verdictLocked:
+		q.awaited.add(c)
 		if c.locked = true; !c.wasLocked {
 			q.probe(ProbeKeyLocked)
 			c.wasLocked = true

@@ -88,6 +88,7 @@
 //	transaction_coordinator.go  the coordinator of the two-phase commit
 //	transaction_outcome.go      the response to a transaction, and the resolution of its intents
 //	transaction_log.go          locks, decisions and resolutions as commands
+//	key_locks.go                which commands those locks block
 //	transaction_participant.go  decisions and resolutions without a quorum
 //	transaction_read.go         reads that meet an intent
 //	transaction_recovery.go     intents and decisions that stay open

@@ -162,6 +162,7 @@ func (m *Machine) reset(e nodeEnv) {
 	m.commands = commandQueue{
 		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
 		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft, holds: readHolds{nodeEnv: env},
+		awaited: awaitedKeys{},
 	}
 	m.collector.logs = m.logs
 	m.store.SetLimits(m.config.Limits.storeLimits())

@@ -121,15 +121,15 @@ func (cmd *command) readPosition() {
 	cmd.submit(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(nil, "", true), context: causal.Pack(applied), joined: true})
 }
 
-// pendingWrites reports whether a transaction has locked key in order to write it, and whether one without a quorum
-// has an intent on it.
+// pendingWrites reports whether a transaction has locked key against readers, and whether one without a quorum has an
+// intent on it.
 func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
 	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() {
 		return false, false
 	}
 	slot := shard.SlotOf(key)
 	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
-	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && locksForWrite(&v) })
+	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && cmd.blocksReaders(&v) })
 	for _, v := range cmd.store.OpenTransactionsInSlot(slot) {
 		if isOnKey(v) && hidden.IntentOf(v).Arbiter != hidden.ByLog {
 			locked, unsettled = locked || locksForWrite(v), true

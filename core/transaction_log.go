@@ -75,7 +75,7 @@ func (cmd *command) findDecision(key string) (hidden.Decision, *store.Version) {
 // is false if the call has to wait or was rejected.
 func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, ok bool) {
 	step := cmd.call.step
-	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(c.Key) }) {
+	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(&c) }) {
 		return nil, outcome, false
 	}
 	cmd.advanceForLeases(step.Changes...)

@@ -166,7 +166,11 @@ func (t *transactions) replaceTable(table *store.Version, e *wire.LogEntry) erro
 	open := slices.DeleteFunc(store.TransactionTableOf(table).Open, func(v store.Version) bool { return store.SystemKeyKind(v.Key) != store.KindIntent })
 	for i := range open {
 		key, _ := hidden.KeyOf(open[i].Key)
-		if slices.ContainsFunc(open[:i], func(v store.Version) bool { other, _ := hidden.KeyOf(v.Key); return other == key }) {
+		conflicts := func(v store.Version) bool {
+			other, _ := hidden.KeyOf(v.Key)
+			return v.Key == open[i].Key || other == key && (hidden.IntentOf(&v).Writes || hidden.IntentOf(&open[i]).Writes)
+		}
+		if slices.ContainsFunc(open[:i], conflicts) {
 			return fmt.Errorf("two attempts of transactions hold intents on %q", key)
 		}
 		if !slices.ContainsFunc(before, func(v store.Version) bool { return v.Key == open[i].Key }) {
