@@ -64,6 +64,7 @@ type node struct {
 	syncEnd  time.Duration
 
 	memory  core.MemoryPressure
+	budget  core.RecordPressure
 	log     [][]core.Record
 	before  [][]core.Record // the log before the last wipe
 	durable core.Position
@@ -195,7 +196,7 @@ func (c *cluster) step(name string, input core.Input) {
 	}
 	input.Mono = c.now
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
-	input.Durable, input.Full, input.Memory = n.durable, n.full, n.memory
+	input.Durable, input.Full, input.Memory, input.Records = n.durable, n.full, n.memory, n.budget
 	n.machine.Step(input, &c.output)
 	if c.steps++; c.steps%64 == 0 { // Check is slow
 		if err := n.machine.Check(); err != nil {

@@ -142,6 +142,9 @@ func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Ve
 	if effect.Status == wire.StatusUnmet && effect.Value != nil && cmd.contests.queuesLoser(cmd.call, current.Dot) || cmd.rejectIfMemoryShort(change, current, &effect) {
 		return nil, effect, false
 	}
+	if step := cmd.call.step; step != nil && step.ID != (hidden.ID{}) && cmd.rejectIfOverBudget(isWriteStatus(effect.Status)) {
+		return nil, effect, false
+	}
 	if effect.Failed() {
 		cmd.probe(ProbeConditionUnmet)
 	} else if isWriteStatus(effect.Status) {

@@ -84,6 +84,7 @@
 //	write_execution.go          changing a key, counter or set
 //	idempotency.go              idempotency records
 //	idempotency_names.go        finding them if nodes disagree about the name of a client
+//	idempotency_budget.go       rejecting writes whose records would take too much memory
 //	idempotency_streams.go      keeping only the record of a stream's latest call
 //	transaction_coordinator.go  the coordinator of the two-phase commit
 //	transaction_outcome.go      the response to a transaction, and the resolution of its intents

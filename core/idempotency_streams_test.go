@@ -13,7 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-func streamKey(n int) string { return fmt.Sprintf("%s0123456789abcdefABCDEF.%d", wire.StreamIDPrefix, n) }
+func streamKey(n int) string {
+	return fmt.Sprintf("%s0123456789abcdefABCDEF.%d", wire.StreamIDPrefix, n)
+}
 
 // addOnStream returns call n of a stream, which adds 1 to each of keys.
 func addOnStream(n int, keys []string) wire.Write {

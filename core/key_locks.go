@@ -25,7 +25,8 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 	conflicts := func(v store.Version) bool {
 		return isOnKey(&v) && (writes || cmd.blocksReaders(&v) || takesLock && hidden.IntentOf(&v).Nonce == c.step.Attempt.Nonce)
 	}
-	locked := writes && cmd.holds.delays(key) || !writes && takesLock && cmd.awaited[key] || slices.ContainsFunc(cmd.table(slot).Open, conflicts) ||
+	yields := !writes && takesLock && cmd.awaited[key]
+	locked := yields || writes && cmd.holds.delays(key) || slices.ContainsFunc(cmd.table(slot).Open, conflicts) ||
 		slices.ContainsFunc(cmd.store.OpenTransactionsInSlot(slot), func(v *store.Version) bool { return isOnKey(v) && hidden.IntentOf(v).Arbiter == 0 })
 	switch {
 	case !locked:

@@ -184,7 +184,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
 	m.out = output
 	m.mono, m.durable, m.memory = input.Mono, input.Durable, input.Memory
-	m.collector.paused = input.Snapshotting
+	m.records, m.collector.paused = input.Records, input.Snapshotting
 	m.detectPause(input.Wall)
 	m.clocks.updateWallTime(input.Wall)
 	m.updateReadOnlyState(input.Full)

@@ -30,6 +30,7 @@ type nodeEnv struct {
 	readOnly  bool // no records may be written: the disk is full (see Input.Full) or hangs
 	diskHangs bool // the disk has made nothing durable for a while
 	memory    MemoryPressure
+	records   RecordPressure
 	out       *Output
 }
 

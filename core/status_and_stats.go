@@ -132,7 +132,8 @@ type Stats struct {
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
 
-	MinRelease release.Number // oldest release that a member may run; zero without a cluster
+	Records    store.RecordBytes // memory of the idempotency records
+	MinRelease release.Number    // oldest release that a member may run; zero without a cluster
 }
 
 // Stats returns the machine's statistics. It takes time proportional to the number of members of the shard, and
@@ -142,7 +143,7 @@ func (m *Machine) Stats() Stats {
 		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
 		Outstanding: len(m.waiting.forwarded), Copying: m.transfers.repair != nil || m.transfers.full != nil,
 		Expiring:  m.schema >= expiringSchema,
-		ClockLead: m.clocks.hybridClockLead(),
+		ClockLead: m.clocks.hybridClockLead(), Records: m.store.RecordBytes(),
 	}
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total

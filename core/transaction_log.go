@@ -129,7 +129,7 @@ func (cmd *command) transact() {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()
-	if !ok {
+	if !ok || hasID && cmd.rejectIfOverBudget(changesKeys(&outcome)) {
 		return
 	}
 	d := newDecision(step.Attempt, step, outcome)
@@ -227,6 +227,8 @@ func (cmd *command) decideInLog() {
 	case cmd.spansUpgrade(c.step): // its coordinator makes another attempt
 		d = hidden.Decision{Final: true, Fence: cmd.abort(&d.Attempt), Context: cmd.context}
 	case cmd.rejectIfUsedByOtherWrite(earlier):
+		return
+	case cmd.rejectIfOverBudget(commitsChanges(&d)):
 		return
 	default:
 		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())

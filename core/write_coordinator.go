@@ -178,6 +178,8 @@ func (w *coordinatedWrite) handleSingleKeyResult(r callResult) {
 		w.sendSingleKeyWrite()
 	case r.status.RevealsState():
 		w.respondWithOutcome(r)
+	case w.canOmitKey(&r):
+		w.respondToClient(callResult{status: wire.StatusTooOld, reason: r.reason + ". The clients of release 0.6.0 and later need fewer records"})
 	case r.status == wire.StatusReused || !w.doubt, w.leavesRetryToClient(&r):
 		w.respondToClient(r)
 	case w.ID != "" && w.scheduleRetryAfter(r.lateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes

@@ -38,8 +38,8 @@ const malformedStep = "The step is malformed"
 func (m *Machine) applyOrPrepareChange(c *call) {
 	change, hasID := &c.step.Change, c.step.ID != hidden.ID{}
 	current, after := m.expirer.lookupWithExpiry(c)
+	lookup := func(key string) *store.Version { v, _ := m.store.Lookup(key); return v }
 	if hasID {
-		lookup := func(key string) *store.Version { v, _ := m.store.Lookup(key); return v }
 		if r, found := m.evaluator.resultFromReceipt(c, current, lookup); found {
 			r.after = m.latestPosition()
 			m.respondWhenConfirmed(c, r)
@@ -59,6 +59,12 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	if m.lacksMemoryFor(c, change, current, &effect) {
 		m.respond(c, m.collector.resultForLowMemory())
 		return
+	}
+	if hasID {
+		if r, rejected := m.evaluator.rejectionForBudget(c, writes, lookup); rejected {
+			m.respond(c, r)
+			return
+		}
 	}
 	if current != nil && (merges || !writes && c.step.Kind == hidden.Apply) {
 		c.addDependencies(current.Context)

@@ -23,6 +23,7 @@
 //	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go          detecting a full disk
 //	memory_limit.go       detecting full memory (--max-memory)
+//	record_budget.go      the share of it that idempotency records may use
 //	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers
 //	recorder.go           starting and ending recordings (--record, --record-rotate)
 //	deprecated.go         older names

@@ -108,6 +108,7 @@ func (e *engine) start(m stateMachine, position core.Position) {
 	}
 	if e.space.log != nil || e.memory.softLimit > 0 {
 		e.checkDiskSpace()
+		e.memory.records = m.Stats().Records
 		e.checkMemory()
 		e.monitorDone = make(chan struct{})
 		go e.monitorDiskAndMemory()
@@ -296,7 +297,7 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Wall = now.UnixMilli()
 	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
 	input.Durable, input.Full, input.Memory = e.durable, e.space.full, e.memory.state
-	input.Snapshotting = e.snapshots.Load() > 0
+	input.Records, input.Snapshotting = e.memory.recordPressure, e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
 		e.recording.RecordInput(&input)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // A node keeps all keys and values in memory. Once the live heap exceeds a share of the memory limit, the node
@@ -33,6 +34,11 @@ type memoryMonitor struct {
 	changed     bool      // data was written or dropped since the last forced GC
 	estimated   bool      // state is estimated from record sizes, not measured by a GC
 	nextGC      time.Time // earliest time to force a GC that checks whether deletions freed memory
+
+	records        store.RecordBytes // of the idempotency records at the last check; see record_budget.go
+	liveRecords    uint64            // their part of live
+	recordPressure core.RecordPressure
+	nextWarning    time.Time // earliest time to log a rise of recordPressure
 }
 
 func newMemoryMonitor(limit uint64) memoryMonitor {
@@ -67,7 +73,7 @@ func (m *memoryMonitor) addRecordSizes(records []core.Record) {
 	}
 	// If the estimated heap size passes the hard limit between two measurements, start rejecting new values
 	// immediately. The next measurement shows whether the excess was only garbage.
-	if m.state == core.MemoryFree && m.live+m.added > m.hardLimit {
+	if m.state == core.MemoryFree && m.countedLive()+m.added > m.hardLimit {
 		m.state, m.estimated = core.MemoryShort, true
 	}
 }
@@ -76,7 +82,7 @@ func (m *memoryMonitor) addRecordSizes(records []core.Record) {
 // garbage collection that measured it.
 func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 	if cycle != m.cycle { // this GC may not have seen the records since the last check
-		m.live, m.cycle, m.added = live, cycle, m.fresh
+		m.live, m.cycle, m.added, m.liveRecords = live, cycle, m.fresh, m.records.Total()
 	}
 	m.fresh = 0
 }
@@ -86,7 +92,7 @@ func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.estimated {
 		return m.changed && now.After(m.nextGC)
 	}
-	return m.estimated || m.live+m.added > m.softLimit && m.added > m.softLimit/10
+	return m.estimated || m.countedLive()+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
 // computeMemoryState returns the memory state for the current size of the live heap: free, short (above the soft limit)
@@ -97,10 +103,10 @@ func (m *memoryMonitor) computeMemoryState() core.MemoryPressure {
 	if m.estimated {
 		before = core.MemoryFree
 	}
-	switch {
-	case m.live > m.hardLimit, before == core.MemoryFull && m.live > m.hardLimit/10*9:
+	switch live := m.countedLive(); {
+	case live > m.hardLimit, before == core.MemoryFull && live > m.hardLimit/10*9:
 		return core.MemoryFull
-	case m.live > m.softLimit, before != core.MemoryFree && m.live > m.softLimit/10*9:
+	case live > m.softLimit, before != core.MemoryFree && live > m.softLimit/10*9:
 		return core.MemoryShort
 	default:
 		return core.MemoryFree
@@ -124,6 +130,9 @@ func (e *engine) checkMemory() {
 	live, cycle := m.gauge()
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.isRunning() {
+		m.records = e.machine.Stats().Records
+	}
 	m.recordLiveHeap(live, cycle)
 	if m.needsForcedGC(time.Now()) {
 		m.changed = false
@@ -144,6 +153,7 @@ func (e *engine) checkMemory() {
 	if state != before {
 		e.logMemoryState()
 	}
+	e.updateRecordPressure()
 	if state != reported {
 		e.stepAndFlush(core.Input{Kind: core.InputWake})
 	}

@@ -186,6 +186,8 @@ func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot
 	sendGauge(out, "memory_full", boolToInt(s.memory.state != core.MemoryFree), "1 while the node rejects new values because its memory is full, else 0.")
 	sendGauge(out, "memory_live_bytes", s.memory.live, "Live memory of the process as of the last garbage collection; 0 without a memory limit.")
 	sendGauge(out, "memory_most_bytes", s.memory.softLimit, "Live memory above which the node rejects new values; 0 without a memory limit.")
+	sendGauge(out, "idempotency_record_bytes", s.Records.Total(), "Approximate memory of the idempotency records.")
+	sendGauge(out, "idempotency_budget_bytes", s.memory.recordBudget(), "Memory that idempotency records may use, of which a third is only for streams; 0 without a memory limit.")
 	sendGauge(out, "clock_lead_seconds", uint64(s.ClockLead/time.Second), "How far the timestamp of the newest known write is ahead of this node's clock.")
 	for probe, count := range s.probes {
 		sendCounter(out, "situations_total", count, "Rare events in the state machine (coverage probes), by name.", "name", string(probe))

@@ -1284,6 +1284,8 @@ components:
         memory-full: {type: boolean}
         memory-live-bytes: {type: integer}
         memory-most-bytes: {type: integer, description: The live memory above which the node rejects values.}
+        idempotency-record-bytes: {type: integer, description: The approximate memory of the idempotency records.}
+        idempotency-budget-bytes: {type: integer, description: The memory that they may use now; 0 without a limit.}
         clock-lead-seconds: {type: integer, description: How far the newest write is ahead of the node's clock.}
         certificate-end: {type: string, format: date-time}
     ProblemStatus:

@@ -69,14 +69,14 @@ func (s *clusterSnapshot) runBarriers(ctx context.Context) error {
 }
 
 // barrierRequest returns a command in one of slots that logs nothing but its idempotency record: the check of a
-// condition on a key that does not exist.
+// condition on a key that does not exist. It uses a stream, for which the budget of records has room the longest.
 func barrierRequest(slots *shard.Set) core.Request {
 	name := rand.Text()
 	key := name
 	for i := 0; !slots.Has(shard.SlotOf(key)); i++ {
 		key = name + strconv.Itoa(i)
 	}
-	write := wire.Write{ID: wire.GeneratedIDPrefix + name, Changes: []wire.Change{{Key: key, Action: wire.Check, If: wire.Condition{Asked: true}}}}
+	write := wire.Write{ID: wire.StreamIDPrefix + name + ".1", Changes: []wire.Change{{Key: key, Action: wire.Check, If: wire.Condition{Asked: true}}}}
 	return core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &write)}
 }
 

@@ -70,6 +70,9 @@ type Status struct {
 	Live  uint64 `json:"memory-live-bytes"` // live heap at the last check; 0 without a limit
 	Most  uint64 `json:"memory-most-bytes"` // live heap above which values are rejected; 0 without a limit
 
+	RecordBytes  uint64 `json:"idempotency-record-bytes"` // approximate memory of the idempotency records
+	RecordBudget uint64 `json:"idempotency-budget-bytes"` // the memory that they may use now; 0 without a limit
+
 	ClockLead uint64 `json:"clock-lead-seconds"` // how far the newest known write is ahead of the node's clock
 
 	CertificateEnd time.Time `json:"certificate-end,omitzero"` // expiry; zero without a certificate
@@ -107,6 +110,7 @@ func (n *Node) Status() Status {
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
+		RecordBytes: s.Records.Total(), RecordBudget: s.memory.recordBudget(),
 		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{}, PlacementRisks: placementRisks(s.members, s.shards),
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),

@@ -52,6 +52,7 @@ type systemKeys struct {
 	all        int      // number of keys, including tombstones
 	live       int      // number of keys that are not deleted
 	unresolved []*entry // the live keys without a TTL, which have yet to be resolved
+	records    RecordBytes
 }
 
 // update adjusts the counts and the list of open transactions for the new version v of a system key. isNew is true if
@@ -59,7 +60,10 @@ type systemKeys struct {
 func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 	if isNew {
 		h.all++
+	} else {
+		h.records.remove(e)
 	}
+	h.records.add(v)
 	h.live += oneIfLive(v.Deleted) - oneIfLive(!hadValue)
 	switch at, open := slices.Index(h.unresolved, e), isOpenTransaction(SystemKeyKind(v.Key), v); {
 	case open && at < 0:
@@ -161,17 +165,23 @@ func (h *systemKeys) appendUnresolved(open []*Version) []*Version {
 
 // checkInvariants returns an error if the counts or the list of unresolved keys differ from the system keys in s.
 func (h *systemKeys) checkInvariants(s *slotTable) error {
-	all, live, open := 0, 0, 0
+	all, live, open, records := 0, 0, 0, RecordBytes{}
 	for e := range s.all {
 		if !shard.IsSystemKey(e.key()) {
 			continue
 		}
+		v := e.version()
+		v.Key = string(e.key())
+		records.add(&v)
 		all, live = all+1, live+oneIfLive(e.deleted)
-		if v := e.version(); isOpenTransaction(SystemKeyKind(e.key()), &v) {
+		if isOpenTransaction(SystemKeyKind(v.Key), &v) {
 			if open++; !slices.Contains(h.unresolved, e) {
 				return fmt.Errorf("system key %q belongs to an unfinished transaction, but is missing from the list of such keys", e.key())
 			}
 		}
+	}
+	if records != h.records {
+		return fmt.Errorf("the bytes of idempotency records are counted as %+v, want %+v", h.records, records)
 	}
 	if all != h.all || live != h.live || open != len(h.unresolved) {
 		return fmt.Errorf("system keys are counted as %d in total, %d not deleted and %d in unfinished transactions, want %d, %d and %d", h.all, h.live, len(h.unresolved), all, live, open)

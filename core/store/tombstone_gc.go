@@ -87,6 +87,7 @@ func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int
 func (s *slotTable) remove(e *entry) {
 	if shard.IsSystemKey(e.key()) {
 		s.system.all--
+		s.system.records.remove(e)
 	}
 	s.entries.remove(e)
 	s.order[e.index].entry = nil

@@ -19,6 +19,7 @@
 //	ttl.go                expiry of keys
 //	tombstone_gc.go       dropping tombstones below the watermark
 //	system_keys.go        idempotency records, intents and decisions
+//	record_bytes.go       the memory of idempotency records
 //	transaction_table.go  the intents and decisions that a shard's log keeps for a slot
 //	invariants.go         consistency checks for tests
 //	deprecated.go         former names, kept for compatibility

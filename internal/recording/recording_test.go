@@ -326,7 +326,7 @@ func TestWholeInput(t *testing.T) {
 		}
 	}
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
-	in := core.Input{Kind: core.InputRequest, Full: true, Snapshotting: true, Memory: core.MemoryFull, Request: request}
+	in := core.Input{Kind: core.InputRequest, Full: true, Snapshotting: true, Memory: core.MemoryFull, Records: core.RecordsFull, Request: request}
 	n.step(core.Input{Kind: core.InputStop})
 	n.step(in)
 	n.close()

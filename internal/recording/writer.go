@@ -86,7 +86,8 @@ const (
 	inputDiskFull     = 1 << 7
 	memoryShift       = 5
 	inputSnapshotting = 1 << 4
-	kindMask          = inputSnapshotting - 1
+	inputRecords      = 1 << 3 // Input.Records is not zero, and follows
+	kindMask          = inputRecords - 1
 )
 
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
@@ -100,6 +101,9 @@ func (w *Writer) RecordInput(in *core.Input) {
 		first |= inputDiskFull
 	}
 	b := append(w.item[:0], first)
+	if in.Records != core.RecordsFree {
+		b = append(w.item[:0], first|inputRecords, byte(in.Records))
+	}
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
 	b = codec.AppendUint(b, zigzag(in.Wall-w.last.wall))
 	b = codec.AppendUint(b, zigzag(int64(in.Durable-w.last.durable)))

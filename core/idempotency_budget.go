@@ -1,0 +1,71 @@
+package core
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A record must stay for as long as its write can be retried, so a node keeps within its budget by rejecting writes that
+// need another one (§23). The shell sets the budget, and reports its use in Input.Records.
+
+// RecordPressure says how much of their budget the idempotency records of a node have used.
+type RecordPressure uint8
+
+// The levels of RecordPressure, in increasing order. Retries and replicated records are accepted at all of them.
+const (
+	RecordsFree  RecordPressure = iota
+	RecordsShort                // the rest is for streams, and for transactions without an idempotency key
+	RecordsFull                 // a write may only replace the record of its stream
+)
+
+// rejectionForBudget returns the response to c, whose step is about to be recorded, if the budget does not allow that.
+// writesKey says whether the step changes a client's key.
+func (ev *changeEvaluator) rejectionForBudget(c *call, writesKey bool, lookup func(key string) *store.Version) (r callResult, rejected bool) {
+	step := c.step
+	// While memory is short, the only writes that come this far are those that must go on, such as deletions.
+	if ev.records == RecordsFree || ev.memory != MemoryFree && writesKey {
+		return r, false
+	}
+	hasID := step.ID != hidden.ID{} || step.Proposal.Digest != hidden.Digest{}
+	record, _ := findStreamRecord(step.Call, c.slot, lookup)
+	if record.Number != 0 || ev.records == RecordsShort && (step.Call.Exists() || !hasID) {
+		return r, false
+	}
+	return callResult{status: wire.StatusFull, reason: overBudget + ev.config.Address +
+		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"}, true
+}
+
+const overBudget = "Idempotency records have used up their share of the memory of "
+
+// canOmitKey reports whether r rejects a write for the budget, and its client should resend it without its idempotency
+// key. The clients of release 0.5.0 do so if a PUT or DELETE with a generated key gets StatusTooOld. Later clients use
+// streams, unless the cluster has none yet.
+func (w *coordinatedWrite) canOmitKey(r *callResult) bool {
+	action := w.Changes[0].Action
+	return r.status == wire.StatusFull && strings.HasPrefix(r.reason, overBudget) && !w.doubt && (action == wire.Put || action == wire.Delete) &&
+		strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) && !hidden.StreamCallOf(w.ID).Exists() && (!w.decided || w.changer.hasStreams())
+}
+
+// rejectIfOverBudget rejects the command if rejectionForBudget does, and reports whether it did.
+func (cmd *command) rejectIfOverBudget(writesKey bool) bool {
+	r, rejected := cmd.rejectionForBudget(cmd.call, writesKey, cmd.lookup)
+	if rejected {
+		cmd.reject(r)
+	}
+	return rejected
+}
+
+// changesKeys reports whether a transaction with the outcome o writes any key.
+func changesKeys(o *wire.Outcome) bool {
+	return slices.ContainsFunc(o.Effects, func(e wire.Effect) bool { return isWriteStatus(e.Status) })
+}
+
+// commitsChanges is like changesKeys, for the outcome in a decision.
+func commitsChanges(d *hidden.Decision) bool {
+	outcome, _ := wire.ReadOutcome(d.Outcome)
+	return changesKeys(&outcome)
+}

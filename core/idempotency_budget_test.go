@@ -1,0 +1,84 @@
+package core_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+func (c *cluster) setPressure(records core.RecordPressure, memory core.MemoryPressure) {
+	for _, n := range c.nodes {
+		n.budget, n.memory = records, memory
+	}
+}
+
+func TestBudgetOfRecords(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		add := func(id string) wire.Write {
+			return wire.Write{ID: id, Changes: changeEach(keys, wire.Change{Action: wire.Add, Amount: 1})}
+		}
+		denied := add(wire.GeneratedIDPrefix + "denied")
+		denied.Changes[0].Bounds = &wire.Bounds{}
+		c.wantReplayed(add("before"), false)
+
+		c.setPressure(core.RecordsShort, core.MemoryFree)
+		for _, w := range []wire.Write{add("chosen"), add(wire.GeneratedIDPrefix + "single"), denied} {
+			c.wantWriteStatus("n1", w, wire.StatusFull)
+		}
+		c.wantReplayed(add("before"), true)
+		c.wantReplayed(add(""), false)
+		c.wantReplayed(add(streamKey(1)), false)
+
+		c.setPressure(core.RecordsFull, core.MemoryFree)
+		c.wantReplayed(add(streamKey(2)), false)
+		c.wantWriteStatus("n1", add(wire.StreamIDPrefix+"another789abcdefABCDEF.1"), wire.StatusFull)
+		c.wantValues(keys, "4")
+
+		c.setPressure(core.RecordsFull, core.MemoryShort)
+		c.wantWriteStatus("n1", denied, wire.StatusFull)
+		c.wantReplayed(wire.Write{ID: "frees memory", Changes: changeEach(keys, wire.Change{Action: wire.Delete})}, false)
+	})
+}
+
+// The clients of release 0.5.0 resend a PUT without its key after this status.
+func TestBudgetAsksOldClientsToOmitKey(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	c.setPressure(core.RecordsFull, core.MemoryFree)
+	w := putOnStream(1)
+	for _, w.Alone = range []bool{true, false} {
+		for id, want := range map[string]wire.Status{wire.GeneratedIDPrefix + "7": wire.StatusTooOld, streamKey(1): wire.StatusFull, "chosen": wire.StatusFull} {
+			w.ID = id
+			c.wantWriteStatus("n2", w, want)
+		}
+	}
+	c.wantValues([]string{"k"}, "")
+}
+
+func TestStatsCountRecords(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		used := func() (sum store.RecordBytes) {
+			for _, n := range c.nodes {
+				sum.Single += n.machine.Stats().Records.Single
+				sum.Streams += n.machine.Stats().Records.Streams
+			}
+			return sum
+		}
+		c.write(addOnStream(1, keys))
+		first := used()
+		c.write(addOnStream(2, keys))
+		c.write(wire.Write{ID: "chosen", Changes: addOnStream(1, keys).Changes})
+		if now := used(); first.Single != 0 || first.Streams == 0 || now.Streams > first.Streams*5/4 || now.Single == 0 {
+			c.t.Errorf("the records use %+v after one call on a stream, and %+v after another and a single write", first, now)
+		}
+		for _, n := range c.nodes {
+			n.skew += 6 * time.Minute
+		}
+		if c.advance(3 * time.Second); used().Total() != 0 {
+			c.t.Errorf("expired records use %+v", used())
+		}
+	})
+}
