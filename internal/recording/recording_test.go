@@ -319,6 +319,8 @@ func TestWholeInput(t *testing.T) {
 			field.SetBytes([]byte("bytes"))
 		case reflect.Struct:
 			field.Set(reflect.ValueOf(core.Condition{Asked: true, Not: true, Tags: []wire.Tag{{1}, {2}}}))
+		case reflect.Bool:
+			field.SetBool(true)
 		case reflect.Int:
 			field.SetInt(int64(i) + 1)
 		default:
