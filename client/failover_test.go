@@ -51,6 +51,9 @@ func (s *scriptedTransport) line(r *http.Request) string {
 		}
 		return "200 {}"
 	}
+	if r.Header.Get("If-Match") == new(client.Entry).Tag() { // no value has this tag, so the request cannot write
+		return unmet
+	}
 	s.requests = append(s.requests, strings.TrimSuffix(node+" "+r.Header.Get("X-Causal-Metadata"), " "))
 	lines := s.lines[node]
 	if len(lines) > 1 {

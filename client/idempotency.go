@@ -74,7 +74,11 @@ func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 	if o.id == "" || o.singleReplica { // the cluster might not recognize an immediate retry as a duplicate
 		c.waitForEarlierAttempts(ctx)
 	}
-	return o.id != "" || c.request.repeatable
+	if o.id != "" || c.request.repeatable {
+		return true
+	}
+	c.probing = o.sendQuorum && c.prefersCommand() && c.request.method != http.MethodPost && !o.isUnresponsive()
+	return c.probing
 }
 
 // waitForEarlierAttempts waits until every earlier attempt of this write has either been applied or expired, so that a

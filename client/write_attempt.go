@@ -16,6 +16,7 @@ type writeAttempt struct {
 	sendQuorum    bool          // send quorum=true
 	singleReplica bool          // one replica applies the write despite its idempotency key: w=1 or w=local
 	command       bool          // the write is applied only if a quorum commits it
+	probe         bool          // the attempt only finds out whether there is a quorum; see writeCall.probing
 	upload        time.Duration // the time allowed for sending the body, in addition to maxWriteDelay
 }
 
@@ -39,7 +40,7 @@ func (r *request) allowsSingleReplica() bool {
 // the node must be skipped.
 func (c *writeCall) planAttempt(node nodeFeatures) (a writeAttempt, skip string) {
 	r, asCommand := c.request, c.quorum == quorumRequired || c.prefersCommand()
-	requireID := r.idSource == callerIdempotencyKey || c.maybeApplied && !r.repeatable
+	requireID := r.idSource == callerIdempotencyKey || c.maybeApplied && !r.repeatable && !c.probing
 	switch {
 	case node.oldRelease && (requireID || c.isUnsupportedByOldNodes()):
 		return a, "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
@@ -65,7 +66,8 @@ func (c *writeCall) planAttempt(node nodeFeatures) (a writeAttempt, skip string)
 	a.sendQuorum = c.requiresQuorumParameter() ||
 		keyImpliesQuorum && a.replicas == localReplicas || // with w=local, a generated key does not imply it to the node
 		c.prefersCommand() && a.id == "" && !node.oldRelease
-	a.command = a.sendQuorum || keyImpliesQuorum || r.needsQuorum
+	a.probe = c.probing && !c.fellBack
+	a.command = a.probe || a.sendQuorum || keyImpliesQuorum || r.needsQuorum
 	return a, ""
 }
 

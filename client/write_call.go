@@ -15,6 +15,11 @@ type writeCall struct {
 	oldCluster bool // the cluster's release cannot make the write a command
 	maybePlain bool // a plain attempt was or may have been applied
 	degraded   bool // that attempt would have been a command if there had been a quorum
+
+	// A command without an idempotency key cannot be retried after an unknown outcome. If the cause is that the quorum is
+	// gone, however, the write must still fall back. To find that out, the next attempts are probes: they have a
+	// condition that is always false.
+	probing bool
 }
 
 // run sends the write, and reports the outcome to the pool of idempotency keys and to the caller's callbacks.
@@ -100,7 +105,9 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	}
 	attempt.upload = s.uploads.allowance(ctx, len(r.body))
 	headers := make([][2]string, 0, 2)
-	if r.condition[0] != "" {
+	if attempt.probe {
+		headers = append(headers, [2]string{"If-Match", etagOf(nil)})
+	} else if r.condition[0] != "" {
 		headers = append(headers, r.condition)
 	}
 	if attempt.id != "" {
@@ -116,7 +123,9 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 
 // handleOutcome processes the result of sending the write to one node, and reports whether the call is done.
 func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	c.acceptToken(o)
+	if c.acceptToken(o); o.probe && (o.err == nil || o.err.Code == NotMet) { // there is a quorum
+		return nil, true, c.unknownOutcomeError(ctx, "")
+	}
 	if c.recordPlainAttempt(o); o.err == nil {
 		return o.response, true, nil
 	}
@@ -137,7 +146,7 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	}
 	c.recordFailure(ctx, o)
 	switch {
-	case o.err.Code == Unknown && !c.recordUnknownOutcome(ctx, o):
+	case o.err.Code == Unknown && !o.probe && !c.recordUnknownOutcome(ctx, o):
 		return nil, true, c.unknownOutcomeError(ctx, "")
 	case isUntrusted(o.err.Cause) && c.tried == len(c.nodes): // the last node is untrusted too, so retrying cannot help
 		return c.finishWithError(ctx, o)
@@ -152,10 +161,10 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 }
 
 // mayFallBack reports whether the write may continue as a plain write if it finds no quorum. After an unknown outcome
-// that could apply it twice, which is acceptable only if it is repeatable, or keeps its idempotency key.
+// that could apply it twice, which is acceptable only if it is repeatable, or is an unconditional Put or Delete.
 func (c *writeCall) mayFallBack() bool {
 	return c.quorum == quorumPreferred && !c.fellBack && !c.oldCluster &&
-		(!c.maybeApplied || c.request.repeatable || c.request.allowsSingleReplica() && !c.staysInRegion())
+		(!c.maybeApplied || c.probing || c.request.repeatable || c.request.allowsSingleReplica() && !c.staysInRegion())
 }
 
 // recordPlainAttempt notes whether the attempt o may have been applied as a plain write.

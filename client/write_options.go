@@ -132,7 +132,7 @@ func IdempotencyKey(id string) Option {
 
 // WithoutIdempotencyKey sends a write without an idempotency key, so the client does not retry it if its outcome is
 // [Unknown]. In return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait
-// for a quorum.
+// for a quorum. With the setting [Default], a Put or Delete still falls back to a plain write if the quorum is lost.
 func WithoutIdempotencyKey() Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.id, w.idSource = "", noIdempotencyKey }}
 }

@@ -166,6 +166,25 @@ func testCrashInPair(t *testing.T, d *driver) {
 	}
 }
 
+// testNoKeyAfterIsolation sends a write without an idempotency key to a node that has not noticed yet that it has lost
+// its quorum. The write must fall back, although it must not be repeated while there is a quorum.
+func testNoKeyAfterIsolation(t *testing.T, d *driver) {
+	store, noKey := storetest.Start(t, 2, 1), object{"id": false}
+	node := store.Nodes[0]
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
+	c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
+	f.interceptNext(node, rejection(http.StatusServiceUnavailable, "unknown", ""))
+	c.do("put", "k", 1, noKey).fails("unknown")
+	c.do("get", "k").returns(0)
+
+	store.Partition(node)
+	c.do("put", "k", 2, noKey).succeeds()
+	c.do("fallbacks").returns(list{"k"})
+	store.Heal()
+	c.do("add", "k", 0, strong).returns(2)
+}
+
 // testMultiRegion checks that the default setting stays in the client's region, even if only another has a quorum.
 func testMultiRegion(t *testing.T, d *driver) {
 	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "west/a", "west/b")

@@ -42,6 +42,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,
 	"touch and keep ttl": testTouchAndKeepTTL, "cookie middleware": testCookieMiddleware,
+	"no key after isolation": testNoKeyAfterIsolation,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.

@@ -108,7 +108,7 @@ func oversized(t *testing.T, store *storetest.Store, padding string) string {
 	for _, node := range store.Nodes {
 		writer := node.Client()
 		for range writes / len(store.Nodes) {
-			ctx := client.WithSession(t.Context())
+			ctx := client.WithConsistency(client.WithSession(t.Context()), client.Available)
 			must(t, writer.Put(ctx, fmt.Sprint("app/", len(tokens)), len(tokens), client.WithoutIdempotencyKey()))
 			tokens = append(tokens, client.SessionState(ctx)+padding)
 		}

@@ -46,7 +46,7 @@ func testConcurrentCalls(t *testing.T, d *driver) {
 		both.Wait()
 		proxyTo(store.Nodes[n], w, r)
 	})
-	c.do("together", list{"put", "x", 1}, list{"put", "y", 2}).succeeds()
+	c.do("together", list{"put", "x", 1, available}, list{"put", "y", 2, available}).succeeds()
 	wantTokens(t, c, 2)
 	store.Heal()
 	f.routeTo(store.Nodes[0])
