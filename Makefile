@@ -66,10 +66,11 @@ lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
 
-test-releases: ## check compatibility with each release: WHAT=names (Go API, flags, commands) or upgrade (clusters of real processes); default: both
-	$(if $(filter-out names upgrade,$(WHAT)),$(error WHAT is names or upgrade))
+test-releases: ## check compatibility with each release: WHAT=names (Go API, flags, commands), upgrade (clusters of real processes) or clients (needs Python and Node); default: the first two
+	$(if $(filter-out names upgrade clients,$(WHAT)),$(error WHAT is names, upgrade or clients))
 	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1 -vet=off -timeout 30m)
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)
+	$(if $(filter clients,$(WHAT)),./scripts/test-released-clients)
 
 test-shell: ## run the real kvnode with Pebble in the simulator, and crash it at arbitrary writes (NETSIM_FOR=1h for fresh seeds)
 	SHELL_TEST=1 go test -count=1 -vet=off -timeout 0 -v ./internal/test/shell

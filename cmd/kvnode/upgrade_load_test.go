@@ -27,6 +27,7 @@ type upgradeLoad struct {
 
 	pairs                    [6]accountPair
 	plain, added, conditions atomic.Int64
+	rounds                   atomic.Int64 // of the default client
 
 	mu      sync.Mutex
 	longest time.Duration // of the calls of retry

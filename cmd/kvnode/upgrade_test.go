@@ -62,7 +62,7 @@ func skipUnlessLeaseRelease(t *testing.T) {
 
 // TestNoOutageBesideTheRelease upgrades one node after the other under load, and rolls one back on the way.
 // Conditional writes, idempotent writes and transactions must complete while each node is down, with each mix of
-// releases, and while the cluster raises its minimum release.
+// releases, and while the cluster raises its minimum release. So must the calls of a Go client with default settings.
 func TestNoOutageBesideTheRelease(t *testing.T) {
 	if !hasShardLogs() {
 		t.Skip("needs a release from 0.5.0 on; make test-releases builds one")
@@ -71,15 +71,17 @@ func TestNoOutageBesideTheRelease(t *testing.T) {
 	load := newUpgradeLoad(t, m)
 	load.startPlainClient()
 	load.startQuorumClients()
+	load.startDefaultClient()
 	for _, step := range []struct {
 		node int
 		old  bool
 	}{{0, false}, {3, false}, {0, true}, {1, false}, {4, false}, {2, false}, {0, false}, {5, false}} {
 		m.replaceAfter(t, step.node, step.old, load.awaitQuorumClients)
 		load.awaitQuorumClients()
-		load.awaitProgress(&load.plain)
+		load.awaitProgress(&load.plain, &load.rounds)
 	}
 	m.awaitUpgrade(t)
+	load.awaitProgress(&load.rounds)
 	load.awaitQuorumClients()
 	m.use(t, true)
 	load.finish()
