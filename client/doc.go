@@ -8,6 +8,16 @@
 // Values are encoded with encoding/json. A [Store] is safe for concurrent use. A failed call returns an [*Error],
 // whose [Code] indicates whether a write was applied.
 //
+// # Consistency
+//
+// By default, a quorum commits every write as long as any reachable node has one, and reads are causally consistent.
+// Without a quorum, a write that does not need one falls back to a single replica, and Config.OnFallback reports that.
+// [Strong] never falls back, and makes reads linearizable. [Available] uses a quorum only if it must. Choose the
+// [Consistency] in [Config], or for a call with [WithConsistency].
+//
+// If the replicas of a shard span regions, the default stays in the client's region: an unconditional Put or Delete
+// does not use a quorum there.
+//
 // # Sessions
 //
 // A session is the unit of causal consistency: each call observes everything that the session has written or read
@@ -25,23 +35,22 @@
 //
 // The client discovers the members of the cluster from the nodes in [Config]. It sends each request to the nearest
 // replica of the key, and fails over to the next node on an error. A slow read is hedged: it is also sent to another
-// node. An unresponsive node is tried last until it responds again.
+// node. An unresponsive node is tried last until it responds again, and one without a quorum for a few seconds.
 //
 // Discovery finds only nodes that are reachable at the address by which the other members know them. Behind a load
 // balancer, or if ports are mapped, list all URLs in the Config.
 //
 // # Retries and idempotency keys
 //
-// Each write carries a random idempotency key. If the response is lost, the client retries at any node, and the
+// A write carries a generated idempotency key. If the response is lost, the client retries at any node, and the
 // cluster replays the original response. A write is therefore applied exactly once, and the caller learns its
-// outcome, even during node failures and resharding. The exception is an unconditional Put or Delete, which by default
-// does not wait for a quorum: it can be applied twice if its retry overtakes the replication of the first attempt.
+// outcome, even during node failures and resharding. The exception is a plain Put or Delete, which does not wait for a
+// quorum: it can be applied twice if its retry overtakes the replication of the first attempt.
 //
 // A write still fails with [Unknown] if the context or Config.Patience expires first, if there has been no quorum for
-// 10 s, or if it had no idempotency key. A write has no idempotency key with [WithoutIdempotencyKey], in
-// [Store.PutAll], while a node runs a release before 0.4.0, and if it proceeds without a quorum. After Unknown, read
-// the key and decide whether to write again. The read may miss the write for as long as the node that accepted it is
-// down.
+// 10 s, or if it had no idempotency key. A write has none with [WithoutIdempotencyKey], while a node runs a release
+// before 0.4.0, and if it is a plain transaction or a plain change of a counter or set. After Unknown, read the key and
+// decide whether to write again. The read may miss a plain write for as long as the node that accepted it is down.
 //
 // [Repeatable] marks a write that is safe to apply twice. [IdempotencyKey] sets your own idempotency key, so that
 // another process can retry the write.
@@ -53,6 +62,12 @@
 // [Store.Remove] change a set. [Store.Acquire] acquires a [Lease], which is a lock with a time to live and a fencing
 // token. [Holding] makes a write conditional on a lease. [Store.Watch] streams the changes under a prefix.
 //
+// # Expiry and listings
+//
+// [TTL] makes a key expire, [Store.Touch] restarts its time to live, and [KeepTTL] preserves it. [Store.Keys] and
+// [Store.Entries] list a prefix, [Store.RangeKeys] and [Store.RangeEntries] list a [Range], and [Store.DeletePrefix]
+// deletes a prefix.
+//
 // # Testing
 //
 // Package storetest runs a real cluster inside a test, and can hang, kill and partition its nodes.
@@ -60,17 +75,25 @@
 // # Reading order
 //
 //	store.go, errors.go                  Config and New; Error and its codes
-//	get_put_delete.go, write_options.go  Get, Put and Delete; write options
+//	consistency.go                       the settings, and which calls use a quorum
+//	get_put_delete.go, write_options.go  Get, Put, Delete and Touch; write options
 //	counter_set.go                       Add, Insert and Remove
 //	write_parts.go, write.go             the change to one key; Write, and the encoding of all writes
-//	update.go, transact.go               Update; Read and Transact
+//	read_keys.go                         Read
+//	update.go, transact.go               Update; Transact
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
-//	list.go, batch.go                    Keys, Entries, Pages, Snapshot and ETags; PutAll and GetAll
-//	failover.go, http_request.go         retries, failover and hedged reads; a single HTTP request
+//	lease_abandoned.go                   releasing a lease whose acquisition had an unknown outcome
+//	list.go, batch.go                    listings, Snapshot and ETags; PutAll, GetAll and DeletePrefix
+//	failover.go, http_request.go         what the retries of reads and writes share; a single HTTP request
+//	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
+//	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
+//	quorum_search.go                     deciding that no reachable node has a quorum
 //	health_check.go                      detects a node that hangs while requests wait for it
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
+//	idempotency_stream.go                generating idempotency keys
 //	upload_time.go                       the extra time that a large value needs on a slow link
 //	node_selection.go, discovery.go      node preference, hedging delay and write deadlines; member discovery
+//	node_quorum.go                       which nodes lack a quorum, and which shards span regions
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node
 //	cluster_prefix.go                    filtering out the tokens of other clusters

@@ -13,7 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// These functions contain, line by line, the examples of counters, transactions and leases in docs/store/clients.md.
+// These functions contain, line by line, the examples of counters, transactions, leases and ranges in
+// docs/store/clients.md.
 
 func buy(ctx context.Context, store *client.Store) error {
 	left, err := store.Add(ctx, "stock/tea", -3, client.AtLeast(0))
@@ -71,12 +72,36 @@ func doJob(ctx context.Context, store *client.Store) error {
 	return lease.Release(ctx, client.Delete("job/7"), client.Put("result/7", result))
 }
 
+func browse(ctx context.Context, store *client.Store) error {
+	var shown []string
+	show := func(entry client.Entry) { shown = append(shown, entry.Key) }
+	exists, err := store.Touch(ctx, "login/ada", time.Hour)
+	if err != nil || !exists {
+		return errors.Join(err, errors.New("log in again"))
+	}
+	if err := store.Put(ctx, "login/ada", "admin", client.KeepTTL()); err != nil {
+		return err
+	}
+	latest := client.Range{Prefix: "log/", End: "log/2027", Reverse: true, Limit: 10}
+	for entry, err := range store.RangeEntries(ctx, latest) {
+		if err != nil {
+			return err
+		}
+		show(entry)
+	}
+	_, err = store.DeletePrefix(ctx, "log/")
+	return errors.Join(err, errOf(store.Write(ctx, client.Put("shown", shown), client.Delete("login/ada"))))
+}
+
 // TestManual runs each example twice. The second call must fail, because the first has used up its precondition.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
 	wantErr(t, store.PutAll(ctx, map[string]any{"stock/tea": 5, "account/ada": 50, "draft": "hello", "job/7": 1}), nil)
-	for wantText, call := range map[string]call{"only 2 are left": buy, "account/ada forbids": transfer, "no draft": publish, `key "job/7"`: doJob} {
+	wantErr(t, store.PutAll(ctx, map[string]any{"login/ada": "user", "log/2025": 1, "log/2026": 2, "log/2027": 3}), nil)
+	for wantText, call := range map[string]call{
+		"only 2 are left": buy, "account/ada forbids": transfer, "no draft": publish, `key "job/7"`: doJob, "log in again": browse,
+	} {
 		wantErr(t, call(ctx, store), nil)
 		if err := call(ctx, store); err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("%v, want %q", err, wantText)
@@ -84,6 +109,7 @@ func TestManual(t *testing.T) {
 	}
 	wantValues(ctx, t, store, map[string]string{
 		"stock/tea": "2", "cart/ada": `["tea"]`, "left": "20", "account/bo": "30", "record": "17", "post": `"hello"`, "result/7": "true", "taken/7": "",
+		"shown": `["log/2026","log/2025"]`, "log/2027": "",
 	})
 }
 
@@ -96,7 +122,7 @@ func TestManualIsRun(t *testing.T) {
 	_, sections, _ := strings.Cut(string(manual), "### Counters and sets")
 	sections, _, _ = strings.Cut(sections, "### A cache")
 	blocks := strings.Split(sections, "```go\n")[1:]
-	if len(blocks) != 4 {
+	if len(blocks) != 5 {
 		t.Fatalf("the manual has %d pieces of code", len(blocks))
 	}
 	for _, block := range blocks {
