@@ -56,6 +56,12 @@ func allBenchmarkRows() []benchmarkRow {
 			share("forwarded GET, 64 connections", goalForwarded)},
 		{"durable", with(colCeiling, colEtcd, colRedis), normalRounds, throughputBench{"PUT", durableClients, true}.setup,
 			share("durable PUT, 256 connections", goalDurable)},
+		{"linearizable", []systemColumn{colTree, colEtcd}, normalRounds, quorumBench{writes: false}.setup, []reportedMetric{
+			{"linearizable GET, 64 clients", "/s", performanceGoal{bound: 1, relativeTo: colEtcd}},
+		}},
+		{"command", with(colEtcd), normalRounds, quorumBench{writes: true}.setup, []reportedMetric{
+			{"PUT as the clients send it by default, 64 clients", "/s", performanceGoal{bound: 1, relativeTo: colEtcd}},
+		}},
 		{"conditional", with(colEtcd), normalRounds, compareAndSwapBench{defaultClients, defaultClients}.setup, []reportedMetric{
 			{"conditional write, 64 clients with one key each", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}},
 		}},
