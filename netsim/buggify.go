@@ -7,6 +7,9 @@ package netsim
 //
 // The idea and the name come from FoundationDB.
 func (o *Outbox[M]) Buggify(name string) bool {
+	if o.host != nil {
+		return false
+	}
 	w, p := o.mustBeInCallback("Buggify")
 	if w.healed || w.config.Seed.Draw("buggify "+name)&3 != 0 {
 		return false

@@ -9,7 +9,8 @@
 //
 // A Node is a state machine that handles Start, Receive and Wake and acts through an Outbox: it sends messages,
 // appends records to its log, sets its single timer, and reports rare events as coverage probes. It must take time
-// only from the Clock and randomness only from Boot.Random. Clients are nodes too.
+// only from the Clock and randomness only from Boot.Random. Clients are nodes too. Package serve runs
+// the same node as a real process.
 //
 // # Faults
 //
@@ -75,6 +76,7 @@
 //
 //	config.go, world.go        configuration, including latencies; World and its event loop
 //	node.go, outbox.go         the Node interface; sending, appending and exiting
+//	host.go                    an outbox for a node that runs outside the simulator
 //	timers.go, buggify.go      several timers per node; making a node take rare paths
 //	probe.go                   counting coverage probes
 //	interrupt.go               delaying a program's goroutine between two statements

@@ -7,6 +7,9 @@ import "math"
 // after which it must be called again, and the time until which the goroutine at the current point is suspended, or
 // zero if it is not.
 func (o *Outbox[M]) PassPreemptionPoints(points uint32) (next uint32, until Time) {
+	if o.host != nil {
+		return math.MaxUint32, 0
+	}
 	w, _ := o.mustBeInCallback("Pass")
 	next = math.MaxUint32
 	for _, index := range w.active[ofPrograms] {

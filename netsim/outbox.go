@@ -7,6 +7,7 @@ import "fmt"
 // after the call, causes a panic, which the world reports as a violation.
 type Outbox[M any] struct {
 	world *World[M]
+	host  Host[M] // instead of world
 	id    NodeID
 	open  bool
 }
@@ -14,6 +15,10 @@ type Outbox[M any] struct {
 // Send sends m to a node. The message is held back until the sender's log is durable up to the position given by the
 // argument "after", or is sent immediately if that is zero. A crash before then loses the message.
 func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
+	if o.host != nil {
+		o.host.Send(to, m, after)
+		return
+	}
 	w, p := o.mustBeInCallback("Send")
 	if to < 0 || int(to) >= len(w.nodes) {
 		panic(fmt.Sprintf("netsim: Send to node %d; the world has nodes 0 to %d", to, len(w.nodes)-1))
@@ -35,6 +40,9 @@ func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 // Append adds a copy of the record to the node's log and returns its position.
 // It survives a crash once that position is durable.
 func (o *Outbox[M]) Append(record []byte) Position {
+	if o.host != nil {
+		return o.host.Append(record)
+	}
 	w, p := o.mustBeInCallback("Append")
 	w.hashEvent(outputAppend, o.id)
 	w.hashNumber(uint64(len(record)))
@@ -47,6 +55,10 @@ func (o *Outbox[M]) Append(record []byte) Position {
 // ForgetRecords permanently drops the records up to upTo, because a later snapshot supersedes them. Both the records
 // and the snapshot must be durable first. Positions do not change.
 func (o *Outbox[M]) ForgetRecords(upTo Position) {
+	if o.host != nil {
+		o.host.ForgetRecords(upTo)
+		return
+	}
 	w, p := o.mustBeInCallback("Forget")
 	if upTo > p.disk.persisted {
 		panic(fmt.Sprintf("netsim: Forget up to position %d; only %d records are durable", upTo, p.disk.persisted))
@@ -59,6 +71,9 @@ func (o *Outbox[M]) ForgetRecords(upTo Position) {
 // DiskFull reports whether the node's disk is nearly full. Appends still succeed, but the node should reserve the
 // space for work that it has to finish.
 func (o *Outbox[M]) DiskFull() bool {
+	if o.host != nil {
+		return o.host.DiskFull()
+	}
 	w, _ := o.mustBeInCallback("DiskFull")
 	return len(w.active[ofDisks]) > 0 && w.recordDiskFaultHit(FillDisk, o.id) != nil
 }
@@ -66,6 +81,9 @@ func (o *Outbox[M]) DiskFull() bool {
 // DiskFails reports whether a fault of the given kind hits the node's current file operation. The kind is FailSync,
 // FailFiles, FlipBit, LoseWrite or MisplaceWrite. The node must apply the effect itself.
 func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
+	if o.host != nil {
+		return false
+	}
 	w, _ := o.mustBeInCallback("DiskFails")
 	return o.chanceFaultHits(w, kind)
 }
@@ -73,6 +91,9 @@ func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
 // BreaksConnection reports whether a Break fault should sever the connection that the node is currently serving. The
 // node must break the connection itself.
 func (o *Outbox[M]) BreaksConnection() bool {
+	if o.host != nil {
+		return false
+	}
 	w, _ := o.mustBeInCallback("Breaks")
 	return o.chanceFaultHits(w, Break)
 }
@@ -95,12 +116,18 @@ func (o *Outbox[M]) chanceFaultHits(w *World[M], kind FaultKind) bool {
 
 // MemoryShort reports whether memory is low, so that the node should reject optional work that needs more.
 func (o *Outbox[M]) MemoryShort() bool {
+	if o.host != nil {
+		return false
+	}
 	w, _ := o.mustBeInCallback("MemoryShort")
 	return len(w.active[ofDisks]) > 0 && w.recordDiskFaultHit(ShortMemory, o.id) != nil || o.MemoryFull()
 }
 
 // MemoryFull reports whether memory is exhausted, so that the node should avoid all work that needs more.
 func (o *Outbox[M]) MemoryFull() bool {
+	if o.host != nil {
+		return false
+	}
 	w, _ := o.mustBeInCallback("MemoryFull")
 	return len(w.active[ofDisks]) > 0 && w.recordDiskFaultHit(FillMemory, o.id) != nil
 }
@@ -108,6 +135,10 @@ func (o *Outbox[M]) MemoryFull() bool {
 // WakeAt sets the node's only timer to a time of Clock.Mono, replacing any earlier setting. A time in the past means
 // now, and zero means never. The timer is cleared when Wake is called and by a crash.
 func (o *Outbox[M]) WakeAt(t Time) {
+	if o.host != nil {
+		o.host.WakeAt(t)
+		return
+	}
 	w, p := o.mustBeInCallback("WakeAt")
 	w.hashEvent(outputWakeAt, o.id)
 	w.hashNumber(uint64(t))
@@ -131,6 +162,10 @@ func (o *Outbox[M]) WakeAt(t Time) {
 // events. The process ends once all its records are durable and the messages waiting for them are sent, unless it
 // crashes first.
 func (o *Outbox[M]) Exit() {
+	if o.host != nil {
+		o.host.Exit()
+		return
+	}
 	_, p := o.mustBeInCallback("Exit")
 	if !p.stopRequested {
 		panic("netsim: Exit called without a shutdown request")
@@ -141,6 +176,9 @@ func (o *Outbox[M]) Exit() {
 // Probe counts one occurrence of the named coverage probe. Faults that it triggers begin after the node has handled
 // the current event; see Trigger.
 func (o *Outbox[M]) Probe(name string) {
+	if o.host != nil {
+		return
+	}
 	w, _ := o.mustBeInCallback("Probe")
 	w.hashEvent(outputProbe, o.id)
 	w.hashNumber(uint64(len(name)))
@@ -159,6 +197,10 @@ func (o *Outbox[M]) Probe(name string) {
 
 // Log adds a line to the trace, if tracing is on. The line is not part of the digest.
 func (o *Outbox[M]) Log(line string) {
+	if o.host != nil {
+		o.host.Log(line)
+		return
+	}
 	if w, _ := o.mustBeInCallback("Log"); w.tracing {
 		w.traceText(w.config.Names[o.id] + " " + line)
 	}
@@ -168,6 +210,9 @@ func (o *Outbox[M]) Log(line string) {
 // traces and timeline diagrams. A failure trace joins these texts into one entry until the next client request, or
 // until one ends with a newline. The text does not affect World.Digest.
 func (o *Outbox[M]) ReportActivity(text string) {
+	if o.host != nil {
+		return
+	}
 	w, _ := o.mustBeInCallback("Tell")
 	if w.observer != nil {
 		w.observe(Observation{Kind: Told, Node: o.id, Peer: NoNode, Fault: NoFault, text: func() string { return text }})
@@ -180,6 +225,9 @@ func (o *Outbox[M]) ReportActivity(text string) {
 // TracingEnabled reports whether text passed to ReportActivity is recorded, which is the case if Config.Trace or
 // Config.Observe is set.
 func (o *Outbox[M]) TracingEnabled() bool {
+	if o.host != nil {
+		return false
+	}
 	w, _ := o.mustBeInCallback("Heard")
 	return w.tracing
 }

@@ -148,6 +148,8 @@ var table = []packagePolicy{
 		allow:     []string{"./netsim", "./netsim/program/races", "./netsim/program/rewrite", wazero, "golang.org/x/sys/unix"},
 		testAllow: []string{"./netsim/program/compile"},
 	},
+	// This package runs a machine on a real network and disk. No other package of the simulator may import it.
+	{packages: "./netsim/serve", allow: []string{"./netsim", "./core", "./httpnode/disk", "./internal/base/outbox"}},
 	{
 		packages: "./netsim/netsimtest/...",
 		allow:    []string{"./netsim", "./netsim/lab", "./internal/base/words"},
@@ -353,6 +355,9 @@ var table = []packagePolicy{
 		packages:  "./internal/test/clients",
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/token", "./examples", "./httpnode", "./internal/auth"},
 	},
+	{packages: "./examples/raftkv/server", allow: []string{"./examples/raftkv", "./netsim/serve"}, testAllow: []string{"./examples/raftkv/model", "./netsim", "./netsim/lab"}},
+	{packages: "./examples/raftkv/model", allow: []string{"./examples/raftkv", porcupine}},
+	{packages: "./examples/raftkv", allow: []string{"./netsim", raft}, testAllow: []string{"./netsim/lab", "./netsim/netsimtest", "./examples/raftkv/..."}},
 	{packages: "./examples", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./examples"}},
 	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api", "./internal/test/transcript"}},
 	{

@@ -2,16 +2,19 @@
 package docs
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/transcript"
 )
 
 var (
-	fence = regexp.MustCompile("(?ms)(^Save this as `([a-z_.]+)`:\n\n)?^```([a-z]*)\n(.*?)^```\n")
+	fence = regexp.MustCompile("(?ms)(^Save this as `([a-z_./]+)`:\n\n)?^```([a-z]*)\n(.*?)^```\n")
 	timed = regexp.MustCompile(`\(\d+\.\d+s\)|\t\d+\.\d+s`)
 	tried = regexp.MustCompile(`in \d+ s, compiled in \d+ s`)
 	today = regexp.MustCompile(`(-again '?\d+),\d{4}-\d\d-\d\d`)
@@ -55,6 +58,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 		switch {
 		case file != "":
 			write(t, filepath.Join(dir, file), body)
+		case language == "console": // it runs at the end
 		case language == "diff":
 			applyDiff(t, dir, body)
 		case strings.HasPrefix(body, "$ go mod init"): // go.mod already exists
@@ -96,6 +100,9 @@ func runPage(t *testing.T, page string, runs, failed int) {
 	}
 	if os.Getenv("WRITE") != "" {
 		write(t, page, written)
+	}
+	if strings.Contains(written, "```console\n") {
+		transcript.Run(t, transcript.Read(t, page), dir)
 	}
 }
 
@@ -141,7 +148,7 @@ func applyDiff(t *testing.T, dir, diff string) {
 
 func write(t *testing.T, file, text string) {
 	t.Helper()
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
 		t.Fatal(err)
 	}
 }
