@@ -41,6 +41,7 @@ func newPlan() lab.Plan[raftkv.Message] {
 		Nodes:     lab.Nodes("n", raftkv.Replicas, raftkv.New),
 		Clients:   lab.Clients[raftkv.Message]{Count: 3, Next: next, Fill: expectLastValue, Answers: raftkv.IsResponse},
 		History:   lab.Linearizable(model.Store),
+		Liveness:  lab.Liveness{Recovery: 3 * netsim.Second, Majority: netsim.FirstNodes(raftkv.Replicas), AnyNode: true},
 		Sometimes: []string{"snapshot.installed"},
 	}
 }

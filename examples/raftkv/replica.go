@@ -32,9 +32,11 @@ type Replica struct {
 	applied uint64 // the index of the last entry in state
 	pending []pendingRequest
 
-	// The library draws its election timeout from crypto/rand, which would make runs differ. So the replica has its own.
+	// The library draws its election timeout from crypto/rand, which would make runs differ. So the replica has its own,
+	// and also does the library's check of the quorum, which uses the same timer.
 	random     *rand.Rand
 	campaignAt netsim.Time
+	heardAt    [Replicas]netsim.Time // by peer
 }
 
 // pendingRequest is a request whose client is waiting at this replica.
@@ -84,7 +86,7 @@ func (r *Replica) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
 			r.propose(&r.pending[i], now)
 		}
 	}
-	r.advance(out)
+	r.advance(now, out)
 	out.WakeAt(now.Mono + tick)
 }
 
@@ -96,17 +98,23 @@ func (r *Replica) Receive(now netsim.Clock, from netsim.NodeID, m Message, out *
 		r.propose(&r.pending[len(r.pending)-1], now)
 	} else {
 		_ = r.raft.Step(m.Raft) // it rejects only proposals, which their replica repeats
-		if r.raft.BasicStatus().Lead == raftID(from) && !r.isStalled(now) {
+		if r.heardAt[from] = now.Mono; r.raft.BasicStatus().Lead == raftID(from) {
 			r.postponeCampaign(now)
 		}
 	}
-	r.advance(out)
+	r.advance(now, out)
 }
 
-// isStalled reports whether a request has waited for too long. The leader's heartbeats then count for nothing, since a
-// leader that cannot receive keeps sending them.
-func (r *Replica) isStalled(now netsim.Clock) bool {
-	return len(r.pending) > 0 && now.Mono-r.pending[0].arrivedAt > electionTimeout
+// isDeafLeader reports whether this replica leads, but hears from no majority. It must then fall silent, or its
+// heartbeats would keep the others from electing a new leader.
+func (r *Replica) isDeafLeader(now netsim.Clock) bool {
+	heard := 1
+	for _, at := range r.heardAt {
+		if at != 0 && now.Mono-at < electionTimeout {
+			heard++
+		}
+	}
+	return heard <= Replicas/2 && r.raft.BasicStatus().RaftState == raft.StateLeader
 }
 
 // Synced implements netsim.Syncer.
@@ -121,7 +129,7 @@ func (r *Replica) propose(p *pendingRequest, now netsim.Clock) {
 
 // advance carries out what the library has decided. It treats records as written at once. That is safe because every
 // message waits until all earlier records are durable.
-func (r *Replica) advance(out *netsim.Outbox[Message]) {
+func (r *Replica) advance(now netsim.Clock, out *netsim.Outbox[Message]) {
 	for r.raft.HasReady() {
 		ready := r.raft.Ready()
 		r.storage.save(record{Snapshot: ready.Snapshot, State: ready.HardState, Entries: ready.Entries}, out)
@@ -138,7 +146,9 @@ func (r *Replica) advance(out *netsim.Outbox[Message]) {
 		}
 		r.raft.Advance(ready)
 		for _, m := range ready.Messages {
-			out.Send(netsim.NodeID(m.GetTo()-1), Message{Raft: m}, r.storage.written)
+			if !r.isDeafLeader(now) {
+				out.Send(netsim.NodeID(m.GetTo()-1), Message{Raft: m}, r.storage.written)
+			}
 			if !raft.IsEmptySnap(m.GetSnapshot()) {
 				r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish) // if it is lost, the follower asks again
 			}
