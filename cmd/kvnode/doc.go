@@ -30,6 +30,7 @@
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects
 //	retrying_client.go          sending and retrying the requests of export and import
-//	key_commands.go             kvnode get, list, put and delete; key_watch.go is kvnode watch
+//	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
+//	key_lock.go                 kvnode lock; process_group_*.go and parent_death_*.go signal its command
 //	key_client.go               their flags and connection; key_session.go saves their session; key_output.go prints
 package main

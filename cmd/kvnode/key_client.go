@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	endpointsFlag  = "endpoints"
-	sessionDirFlag = "session-dir"
+	endpointsFlag   = "endpoints"
+	sessionDirFlag  = "session-dir"
+	consistencyFlag = "consistency"
 )
 
 // fallbackEndpoints is the setting --endpoints of the commands that also take an address as their argument.
@@ -34,12 +35,14 @@ const slowEndpointWait = 200 * time.Millisecond
 // session, in which the client finds the tokens of each.
 const unknownCluster = 0
 
-// keyClient is the state of one run of kvnode get, put, delete, list or watch.
+// keyClient is the state of one run of a command that reads or writes keys.
 type keyClient struct {
 	keyPrinter
-	env       environment
-	timeout   time.Duration
-	noSession bool
+	env         environment
+	timeout     time.Duration
+	noSession   bool
+	consistency client.Consistency // "" if it is not set
+	fellBack    bool               // a write has been reported as plain
 
 	store   *client.Store
 	node    *retryingClient // the first endpoint that responded
@@ -74,6 +77,7 @@ func (k *keyClient) newKeyCommand(command *cobra.Command, action func(ctx contex
 	command.Flags().DurationVar(&k.timeout, "timeout", 30*time.Second, "time limit of a request, including retries")
 	addSettingFlags(command, []setting{
 		{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of any nodes (default: the local node, or " + defaultAddress + ")"},
+		{flag: consistencyFlag, usage: "`SETTING`: strong always needs a quorum, default uses one for writes if it can, available avoids it"},
 		{flag: sessionDirFlag, usage: "save the causal session in `DIR` (default: kvnode in the user's cache directory)"},
 	})
 	addClientFlags(command)
@@ -88,6 +92,12 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 func (k *keyClient) connect(ctx context.Context, settings settingSource) (state string, err error) {
 	if k.timeout <= 0 {
 		return "", usagef("--timeout must be positive, got %v", k.timeout)
+	}
+	text, name := settings.lookup(consistencyFlag)
+	switch k.consistency = client.Consistency(text); k.consistency {
+	case "", client.Strong, client.Default, client.Available:
+	default:
+		return "", usagef("%s must be strong, default or available, got %.100q", name, text)
 	}
 	nc, urls, err := endpointURLs(settings)
 	if err != nil {
@@ -104,8 +114,17 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 		}
 	}
 	k.node = &retryingClient{baseURL: responding[0], client: web}
-	k.store, err = client.New(client.Config{Nodes: responding, Transport: web.Transport, Patience: k.timeout})
+	k.store, err = client.New(client.Config{Nodes: responding, Transport: web.Transport, Patience: k.timeout, Consistency: k.consistency, OnFallback: k.warnOfFallback})
 	return state, err
+}
+
+// warnOfFallback reports the first write that was plain for lack of a quorum.
+func (k *keyClient) warnOfFallback(key string) {
+	if !k.fellBack {
+		k.fellBack = true
+		fmt.Fprintf(k.env.stderr, "warning: no reachable node has a quorum, so %.100q got a plain write, which a concurrent write can undo; "+
+			"use --consistency strong to fail instead\n", key)
+	}
 }
 
 func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err error) {

@@ -24,6 +24,7 @@ func TestKeyCommands(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	variables := []string{"ENDPOINTS=" + loopbackAddresses(t, 1)[0] + "," + c.url(0), "SESSION_DIR=" + t.TempDir()}
+	tag := (&client.Entry{Value: []byte("2")}).Tag()
 	for _, test := range []struct {
 		args string // separated by |
 		code int
@@ -56,6 +57,43 @@ func TestKeyCommands(t *testing.T) {
 		{"get|x|--endpoints=nonsense", exitUsage, "nonsense"},
 		{"get|x|--endpoints=" + loopbackAddresses(t, 1)[0], exitFailed, "did not respond"},
 		{"list", exitOK, `"b\xff\n"` + "\nc\n"},
+
+		{"put|k|1|--if-exists", exitNotMet, "does not exist"},
+		{"put|k|1|--if-absent|--consistency=available", exitOK, "OK\n"},
+		{"put|k|2|--if-absent", exitNotMet, "the key exists"},
+		{"put|k|2|--if-value=1|--string", exitNotMet, "Condition does not hold"},
+		{"put|k||--if-value=1.0", exitOK, "OK\n"},
+		{"put|k|2|--if-value=", exitOK, "OK\n"},
+		{"get|k|--tags|--consistency=strong", exitOK, "k\n2\n" + tag + "\n"},
+		{"get|k|--tags|--json", exitOK, fmt.Sprintf(`{"key":"k","value":2,"tag":%q}`+"\n", tag)},
+		{"put|k|3|--if-match|" + tag, exitOK, "OK\n"},
+		{"delete|k|--if-match|" + strings.Trim(tag, `"`), exitNotMet, "Condition does not hold"},
+		{"delete|k|--if-value=3", exitOK, "1\n"},
+		{"delete|k|--if-exists", exitNotMet, "does not exist"},
+		{"put|k|1|--if-match=", exitUsage, "must not be empty"},
+		{"put|k|1|--if-exists|--if-value=1", exitUsage, "at most one of"},
+		{"delete|k|--prefix|--if-exists", exitUsage, "cannot be used with a condition"},
+		{"get|k|--consistency=l", exitUsage, "--consistency must be strong, default or available"},
+
+		{"add|n/1", exitOK, "1\n"},
+		{"add|n/1|--json|--|-3", exitOK, `{"key":"n/1","value":-2}` + "\n"},
+		{"add|n/1|3|--max=0", exitNotMet, "out of bounds"},
+		{"add|n/2|--min=0|--|-1", exitNotMet, "out of bounds"},
+		{"add|n/2|5|--min=0|--max=5", exitOK, "5\n"},
+		{"add|n/3|0", exitOK, "0\n"},
+		{"add|c", exitFailed, "must be an integer"},
+		{"add|n/1|1.5", exitUsage, "must be an integer"},
+		{"add|n/1|--min=1|--max=0", exitUsage, "must not exceed"},
+		{"add|n/1|--refresh", exitUsage, "requires --ttl"},
+		{"touch|k|--ttl=1h", exitFailed, "does not exist"},
+		{"touch|c|--ttl=1h|--if-value=1", exitNotMet, "Condition does not hold"},
+		{"touch|c", exitUsage, "requires --ttl"},
+
+		{"list|n/|--reverse|--limit=2", exitOK, "n/3\nn/2\n"},
+		{"list|--after=c|--end=n/3", exitOK, "n/1\nn/2\n"},
+		{"get|n/|--prefix|--reverse|--end=n/3|--print-value-only", exitOK, "5\n-2\n"},
+		{"get|n/1|--reverse", exitUsage, "require --prefix"},
+		{"list|--limit=0", exitUsage, "must be positive"},
 	} {
 		code, stdout, stderr := execute(t.Context(), variables, strings.Split(test.args, "|")...)
 		if code != test.code || code == exitOK && stdout+stderr != test.want || code != exitOK && !strings.Contains(stderr, test.want) {
@@ -70,6 +108,53 @@ func TestKeyCommands(t *testing.T) {
 	if _, stdout, _ := execute(t.Context(), variables, "get", "piped", "--json"); !strings.HasPrefix(stdout, `{"key":"piped","value":[1,2],"expires":`) {
 		t.Errorf("the value from standard input is %s", stdout)
 	}
+}
+
+func TestExpiryFlags(t *testing.T) {
+	t.Parallel()
+	c := storetest.Start(t, 1, 1)
+	var before time.Time
+	for _, test := range []struct {
+		args string
+		ttl  time.Duration // 0: the expiry time stays
+	}{
+		{"add k --ttl 1h", time.Hour}, {"add k --ttl 2h", 0}, {"add k --ttl 3h --refresh", 3 * time.Hour},
+		{"touch k --ttl 2h", 2 * time.Hour}, {"put k 7 --keep-ttl --ttl 1h", 0}, {"put k 7 --ttl 1h", time.Hour},
+	} {
+		command(t, exitOK, strings.Fields(test.args+" --no-session --endpoints "+c.Nodes[0].Address)...)
+		e, _, err := c.Client().GetEntry(t.Context(), "k")
+		if err != nil || test.ttl == 0 && !e.Expires.Equal(before) || test.ttl != 0 && time.Until(e.Expires).Round(time.Hour) != test.ttl {
+			t.Errorf("after %s, the key expires at %v instead of %v: %v", test.args, e.Expires, before, err)
+		}
+		before = e.Expires
+	}
+}
+
+// TestConsistencyFlag runs commands at an isolated node, first while they can reach the quorum, and then without one.
+func TestConsistencyFlag(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := storetest.New(t)
+	check := func(code int, args, want, warning string) {
+		t.Helper()
+		stdout, stderr := command(t, code, strings.Fields(args+" --no-session --endpoints "+c.Nodes[0].Address)...)
+		if stdout != want || !strings.Contains(stderr, warning) || warning == "" && stderr != "" {
+			t.Errorf("%s printed %q and %q, want %q and %q", args, stdout, stderr, want, warning)
+		}
+	}
+	c.Partition(c.Nodes[0])
+	command(t, exitOK, "put", "k", "1", "--no-session", "--consistency=strong", "--endpoints", strings.Join(c.Addresses(), ","))
+	check(exitOK, "get k --consistency strong", "k\n1\n", "")
+	check(exitOK, "put k 2", "OK\n", "")
+	c.Nodes[1].Kill()
+	c.Nodes[2].Kill()
+	check(exitOK, "put p/1 3", "OK\n", "got a plain write")
+	check(exitOK, "put p/2 3 --consistency available", "OK\n", "")
+	check(exitOK, "add p/3", "1\n", "got a plain write")
+	check(exitFailed, "put p/1 4 --consistency strong --timeout 1s", "", "quorum")
+	check(exitFailed, "get p/1 --consistency strong --timeout 1s", "", "quorum")
+	check(exitOK, "get p/1", "p/1\n3\n", "")
+	check(exitOK, "delete p/ --prefix", "3\n", "got a plain write")
 }
 
 // TestSavedSession writes concurrently to an isolated node and to another cluster. Each session must include

@@ -18,6 +18,7 @@ import (
 type keyPrinter struct {
 	out                         *bufio.Writer
 	asJSON, keysOnly, valueOnly bool
+	tags                        bool // print the tag after each value
 	verbatim                    bool // print a string value without any quoting
 }
 
@@ -27,7 +28,11 @@ func (p *keyPrinter) printEntry(e client.Entry) {
 		if p.keysOnly {
 			e = client.Entry{Key: e.Key}
 		}
-		fmt.Fprintf(p.out, "{%s}\n", entryMembers(e))
+		members := entryMembers(e)
+		if p.tags {
+			members = strconv.AppendQuote(append(members, `,"tag":`...), e.Tag())
+		}
+		fmt.Fprintf(p.out, "{%s}\n", members)
 		return
 	}
 	if !p.valueOnly {
@@ -35,6 +40,18 @@ func (p *keyPrinter) printEntry(e client.Entry) {
 	}
 	if !p.keysOnly {
 		fmt.Fprintln(p.out, p.valueText(e.Value))
+	}
+	if p.tags {
+		fmt.Fprintln(p.out, e.Tag())
+	}
+}
+
+// printResult prints the result of a write: e as JSON, or else text.
+func (p *keyPrinter) printResult(e client.Entry, text string) {
+	if p.asJSON {
+		p.printEntry(e)
+	} else {
+		fmt.Fprintln(p.out, text)
 	}
 }
 

@@ -32,7 +32,7 @@ overwritten quickly, and it continues at another node if its node fails. With --
 that leads to a consistent state, and has all of a transaction's watched keys or none.
 
 A watch needs every shard to start, and fails if it cannot start within --timeout. Later it never gives up, but warns on
-standard error while it is not up to date.`,
+standard error while it is not up to date. It is causally consistent with every --consistency.`,
 		Args: func(cmd *cobra.Command, args []string) error { return checkKeyArgument(cmd, args, prefix) },
 	}, func(ctx context.Context, args []string) (err error) {
 		ctx, stop := context.WithCancel(ctx)

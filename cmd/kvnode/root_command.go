@@ -55,7 +55,8 @@ separate process with its own data directory, which you can kill and restart.`,
 	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
 		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), hideUnderDeprecatedName(newCertsCommand(env), "doors"))
-	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env))
+	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env),
+		newAddCommand(env), newTouchCommand(env), newLockCommand(env))
 	groupFlagsInHelp(root)
 	return root
 }
