@@ -204,7 +204,9 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 		return
 	}
 	session := cookieSession{wanted: q.cookie}
-	if texts, ok := h.readCausalMetadata(w, r, &session); ok {
+	opts := requestOptions{op: wire.OpGet, quorum: q.quorum, hasQuorum: q.quorum}
+	if texts, ok := h.readCausalMetadata(w, r, &session, &opts); ok && opts.validateOrSendError(w, r) {
+		q.quorum = opts.quorum
 		h.servePage(w, r, q, texts, &session)
 	}
 }
@@ -251,11 +253,22 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 	}
 }
 
-// readCausalMetadata returns the request's causal-metadata. If that is invalid, it writes the error response and
-// returns false.
-func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request, session *cookieSession) (texts string, ok bool) {
-	member, ok := h.readBodyField(w, r, bodyOverhead, "causal-metadata")
-	if !ok {
+// readCausalMetadata returns the request's causal-metadata, and parses the other fields of the body into opts. If the
+// body or the causal-metadata is invalid, it writes the error response and returns false.
+func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request, session *cookieSession, opts *requestOptions) (texts string, ok bool) {
+	decoded, b := h.decoded.NewReservation(), h.newBodyBuffer()
+	defer decoded.Release()
+	defer b.release()
+	var member jsonSpan
+	err := b.readJSONObject(r, bodyOverhead, &decoded, plainRequestEstimator, func(name []byte, value jsonSpan) {
+		if string(name) == "causal-metadata" {
+			member = value
+		} else if optionKindOf(name) != optMetadata && opts.problem == "" {
+			opts.parseBodyField(name, value)
+		}
+	})
+	if err != nil {
+		writeBodyError(w, r, err)
 		return "", false
 	}
 	if texts, ok = causalTokensOfRequest(r, member); !ok {

@@ -67,7 +67,7 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	tokens, ok := h.readCausalMetadata(w, r, new(cookieSession))
+	tokens, ok := h.readCausalMetadata(w, r, new(cookieSession), &requestOptions{op: wire.OpGet})
 	if !ok {
 		return
 	}

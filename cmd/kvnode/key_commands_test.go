@@ -130,29 +130,29 @@ func TestExpiryFlags(t *testing.T) {
 	}
 }
 
-// TestConsistencyFlag runs commands at an isolated node, first while they can reach the quorum, and then without one.
+// TestConsistencyFlag isolates a node. Commands can first reach the quorum too, and then only that node.
 func TestConsistencyFlag(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	c := storetest.New(t)
+	endpoints := strings.Join(c.Addresses(), ",")
 	check := func(code int, args, want, warning string) {
 		t.Helper()
-		stdout, stderr := command(t, code, strings.Fields(args+" --no-session --endpoints "+c.Nodes[0].Address)...)
+		stdout, stderr := command(t, code, strings.Fields(args+" --no-session --endpoints "+endpoints)...)
 		if stdout != want || !strings.Contains(stderr, warning) || warning == "" && stderr != "" {
 			t.Errorf("%s printed %q and %q, want %q and %q", args, stdout, stderr, want, warning)
 		}
 	}
 	c.Partition(c.Nodes[0])
-	command(t, exitOK, "put", "k", "1", "--no-session", "--consistency=strong", "--endpoints", strings.Join(c.Addresses(), ","))
+	check(exitOK, "put k 1", "OK\n", "")
 	check(exitOK, "get k --consistency strong", "k\n1\n", "")
-	check(exitOK, "put k 2", "OK\n", "")
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	check(exitOK, "put p/1 3", "OK\n", "got a plain write")
 	check(exitOK, "put p/2 3 --consistency available", "OK\n", "")
 	check(exitOK, "add p/3", "1\n", "got a plain write")
-	check(exitFailed, "put p/1 4 --consistency strong --timeout 1s", "", "quorum")
-	check(exitFailed, "get p/1 --consistency strong --timeout 1s", "", "quorum")
+	check(exitFailed, "put p/1 4 --consistency strong --timeout 1s", "", "more than half")
+	check(exitFailed, "get p/1 --consistency strong --timeout 1s", "", "more than half")
 	check(exitOK, "get p/1", "p/1\n3\n", "")
 	check(exitOK, "delete p/ --prefix", "3\n", "got a plain write")
 }
@@ -170,7 +170,9 @@ func TestSavedSession(t *testing.T) {
 	c.Partition(c.Nodes[0])
 	var writers sync.WaitGroup
 	for i := range 12 {
-		writers.Go(func() { at([]*storetest.Node{c.Nodes[0], other.Nodes[0]}[i%2], exitOK, "put", fmt.Sprint("k", i), "1") })
+		writers.Go(func() {
+			at([]*storetest.Node{c.Nodes[0], other.Nodes[0]}[i%2], exitOK, "put", fmt.Sprint("k", i), "1", "--consistency=available")
+		})
 	}
 	writers.Wait()
 	c.Nodes[0].Kill()
