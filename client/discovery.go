@@ -39,7 +39,7 @@ type clusterMember struct {
 // discoverMembersIfDue refreshes the list of cluster members in the background, if it is time for the next refresh.
 func (s *Store) discoverMembersIfDue() {
 	if s.nodes.tryStartDiscovery() {
-		s.background.Go(s.discoverMembers)
+		s.goBackground(s.discoverMembers)
 	}
 }
 

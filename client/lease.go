@@ -53,7 +53,7 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	a, err := s.sendWrite(ctx, w)
 	if err != nil {
 		if w.unresolvedID != "" {
-			s.background.Go(func() { s.releaseAbandoned(w, ttl) })
+			s.goBackground(func() { s.releaseAbandoned(w, ttl) })
 		}
 		return nil, err
 	}

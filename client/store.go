@@ -52,6 +52,7 @@ type Store struct {
 
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
+	closing    sync.Mutex     // orders the start of background work with Close
 	background sync.WaitGroup // discoveries, and releases of abandoned leases
 
 	uploads uploadTimer
@@ -122,10 +123,23 @@ func parseNodeURL(text, scheme string) (string, error) {
 	return u.Scheme + "://" + u.Host, nil
 }
 
+// goBackground calls work in a goroutine, for which Close waits unless it has been called already.
+func (s *Store) goBackground(work func()) {
+	s.closing.Lock()
+	defer s.closing.Unlock()
+	if s.ctx.Err() != nil {
+		go work()
+		return
+	}
+	s.background.Go(work)
+}
+
 // Close closes idle connections and stops renewing leases. It does not interrupt calls in flight. It waits up to 2 s
 // for the release of a lease whose acquisition has failed with [Unknown].
 func (s *Store) Close() {
+	s.closing.Lock()
 	s.cancel()
+	s.closing.Unlock()
 	s.background.Wait()
 	s.http.CloseIdleConnections()
 }

@@ -40,6 +40,7 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 		*r.committed = (err == nil || errors.Is(err, TookEffect)) && !c.maybePlain
 	}
 	if c.degraded && c.store.onFallback != nil {
+		c.endTurn() // the callback may call the Store
 		c.store.onFallback(r.scope)
 	}
 	return resp, err

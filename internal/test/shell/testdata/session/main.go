@@ -61,7 +61,8 @@ func count(store *client.Store, name string) {
 	}
 	var naming client.Option
 	if name == counters[0] { // the other counter repeats its writes, and hardly meets Unknown
-		naming = client.WithoutIdempotencyKey()
+		// Only a plain write is settled once it has returned Unknown. A command may be committed later.
+		ctx, naming = client.WithConsistency(ctx, client.Available), client.WithoutIdempotencyKey()
 	}
 	for next := seen[name] + 1; ; next++ {
 		switch err := store.Put(ctx, name, next, naming); {

@@ -16,8 +16,8 @@ import (
 // hangs or is cut off: the watch has to leave that node, and to tell its age truly.
 func watch(store *client.Store, name string) {
 	// A watch cannot leave a node for another one that lacks its writes. So they are made where no fault is.
-	// With an id they would be made by the leader of the shard, which may be any node.
-	writer, err := client.New(client.Config{Nodes: []string{"n3:8085"}, Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: "n3:8085"})}})
+	// As commands they would be made by the leader of the shard, which may be any node.
+	writer, err := client.New(client.Config{Nodes: []string{"n3:8085"}, Consistency: client.Available, Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: "n3:8085"})}})
 	if err != nil {
 		panic(err)
 	}
