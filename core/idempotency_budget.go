@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A record must stay for as long as its write can be retried, so a node keeps within its budget by rejecting writes that
-// need another one (§23). The shell sets the budget, and reports its use in Input.Records.
+// A record must stay for as long as its write can be retried, so a node keeps within its budget by rejecting writes
+// that need another one (§23). The shell sets the budget, and reports its use in Input.Records.
 
 // RecordPressure says how much of their budget the idempotency records of a node have used.
 type RecordPressure uint8
@@ -32,7 +32,8 @@ func (ev *changeEvaluator) rejectionForBudget(c *call, writesKey bool, lookup fu
 	}
 	hasID := step.ID != hidden.ID{} || step.Proposal.Digest != hidden.Digest{}
 	record, _ := findStreamRecord(step.Call, c.slot, lookup)
-	if record.Number != 0 || ev.records == RecordsShort && (step.Call.Exists() || !hasID) {
+	isBarrier := step.Call.Exists() && step.Change.Action == wire.Check // of a snapshot, which must work at a full node
+	if record.Number != 0 || isBarrier || ev.records == RecordsShort && (step.Call.Exists() || !hasID) {
 		return r, false
 	}
 	return callResult{status: wire.StatusFull, reason: overBudget + ev.config.Address +

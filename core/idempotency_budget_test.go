@@ -39,6 +39,7 @@ func TestBudgetOfRecords(t *testing.T) {
 
 		c.setPressure(core.RecordsFull, core.MemoryShort)
 		c.wantWriteStatus("n1", denied, wire.StatusFull)
+		c.wantReplayed(wire.Write{ID: wire.StreamIDPrefix + "barrier789abcdefABCDEF.1", Changes: []wire.Change{{Key: "other", Action: wire.Check}}}, false)
 		c.wantReplayed(wire.Write{ID: "frees memory", Changes: changeEach(keys, wire.Change{Action: wire.Delete})}, false)
 	})
 }

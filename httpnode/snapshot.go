@@ -69,7 +69,7 @@ func (s *clusterSnapshot) runBarriers(ctx context.Context) error {
 }
 
 // barrierRequest returns a command in one of slots that logs nothing but its idempotency record: the check of a
-// condition on a key that does not exist. It uses a stream, for which the budget of records has room the longest.
+// condition on a key that does not exist. On a stream, a check is exempt from the budget of records.
 func barrierRequest(slots *shard.Set) core.Request {
 	name := rand.Text()
 	key := name
