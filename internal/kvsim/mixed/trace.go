@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -58,6 +59,8 @@ func describeRequest(call *oracle.Call, a *workload.Attempt) string {
 		text = "wait"
 	} else if a.Request.Snapshot {
 		text = "snapshot"
+	} else if q := &a.Request.Query; q.After != "" || q.End != "" || q.Reverse || q.Keys == nil && q.Limit != 0 && q.Limit < len(workload.Keys()) {
+		text = fmt.Sprintf("list up to %d keys between %q and %q%s", q.Limit, q.After, q.End, shell.WordIf(q.Reverse, ", reversed"))
 	}
 	if call.ID != "" {
 		text += ", id=" + call.ID

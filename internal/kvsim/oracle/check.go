@@ -13,7 +13,7 @@ type Rule struct {
 var (
 	ruleWritten      = Rule{"oracle.value_was_written", "every value results from writes that were sent before it was read"}
 	ruleRejected     = Rule{"oracle.rejected_has_no_effect", "a rejected request or a failed condition changes no key"}
-	ruleResponse     = Rule{"oracle.response_fits_request", "a condition or a bound fails exactly if the value in the response violates it"}
+	ruleResponse     = Rule{"oracle.response_fits_request", "a condition or a bound fails exactly if the value in the response violates it, and a page has only keys of its range, in order"}
 	ruleCommitted    = Rule{"oracle.command_is_committed", "the response to a successful command reports that a quorum committed it"}
 	ruleOnce         = Rule{"oracle.exactly_once", "a write takes effect once, and every retry with its idempotency key gets the same response"}
 	ruleStale        = Rule{"oracle.no_stale_value", "no request sees a value that a write in its causal past, or an earlier command, has replaced"}

@@ -55,9 +55,9 @@ func (w *write) replacesWholeValue() bool {
 	return w.Action == Put || w.Action == Delete || w.Action == Acquire
 }
 
-// createsValue reports whether the key has a value after the write. Even removing an element from an absent set creates
-// the set.
-func (w *write) createsValue() bool { return w.Action != Delete }
+// createsValue reports whether the write gives an absent key a value. Even removing an element from an absent set
+// creates the set.
+func (w *write) createsValue() bool { return w.Action != Delete && w.Action != Touch }
 
 func (w *write) isAddOrInsert() bool { return w.Action == Add || w.Action == Insert }
 
@@ -68,7 +68,7 @@ func (a *historyChecker) isRemoved(w *write) bool {
 
 // String describes the write for use in the explanation of a violation.
 func (w *write) String() string {
-	return fmt.Sprintf("the %s by %s", [...]string{"check", "PUT", "DELETE", "addition", "insertion", "removal", "lease acquisition"}[w.Action], w.name)
+	return fmt.Sprintf("the %s by %s", [...]string{"check", "PUT", "DELETE", "addition", "insertion", "removal", "lease acquisition", "touch"}[w.Action], w.name)
 }
 
 // observedValue is the value that a request observed for one key.
@@ -155,7 +155,8 @@ func (a *historyChecker) initEvent(e *event) {
 			e.observed = append(e.observed, v)
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
-		if e.status != Rejected && change.Action != Verify && (!needless || len(c.Changes) > 1) {
+		onlyReads := change.Action == Verify || change.Action == Touch && result != nil && !result.Existed
+		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			if result != nil {
 				w.expires, w.removed = result.Expires, result.Removed

@@ -39,8 +39,13 @@ func (m *serialModel) applyExactly(k *keyState, w *write) bool {
 		m.clear(k)
 		return true
 	case Put, Acquire:
-		m.clear(k)
-		k.base = w
+		if k.base, k.updates = w, newBitset(m.total); !w.KeepTTL {
+			k.expiry = nil
+		}
+	case Touch:
+		if !k.exists {
+			return true
+		}
 	case Remove:
 		at := slices.IndexFunc(m.writes[w.Key], func(u *write) bool { return u.label == w.label && k.updates.has(u.id) })
 		if w.status.Definite() && w.removed != (at >= 0) {
@@ -52,10 +57,17 @@ func (m *serialModel) applyExactly(k *keyState, w *write) bool {
 	default:
 		k.updates = k.updates.with(w.id)
 	}
-	if k.exists = true; w.TTL != 0 && (k.expiry == nil || w.Refresh) {
+	if k.exists = true; w.TTL != 0 && (k.expiry == nil || !w.keepsExpiry()) {
 		k.expiry = w
 	}
-	return !w.isUpdate() || !w.status.Definite() || (w.expires != 0) == (k.expiry != nil)
+	if !w.reportsExpiry() || !w.status.Definite() {
+		return true
+	}
+	if k.expiry == nil {
+		return w.expires == 0
+	}
+	earliest, latest := m.startedExpiry(k.expiry)
+	return earliest <= w.expires && w.expires <= latest && (k.expiry.expires == 0 || k.expiry.expires == w.expires)
 }
 
 // clear makes an exact key absent.

@@ -35,6 +35,28 @@ func streamCases() []testCase {
 	}
 }
 
+func touchCases() []testCase {
+	touch, keeping := windowed(Change{Key: "k", Action: Touch}), put("k", put2)
+	keeping.KeepTTL = true
+	created, touched := command(0, windowed(put("k", put1))).creates().at(1, 2), send(1, touch).at(3, 4).until(7)
+	listed := func(keys ...string) func(*Call) { return func(c *Call) { c.Listed = keys } }
+	both := command(0, put("a", put1), put("b", put1)).creates()
+	return []testCase{
+		{name: "a touch extends a key", history: history(created, touched, read(2, "k", put1).at(6, 7).with(strong, quorumUp))},
+		{name: "a touch is lost", history: history(created, touched, read(2, "k", "").at(5, 6).with(strong)), rule: ruleSerializable},
+		{name: "a touch keeps the expiry time", history: history(created, send(1, touch).at(3, 4).until(4)), rule: ruleExpiry},
+		{name: "a touched key never expires", history: history(created, touched, read(2, "k", put1).at(8, 9).with(quorumUp)), rule: ruleExpiry},
+		{name: "a touch of a missing key", history: history(send(1, touch).creates(), read(2, "k", "").with(strong))},
+		{name: "a touch finds a deleted key", rule: ruleStale, history: history(created, command(0, Change{Key: "k", Action: Delete}), touched.at(4, 5))},
+		{name: "a PUT keeps the expiry time", history: history(created, send(1, keeping).at(3, 4).until(5), read(2, "k", "").at(6, 7).with(strong))},
+		{name: "it removes the expiry time", history: history(created, send(1, keeping).at(3, 4)), rule: ruleSerializable},
+		{name: "it keeps the time from before a touch", history: history(created, touched, send(1, keeping).millis(4100, 4200).until(5)), rule: ruleSerializable},
+		{name: "a page in descending order", history: history(both, read(0, "b", put1, "a", put1).with(listed("b", "a")))},
+		{name: "a page in the wrong order", history: history(both, read(0, "b", put1, "a", put1).with(listed("a", "b"))), rule: ruleResponse},
+		{name: "a page beyond its end", history: history(both, read(0, "a", put1).with(listed("a", "b"))), rule: ruleResponse},
+	}
+}
+
 func strongCases() []testCase {
 	a, b := command(0, put("a", put1)).creates().at(1, 4), command(1, put("b", put1)).creates().at(1, 4)
 	onlyA, onlyB := read(2, "a", put1, "b", "").at(2, 3), read(3, "a", "", "b", put1).at(2, 3)

@@ -7,7 +7,7 @@ import "slices"
 
 // mayExpire reports whether the value that w leaves may have an expiry time.
 func (a *historyChecker) mayExpire(w *write) bool {
-	if w.TTL != 0 || !w.isUpdate() || w.status.Definite() {
+	if w.TTL != 0 || !w.reportsExpiry() || w.status.Definite() {
 		return w.TTL != 0 || w.expires != 0
 	}
 	return slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other.TTL != 0 })
@@ -28,7 +28,7 @@ func (a *historyChecker) earliestExpiry(w *write) Time {
 	}
 	earliest := never
 	for _, start := range a.writes[w.Key] {
-		if start.TTL != 0 && (start == w || a.isExpiringUpdate(w) && !w.Refresh) {
+		if start.TTL != 0 && (start == w || w.keepsExpiry() && a.mayExpire(w)) {
 			at, _ := a.startedExpiry(start)
 			earliest = min(earliest, at-a.maxClockError(start.invoked+start.TTL))
 		}
@@ -64,12 +64,12 @@ func (a *historyChecker) mayBeGone(w *write, by Time) bool {
 func (a *historyChecker) checkExpiryTimes() *Violation {
 	for _, e := range a.events {
 		for _, w := range e.writes {
-			if !w.isUpdate() || !e.status.Definite() || w.TTL == 0 && w.expires == 0 {
+			if !w.reportsExpiry() || !e.status.Definite() || w.TTL == 0 && w.expires == 0 {
 				continue
 			}
 			if w.expires == 0 || !slices.ContainsFunc(a.writes[w.Key], func(start *write) bool {
 				earliest, latest := a.startedExpiry(start)
-				return start.TTL != 0 && (start == w || !w.Refresh && start.invoked < w.knownAt) && earliest <= w.expires && w.expires <= latest
+				return start.TTL != 0 && (start == w || w.keepsExpiry() && start.invoked < w.knownAt) && earliest <= w.expires && w.expires <= latest
 			}) {
 				return a.violation(ruleExpiry, e.result, "reports that %s expires at %v, which follows from no time to live", w.Key, w.expires)
 			}
@@ -80,12 +80,12 @@ func (a *historyChecker) checkExpiryTimes() *Violation {
 
 // valueExpiry returns the time by which a value with the given base and r.updates must have expired. base may be nil.
 func (r *valueCheck) valueExpiry(base *write) Time {
-	if (base == nil || base.TTL == 0) && !slices.ContainsFunc(r.updates, func(u *write) bool { return u.TTL != 0 || u.expires != 0 }) {
+	if (base == nil || base.TTL == 0 && base.expires == 0) && !slices.ContainsFunc(r.updates, func(u *write) bool { return u.TTL != 0 || u.expires != 0 }) {
 		return never
 	}
 	var latest Time
 	for _, w := range r.writes[r.key] {
-		leavesNoTrace := w.Action == Remove || w.Action == Insert && r.isRemoved(w)
+		leavesNoTrace := w.Action == Remove || w.Action == Touch || w.Action == Insert && r.isRemoved(w)
 		if (w.TTL != 0 || w.expires != 0) && (w == base || slices.Contains(r.updates, w) || leavesNoTrace && w.invoked < r.call.Returned) {
 			latest = max(latest, r.latestExpiry(w))
 		}
@@ -101,7 +101,7 @@ func (r *valueCheck) checkLifetime(base *write) *Violation {
 		return r.violation(ruleExpiry, "should have expired by %v", latest)
 	}
 	for _, w := range r.reader.writes {
-		if w.Key == r.key && w.isUpdate() && w.status.Definite() && !w.Refresh && latest < never && (w.expires == 0 || w.expires > latest) {
+		if w.Key == r.key && w.keepsExpiry() && w.status.Definite() && latest < never && (w.expires == 0 || w.expires > latest) {
 			return r.violation(ruleExpiry, "expires by %v, and did not keep that time", latest)
 		}
 	}

@@ -55,7 +55,7 @@ func (r *valueCheck) checkRequiredWrites() *Violation {
 			if !slices.Contains(r.updates, w) && !r.mayHaveDiscardedUpdate(w) {
 				return r.violation(ruleUpdate, "does not include %s, which no later write removed and which %s", w, why)
 			}
-		default:
+		case w.Action == Remove:
 			at := slices.IndexFunc(r.updates, func(u *write) bool { return u.label == w.label && w.mustObserve(u.event) })
 			if at >= 0 {
 				return r.violation(ruleStale, "includes %s, although %s has deleted it and %s", r.updates[at], w, why)

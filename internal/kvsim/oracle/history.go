@@ -39,6 +39,7 @@ type Call struct {
 
 	Status   Status
 	Results  []Result // one for each key or change; only the failed change if Status is Failed
+	Listed   []string // the keys in the response to a read of several keys, in its order; nil if there are none
 	Commit   Commit   // whether a quorum committed the write, according to the response
 	Replayed bool     // the response repeats that of an earlier call with the same idempotency key
 	Torn     bool     // the response says that its keys may not be consistent with each other
@@ -91,7 +92,7 @@ type Result struct {
 	Value   string
 	Existed bool // the key had a value before the change
 	Removed bool // after a successful Remove: the element was in the set
-	Expires Time // after a successful Add, Insert or Remove: the expiry time of the key, or zero
+	Expires Time // after a successful Add, Insert, Remove, Touch or Put with KeepTTL: the expiry time of the key, or zero
 }
 
 // Action is the kind of operation that a Change performs on its key, such as Put or Delete.
@@ -106,6 +107,7 @@ const (
 	Insert                // inserts the element Value into a set
 	Remove                // removes the element Value from a set
 	Acquire               // creates a lease for the holder Value, if the key is absent
+	Touch                 // restarts the time to live, if the key exists
 )
 
 // Change is a write of one key.
@@ -115,15 +117,26 @@ type Change struct {
 	Value  string // JSON text
 	Max    int64  // Add: the highest allowed sum, or zero
 
-	// TTL is the time to live, or zero. Add, Insert and Remove keep an existing expiry time, unless Refresh is set.
+	// TTL is the time to live, or zero. Add, Insert and Remove keep an existing expiry time, unless Refresh is set. Put
+	// keeps it if KeepTTL is set.
 	TTL     Time
 	Refresh bool
+	KeepTTL bool
 
 	If       Condition
 	Expected string // the value for IfValue and IfLease
 }
 
-func (c *Change) isUpdate() bool { return c.Action == Add || c.Action == Insert || c.Action == Remove }
+// isUpdate reports whether the new value is made from the current one.
+func (c *Change) isUpdate() bool {
+	return c.Action == Add || c.Action == Insert || c.Action == Remove || c.Action == Touch
+}
+
+// reportsExpiry reports whether the result of the change has the key's expiry time.
+func (c *Change) reportsExpiry() bool { return c.isUpdate() || c.KeepTTL }
+
+// keepsExpiry reports whether the key keeps its expiry time, if it has one.
+func (c *Change) keepsExpiry() bool { return c.reportsExpiry() && !c.Refresh && c.Action != Touch }
 
 // isConditional reports whether the change can fail because of the key's current value.
 func (c *Change) isConditional() bool { return c.If != Always || c.Max != 0 || c.Action == Acquire }
@@ -143,7 +156,7 @@ const (
 // NeedsQuorum reports whether a write with these changes must be decided by a quorum even if it has no idempotency key.
 func NeedsQuorum(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
-		return c.isConditional() || c.isUpdate() && (len(changes) > 1 || c.TTL != 0)
+		return c.isConditional() || c.KeepTTL || c.isUpdate() && (len(changes) > 1 || c.TTL != 0)
 	})
 }
 

@@ -9,6 +9,9 @@ import (
 func (a *historyChecker) checkResponses() *Violation {
 	for i := range a.Calls {
 		c := &a.Calls[i]
+		if c.Listed != nil && !slices.Equal(c.Listed, existingKeys(c)) {
+			return a.violation(ruleResponse, i, "returned the keys %v, which are not among %v or not in that order", c.Listed, c.Keys)
+		}
 		if c.Changes == nil || !c.Status.Definite() {
 			continue
 		}
@@ -25,6 +28,16 @@ func (a *historyChecker) checkResponses() *Violation {
 		}
 	}
 	return nil
+}
+
+// existingKeys returns the keys of a read that have a value.
+func existingKeys(c *Call) (keys []string) {
+	for _, r := range c.Results {
+		if r.Existed {
+			keys = append(keys, r.Key)
+		}
+	}
+	return keys
 }
 
 // mayFailOnValue reports whether the store may fail the change c when the key's current value is the JSON text.

@@ -157,6 +157,9 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	}
 	c.log.requests++
 	c.pending, c.wake = encode(&call, &t.Request, c.identityAt(t)), min(t.deadline, now.Mono+t.timeout)
+	if t.search != nil && t.search.lastResort >= 0 {
+		c.wake = min(c.wake, now.Mono+briefAttempt)
+	}
 	if c.pending.ID, c.pending.Tokens = c.log.requests, c.token; t.Changes != nil {
 		c.pending.Until = now.Wall + int64(maxWriteDelay)
 	}
@@ -219,7 +222,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 			c.sent[t.ID] = t
 		}
 	case t.Kind == List, t.Kind == Watch:
-		t.Keys = Keys()
+		t.Keys = t.listedKeys()
 	case t.Kind == Snapshot:
 		t.Keys, t.Aside = Keys(), true
 	}
@@ -337,7 +340,7 @@ func (c *Client) rememberValues(call *oracle.Call) {
 
 // isPlainReset reports whether changes are a single PUT or DELETE without a condition.
 func isPlainReset(changes []oracle.Change) bool {
-	return len(changes) == 1 && changes[0].If == oracle.Always && (changes[0].Action == oracle.Put || changes[0].Action == oracle.Delete)
+	return len(changes) == 1 && !oracle.NeedsQuorum(changes) && (changes[0].Action == oracle.Put || changes[0].Action == oracle.Delete)
 }
 
 // Inside implements lab.Inspectable.

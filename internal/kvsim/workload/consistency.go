@@ -97,7 +97,7 @@ func (g *generator) addGuardedRound(start netsim.Time) {
 			o.At += g.Round/3 + g.Between(0, g.Round/8)
 			renew := oracle.Change{Key: lease, Action: oracle.Put, If: oracle.IfValue, TTL: ttl}
 			write(renew)
-			write(pick(g, renew, oracle.Change{Key: lease, Action: oracle.Delete, If: oracle.IfValue}))
+			write(pick(g, renew, oracle.Change{Key: lease, Action: oracle.Touch, If: oracle.IfLease, TTL: ttl}, oracle.Change{Key: lease, Action: oracle.Delete, If: oracle.IfValue}))
 			continue
 		}
 		o.At += g.Round / 4

@@ -2,7 +2,6 @@ package workload
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +24,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 	case planned.Kind == Reshard:
 		r.Op, r.Count = wire.OpReshard, planned.Shards
 	case planned.Kind == List, planned.Kind == Watch, planned.Kind == Snapshot:
-		r.Op, r.Query, r.Snapshot = wire.OpList, page.Query{Limit: len(call.Keys), Values: true}, planned.Kind == Snapshot
+		r.Op, r.Query, r.Snapshot = wire.OpList, planned.query(), planned.Kind == Snapshot
 	case len(call.Keys) > 1:
 		r.Op, r.Query = wire.OpList, page.Query{Keys: call.Keys, Limit: len(call.Keys), Values: true}
 	case len(call.Keys) == 1:
@@ -36,7 +35,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}
 		c := &write.Changes[0]
-		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && c.Lease == 0; {
+		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && c.Lease == 0 && !c.KeepTTL; {
 		case single && c.Action == wire.Put:
 			r.Op, r.Key, r.Value, r.TTL, r.If = wire.OpPut, c.Key, c.Value, c.TTL, c.If
 		case single && c.Action == wire.Delete:
@@ -54,7 +53,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 }
 
 func encodeChange(c *oracle.Change) wire.Change {
-	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second), Refresh: c.Refresh}
+	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second), Refresh: c.Refresh, KeepTTL: c.KeepTTL}
 	switch value := []byte(c.Value); c.Action {
 	case oracle.Verify:
 		change.Action = wire.Check
@@ -71,6 +70,8 @@ func encodeChange(c *oracle.Change) wire.Change {
 		change.Action, change.Insert = wire.Amend, [][]byte{value}
 	case oracle.Remove:
 		change.Action, change.Remove = wire.Amend, [][]byte{respell(c.Value)}
+	case oracle.Touch:
+		change.Action = wire.Touch
 	case oracle.Acquire:
 		change.Action, change.Value = wire.Acquire, value
 	}
@@ -101,14 +102,7 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 	switch call.Status = statusOf(r.Status); {
 	case !call.Status.Definite():
 	case op == wire.OpList:
-		call.Torn, call.Barrier = r.Torn, r.Barrier || request.Quorum
-		for _, key := range call.Keys {
-			result := oracle.Result{Key: key}
-			if at := slices.IndexFunc(r.Entries, func(e wire.Entry) bool { return string(e.Key) == key }); at >= 0 {
-				result.Value, result.Existed = string(r.Entries[at].Value), true
-			}
-			call.Results = append(call.Results, result)
-		}
+		decodePage(r, request, call)
 	case op == wire.OpGet:
 		call.Results = []oracle.Result{resultOf(call.Keys[0], r.Status, r.Value)}
 	case op != wire.OpChange:
@@ -136,7 +130,7 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 			if call.Changes[i].Action == oracle.Remove && !e.Failed() {
 				result.Value, result.Removed = "", result.Value == "1"
 			}
-			if change := encodeChange(&call.Changes[i]); change.IsUpdate() && !e.Failed() && e.Expires != 0 {
+			if change := encodeChange(&call.Changes[i]); (change.IsUpdate() || change.KeepsValueOrExpiry()) && !e.Failed() && e.Expires != 0 {
 				result.Expires = time.UnixMilli(e.Expires.Millis()).Sub(start)
 			}
 			call.Results = append(call.Results, result)

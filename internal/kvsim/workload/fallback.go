@@ -11,6 +11,9 @@ import (
 
 // Under the default setting, a client asks every responsive replica before it does without a quorum.
 
+// briefAttempt is the timeout of a read that already has a result from a node without a quorum.
+const briefAttempt = 200 * netsim.Millisecond
+
 // Cluster is what real clients learn from discovery and from refused connections.
 type Cluster interface {
 	// Replicas returns the nodes that serve a key, and reports whether they are in several regions.
@@ -21,13 +24,15 @@ type Cluster interface {
 
 // quorumSearch is the state of an operation that looks for a node with a quorum.
 type quorumSearch struct {
-	untried []int       // the nodes that have neither denied having a quorum nor timed out
-	settled netsim.Time // when no attempt with an unknown outcome can arrive any more
+	untried      []int       // the nodes that have neither denied having a quorum nor timed out
+	settled      netsim.Time // when no attempt with an unknown outcome can arrive any more
+	lastResort   int         // a node that has served the read without a quorum, or -1
+	inconclusive bool        // another node has then failed to serve it, which says nothing about its quorum
 }
 
 // newQuorumSearch returns the search for an operation on the given keys, or nil if it stays in its region.
 func (c *Client) newQuorumSearch(keys []string) *quorumSearch {
-	s := new(quorumSearch)
+	s := &quorumSearch{lastResort: -1}
 	for _, key := range keys {
 		replicas, multiRegion := c.log.Cluster.Replicas(key)
 		if s.untried = replicas; multiRegion {
@@ -50,9 +55,12 @@ func (c *Client) continueSearch(t *task, response *shell.Response) bool {
 	if response == nil || response.Status == wire.StatusUnknown {
 		s.settled = attempt.At + maxWriteDelay
 	}
-	denied := response != nil && (response.Status == wire.StatusNoMajority || response.NoQuorum && response.Status.Succeeded())
+	if t.Changes == nil {
+		return c.continueRead(t, response)
+	}
+	denied := response != nil && response.Status == wire.StatusNoMajority
 	if response == nil || denied {
-		s.untried = slices.DeleteFunc(s.untried, func(node int) bool { return node == t.node })
+		s.exclude(t.node)
 	}
 	if !denied || c.wake >= t.deadline {
 		return false
@@ -62,7 +70,7 @@ func (c *Client) continueSearch(t *task, response *shell.Response) bool {
 		return true
 	}
 	resends := isPlainReset(t.Changes) && t.Concern == "" // with w=1 and the same idempotency key
-	if oracle.NeedsQuorum(t.Changes) || t.Changes != nil && t.maybeApplied && (!resends || s.settled >= t.deadline) {
+	if oracle.NeedsQuorum(t.Changes) || t.maybeApplied && (!resends || s.settled >= t.deadline) {
 		t.search = c.newQuorumSearch(t.allKeys())
 		return false
 	}
@@ -71,4 +79,29 @@ func (c *Client) continueSearch(t *task, response *shell.Response) bool {
 		c.wake, t.maybeApplied = max(c.wake, s.settled), false
 	}
 	return resends
+}
+
+// continueRead is like continueSearch for a GET. Where the real clients keep a response without a quorum as their last
+// resort, this one asks that node again.
+func (c *Client) continueRead(t *task, response *shell.Response) bool {
+	s, served := t.search, response != nil && response.Status.Succeeded()
+	if served && response.NoQuorum {
+		s.lastResort = t.node
+	} else if served || s.lastResort < 0 {
+		return false
+	}
+	s.exclude(t.node)
+	s.inconclusive = s.inconclusive || !served
+	if at := slices.IndexFunc(s.untried, c.log.Cluster.IsRunning); at >= 0 && c.wake+2*briefAttempt < t.deadline {
+		t.node = s.untried[at]
+		return true
+	} else if at < 0 && !s.inconclusive {
+		c.log.Attempts[c.call].FellBack = true
+	}
+	t.search, t.node = nil, s.lastResort
+	return !served && c.wake < t.deadline
+}
+
+func (s *quorumSearch) exclude(node int) {
+	s.untried = slices.DeleteFunc(s.untried, func(other int) bool { return other == node })
 }

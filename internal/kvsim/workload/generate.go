@@ -47,7 +47,7 @@ type generator struct {
 	Shape
 	plan [Clients + 1][]lab.Operation
 
-	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends netsim.Ratio
+	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends, touches netsim.Ratio
 
 	keys            []string // that operations may write
 	reverses        bool
@@ -62,6 +62,9 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g.reverses, g.windows = g.Below(4) == 0, g.drawPercentage(0, 0, 0, 30, 90)
 	if shape.Transactional {
 		g.conditions, g.transactions, g.resends = g.drawPercentage(20, 50), g.drawPercentage(30, 60), g.drawPercentage(30, 60)
+	}
+	if shape.Consistency != "" {
+		g.touches = g.drawPercentage(0, 10, 30)
 	}
 	splits := shape.Failing != 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
@@ -277,6 +280,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		if r.Kind == List && !fresh && o.At != g.Probe && len(g.plan[o.Client])%3 != 0 {
 			r.Kind = Watch
 		}
+		if r.Kind == List && g.Consistency != "" {
+			g.drawRange(&r)
+		}
 		slices.Sort(r.Keys)
 		r.Fresh = fresh
 		g.add(o, r)
@@ -356,7 +362,12 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 			return c
 		}
 	}
-	reset := g.Chance(g.resets) || g.additions[key] == oracle.MaxAdditions
+	keeps := g.touches.Num != 0 && g.Chance(g.touches)
+	if keeps && g.Below(2) == 0 {
+		c.Action, c.TTL = oracle.Touch, ttl
+		return c
+	}
+	reset := keeps || g.Chance(g.resets) || g.additions[key] == oracle.MaxAdditions
 	switch {
 	case reset && g.Below(4) == 0:
 		c.Action = oracle.Delete
@@ -379,5 +390,6 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 	if c.Action == oracle.Put && g.Chance(g.expiries) || !reset && g.Chance(g.windows) {
 		c.TTL, c.Refresh = ttl, !reset && g.Below(3) == 0
 	}
+	c.KeepTTL = keeps && c.Action == oracle.Put
 	return c
 }

@@ -7,6 +7,7 @@
 //	client.go    sending them, with timeouts and retries
 //	fallback.go  the search for a quorum under the default setting
 //	stream.go  generated idempotency keys that release their predecessors
+//	listing.go  the ranges of listings
 //	encode.go    converting requests for the store, and responses for the oracle
 package workload
 
@@ -31,7 +32,7 @@ type Kind string
 // The kinds of requests.
 const (
 	Read     Kind = "read"     // reads Keys: one with GET, several as a page
-	List     Kind = "list"     // reads all keys as a range
+	List     Kind = "list"     // reads a range of keys, by default all
 	Watch    Kind = "watch"    // reads all keys by updating the session's copy with the events since its last watch
 	Snapshot Kind = "snapshot" // reads all keys as a backup of the cluster does, without a token
 	Write    Kind = "write"    // applies Changes atomically
@@ -48,27 +49,29 @@ const AutoID = "auto"
 // The client completes a change from the value that it last saw of the key. That value is the expected one of
 // oracle.IfValue and oracle.IfLease, a Put without a value renews that lease, and a Remove takes its last element.
 type Request struct {
-	Kind     Kind
-	Keys     []string
-	Changes  []oracle.Change
-	ID       string // the idempotency key: "", AutoID, or one that the application chose
-	Concern  string // the write concern: "", "1", "local", "majority" or "all"
-	Quorum   bool   // a write requires a quorum even if its changes need none; a read or listing is strong
-	Default  bool   // do without a quorum only if no node has one
-	Stream   bool   // AutoID: take the key from a stream; Resend: repeat an older call of the stream
-	Reversed bool   // Resend: list the changes in reverse order
-	Shards   int
-	ticket   uint64 // Wait: from the last response
-	Fresh    bool   // start a new session first
-	Aside    bool   // use a new session for this operation only
-	Once     bool   // do not retry
-	Garbled  bool   // also send a text that is not a token
+	Kind       Kind
+	Keys       []string
+	Changes    []oracle.Change
+	ID         string // the idempotency key: "", AutoID, or one that the application chose
+	Concern    string // the write concern: "", "1", "local", "majority" or "all"
+	Quorum     bool   // a write requires a quorum even if its changes need none; a read or listing is strong
+	Default    bool   // do without a quorum only if no node has one
+	Stream     bool   // AutoID: take the key from a stream; Resend: repeat an older call of the stream
+	Reversed   bool   // Resend: list the changes in reverse order; List: descending order
+	After, End string // List: the exclusive bounds, or ""
+	Limit      int    // List: the most keys on the page, or zero
+	Shards     int
+	ticket     uint64 // Wait: from the last response
+	Fresh      bool   // start a new session first
+	Aside      bool   // use a new session for this operation only
+	Once       bool   // do not retry
+	Garbled    bool   // also send a text that is not a token
 }
 
 var (
 	actionWords = []string{
 		oracle.Verify: "check", oracle.Put: "put", oracle.Delete: "delete", oracle.Add: "add",
-		oracle.Insert: "insert", oracle.Remove: "remove", oracle.Acquire: "acquire",
+		oracle.Insert: "insert", oracle.Remove: "remove", oracle.Acquire: "acquire", oracle.Touch: "touch",
 	}
 	conditionWords = []string{
 		oracle.IfAbsent: "if-absent", oracle.IfPresent: "if-present", oracle.IfValue: "if-seen", oracle.IfLease: "if-lease",
@@ -90,6 +93,9 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.Quorum, "quorum")
 	options = appendIf(options, r.Default, "default")
 	options = appendIf(options, r.Stream, "stream")
+	options = appendIf(options, r.After != "", "after="+r.After)
+	options = appendIf(options, r.End != "", "end="+r.End)
+	options = appendIf(options, r.Limit != 0, fmt.Sprint("limit=", r.Limit))
 	options = appendIf(options, r.Reversed, "reversed")
 	options = appendIf(options, r.Fresh, "fresh")
 	options = appendIf(options, r.Aside, "aside")
@@ -106,6 +112,7 @@ func FormatChanges(changes []oracle.Change) string {
 		words = appendIf(words, c.Value != "", c.Value)
 		words = appendIf(words, c.TTL != 0, fmt.Sprintf("ttl=%d", c.TTL/time.Second))
 		words = appendIf(words, c.Refresh, "refresh")
+		words = appendIf(words, c.KeepTTL, "keep-ttl")
 		words = appendIf(words, c.Max != 0, fmt.Sprintf("max=%d", c.Max))
 		words = appendIf(words, c.If != oracle.Always, conditionWords[c.If])
 		words = appendIf(words, c.Expected != "", c.Expected)
@@ -170,6 +177,14 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.ID = value
 		case name == "w" && slices.Contains([]string{"1", "local", "majority", "all"}, value):
 			r.Concern = value
+		case name == "after" && value != "":
+			r.After = value
+		case name == "end" && value != "":
+			r.End = value
+		case name == "limit":
+			if r.Limit, err = strconv.Atoi(value); err != nil || r.Limit < 1 {
+				return r, fmt.Errorf("limit must be a positive whole number, got %q", value)
+			}
 		case flag == "quorum":
 			r.Quorum = true
 		case flag == "default":
@@ -187,7 +202,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, after=KEY, end=KEY, limit=N, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
@@ -210,12 +225,14 @@ func parseChanges(words []string) (changes []oracle.Change, err error) {
 				c.TTL = time.Duration(n) * time.Second
 			case word == "refresh":
 				c.Refresh = true
+			case word == "keep-ttl":
+				c.KeepTTL = true
 			case name == "max" && err == nil && n > 0:
 				c.Max = n
 			case c.Value == "" && name != "ttl" && name != "max":
 				c.Value = word
 			default:
-				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
+				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, keep-ttl, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
 			}
 		}
 		changes = append(changes, c)
@@ -241,10 +258,14 @@ func (r *Request) validate() error {
 		return fmt.Errorf("unknown key %q (known: %s)", keys[unknown], strings.Join(Keys(), ", "))
 	case r.Kind == Read && len(keys) == 0:
 		return errors.New("read needs at least one key")
-	case r.Kind != Write && (r.Concern != "" || r.Quorum && r.Kind != Read && r.Kind != List || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend:
+	case r.Kind != Write && (r.Concern != "" || r.Quorum && r.Kind != Read && r.Kind != List || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend && r.Kind != List:
 		return fmt.Errorf("the option id, w, quorum or reversed does not apply to %s", r.Kind)
 	case r.Kind == Resend && (r.ID == AutoID || (r.ID != "") == r.Stream):
 		return errors.New("resend needs either the option id=NAME of an earlier write or the option stream")
+	case r.Kind != List && (r.After != "" || r.End != "" || r.Limit != 0):
+		return fmt.Errorf("the option after, end or limit does not apply to %s", r.Kind)
+	case len(r.listedKeys()) == 0:
+		return fmt.Errorf("no key is between %q and %q", r.After, r.End)
 	case r.Stream && r.Kind != Resend && r.ID != AutoID:
 		return errors.New("the option stream needs id=auto")
 	case r.Default && !r.canFallBack():
@@ -274,6 +295,9 @@ func isValid(c *oracle.Change) bool {
 	if c.Max != 0 && c.Action != oracle.Add || c.TTL != 0 && !writes || c.Refresh && (c.TTL == 0 || resets) || c.If == oracle.IfLease && c.Key[0] != 'l' {
 		return false
 	}
+	if c.KeepTTL && (c.Action != oracle.Put || c.Key[0] == 'l') {
+		return false
+	}
 	switch string(c.Key[0]) + " " + actionWords[c.Action] {
 	case "n put":
 		return n > 0 && n <= oracle.NthCounterPutValue(oracle.MaxResets) && n%oracle.NthCounterPutValue(1) == 0
@@ -287,6 +311,8 @@ func isValid(c *oracle.Change) bool {
 		return quoted && c.TTL != 0 && c.If == oracle.Always
 	case "l put":
 		return c.Value == "" && c.TTL != 0 && c.If == oracle.IfValue
+	case "n touch", "s touch", "l touch":
+		return c.Value == "" && c.TTL != 0 && !c.Refresh
 	case "n delete", "s delete", "l delete", "s remove":
 		return c.Value == ""
 	default:

@@ -95,6 +95,11 @@ func TestParseErrors(t *testing.T) {
 		"watch|quorum":                  "does not apply",
 		"write n0 delete|w=2":           "unknown option",
 		"read n0|id=x":                  "does not apply",
+		"list after=s1":                 "no key",
+		"list limit=0":                  "positive",
+		"watch end=n0":                  "does not apply",
+		"write n0 touch":                "invalid change",
+		"write n0 add 1 keep-ttl":       "invalid change",
 		"resend":                        "id=NAME",
 		"reshard 0":                     "positive",
 	} {

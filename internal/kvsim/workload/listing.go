@@ -1,0 +1,46 @@
+package workload
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+)
+
+// listedKeys returns the keys in the range of a List or Watch, in its order.
+func (r *Request) listedKeys() []string {
+	keys := slices.DeleteFunc(Keys(), func(key string) bool { return key <= r.After || r.End != "" && key >= r.End })
+	if r.Reversed {
+		slices.Reverse(keys)
+	}
+	return keys
+}
+
+// query returns the query for a listing, watch or snapshot.
+func (r *Request) query() page.Query {
+	return page.Query{After: r.After, End: r.End, Reverse: r.Reversed, Limit: cmp.Or(r.Limit, len(Keys())), Values: true}
+}
+
+// decodePage fills in the results of a call that has read several keys. It drops the keys that are left to the next page.
+func decodePage(r *shell.Response, request *shell.Request, call *oracle.Call) {
+	call.Torn, call.Barrier = r.Torn, r.Barrier || request.Quorum
+	if q := &request.Query; r.More && q.Limit < len(Keys()) && q.Keys == nil {
+		call.Keys = slices.DeleteFunc(slices.Clone(call.Keys), func(key string) bool { return key != r.End && (key > r.End) != q.Reverse })
+	}
+	values := make(map[string]string)
+	for _, e := range r.Entries {
+		call.Listed, values[string(e.Key)] = append(call.Listed, string(e.Key)), string(e.Value)
+	}
+	for _, key := range call.Keys {
+		value, exists := values[key]
+		call.Results = append(call.Results, oracle.Result{Key: key, Value: value, Existed: exists})
+	}
+}
+
+// drawRange gives a listing random bounds, a limit and an order.
+func (g *generator) drawRange(r *Request) {
+	r.After, r.End = pick(g, "", "", "l0", "n", "n0"), pick(g, "", "", "n2", "s", "s1")
+	r.Limit, r.Reversed = pick(g, 0, 0, 1, 2, 3), g.Below(2) == 0
+}
