@@ -69,9 +69,27 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 		failure := &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}
 		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
 	}
-	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]diskSummary, s.Nodes)}
-	r.voters = make([][]timedVoters, s.Nodes)
-	result := lab.RunSimulation(lab.Setup[shell.Packet]{
+	r := s.newRun(c)
+	result := r.simulate(c, o)
+	for i := 0; s.Observe != nil && i < len(r.log.Attempts); i++ {
+		s.Observe(r.log.Attempts[i].Request)
+	}
+	if s.ObserveHistory != nil {
+		s.ObserveHistory(&r.log.History)
+	}
+	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
+	return result
+}
+
+func (s Scenario) newRun(c *lab.Case) *run {
+	return &run{
+		Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c),
+		disks: make([]diskSummary, s.Nodes), voters: make([][]timedVoters, s.Nodes),
+	}
+}
+
+func (r *run) simulate(c *lab.Case, o lab.Options) lab.Result {
+	return lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
@@ -81,14 +99,6 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 			}
 		},
 	}, o)
-	for i := 0; s.Observe != nil && i < len(r.log.Attempts); i++ {
-		s.Observe(r.log.Attempts[i].Request)
-	}
-	if s.ObserveHistory != nil {
-		s.ObserveHistory(&r.log.History)
-	}
-	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
-	return result
 }
 
 // validate returns an error if the result of a case would be misleading.

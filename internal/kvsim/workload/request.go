@@ -1,14 +1,14 @@
 // Package workload generates and sends requests that mix every kind of write and every option on the same few keys.
 // Its clients retry as the real ones do, and record a history for package oracle.
 //
-//	request.go   requests, and their syntax in capsules
-//	generate.go  generating the requests for a seed
+//	request.go      requests, and their syntax in capsules
+//	generate.go     generating the requests for a seed
 //	consistency.go  the options and additional rounds of clients with a consistency setting
-//	client.go    sending them, with timeouts and retries
-//	fallback.go  the search for a quorum under the default setting
-//	stream.go  generated idempotency keys that release their predecessors
-//	listing.go  the ranges of listings
-//	encode.go    converting requests for the store, and responses for the oracle
+//	client.go       sending them, with timeouts and retries
+//	fallback.go     the search for a quorum under the default setting
+//	stream.go       generated idempotency keys that release their predecessors
+//	listing.go      the ranges of listings
+//	encode.go       converting requests for the store, and responses for the oracle
 package workload
 
 import (
