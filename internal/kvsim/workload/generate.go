@@ -3,7 +3,6 @@ package workload
 import (
 	"cmp"
 	"fmt"
-	"math/bits"
 	"slices"
 	"strconv"
 	"time"
@@ -79,7 +78,11 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 			continue
 		}
 		if shape.Consistency != "" && g.Below(4) == 0 {
-			pick(&g, g.addForkRound, g.addForkRound, g.addGuardedRound)(start)
+			if g.Below(3) == 0 {
+				g.addGuardedRound(start)
+			} else {
+				g.addForkRound(start, 0)
+			}
 			continue
 		}
 		// In a round, the clients use mostly one key. They start either together or at any time.
@@ -140,17 +143,27 @@ func (g *generator) addOutageRounds() {
 		}
 	}
 	for start := g.Probe + g.Round; start+g.Round/2 < g.Heals; start += g.Round / 2 {
+		if g.Consistency != "" && g.Below(4) == 0 {
+			g.addForkRound(start, g.Failing)
+			continue
+		}
 		key := pick(g, g.keys...)
 		for client := range Clients {
-			o := lab.Operation{Client: client, At: start + g.Between(0, g.Round/4), Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}
-			for g.Failing.Has(netsim.NodeID(o.Node)) && g.Below(4) > 0 {
-				o.Node = int(g.Below(uint64(g.Nodes)))
-			}
+			o := lab.Operation{Client: client, At: start + g.Between(0, g.Round/4), Node: g.drawNode(g.Failing), Timeout: LongTimeout}
 			for range 1 + g.Below(4) {
 				g.addOperation(o, pick(g, key, pick(g, g.keys...)), g.Below(16) == 0)
 			}
 		}
 	}
+}
+
+// drawNode returns a node, which is seldom one of avoided.
+func (g *generator) drawNode(avoided netsim.NodeSet) int {
+	node := int(g.Below(uint64(g.Nodes)))
+	for avoided.Has(netsim.NodeID(node)) && g.Below(4) > 0 {
+		node = int(g.Below(uint64(g.Nodes)))
+	}
+	return node
 }
 
 // adjustTimeouts gives LongTimeout to most operations that would wait for a second or more anyway, so that they can be
@@ -209,69 +222,6 @@ func (g *generator) nextName(client int) string {
 	return fmt.Sprintf("%s-%d", ClientName(client), len(g.plan[client]))
 }
 
-// addContendedRound adds a round in which one client resets a key with a plain write, while the others send commands
-// for it.
-func (g *generator) addContendedRound(key string, start netsim.Time) {
-	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
-	// A command on another key comes first, so that a fault at the start of the round hits an active leader.
-	first := lab.Operation{At: start - 150*netsim.Millisecond, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout / 8}
-	g.add(first, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(g.severalKeys(key)[1], g.nextName(0), false)}, ID: g.nextName(0)})
-	conditions, writer, spread := g.drawPercentage(0, 100), int(g.Below(Clients)), pick(g, 40*netsim.Millisecond, 200*netsim.Millisecond)
-	for client := range Clients {
-		o := lab.Operation{Client: client, At: start + g.Between(0, spread), Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout * 3 / 4}
-		write := func(id, concern string) {
-			g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(client), false)}, ID: id, Concern: concern})
-		}
-		if client != writer && g.Below(3) == 0 {
-			continue
-		}
-		g.resets, g.conditions = g.drawPercentage(0), conditions
-		if client != writer || conditions.Num == 0 {
-			write(AutoID, "")
-		}
-		if client == writer {
-			g.resets, g.conditions = g.drawPercentage(100), g.drawPercentage(0)
-			write("", pick(g, "", "majority", "majority"))
-		} else if g.Below(2) == 0 {
-			write(AutoID, "")
-		}
-		g.add(o, Request{Kind: Read, Keys: []string{key}})
-	}
-}
-
-// addSplitRound adds a round with clients on both sides of a fault. The first client writes keys through a healthy
-// node. Each other client sends one command for one of those keys to a failing node, does not retry, and then reads the
-// key. Either plain resets meet conditional commands, or both sides send updates with idempotency keys.
-func (g *generator) addSplitRound(start netsim.Time) {
-	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
-	write := func(o lab.Operation, key string, resets, conditions uint32, r Request) {
-		g.resets, g.conditions = g.drawPercentage(resets), g.drawPercentage(conditions)
-		r.Kind, r.Changes = Write, []oracle.Change{g.drawChange(key, g.nextName(o.Client), false)}
-		g.add(o, r)
-	}
-	failing := bits.TrailingZeros64(uint64(g.Failing))
-	healthy := (failing + 1 + int(g.Below(uint64(g.Nodes-1)))) % g.Nodes
-	for g.Failing.Has(netsim.NodeID(healthy)) {
-		healthy = (healthy + 1) % g.Nodes
-	}
-	// A command comes first, so that the fault hits an active leader.
-	write(lab.Operation{Client: 1, At: start - 150*netsim.Millisecond, Node: failing, Timeout: LongTimeout / 8}, "l0", 0, 0, Request{Once: true})
-	keys, updates := Keys()[1:], g.Below(4) == 0
-	for client, first := 1, int(g.Below(uint64(len(keys)))); client < Clients; client++ {
-		key := keys[(first+client)%len(keys)]
-		inside := lab.Operation{At: start, Node: healthy, Timeout: LongTimeout * 3 / 4}
-		outside := lab.Operation{Client: client, At: start + netsim.Time(client)*g.Between(0, 120*netsim.Millisecond), Node: failing, Timeout: inside.Timeout}
-		if updates {
-			write(inside, key, 0, 0, Request{ID: AutoID, Fresh: true})
-			write(outside, key, 0, 0, Request{ID: AutoID, Once: true, Fresh: true})
-		} else {
-			write(inside, key, 100, 0, Request{Concern: pick(g, "", "majority", "majority"), Fresh: true})
-			write(outside, key, 50, 100, Request{Once: true, Fresh: g.Below(2) == 0})
-		}
-		g.add(outside, Request{Kind: Read, Keys: []string{key}, Once: true})
-	}
-}
-
 // addOperation adds a read or a write that includes key.
 func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	if g.Chance(g.reads) {
@@ -313,7 +263,7 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		r.Garbled, r.Once = true, true
 	}
 	g.add(o, r)
-	if g.Consistency != "" && o.At != g.Probe && g.Below(6) == 0 {
+	if g.Consistency != "" && o.At != g.Probe && g.Below(10) == 0 {
 		late := lab.Operation{Client: o.Client, At: o.At, Node: int(g.Below(uint64(g.Nodes))), Timeout: g.Round}
 		g.add(late, Request{Kind: Resend, Stream: true, Aside: true, Once: true})
 	}

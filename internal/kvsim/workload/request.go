@@ -3,7 +3,8 @@
 //
 //	request.go      requests, and their syntax in capsules
 //	generate.go     generating the requests for a seed
-//	consistency.go  the options and additional rounds of clients with a consistency setting
+//	rounds.go       bursts of requests that aim at one kind of anomaly
+//	consistency.go  the options of clients with a consistency setting
 //	client.go       sending them, with timeouts and retries
 //	fallback.go     the search for a quorum under the default setting
 //	stream.go       generated idempotency keys that release their predecessors
