@@ -230,6 +230,8 @@ func commandCases() []testCase {
 			history: history(send(0, put("a", put1), put("b", put1)).creates().with(requireQuorum), send(1, swap("a", put1, put2)).failsOn(""))},
 		{name: "a retry replays an attempt with w=1", history: history(
 			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), send(0, put("k", put1)).id("x").with(replayed, notCommitted))},
+		{name: "an attempt with w=1 replays a command", history: history(send(0, put("k", put1)).id("x").ends(Unknown), send(1, put("k", put2)).id("y"),
+			send(0, put("k", put1)).id("x").creates().with(noQuorum, replayed), read(0, "k", put2).with(final))},
 		{name: "a condition fails although it holds", history: history(setup, send(1, swap("a", put1, put2)).failsOn(put1)), rule: ruleResponse},
 		{name: "a bound is exceeded", history: history(send(0, Change{Key: "k", Action: Add, Value: "9", Max: 3}).gives(add3)), rule: ruleResponse},
 		{name: "a lease after another has expired", history: history(acquire(0, "a", 1), acquire(1, "b", 2).at(4, 5))},

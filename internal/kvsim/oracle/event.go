@@ -124,7 +124,7 @@ func canonicalChanges(changes []Change) string {
 func (a *historyChecker) initEvent(e *event) {
 	c := &a.Calls[e.result]
 	e.knownAt, e.durableAt, e.lostAt, e.prior, e.past = never, never, never, newBitset(len(a.events)), newBitset(len(a.events))
-	if first := a.FirstAttempt(c); c.Replayed && first.NoQuorum { // the write may be that of an attempt with w=1
+	if first := a.FirstAttempt(c); c.Replayed && (first.NoQuorum || c.NoQuorum) { // one of the attempts has w=1
 		e.command, e.invoked = false, first.Invoked
 	}
 	if c.Commit == Committed && len(c.Changes) == 1 && c.Changes[0].isUpdate() { // the store found that the key expires
