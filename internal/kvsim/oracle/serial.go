@@ -131,7 +131,15 @@ func (m *serialModel) firstUnserializableEvent(ops []serialOp) *event {
 		}
 		return 0
 	})
-	return byTime[min(first, len(byTime)-1)].event
+	first = min(first, len(byTime)-1)
+	// A write with an unknown outcome becomes known with the response that shows it, and that response is what needs an
+	// explanation.
+	for _, o := range byTime[first:] {
+		if o.knownAt == byTime[first].knownAt && m.Calls[o.result].Returned == o.knownAt {
+			return o.event
+		}
+	}
+	return byTime[first].event
 }
 
 func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {

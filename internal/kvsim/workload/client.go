@@ -196,6 +196,9 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	if t.Aside && t.Changes != nil && t.ID == "" { // a liveness probe that cannot be retried gets the whole time
 		t.timeout = o.Timeout
 	}
+	if t.Quorum && len(t.Keys) > 1 { // its rounds would start over, whereas a real client keeps the first request open
+		t.timeout = o.Timeout
+	}
 	// A client that is behind its plan skips operations, so that it takes part in each phase.
 	if o.At < c.log.Phases.Settled && (now > o.At+LongTimeout || t.deadline > c.log.Phases.Settled-LongTimeout) {
 		return nil

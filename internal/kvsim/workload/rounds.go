@@ -87,7 +87,8 @@ func (g *generator) addForkRound(start netsim.Time, avoided netsim.NodeSet) {
 			if i < len(keys) {
 				g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(keys[i], g.nextName(o.Client), false)}})
 			} else {
-				g.add(o, Request{Kind: Read, Keys: keys})
+				read := Request{Kind: Read, Keys: keys}
+				g.add(o, pick(g, read, read, read, Request{Kind: List}))
 			}
 		}
 	}
