@@ -27,7 +27,8 @@ Reading order:
     _request.py      requests and decoded responses
     _call.py         retries and failover
     _quorum.py       whether any reachable node has a quorum
-    _idempotency.py  which attempts of a write are commands, and when retries stop
+    _attempt.py      which attempts of a write are commands
+    _idempotency.py  whether a write may have been applied, and when retries stop
     _streams.py      generated idempotency keys
     _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        node preference, discovery and health checks

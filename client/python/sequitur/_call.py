@@ -77,8 +77,8 @@ class Call:
             self._end_turn()
             if self._session.leave(self):
                 self._compact()
-        applied = reply.succeeded or reply.code == "took-effect"
-        if applied and self._on_fallback and self._retry.was_fallback(reply):
+        plain = (reply.succeeded or reply.code == "took-effect") and not reply.fields.get("committed")
+        if plain and self._retry.last.fallback and self._on_fallback and self._request.consistency != "available":
             self._on_fallback(self._request.key)
         if not reply.succeeded:
             raise reply.error(self._request.key, node.base)
@@ -115,7 +115,7 @@ class Call:
                 if self._remaining() <= 0:
                     self._give_up()
                 reply = self._try_node(node)
-                if self._retry.resend_with_less(reply):
+                if self._retry.plan.simplify(self._retry.last, reply, self._retry.maybe_applied):
                     reply = self._try_node(node)
                 search.record(node, reply)
                 if reply.succeeded and reply.no_quorum:
@@ -131,31 +131,33 @@ class Call:
 
     def _round(self, search: QuorumSearch) -> Iterator[Node]:
         """Yield each node. Once none is left that could have a quorum, fall back if the call may, and start over."""
-        self._retry.falling_back = False
+        plan = self._retry.plan
+        plan.falling_back = False
         for node in self._order_nodes(self._prefers_quorum()):
             yield node
             while search.should_repeat(node) and self._can_fall_back():
                 yield node
             if self._can_fall_back() and search.is_exhausted(self._remaining()):
                 self._wait_settled()
-                self._strong_read, self._retry.falling_back = False, self._request.writes
+                self._strong_read, plan.falling_back = False, self._request.writes
                 for node in sorted(self._order_nodes(False), key=lambda node: not search.has_refused(node)):
                     yield node
-                    if self._request.writes and not self._retry.falling_back:
+                    if self._request.writes and not plan.falling_back:
                         break
                 return
 
     def _prefers_quorum(self) -> bool:
         request = self._request
         if request.writes:
-            return self._retry.prefers_quorum
+            plan = self._retry.plan
+            return plan.prefers_command or not plan.may_be_plain or self._retry.maybe_applied
         if self._strong_read or request.long_poll:
             return True
         return request.consistency != "available" and not self._nodes.is_multi_region(request.keys)
 
     def _can_fall_back(self) -> bool:
         if self._request.writes:
-            return self._retry.can_fall_back
+            return self._retry.plan.can_fall_back(self._retry.maybe_applied)
         return self._strong_read and self._request.consistency == "current"
 
     def _order_nodes(self, prefer_quorum: bool) -> list[Node]:
@@ -201,7 +203,7 @@ class Call:
         if self._remaining() or not self._request.long_poll:  # the end of a wait is not the node's fault
             self._record_failure(node, reply)
         retry.record_failure(reply)
-        if reply.code == "unknown" and retry.single_replica:  # a retry could not yet be deduplicated
+        if reply.code == "unknown" and retry.last.single_replica:  # a retry could not yet be deduplicated
             self._wait_settled()
         return False
 
