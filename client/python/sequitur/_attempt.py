@@ -20,6 +20,7 @@ class Attempt:
     window: float = 0  # how long the cluster keeps its idempotency key; 0 if it has none
     single_replica: bool = False  # it has an idempotency key, but needs no quorum
     fallback: bool = False  # it is plain only because a command is impossible
+    probe: bool = False  # it has a condition that never holds, and only shows whether there is a quorum
 
 
 class WritePlan:
@@ -34,6 +35,7 @@ class WritePlan:
         self._plain_keeps_id = request.method != "POST" and request.replicas in (None, "1", "local")
         self.has_id = request.id is not False and not (self._available and request.method == "POST")
         self.falling_back = False  # no quorum is reachable, so attempts are plain
+        self.probing = False  # an attempt without an idempotency key may have been applied
         self._old_cluster = False  # it does not support quorum=true
 
     @property
@@ -45,8 +47,18 @@ class WritePlan:
         return not (request.merges and not self.has_id or self._nodes.is_multi_region(request.keys))
 
     def can_fall_back(self, maybe_applied: bool) -> bool:
-        """Report whether a plain attempt may follow. After an unknown outcome, it must keep the idempotency key."""
-        return self.prefers_command and (not maybe_applied or self.has_id and self._plain_keeps_id)
+        """Report whether a plain attempt may follow. After an unknown outcome, it keeps any idempotency key."""
+        return self.prefers_command and (not maybe_applied or self.probing or self.has_id and self._plain_keeps_id)
+
+    def record_unknown(self, attempt: Attempt, reply: Reply) -> None:
+        """Record an attempt with an unknown outcome.
+
+        A put or delete without an idempotency key cannot be retried as a command. But if its node has just lost the
+        quorum, it must still succeed as a plain write, so probes find out whether any node has one.
+        """
+        self.falling_back = False  # a quorum may be back, and only a command can find the earlier attempt
+        unkeyed_command = self.prefers_command and "quorum" in attempt.query and not attempt.window
+        self.probing = attempt.probe or unkeyed_command and bool(reply.fields) and self._request.method != "POST"
 
     def choose(self, node: Node, id: str, maybe_applied: bool) -> Attempt:
         request, prefers_command = self._request, self.prefers_command
@@ -54,6 +66,8 @@ class WritePlan:
         window = (node.window or 0) if id else 0
         if id.startswith(GENERATED_PREFIX):
             window = min(window, GENERATED_WINDOW)
+        if self.probing:
+            return Attempt(query, fallback=True) if self.falling_back else Attempt(query, probe=True)
         if self._may_omit_id(maybe_applied) and (node.old_release or time.monotonic() < self._nodes.mixed_until):
             return Attempt(query, fallback=prefers_command)
         if self.falling_back or self.may_be_plain and not (prefers_command or maybe_applied):

@@ -191,6 +191,8 @@ class Call:
         """Return whether reply is the result of the call. Raise if there is none, and the call must not be retried."""
         retry = self._retry
         if reply.succeeded or reply.code == "took-effect" or reply.fields and reply.status in FINAL_STATUSES:
+            if retry.last.probe:  # there is a quorum, which may have committed the write
+                self._give_up()
             return True
         # Once a write may have been applied, its error stays unknown. A silent node explains less than a missing
         # quorum, and the call's own timeout explains nothing.

@@ -8,6 +8,7 @@ from datetime import datetime, timezone
 from urllib.parse import urlencode
 
 from ._attempt import Attempt, WritePlan
+from ._change import NO_TAG
 from ._nodes import Node, Nodes
 from ._request import Reply, Request
 
@@ -46,7 +47,7 @@ class RetryState:
         id_required = self.maybe_applied or isinstance(self._request.id, str)  # the cluster may already know it
         if node.old_release and (id_required or self._request.method == "POST" or self.plan.requires_quorum):
             return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
-        if id_required and not (self._id and node.window):
+        if id_required and not (self._id and node.window or self.plan.probing):
             return "the node reports no idempotency window; check that /sequitur/nodes is reachable"
         return ""
 
@@ -60,6 +61,8 @@ class RetryState:
             late = datetime.fromtimestamp(self._latest_arrival + node.clock_offset, timezone.utc)
             query["until"] = f"{late:%Y-%m-%dT%H:%M:%S.%fZ}"
         headers = {"Idempotency-Key": self._id} if self.last.window else {}
+        if self.last.probe:
+            headers["If-Match"] = NO_TAG
         return f"{self._request.path}?{urlencode(query)}", headers
 
     def record_reply(self, reply: Reply) -> None:
@@ -79,11 +82,13 @@ class RetryState:
         """Record an attempt that ended as unavailable or unknown."""
         now = time.monotonic()
         if reply.code == "unknown":
+            self.plan.record_unknown(self.last, reply)
+            if self.last.probe:
+                return
             arrived = reply.fields and not self.last.single_replica
             self.settled_at = max(self.settled_at, max(now, 0 if arrived else self._latest_arrival) + SETTLE_TIME)
-            # The other half of the window allows for a retry that waits in the cluster.
-            self.deadline = min(self.deadline, self._sent + self.last.window / 2)
-            self.plan.falling_back = False  # a quorum may be back, and only a command can find the earlier attempt
+            if not self.plan.probing:  # the other half of the window allows for a retry that waits in the cluster
+                self.deadline = min(self.deadline, self._sent + self.last.window / 2)
             self.maybe_applied, self._quorum_seen_at = True, min(self._quorum_seen_at, now)
         elif self.maybe_applied and reply.fields and reply.needs != "quorum":
             self._quorum_seen_at = now

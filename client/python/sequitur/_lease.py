@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import threading
 import time
 import weakref
@@ -22,8 +23,10 @@ SAFE_FRACTION = 0.95  # fraction of the ttl; the rest allows for clock differenc
 FAIL_OVER_AFTER = 0.1  # fraction of the ttl after which a renewal tries another node
 MAX_FAIL_OVER_TIME = 2.0  # the same in seconds, for a long lease
 CLEANUP_TIMEOUT = 30.0  # seconds for each call that releases a lease in the background
+EXIT_WAIT = 2.0  # seconds that the process waits for such calls when it exits
 
 _leases: weakref.WeakSet[Lease] = weakref.WeakSet()
+_cleanups: set[threading.Thread] = set()
 
 
 class Lease:
@@ -45,7 +48,7 @@ class Lease:
         """Add this change to a write to make it raise NotMet unless the lease is still held."""
         self.ended = threading.Event()
         """Set when the lease is released or lost, or may have expired."""
-        self._renewer = _background(store)
+        self._renewer = _background(store, min(FAIL_OVER_AFTER * ttl, MAX_FAIL_OVER_TIME))
         _leases.add(self)
         try:
             self._confirm(committed_changes=bool(changes))
@@ -115,9 +118,7 @@ class Lease:
 
     def _renew(self, timeout: float) -> None:
         since, self._renewer._timeout = time.monotonic(), timeout
-        request = transaction([Change(self.key, self._value, self._ttl, if_lease=self.number)])
-        request.attempt_timeout = min(FAIL_OVER_AFTER * self._ttl, MAX_FAIL_OVER_TIME)
-        self._renewer._call(request)
+        self._renewer.write([Change(self.key, self._value, self._ttl, if_lease=self.number)])
         self._since = since
 
     def _remaining(self, share: float) -> float:
@@ -152,10 +153,10 @@ def _release(store: Store, key: str, number: int, *changes: Change) -> None:
     store.write([Change(key, delete=True, if_lease=number), *changes])
 
 
-def _background(store: Store) -> Store:
+def _background(store: Store, attempt_timeout: float = MAX_FAIL_OVER_TIME) -> Store:
     """Return a client whose calls wait neither for the holder's causal dependencies nor for its other calls."""
     other = store.session()
-    other._session.skips_queue, other._timeout = True, CLEANUP_TIMEOUT
+    other._session.skips_queue, other._timeout, other._attempt_timeout = True, CLEANUP_TIMEOUT, attempt_timeout
     return other
 
 
@@ -163,9 +164,20 @@ def _clean_up(release: Callable[[], None]) -> None:
     def run() -> None:
         with suppress(Error):  # the key expires by itself
             release()
+        _cleanups.discard(thread)
 
+    thread = threading.Thread(target=Context().run, args=[run], name="sequitur lease", daemon=True)
+    _cleanups.add(thread)
     with suppress(RuntimeError):  # the interpreter is shutting down and cannot start threads
-        threading.Thread(target=Context().run, args=[run], name="sequitur lease", daemon=True).start()
+        thread.start()
+
+
+@atexit.register
+def _await_cleanups() -> None:
+    deadline = time.monotonic() + EXIT_WAIT
+    for thread in list(_cleanups):
+        if thread.is_alive():
+            thread.join(max(deadline - time.monotonic(), 0))
 
 
 def _end_inherited_leases() -> None:

@@ -56,7 +56,7 @@ class Store:
 
     Each write carries a generated idempotency key, and is retried until its outcome is known. Pass a
     string as id to set your own key, so that a later call with the same id receives the original
-    response. With id=False, a write that may have been applied is never retried.
+    response. With id=False, a write whose response is lost is never retried.
 
     A write with quorum=True must be committed by a quorum, even if it could otherwise proceed without
     one. If there is none until the timeout, it raises Unavailable, and nothing is written. Nodes of
@@ -80,6 +80,7 @@ class Store:
         self._timeout = positive("timeout", timeout)
         self._consistency: Level = checked(consistency)
         self._on_fallback = on_fallback
+        self._attempt_timeout = math.inf
 
     def close(self) -> None:
         """Close the idle connections, which all sessions of this client share."""
@@ -330,6 +331,7 @@ class Store:
     def _prepare(self, request: Request) -> Call:
         under_lease = self._consistency == "default" and not request.writes and self._session.holds_lease
         request.consistency = "current" if under_lease else self._consistency
+        request.attempt_timeout = self._attempt_timeout
         return Call(self._nodes, self._session, request, self._timeout, self._on_fallback)
 
     def _call(self, request: Request) -> Reply:
