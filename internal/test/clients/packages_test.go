@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 	"github.com/sequitur-kv/sequitur/core/release"
 )
@@ -52,7 +53,12 @@ func TestTypeScriptPackage(t *testing.T) {
 func TestAsyncio(t *testing.T) {
 	optIn(t)
 	t.Parallel()
-	runCommand(t, []string{pythonPath, "NODE=" + storetest.Start(t, 1, 1).Nodes[0].Address}, python("asyncio_test.py")...)
+	pair := storetest.Start(t, 2, 1).Nodes
+	must(t, pair[0].Client().Put(t.Context(), "k", 0, client.WaitForAllReplicas()))
+	pair[1].Stop()
+	awaitAlone(t, pair[0])
+	env := []string{pythonPath, "NODE=" + storetest.Start(t, 1, 1).Nodes[0].Address, "NODE_WITHOUT_QUORUM=" + pair[0].Address}
+	runCommand(t, env, python("asyncio_test.py")...)
 }
 
 func runCommand(t *testing.T, env []string, command ...string) {

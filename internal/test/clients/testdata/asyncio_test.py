@@ -1,4 +1,4 @@
-"""Tests of AsyncStore, against the node at $NODE."""
+"""Tests of AsyncStore, against the nodes at $NODE and $NODE_WITHOUT_QUORUM."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ import asyncio
 import faulthandler
 import gc
 import os
+import queue
 import threading
 import unittest
+from collections.abc import Callable
+from http.client import HTTPResponse
 from typing import Any
 from unittest import mock
 
-from sequitur import AsyncStore, Change, Entry, Lease, NotMet, Store
+from sequitur import AsyncStore, Change, Entry, Lease, NotMet, Store, _cancel, _http, _request
 
 
 class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
@@ -40,6 +43,61 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([e async for e in store.entries(key)], await store.snapshot(key))
         with self.assertRaises(NotMet):
             await store.put(key, 0, if_absent=True)
+
+    async def test_options(self) -> None:
+        store, keys = self.store, [self.key + name for name in "abc"]
+        await store.write([Change(key, 1) for key in keys], consistency="available")
+        self.assertTrue(await store.touch(keys[1], 600))
+        await store.update(keys[1], lambda n: n + 1, keep_ttl=True, consistency="strong")
+        self.assertEqual([key async for key in store.keys(self.key, reverse=True, limit=2)], [keys[2], keys[1]])
+        entries = [(e.value, bool(e.expires)) async for e in store.entries(self.key, end=keys[2], consistency="strong")]
+        self.assertEqual(entries, [(1, False), (2, True)])
+        self.assertEqual(await store.delete_prefix(self.key), 3)
+
+    async def test_fallback_runs_on_the_loop(self) -> None:
+        async def report(key: str) -> None:
+            reported.append((key, asyncio.get_running_loop()))
+
+        reported: list[object] = []
+        async with AsyncStore(os.environ["NODE_WITHOUT_QUORUM"], on_fallback=report) as store:
+            await store.put(self.key, 1)
+        self.assertEqual(reported, [(self.key, asyncio.get_running_loop())])
+
+    async def test_cancel_before_response_to_acquisition(self) -> None:
+        applied, original = threading.Event(), _request.read_reply
+
+        def read_reply(response: HTTPResponse, writes: bool) -> _request.Reply:
+            if writes and not applied.is_set():
+                applied.set()
+                _cancel.sleep(600)
+            return original(response, writes)
+
+        with mock.patch("sequitur._call.read_reply", read_reply):
+            count = Change(self.key + "count", add=1)
+            task = asyncio.create_task(self.store.try_acquire(self.key, "ada", ttl=600, changes=[count]))
+            await asyncio.to_thread(applied.wait)
+            await self.cancel(task)
+        await (await self.store.acquire(self.key, "bo", ttl=600, wait=20)).release()
+        self.assertEqual(await self.store.get(count.key), 1)
+
+    async def test_cancel_before_acquisition_is_sent(self) -> None:
+        """The search for an abandoned lease must not apply the changes of its acquisition."""
+        sending, original = threading.Event(), _http.Transport.send
+
+        def send(transport: _http.Transport, base: str, method: str, *args: Any) -> Any:
+            if method == "POST" and not sending.is_set():
+                sending.set()
+                _cancel.sleep(600)
+            return original(transport, base, method, *args)
+
+        cleanups: queue.Queue[Callable[[], None]] = queue.Queue()
+        with mock.patch.object(_http.Transport, "send", send), mock.patch("sequitur._lease._clean_up", cleanups.put):
+            count = Change(self.key + "count", add=1)
+            task = asyncio.create_task(self.store.try_acquire(self.key, "ada", ttl=600, changes=[count]))
+            await asyncio.to_thread(sending.wait)
+            await self.cancel(task)
+            self.assertRaises(NotMet, await asyncio.to_thread(cleanups.get))
+        self.assertEqual(await self.store.snapshot(self.key, consistency="strong"), [])
 
     async def test_cancel_closes_connection(self) -> None:
         events: asyncio.Queue[str] = asyncio.Queue()
