@@ -179,13 +179,13 @@ class Call {
   }
 
   /**
-   * Sends the request to one node. With `probe`, a write first checks that the node is reachable: if it were sent to a
-   * dead one, its outcome would be unknown, which can rule out the fallback.
+   * Sends the request to one node. With `check`, a write first confirms that the node is reachable: sent to a
+   * dead one, it would have an unknown outcome, which can rule out the fallback.
    */
-  async #attempt(node: Node, probe = false): Promise<Reply> {
+  async #attempt(node: Node, check = false): Promise<Reply> {
     this.#checkProgress();
     this.node = node;
-    if (probe && isWrite(this.request)) {
+    if (check && isWrite(this.request)) {
       try {
         await this.nodes.fetchStatus(node, this.#attempts.signal);
         if (node.unreachable) throw new Error("a proxy cannot reach it");
@@ -214,6 +214,7 @@ class Call {
   async #isFinal(node: Node, reply: Reply): Promise<boolean> {
     const { code, fields, status = 0 } = reply;
     const retry = this.#retry;
+    if (retry.probing && code !== "unavailable" && code !== "unknown") throw this.#failure; // there is a quorum
     if (isResult(reply) || code === "took-effect") this.appliedPlain = retry.fellBack && !fields?.committed;
     if (isResult(reply)) {
       const sawQuorum = isRead(this.request) ? !reply.noQuorum : fields?.committed;

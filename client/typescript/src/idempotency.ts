@@ -1,3 +1,4 @@
+import { NO_TAG } from "./change.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { isWrite, type Reply, type Request } from "./request.js";
@@ -26,7 +27,8 @@ export class RetryState {
   #window = 0; // how long the last attempt's idempotency key is kept; 0 if it had none
   #addedQuorum = false; // the last attempt had quorum=true, to make it a command without an idempotency key
   #commandRejected = false; // a node has rejected the option or the idempotency key that made the write a command
-  #plainUnknown = false; // an attempt with w=1 may have been applied
+  #plainUnknown = false; // a plain attempt may have been applied
+  #mustProbe = false; // a node has reported an unknown outcome for a put or delete without an idempotency key
   #sent = 0; // when the last attempt was sent
   #quorumSeenAt = Infinity; // when a quorum last seemed available, once maybeApplied is set
 
@@ -70,11 +72,22 @@ export class RetryState {
 
   /**
    * Whether the write may become plain once no node has a quorum. After an unknown outcome, only an unconditional put
-   * or delete may, because it keeps its idempotency key.
+   * or delete may, because it would not have needed the quorum that has just been lost.
    */
   get mayFallBack(): boolean {
-    const keepsId = this.request.method !== "POST" && !this.request.replicas && !this.#plainUnknown;
-    return this.#prefersCommand && (!this.maybeApplied || keepsId);
+    return this.#prefersCommand && (!this.maybeApplied || this.#fallsBackAfterUnknown);
+  }
+
+  get #fallsBackAfterUnknown(): boolean {
+    return this.request.method !== "POST" && !this.request.replicas && !this.#plainUnknown;
+  }
+
+  /**
+   * Whether attempts only find out if there is a quorum. They have a condition that never holds, because a repeated
+   * command without an idempotency key could be applied twice.
+   */
+  get probing(): boolean {
+    return this.#mustProbe && !this.fallingBack;
   }
 
   /** The deadline of the last attempt. The node's clock is known only to a second. */
@@ -87,7 +100,7 @@ export class RetryState {
     if (node.oldRelease && (this.#idRequired || this.request.method === "POST" || this.request.quorum)) {
       return "the node runs a release before 0.4.0, which does not support this write; upgrade the node";
     }
-    if (this.#idRequired && !(this.#id && node.window)) {
+    if (this.#idRequired && !this.#mustProbe && !(this.#id && node.window)) {
       return "the node reports no idempotency window; check that /sequitur/nodes is reachable";
     }
     return "";
@@ -101,7 +114,8 @@ export class RetryState {
     const mixed = simple && !this.#idRequired && this.#sent < this.nodes.mixedUntil;
     const command = this.#prefersCommand && !this.fallingBack && !mixed;
     const plainWithId = simple && !command && !needsQuorum && (!replicas || replicas === "local");
-    this.#window = !this.#id || mixed || (this.fallingBack && !plainWithId) ? 0 : node.window ?? 0;
+    const omitId = !this.#id || mixed || this.#mustProbe || (this.fallingBack && !plainWithId);
+    this.#window = omitId ? 0 : node.window ?? 0;
     if (this.#id.startsWith(GENERATED_PREFIX)) this.#window = Math.min(this.#window, GENERATED_WINDOW);
     const timeout = Math.min(callDeadline, this.deadline) - this.#sent;
     this.upload = this.nodes.uploads.allowance(this.#size, timeout - 1000 - MAX_WRITE_DELAY - SETTLE_TIME);
@@ -116,6 +130,7 @@ export class RetryState {
     if (node.clockOffset !== undefined) {
       query.set("until", new Date(this.#latestArrival + node.clockOffset).toISOString());
     }
+    if (this.probing) return [`${path}?${query}`, { "If-Match": NO_TAG }];
     return [`${path}?${query}`, this.#window ? { "Idempotency-Key": this.#id } : {}];
   }
 
@@ -142,14 +157,16 @@ export class RetryState {
 
   /** Records an attempt that ended as unavailable or unknown. */
   recordFailure({ code, fields }: Reply): void {
-    if (code === "unknown") {
+    if (code === "unknown" && !this.probing) {
       const arrived = fields && !this.singleReplica;
       this.settledAt = Math.max(now(), arrived ? 0 : this.#latestArrival) + SETTLE_TIME;
       // The other half of the window allows for a retry that waits in the cluster.
       const window = this.singleReplica ? Math.min(this.#window, SINGLE_REPLICA_WINDOW) : this.#window;
-      this.deadline = Math.min(this.deadline, this.#sent + window / 2);
+      this.#mustProbe = this.#addedQuorum && fields !== undefined && this.#fallsBackAfterUnknown;
+      const limit = this.#mustProbe ? now() + QUORUM_LOSS_TIMEOUT : this.#sent + window / 2;
+      this.deadline = Math.min(this.deadline, limit);
       this.#quorumSeenAt = Math.min(this.#quorumSeenAt, now());
-      this.#plainUnknown ||= this.singleReplica;
+      this.#plainUnknown ||= this.singleReplica || this.fellBack;
       this.maybeApplied = true;
     } else if (this.maybeApplied && fields && fields.needs !== "quorum") {
       this.#quorumSeenAt = now();

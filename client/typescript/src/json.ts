@@ -30,7 +30,7 @@ function rejectLoss(this: Record<string, unknown>, name: string, part: unknown):
 function describeLoss(parent: Record<string, unknown>, name: string, part: unknown): string {
   if (typeof part === "number") return Number.isFinite(part) ? "" : `${part} would become null`;
   if (typeof part === "symbol") return "unsupported type symbol";
-  if (typeof part === "function") return Array.isArray(parent) ? "unsupported type function" : ""; // a method is no data
+  if (typeof part === "function") return Array.isArray(parent) ? "unsupported type function" : ""; // else a method
   if (part === null) return typeOf(parent[name]) === "Date" ? "an invalid Date would become null" : "";
   if (typeof part !== "object" || Array.isArray(part)) return "";
   const type = typeOf(part);
@@ -40,7 +40,7 @@ function describeLoss(parent: Record<string, unknown>, name: string, part: unkno
   return `the content of this ${shown} would be lost; convert it to an array, a string or a plain object`;
 }
 
-/** Unlike `instanceof`, this also recognizes objects from another realm, such as a test runner's sandbox. */
+/** Unlike `instanceof`, this also recognizes objects from another realm, such as a test's sandbox. */
 function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice("[object ".length, -1);
 }

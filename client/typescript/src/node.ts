@@ -1,7 +1,7 @@
 import { now } from "./time.js";
 
 const FAILURE_PENALTY = 2000; // ms for which other nodes are preferred after a failure
-const NO_QUORUM_PENALTY = 3000; // the same for one shard, after the node has reported that it sees no quorum
+const QUORUM_REPORT_AGE = 3000; // a report of a missing quorum is checked again after this time
 
 export interface Location {
   zone?: string;
@@ -36,7 +36,9 @@ export class Node {
   oldRelease = false; // it runs a release before 0.4.0
   clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
   readonly rank = Math.random(); // spreads clients over equally good nodes
-  readonly #noQuorumUntil = new Map<string, number>(); // by shard; "" stands for an unknown one
+  readonly #noQuorumAt = new Map<string, number>(); // when it last saw none, by shard; "" stands for an unknown one
+  #quorumCheckedAt = -Infinity;
+  #hasFailed = false; // since then
 
   constructor(readonly base: string, readonly configured = false) {}
 
@@ -70,22 +72,34 @@ export class Node {
   /** Records a failed request. It was `silent` if it got no response, and `abandoned` if the client stopped waiting. */
   recordFailure(silent: boolean, abandoned = false): void {
     this.avoidUntil = now() + FAILURE_PENALTY;
+    this.#hasFailed = true;
     this.unresponsive = silent;
     if (!abandoned) this.unreachable = silent;
   }
 
   /** Records whether the node sees a quorum of a shard, which is "" if unknown. */
   recordQuorum(shard: string, seen: boolean): void {
-    if (seen) for (const id of [shard, ""]) this.#noQuorumUntil.delete(id);
-    else this.#noQuorumUntil.set(shard, now() + NO_QUORUM_PENALTY);
+    if (seen) for (const id of [shard, ""]) this.#noQuorumAt.delete(id);
+    else this.#noQuorumAt.set(shard, now());
   }
 
-  /** Reports whether the node has recently seen no quorum of a shard, or of any shard if `shard` is "". */
-  lacksQuorum(shard: string): boolean {
-    for (const [id, until] of this.#noQuorumUntil) {
-      if (until <= now()) this.#noQuorumUntil.delete(id);
-      else if (id === shard || !id || !shard) return true;
+  /** Reports whether the node last saw no quorum of a shard, or of any shard if `shard` is "". */
+  lacksQuorum(shard: string, recently = false): boolean {
+    for (const [id, time] of this.#noQuorumAt) {
+      if ((id === shard || !id || !shard) && !(recently && now() - time > QUORUM_REPORT_AGE)) return true;
     }
     return false;
+  }
+
+  /**
+   * Asks the node in the background whether it has a quorum, after a failure or once its reports of none are old.
+   * Calls cannot find that out: a partitioned node holds them while it waits for writes that they have seen elsewhere.
+   */
+  recheckQuorum(hasQuorum: () => Promise<boolean>): void {
+    const due = !this.lacksQuorum("", true) && (this.lacksQuorum("") || this.#hasFailed);
+    if (!due || this.unreachable || now() - this.#quorumCheckedAt < QUORUM_REPORT_AGE) return;
+    this.#quorumCheckedAt = now();
+    this.#hasFailed = false;
+    void hasQuorum().then((has) => (has ? this.#noQuorumAt.clear() : this.recordQuorum("", false)));
   }
 }

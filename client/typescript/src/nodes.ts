@@ -65,6 +65,7 @@ export class Nodes {
    */
   order(key = "", byQuorum = false): Node[] {
     this.discoverIfDue();
+    for (const node of this.#all) node.recheckQuorum(() => this.hasQuorum(node));
     const time = now();
     const owner = this.shardOf(key);
     const needsQuorum = byQuorum && !this.spansRegions(key);
@@ -129,7 +130,7 @@ export class Nodes {
   }
 
   /** Reports whether a node is ready, and does not warn that it has no quorum. */
-  async hasQuorum(node: Node, signal: AbortSignal): Promise<boolean> {
+  async hasQuorum(node: Node, signal?: AbortSignal): Promise<boolean> {
     const response = this.fetchPath(node, "/readyz", HEALTH_CHECK_TIME, signal);
     return response.then(([code, text]) => code < 500 && !text.includes('"warning"'), () => false);
   }

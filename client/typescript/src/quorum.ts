@@ -44,9 +44,9 @@ export class QuorumSearch {
     return relevant.filter((node) => !this.#isSettled(node));
   }
 
-  /** Like `candidates`, but trusts what other calls have found. A read that already has a result asks only these. */
+  /** Like `candidates`, but trusts what other calls have just found. A read that has a result asks only these. */
   promising(): Node[] {
-    return this.candidates().filter((node) => !node.unresponsive && !node.lacksQuorum(this.#shard));
+    return this.candidates().filter((node) => !node.unresponsive && !node.lacksQuorum(this.#shard, true));
   }
 
   #isSettled(node: Node): boolean {
