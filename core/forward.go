@@ -120,8 +120,8 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	m.sendToMember(target, after, c.forward)
 }
 
-// resendForwardedWrite sends a forwarded write again, to the same incarnation and with the same counter, so it still runs
-// at most once. The write or its reply may have been lost. Release 0.5.0 resends it only once.
+// resendForwardedWrite sends a forwarded write again, to the same incarnation and with the same counter, so it still
+// runs at most once. The write or its reply may have been lost. Release 0.5.0 resends it only once.
 func (m *Machine) resendForwardedWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
 	if c.isFromLocalRestore() {

@@ -18,7 +18,7 @@ type dedupWindow struct {
 	replies []sentReply // ring indexed by counter modulo Limits.Replies; grows on demand, and is not persisted
 }
 
-// sentReply is the reply to a forwarded write. It is repeated for a duplicate of the write, since it may have been lost.
+// sentReply is the reply to a forwarded write. It may get lost, so it is repeated for a duplicate of the write.
 type sentReply struct {
 	reply *wire.Reply
 	after Position

@@ -63,7 +63,7 @@ func (m *Monitor) findRoutes() {
 	}
 }
 
-// qualityOfWayBack rates the way back to p by its first and its last link. Nothing is known of those between the relays.
+// qualityOfWayBack rates the way back to p by its first and last link. Those between the relays are unknown.
 func (m *Monitor) qualityOfWayBack(p *peer) wire.LinkQuality {
 	via := p.wayBack.Via
 	quality := m.peers[m.find(via[0])].direct()
