@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -31,6 +32,17 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 	default:
 		m.forwardToMember(c, m.configuration.MemberOf(l.PreferredCandidate()), false)
 	}
+	return true
+}
+
+// rejectIfNoQuorum rejects a command that has to wait for its dependencies if this node sees no quorum of its shard, and
+// reports whether it did. Those writes are probably out of reach too, and another node may serve the client at once.
+func (m *Machine) rejectIfNoQuorum(c *call) bool {
+	l := m.logs.Open()
+	if !c.condition.Asked || l == nil || !m.servesSlot(c.slot) || m.configuration.MinRelease < release.V060 || m.logs.IsQuorumAvailable(l.ShardLog) {
+		return false
+	}
+	m.respond(c, c.rejection(wire.StatusNoMajority, m.commands.obstacle(c)))
 	return true
 }
 

@@ -38,6 +38,9 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 		m.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
+	if missing != (causal.Dot{}) && m.rejectIfNoQuorum(c) {
+		return
+	}
 	again := c != &m.current
 	if again {
 		m.probe(ProbeParkedTwice)

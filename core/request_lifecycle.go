@@ -342,6 +342,7 @@ func (m *Machine) retryCall(c *call) {
 		if !c.decided {
 			m.routeCall(c) // another owner may be the leader by now
 		}
+	case c.state == callParked && m.rejectIfNoQuorum(c):
 	case c.state == callParked && c.missing == causal.Dot{} && c.hold != nil:
 		m.routeCall(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats already show peers that this node needs a newer configuration
