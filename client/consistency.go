@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// Consistency says what a call guarantees, and so what it needs from the cluster. Set it for a Store in [Config], and
-// for single calls with [WithConsistency].
+// Consistency selects the guarantees of a call, and with them the replicas it needs. Set it for a Store in [Config],
+// and for single calls with [WithConsistency].
 //
 // A command is a write that a quorum commits before it is applied, and commands are strictly serializable. A plain
 // write needs only one replica, and is not isolated from concurrent writes of its key, not even from commands.
@@ -55,7 +55,7 @@ func (s *Store) consistencyOf(ctx context.Context) Consistency {
 	return cmp.Or(c, s.consistency)
 }
 
-// quorumNeed says whether a call uses a quorum.
+// quorumNeed indicates whether a call uses a quorum.
 type quorumNeed uint8
 
 const (

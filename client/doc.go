@@ -84,7 +84,7 @@
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
 //	lease_abandoned.go                   releasing a lease whose acquisition had an unknown outcome
 //	list.go, batch.go                    listings, Snapshot and ETags; PutAll, GetAll and DeletePrefix
-//	failover.go, http_request.go         what the retries of reads and writes share; a single HTTP request
+//	failover.go, http_request.go         the retry state of all calls; a single HTTP request
 //	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
 //	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
 //	quorum_search.go                     deciding that no reachable node has a quorum

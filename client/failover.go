@@ -120,7 +120,7 @@ func (c *callState) recordFailure(ctx context.Context, o *attemptOutcome) {
 	case o.needs() == needsQuorum:
 		c.store.nodes.recordNoQuorum(o.node, c.request.slot)
 		if c.quorum == quorumPreferred && len(c.nodes) == 1 && len(c.search.refused) < singleAddressRefusals {
-			c.tried = 0 // ask again without a pause
+			c.tried = 0 // retry without a pause
 		}
 	case abandoned:
 	case o.isUnresponsive() && ctx.Err() == nil:

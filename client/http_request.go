@@ -40,7 +40,7 @@ type request struct {
 	requireQuorum bool      // send quorum=true
 	repeatable    bool      // applying the write twice is harmless
 	needsQuorum   bool      // the write needs a quorum even without an idempotency key
-	plainByOption bool      // the caller's options ask for a write that waits for no quorum
+	plainByOption bool      // the caller's options select a write that waits for no quorum
 	bulk          bool      // it is one of many, so it has an idempotency key only if the cluster can soon drop that
 	idSource      idempotencyKeySource
 	id            string // the idempotency key, if idSource is callerIdempotencyKey
@@ -68,7 +68,7 @@ type nodeResponse struct {
 	Entries []Entry
 	Reason  string `json:"error"`
 	Code    Code
-	Needs   string    // what the cluster lacks for the request: needsQuorum or needsRelease
+	Needs   string    // the missing requirement: needsQuorum or needsRelease
 	Key     listedKey // the key of the change that failed
 	Results []struct {
 		Existed bool
@@ -85,7 +85,7 @@ type nodeResponse struct {
 	noQuorum   bool // the node served the read although it has no quorum, so the result may be far behind
 }
 
-// What a cluster can lack for a request.
+// Requirements of a request that a cluster may not meet.
 const (
 	needsQuorum  = "quorum"
 	needsRelease = "release"
@@ -106,7 +106,7 @@ func skippedNode(n *node, r *request, needs, reason string) attemptOutcome {
 	return attemptOutcome{node: n, response: &nodeResponse{Reason: reason, Needs: needs}, err: &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: reason}}
 }
 
-// needs returns what the cluster lacked for a failed attempt, or "" if the response does not say.
+// needs returns the missing requirement of a failed attempt, or "" if the response names none.
 func (o *attemptOutcome) needs() string {
 	if o.response == nil {
 		return ""

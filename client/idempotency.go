@@ -88,7 +88,7 @@ func (c *writeCall) waitForEarlierAttempts(ctx context.Context) {
 }
 
 // prepareSimplerRetry handles a write that a node rejected only because it could not make it a command, if no other
-// node needs to be asked. If it is safe, it makes the write plain and returns true, and the caller resends the write to
+// node needs to be tried. If it is safe, it makes the write plain and returns true, and the caller resends the write to
 // the same node.
 func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) bool {
 	needs := o.needs()

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// keyStream generates the idempotency keys of consecutive calls. It carries one call at a time, so a key tells the
-// cluster that the call before it is complete, and that its record can be dropped.
+// keyStream generates the idempotency keys of consecutive calls. It carries one call at a time, so each key implies
+// that the previous call is complete, and that its record can be dropped.
 type keyStream struct {
 	prefix string
 	calls  uint64

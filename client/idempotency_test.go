@@ -92,7 +92,7 @@ func (l *writeRecorder) line(r *http.Request) string {
 		}
 	}
 	if r.Header.Get("If-Match") != "" {
-		words = append(words, "probe")
+		words = append(words, "if-match")
 	}
 	l.begin = cmp.Or(l.begin, time.Now())
 	l.requests = append(l.requests, strings.Join(append(words, time.Since(l.begin).String()), " "))
@@ -189,9 +189,9 @@ func TestWriteRetries(t *testing.T) {
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
 		{"it is not ignored", put(own), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
 		{"no id", put(noID), nil, []string{"broken", done}, "quorum=true 0s", client.Unknown, 3 * time.Second},
-		{"no id, and a doubt despite a quorum", put(noID), nil, []string{outcomeUnknown, unmet}, "quorum=true 0s, quorum=true probe 1s", client.Unknown, time.Second},
+		{"no id, and a doubt despite a quorum", put(noID), nil, []string{outcomeUnknown, unmet}, "quorum=true 0s, quorum=true if-match 1s", client.Unknown, time.Second},
 		{"no id, and a doubt because it is lost", put(noID), nil, []string{outcomeUnknown, noQuorum, noQuorum, done},
-			"quorum=true 0s, quorum=true probe 1s, quorum=true probe 1.05s, 1.05s", nil, 1050 * time.Millisecond},
+			"quorum=true 0s, quorum=true if-match 1s, quorum=true if-match 1.05s, 1.05s", nil, 1050 * time.Millisecond},
 		{"no id, and a doubt about a plain write", with(client.Available, put(noID)), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"no id and no quorum", put(noID), nil, []string{noQuorum, noQuorum, done}, "quorum=true 0s, quorum=true 0s, 0s", nil, 0},
 		{"no id at release 0.4.0", put(noID), nil, []string{noSuchOption, done}, "quorum=true 0s, 0s", nil, 0},

@@ -24,7 +24,7 @@ var (
 // writes, and pass the fencing token [Lease.FencingToken] to other systems.
 //
 // With the setting [Default], the reads of the session that acquired the lease are linearizable until it ends, so the
-// holder sees what earlier holders have committed.
+// holder sees the committed writes of earlier holders.
 type Lease struct {
 	store    *Store
 	key      string

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// An acquisition with an unknown outcome may have left a lease that nobody renews or releases. The holder's name does
-// not identify that lease, because other clients may use the same name. So the client retries the acquisition with its
+// An acquisition with an unknown outcome may have left a lease that is never released. The holder's name does not
+// identify that lease, because other clients may use the same name. So the client retries the acquisition with its
 // idempotency key, which returns the original response, and releases the lease in that response.
 
 const (

@@ -28,7 +28,7 @@ func (n *node) lacksQuorum(shard string, now time.Time) bool {
 	return false
 }
 
-// reachableReplicas returns the nodes that can tell whether the shard of the given slot has a quorum. These are its
+// reachableReplicas returns the nodes that know whether the shard of the given slot has a quorum. These are its
 // reachable replicas, or all reachable nodes if it has none or is unknown.
 func (s *nodeSet) reachableReplicas(slot int) []*node {
 	nodes := s.nodesByPreference(slot, true)

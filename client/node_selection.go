@@ -46,7 +46,7 @@ type node struct {
 	healthCheck atomic.Pointer[healthCheck] // the check in flight, or nil; nodeSet.mu does not guard it
 }
 
-// nodeFeatures is what the status of a node says about its release.
+// nodeFeatures describes the release of a node, according to its status.
 type nodeFeatures struct {
 	window     time.Duration // how long it keeps idempotency keys; 0 if it did not report that
 	oldRelease bool          // it predates 0.4.0: its status does not mention idempotency keys
@@ -186,14 +186,14 @@ func (s *nodeSet) isProbedAndResponsive(n *node) bool {
 	return n.probed && !n.unresponsive
 }
 
-// recordFeatures records what the status of n says about its release.
+// recordFeatures records the features that the status of n reports.
 func (s *nodeSet) recordFeatures(n *node, features nodeFeatures) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n.probed, n.features = true, features
 }
 
-// featuresOf returns what the status of n has said about its release.
+// featuresOf returns the features that n has reported.
 func (s *nodeSet) featuresOf(n *node) nodeFeatures {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -52,7 +52,9 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 func (c *readCall) isLinearizable() bool { return c.quorum != quorumIgnored && !c.request.longPoll }
 
 // avoidsIsolatedNodes reports whether a causal read looks for a node that has a quorum.
-func (c *readCall) avoidsIsolatedNodes() bool { return c.consistency == Default && !c.staysInRegion() }
+func (c *readCall) avoidsIsolatedNodes() bool {
+	return c.consistency == Default && !c.staysInRegion() && !c.session.isStranded()
+}
 
 func (c *readCall) startRound() {
 	c.callState.startRound(c.quorum != quorumIgnored || c.avoidsIsolatedNodes())
@@ -143,6 +145,7 @@ func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done
 		return nil, false, nil
 	case <-c.lastResortAt:
 		c.markNodesSlow(c.inFlight)
+		c.session.markStranded()
 		return c.finish(c.lastResort)
 	case <-ctx.Done():
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // session is a set of causal tokens that together record everything a caller has read and written. The token in a
@@ -19,6 +20,8 @@ type session struct {
 	store  *Store   // the Store of the latest call; nil before the first
 	scope  string   // the key or prefix of the latest call
 	leases []*Lease // acquired in this session; some may have ended
+
+	strandedUntil time.Time // until then, its reads do not look for a quorum
 }
 
 // sessionContextKey is the context key under which WithSession stores a session.
@@ -79,6 +82,20 @@ func (s *session) holdsLease() bool {
 		s.leases = slices.Delete(s.leases, len(s.leases)-1, len(s.leases))
 	}
 	return len(s.leases) > 0
+}
+
+// markStranded records that only a node without a quorum has served a read in time. The session probably depends on a
+// write that only this node has, and each further search for a quorum would only delay a read.
+func (s *session) markStranded() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.strandedUntil = time.Now().Add(noQuorumPenalty)
+}
+
+func (s *session) isStranded() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.strandedUntil)
 }
 
 // beginCall records that a call of the session has started, and returns the causal tokens to send with it.

@@ -25,7 +25,7 @@ func (c *writeCall) isUnsupportedByOldNodes() bool {
 	return c.request.method == http.MethodPost || c.requiresQuorumParameter()
 }
 
-// requiresQuorumParameter reports whether the caller has asked for a command, with an option or with the setting.
+// requiresQuorumParameter reports whether the caller has requested a command, with an option or with the setting.
 func (c *writeCall) requiresQuorumParameter() bool {
 	return c.request.requireQuorum || c.consistency == Strong
 }

@@ -18,7 +18,7 @@ var (
 	available = object{"consistency": "available"}
 )
 
-// testSettings checks what each setting sends, for a client and for a single call.
+// testSettings checks the requests of each setting, for a client and for a single call.
 func testSettings(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)

@@ -248,7 +248,7 @@ func testPartition(t *testing.T, d *driver) {
 	small.do("add", "n", 10).returns(11)
 	small.do("insert", "s", "tea").succeeds()
 	small.do("write", list{object{"key": "x", "value": 1}, object{"key": "k", "delete": true}}).succeeds()
-	// A single address may be asked several times for a quorum.
+	// A single address may be tried several times before the fallback.
 	if got, want := slices.Compact(f.attempts()), []string{"id1", "id1 w=1", "id2", "none", "id3", "none", "id4", "none"}; !slices.Equal(got, want) {
 		t.Errorf("the client has sent %q, want %q", got, want)
 	}

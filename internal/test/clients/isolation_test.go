@@ -106,7 +106,7 @@ func lagBehind(t *testing.T, f *faultProxy, node *storetest.Node, paths ...strin
 	})
 }
 
-// testReadUnderLease checks that the holder of a lease sees what was committed before, although its node lags.
+// testReadUnderLease checks that the holder of a lease sees earlier commands, although its node lags.
 func testReadUnderLease(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -124,7 +124,7 @@ func testReadUnderLease(t *testing.T, d *driver) {
 	c.do("get", "invoice").returns(100)
 }
 
-// testStaleRefusal has callbacks that refuse to write because a lagging node has told them that a key is missing.
+// testStaleRefusal has callbacks that refuse to write because a lagging node has reported a key as missing.
 func testStaleRefusal(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
