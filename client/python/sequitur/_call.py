@@ -172,18 +172,15 @@ class Call:
         """Briefly look for a better response to a read than that of a node without a quorum."""
         if self._request.consistency == "default":
             self._deadline = min(self._deadline, time.monotonic() + QUORUM_SEARCH_TIME)
-            shard, now = self._nodes.shard_of(self._request.keys), time.monotonic()
-            for node in search.candidates():
-                untried = node is not first and not (node.unresponsive or node.avoid_until > now)
-                untried &= not node.lacks_quorum(shard)
-                while self._remaining() and (untried or search.should_repeat(node) and not node.lacks_quorum(shard)):
-                    reply, untried = self._try_node(node), False
-                    search.record(node, reply)
-                    if not reply.succeeded:
-                        self._record_failure(node, reply)
-                        break
-                    if not reply.no_quorum:
-                        return reply
+            for node in search.alternatives(first):
+                if not self._remaining():
+                    break
+                reply = self._try_node(node)
+                search.record(node, reply)
+                if not reply.succeeded:
+                    self._record_failure(node, reply)
+                elif not reply.no_quorum:
+                    return reply
         self._adopt_token(last_resort)
         return last_resort
 

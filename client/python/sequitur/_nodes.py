@@ -27,7 +27,7 @@ DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
 DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 FAILURE_PENALTY = 2.0  # how long other nodes are preferred after a failure
-NO_QUORUM_PENALTY = 3.0  # the same after a node has reported that it has no quorum
+QUORUM_CHECK_INTERVAL = 3.0  # seconds between discoveries while a node has no quorum
 REDISCOVERY_WAIT = 0.25  # how long a node that was unreachable long ago has to show that it is back
 HEALTH_CHECK_TIME = 1.0  # the silence before a health check, and the timeout of the check
 MAX_CALLS = 256  # in flight; thousands of connections would make a busy node fail its health checks
@@ -46,7 +46,7 @@ class Node:
     unresponsive: bool = False  # its last response did not arrive
     unreachable: bool = False  # it is unresponsive, and not merely slow
     direct: bool = False  # base is the node's own address, and not that of a proxy
-    no_quorum_at: dict[str, float] = field(default_factory=dict)  # when it last had none, by shard; "" if unknown
+    no_quorum_at: dict[str, float] = field(default_factory=dict)  # when it last had none, by shard or ""
     last_check: float = -math.inf  # the start of its latest health check
     last_failed_check: float = -math.inf  # the start of the latest one that failed
     window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
@@ -67,14 +67,9 @@ class Node:
     def record_no_quorum(self, shard: str) -> None:
         self.no_quorum_at = {**self.no_quorum_at, shard: time.monotonic()}  # other threads may be iterating
 
-    def lacks_quorum(self, shard: str) -> bool:
-        """Report whether the node recently had no quorum of a shard or, if shard is empty, of any shard."""
-        last = self.no_quorum_at.get(shard, -math.inf) if shard else self.last_without_quorum
-        return time.monotonic() - last < NO_QUORUM_PENALTY
-
-    @property
-    def last_without_quorum(self) -> float:
-        return max(self.no_quorum_at.values(), default=-math.inf)
+    def lacks_quorum(self, shard: str, within: float = math.inf) -> bool:
+        """Report whether the node was last known to have no quorum of a shard or, if shard is empty, of some shard."""
+        return any(shard in ("", of) and time.monotonic() - at < within for of, at in self.no_quorum_at.items())
 
 
 class Threads:
@@ -172,11 +167,21 @@ class Nodes:
 
     def is_ready(self, node: Node, timeout: float) -> bool:
         """Report whether a node is ready, and has a quorum of its own shard."""
-        try:
-            fields = self._fetch(node, "/readyz", min(HEALTH_CHECK_TIME, timeout))
-        except NETWORK_ERRORS:
-            return False
+        fields = self._fetch_readiness(node, min(HEALTH_CHECK_TIME, timeout))
         return bool(fields) and not fields.keys() & {"error", "warning"}
+
+    def _fetch_readiness(self, node: Node, timeout: float) -> dict[str, Any]:
+        try:
+            return self._fetch(node, "/readyz", timeout)
+        except NETWORK_ERRORS:
+            return {}
+
+    def _check_quorum(self, node: Node) -> None:
+        """Update whether a node has a quorum. Calls are poor probes: an isolated node holds them for their tokens."""
+        if "warning" in self._fetch_readiness(node, HEALTH_CHECK_TIME) and not self.may_be_balancer(node):
+            node.record_no_quorum(node.shard)
+        else:
+            node.no_quorum_at = {shard: at for shard, at in node.no_quorum_at.items() if at > self._last_discovery}
 
     def monitor_health(self, node: Node, silent: float) -> None:
         """Raise OSError if a node has failed a health check while a request has waited for silent seconds.
@@ -201,18 +206,22 @@ class Nodes:
     def discover_if_due(self) -> None:
         threads = self.threads.get()
         with threads.lock:
-            failed = any(max(n.avoid_until, n.last_without_quorum) > self._last_discovery for n in self._all)
-            due = time.monotonic() - self._last_discovery > (DISCOVERY_RETRY_INTERVAL if failed else DISCOVERY_INTERVAL)
-            if due and not threads.discovering:
+            interval = min(map(self._discovery_interval, self._all))
+            if time.monotonic() - self._last_discovery > interval and not threads.discovering:
                 threads.discovery = threading.Thread(target=self._run_discovery, name="sequitur", daemon=True)
                 threads.discovery.start()
+
+    def _discovery_interval(self, node: Node) -> float:
+        if node.avoid_until > self._last_discovery:
+            return DISCOVERY_RETRY_INTERVAL
+        return QUORUM_CHECK_INTERVAL if node.no_quorum_at else DISCOVERY_INTERVAL
 
     def await_discovery(self, timeout: float) -> None:
         """Wait for the first discovery, and briefly for a later one if the previous one is long past."""
         self.discover_if_due()
         begin, threads = time.monotonic(), self.threads.get()
         if self._last_discovery > -math.inf:
-            recent = begin - self._last_discovery < DISCOVERY_RETRY_INTERVAL + 2 * DISCOVERY_TIMEOUT
+            recent = begin - self._last_discovery < QUORUM_CHECK_INTERVAL + DISCOVERY_TIMEOUT
             timeout = 0 if recent else min(timeout, REDISCOVERY_WAIT)
         while threads.discovering and time.monotonic() < begin + timeout:
             sleep(0.01)
@@ -260,6 +269,8 @@ class Nodes:
             node.latency = time.monotonic() - begin
             if status.get("cluster"):
                 found[node] = status
+            if node.no_quorum_at or node.avoid_until > self._last_discovery:
+                self._check_quorum(node)
 
         threads = [threading.Thread(target=visit, args=[node], daemon=True) for node in nodes]
         with suppress(RuntimeError):  # the interpreter is shutting down and cannot start threads

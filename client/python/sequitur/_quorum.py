@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import time
 from collections import Counter
+from collections.abc import Iterator
 
-from ._nodes import Node, Nodes
+from ._nodes import QUORUM_CHECK_INTERVAL, Node, Nodes
 from ._request import Reply, Request
 
 BALANCER_TRIES = 3  # how often a client's only address is asked, if several nodes may be behind it
@@ -45,7 +47,20 @@ class QuorumSearch:
     def has_refused(self, node: Node) -> bool:
         return node in self._refusals
 
-    def candidates(self) -> list[Node]:
+    def alternatives(self, first: Node) -> Iterator[Node]:
+        """Yield the nodes that are worth a read after first, which has responded without a quorum."""
+        shard = self._nodes.shard_of(self._request.keys)
+        for node in self._candidates():
+            if node.unresponsive or node.avoid_until > time.monotonic():
+                continue
+            if node.lacks_quorum(shard, within=QUORUM_CHECK_INTERVAL):
+                continue
+            if self.should_repeat(node):
+                yield from [node] * (BALANCER_TRIES - 1)
+            elif node is not first:
+                yield node
+
+    def _candidates(self) -> list[Node]:
         """Return the reachable replicas of the request's shard or, if none is known, all reachable nodes."""
         shard = self._nodes.shard_of(self._request.keys)
         reachable = [node for node in self._nodes.ranked(self._request.key, True) if not node.unreachable]
@@ -58,8 +73,8 @@ class QuorumSearch:
         self._nodes.await_discovery(timeout)
         # A busy node is worth waiting for, but not one that is starting or has been deleted.
         return self._all_answered() and not any(
-            self._nodes.is_ready(node, timeout) for node in self.candidates() if not self.has_refused(node)
+            self._nodes.is_ready(node, timeout) for node in self._candidates() if not self.has_refused(node)
         )
 
     def _all_answered(self) -> bool:
-        return all(self.has_refused(node) or node in self._rejected for node in self.candidates())
+        return all(self.has_refused(node) or node in self._rejected for node in self._candidates())
