@@ -7,7 +7,8 @@ import { now, Scope, sleep } from "./time.js";
 const RENEW_AFTER = 1 / 3; // fraction of the ttl
 const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock differences
 const FAILOVER_AFTER = 1 / 8; // fraction of the ttl; a node that has just been partitioned still passes health checks
-const MIN_FAILOVER = 250; // ms
+const MIN_FAILOVER = 250; // bounds of that time, in ms
+const MAX_FAILOVER = 2000;
 const CLEANUP_TIMEOUT = 30_000; // ms for releasing a lease that its caller never received
 
 /** Runs a transaction, like `Store.write`. */
@@ -114,7 +115,7 @@ export class Lease {
 
 const numberOf = (value: unknown) => (value as { number: number }).number;
 
-const failoverTime = (ttl: number) => Math.max(FAILOVER_AFTER * ttl * 1000, MIN_FAILOVER);
+const failoverTime = (ttl: number) => Math.min(Math.max(FAILOVER_AFTER * ttl * 1000, MIN_FAILOVER), MAX_FAILOVER);
 
 /** Releases a lease that nobody will use. `findNumber` returns its fencing token, and may take up to `ms`. */
 async function abandon(

@@ -36,6 +36,20 @@ for (const method of ["tryAcquire", "acquire"]) {
   });
 }
 
+test("the release after an aborted tryAcquire does not wait for a request that hangs", async () => {
+  const end = new AbortController();
+  let posts = 0;
+  const send = async (url, init) => {
+    if (init.method === "POST" && ++posts === 2) return new Promise(() => {});
+    const response = await fetch(url, init);
+    if (init.method === "POST") end.abort();
+    return response;
+  };
+  const acquired = new Store(node, { fetch: send }).tryAcquire("hung", "ada", { ttl: 600, signal: end.signal });
+  await assert.rejects(acquired, { code: "unknown" });
+  await until(async () => (await store.get("hung")) === undefined);
+});
+
 test("an aborted tryAcquire leaves the lease of another client with the same holder", async () => {
   const lease = await store.tryAcquire("shared", "ada", { ttl: 600 });
   try {
