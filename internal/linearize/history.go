@@ -25,6 +25,7 @@ type operation struct {
 	earliest int        // the first completed operation that did not return before its call
 	previous *operation // the client's operation that returned at the instant of its call, if any
 	depth    int        // position.depth at which the search last adopted it, or math.MaxInt
+	hinted   bool       // it is open, and a response seems to depend on it
 }
 
 // position is a set of completed operations. Equal sets have the same address.

@@ -27,7 +27,7 @@ import (
 //
 // A model with Equal should have a Hash. If that differs for equal states, the search is slower but still correct.
 func Check(model porcupine.Model, history []porcupine.Operation, end int64, budget int) porcupine.CheckResult {
-	s := &search{history: newHistory(history, end), states: newStates(model, budget)}
+	s := &search{history: newHistory(history, end), states: newStates(model, budget), placed: map[int][]*operation{}}
 	s.best = &prefix{position: &position{}, state: s.states.initial(), used: make(set, (len(s.open)+63)/64)}
 	for s.best.position.next < len(s.completed) {
 		longer := s.extend()
@@ -37,10 +37,7 @@ func Check(model porcupine.Model, history []porcupine.Operation, end int64, budg
 		case longer == nil:
 			return porcupine.Illegal
 		}
-		s.best = longer
-		for p := longer; p.parent != nil && !p.adopted; p = p.parent {
-			p.adopted, p.last.depth = true, p.parent.position.depth
-		}
+		s.adopt(longer)
 	}
 	return porcupine.Ok
 }
@@ -58,8 +55,25 @@ type prefix struct {
 type search struct {
 	*history
 	states *states
-	best   *prefix      // explains the most responses
-	hinted []*operation // open operations that some response seems to depend on
+	best   *prefix              // explains the most responses
+	placed map[int][]*operation // its open operations in order, by position.depth
+}
+
+// adopt makes p the best prefix.
+func (s *search) adopt(p *prefix) {
+	var added []*prefix
+	for s.best = p; p.parent != nil && !p.adopted; p = p.parent {
+		added = append(added, p)
+	}
+	for _, p := range slices.Backward(added) {
+		depth := p.parent.position.depth
+		if p.parent.parent == nil || p.parent.position != p.parent.parent.position { // the first operation at this depth
+			delete(s.placed, depth)
+		}
+		if p.adopted, p.last.depth = true, depth; p.position == p.parent.position {
+			s.placed[depth] = append(s.placed[depth], p.last)
+		}
+	}
 }
 
 // The costs of changes to the best prefix, tuned on queues, where a mistake shows only much later. Going back n
@@ -100,9 +114,7 @@ func (s *search) addHints() {
 		}
 		for i, after := range s.states.effects(before, s.open[:s.calledBy(p.position)]) {
 			if after != nil && !p.used.has(i) && s.states.step(after, stuck) != nil {
-				if !slices.Contains(s.hinted, s.open[i]) {
-					s.hinted = append(s.hinted, s.open[i])
-				}
+				s.open[i].hinted = true
 				break
 			}
 		}
@@ -134,7 +146,6 @@ const (
 	goBack       taskKind = iota // visit a part of search.best, and later its parent
 	visit                        // append completed operations, and later open ones
 	visitDelayed                 // the same, after repeatCost has been paid
-	placeHinted                  // append the operations of search.hinted
 	placeOpen                    // append open operations
 )
 
@@ -159,10 +170,6 @@ func (r *round) run() *prefix {
 			switch {
 			case t.prefix.position.next > r.best.position.next:
 				return t.prefix
-			case t.kind == placeHinted:
-				for _, o := range r.hinted {
-					r.tryOpen(t.prefix, o, cost)
-				}
 			case t.kind == placeOpen:
 				r.appendOpen(t.prefix, cost)
 			case t.kind == goBack:
@@ -199,13 +206,17 @@ func (r *round) visit(t task, cost int) {
 			place = againCost
 		}
 		r.push(cost+place, task{kind: placeOpen, prefix: p})
-		r.push(cost+placeCost, task{kind: placeHinted, prefix: p})
 	}
 	// Following the best prefix is free, so that a change far back is carried to its end.
 	extra := 0
-	for _, o := range r.open {
-		if o.depth == p.position.depth && r.tryOpen(p, o, cost) {
+	for _, o := range r.placed[p.position.depth] {
+		if p.used.has(o.index) || !p.position.admits(o) {
+			continue
+		}
+		if after := r.states.step(p.state, o); after != nil && after != p.state {
+			r.push(cost, task{kind: visit, prefix: p.withOpen(o, after)})
 			extra = skipCost
+			break
 		}
 	}
 	for _, o := range r.successors(p.position) {
@@ -215,19 +226,6 @@ func (r *round) visit(t task, cost int) {
 			extra = reorderCost
 		}
 	}
-}
-
-// tryOpen continues a prefix with an open operation, and reports whether that is possible and changes its state.
-func (r *round) tryOpen(p *prefix, o *operation, cost int) bool {
-	if p.used.has(o.index) || !p.position.admits(o) {
-		return false
-	}
-	after := r.states.step(p.state, o)
-	if after == nil || after == p.state {
-		return false
-	}
-	r.push(cost, task{kind: visit, prefix: p.withOpen(o, after)})
-	return true
 }
 
 // appendOpen continues a prefix with one operation of each class that changes its state.
@@ -253,7 +251,7 @@ func (r *round) appendOpen(p *prefix, cost int) {
 			continue
 		}
 		extra := 0
-		if !shared[class] {
+		if !shared[class] && !o.hinted {
 			extra = uniqueCost + bits.Len(uint(p.position.next-o.earliest))
 		}
 		r.states.budget--

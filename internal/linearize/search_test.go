@@ -154,6 +154,20 @@ func TestManyOpenOperations(t *testing.T) {
 	}
 }
 
+// TestLongOutage checks a counter of which 100 open increments have taken effect between two reads.
+func TestLongOutage(t *testing.T) {
+	var history []porcupine.Operation
+	for i := range int64(140) {
+		history = append(history, porcupine.Operation{Input: request{kind: 0}, Call: 2 * i, Return: end + 1})
+		if sum, isRead := map[int64]int{9: 5, 19: 10, 39: 20, 139: 120}[i]; isRead {
+			history = append(history, porcupine.Operation{Input: request{kind: 1}, Output: sum, Call: 2*i + 1, Return: 2*i + 1})
+		}
+	}
+	if got := Check(objects[2].model(), history, end, 100_000); got != porcupine.Ok {
+		t.Errorf("got %s", got)
+	}
+}
+
 // TestLateViolation checks that an impossible last response is proved wrong, which needs an exhaustive search.
 func TestLateViolation(t *testing.T) {
 	for _, o := range objects[:3] {
