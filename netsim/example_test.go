@@ -74,3 +74,11 @@ func Example() {
 	// 2.000s all faults end
 	// <nil>
 }
+
+func ExampleSwarm_Draw() {
+	swarm := netsim.Swarm{Targets: netsim.FirstNodes(3), Kinds: []netsim.FaultKind{netsim.Crash, netsim.Partition}, Count: 3, End: 10 * netsim.Second}
+	fmt.Print(swarm.Draw(7).Format([]string{"a", "b", "c"}))
+	// Output:
+	// at 121ms for 3.33s crash c
+	// at 232ms for 96ms crash c
+}

@@ -38,4 +38,11 @@
 //	deprecated.go                    former names
 //
 // A system that needs more than a Plan offers can implement System directly.
+//
+// # Deprecated names
+//
+// New code should not use Capsule.Differs, Chapter, Composer, Decided, Draw, Drawn, Explored, ExploredPath,
+// Failure.Sentence, FaultInWords, Ground, Histogram.Within, Insider, Judged, Look, PairCoverage.Curve, Panicked,
+// ParseLook, Play, Reach, Record, Reviewed, Search, Sentence, Shrunk, Spread, Swept, Walked or WithDecided. The
+// documentation of each names its successor.
 package lab

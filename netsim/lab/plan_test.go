@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -34,5 +35,23 @@ func TestPeacefulTimes(t *testing.T) {
 				t.Fatalf("seed %d has request %d at %v", c.Seed, o.Number, o.At)
 			}
 		}
+	}
+}
+
+func TestDescriptions(t *testing.T) {
+	s := system(t, sums(false)).(Explorable)
+	x := s.Explore(s.Situations()[0], 12, 1)
+	want := "sums: 1 node, 3 clients, 60 requests, 15 s of faults\nsums with 1 node, paths of 12 choices with up to 1 reordering, starting at add.tenth, with one crash"
+	if got := fmt.Sprint(s, "\n", &x); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestTally(t *testing.T) {
+	var sum Tally
+	sum.Count("a", 1)
+	sum.Add(Tally{"a": {2, 5}})
+	if sum.At("a", 0) != 3 || sum.At("a", 1) != 5 || sum.At("a", 2) != 0 || sum.At("b", 0) != 0 {
+		t.Errorf("got %v", sum)
 	}
 }
