@@ -40,17 +40,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root, err := filepath.Abs("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	write(t, filepath.Join(dir, "go.sum"), string(sums))
-	write(t, filepath.Join(dir, "go.mod"), "module register\n\ngo 1.26\n\nrequire github.com/sequitur-kv/sequitur v0.0.0\n\nreplace github.com/sequitur-kv/sequitur => "+root+"\n")
+	dir := newModule(t)
 	output, shown, ran := "", 0, 0
 	written := fence.ReplaceAllStringFunc(string(text), func(block string) string {
 		part := fence.FindStringSubmatch(block)
@@ -104,6 +94,23 @@ func runPage(t *testing.T, page string, runs, failed int) {
 	if strings.Contains(written, "```console\n") {
 		transcript.Run(t, transcript.Read(t, page), dir)
 	}
+}
+
+// newModule returns the directory of an empty module that depends on this tree.
+func newModule(t *testing.T) string {
+	t.Helper()
+	root, err := filepath.Abs("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "go.sum"), string(sums))
+	write(t, filepath.Join(dir, "go.mod"), "module register\n\ngo 1.26\n\nrequire github.com/sequitur-kv/sequitur v0.0.0\n\nreplace github.com/sequitur-kv/sequitur => "+root+"\n")
+	return dir
 }
 
 // normalizeOutput replaces timings, dates and paths, which vary between runs, and drops the go command's own lines.
