@@ -11,9 +11,10 @@ const MIN_FAILOVER = 250; // bounds of that time, in ms
 const MAX_FAILOVER = 2000;
 const CLEANUP_TIMEOUT = 30_000; // ms for releasing a lease that its caller never received
 
-/** Runs a transaction, like `Store.write`. */
+/** Runs a transaction, like `Store.write`. `timeoutMs` overrides the client's. */
 export type Write = (
   changes: readonly Change[], options: WriteOptions, extra?: Pick<Request, "attemptTimeout" | "onUnknown">,
+  timeoutMs?: number,
 ) => Promise<Result[]>;
 
 /** The two sessions that a lease uses. */
@@ -51,16 +52,17 @@ export class Lease {
     const since = now();
     const acquisition = [{ key, lease: holder, ttl }, ...changes];
     // Only a retry can tell whether the lease was acquired, and with which fencing token. Holders need not be unique.
-    const onUnknown = (id: string, ms: number) => void abandon(writers.background, key, ttl, ms, async (signal) => {
-      const [result] = await writers.caller(acquisition, { id, signal }, { attemptTimeout: failoverTime(ttl) });
-      return numberOf(result?.value);
-    });
+    const onUnknown = (id: string, ms: number) => {
+      writers.caller(acquisition, { id }, failover(ttl), Math.min(ms, cleanupTime(ttl)))
+        .then(([result]) => abandon(writers.background, key, numberOf(result?.value), ttl))
+        .catch(() => undefined); // it was never acquired, or it expires by itself
+    };
     const [result] = await writers.caller(acquisition, { signal }, { onUnknown });
     const lease = new Lease(writers, key, result?.value, ttl, since);
     if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) { // most of the ttl has passed
       await lease.#renew(signal).catch((error: unknown) => {
         lease.#scope.end(error);
-        void abandon(writers.background, key, ttl, Infinity, async () => lease.number);
+        abandon(writers.background, key, lease.number, ttl);
         if (changes.length === 0) throw error; // otherwise an error would make the caller repeat committed changes
       });
     }
@@ -104,7 +106,7 @@ export class Lease {
   async #renew(signal?: AbortSignal): Promise<void> {
     const since = now();
     const { holding, value, ttl } = this;
-    await this.writers.background([{ ...holding, value, ttl }], { signal }, { attemptTimeout: failoverTime(ttl) });
+    await this.writers.background([{ ...holding, value, ttl }], { signal }, failover(ttl));
     this.since = since;
   }
 
@@ -115,20 +117,13 @@ export class Lease {
 
 const numberOf = (value: unknown) => (value as { number: number }).number;
 
-const failoverTime = (ttl: number) => Math.min(Math.max(FAILOVER_AFTER * ttl * 1000, MIN_FAILOVER), MAX_FAILOVER);
+const cleanupTime = (ttl: number) => Math.min(ttl * 1000, CLEANUP_TIMEOUT);
 
-/** Releases a lease that nobody will use. `findNumber` returns its fencing token, and may take up to `ms`. */
-async function abandon(
-  write: Write, key: string, ttl: number, ms: number, findNumber: (signal: AbortSignal) => Promise<number>,
-): Promise<void> {
-  const scope = new Scope(undefined, Math.min(ms, ttl * 1000, CLEANUP_TIMEOUT));
-  try {
-    const ifLease = await findNumber(scope.signal);
-    scope.limit(Math.min(ttl * 1000, CLEANUP_TIMEOUT));
-    await write([{ key, ifLease, delete: true }], { signal: scope.signal }, { attemptTimeout: failoverTime(ttl) });
-  } catch {
-    // It was never acquired, or it expires by itself.
-  } finally {
-    scope.end();
-  }
+function failover(ttl: number): Pick<Request, "attemptTimeout"> {
+  return { attemptTimeout: Math.min(Math.max(FAILOVER_AFTER * ttl * 1000, MIN_FAILOVER), MAX_FAILOVER) };
+}
+
+/** Releases a lease that nobody will use, in the background. If that fails, the lease expires by itself. */
+function abandon(write: Write, key: string, ifLease: number, ttl: number): void {
+  write([{ key, ifLease, delete: true }], {}, failover(ttl), cleanupTime(ttl)).catch(() => undefined);
 }

@@ -147,9 +147,9 @@ export class Store {
     return this.#write(changes, options);
   }
 
-  readonly #write: Write = async (changes, options, extra) => {
+  readonly #write: Write = async (changes, options, extra, timeoutMs) => {
     const request = { ...transactionRequest(changes, options, this.#consistency(options)), ...extra };
-    const { results = [], committed } = (await this.#call(request, options)).fields ?? {};
+    const { results = [], committed } = (await this.#call(request, options, timeoutMs)).fields ?? {};
     return results.map((result) => resultOf(result, committed));
   };
 

@@ -45,7 +45,8 @@ test("the release after an aborted tryAcquire does not wait for a request that h
     if (init.method === "POST") end.abort();
     return response;
   };
-  const acquired = new Store(node, { fetch: send }).tryAcquire("hung", "ada", { ttl: 600, signal: end.signal });
+  const client = new Store(node, { fetch: send, timeoutMs: 1900 }); // too short to fail over
+  const acquired = client.tryAcquire("hung", "ada", { ttl: 600, signal: end.signal });
   await assert.rejects(acquired, { code: "unknown" });
   await until(async () => (await store.get("hung")) === undefined);
 });
