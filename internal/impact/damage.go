@@ -1,5 +1,5 @@
-// Package impact determines which nodes and links the faults of a simulated run have left intact. Liveness checks use it
-// to decide which requests had to succeed.
+// Package impact determines which nodes and links the faults of a simulated run have left intact. Liveness checks use
+// it to decide which requests had to succeed.
 package impact
 
 import (

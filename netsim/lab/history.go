@@ -17,7 +17,7 @@ type Call struct {
 	Node      string // the node that responded, or was tried last
 	Request   any
 	Answer    any // the response; nil if there was none
-	// Outcome says whether the request took effect; see Clients.Outcome. Without a response, it counts as Unknown.
+	// Outcome is the result of Clients.Outcome. Without a response, it counts as Unknown.
 	Outcome Outcome
 	// Invoked and Returned are the start and end of the call. Without a response, Returned is the time at which the
 	// client gave up.
@@ -32,7 +32,7 @@ func (c *Call) outcome() Outcome {
 	return c.Outcome
 }
 
-// Outcome is what a client knows about the effect of its request.
+// Outcome is a client's knowledge of the effect of its request.
 type Outcome uint8
 
 // The outcomes.

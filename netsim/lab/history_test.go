@@ -68,7 +68,7 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestRejectionAfterRetry checks that a rejection says nothing about earlier attempts.
+// TestRejectionAfterRetry checks that a rejection counts as unknown if there were earlier attempts.
 func TestRejectionAfterRetry(t *testing.T) {
 	p := votes(Liveness{}, func(netsim.Boot[ping]) *voter { return &voter{follower: true} })
 	p.Script, p.Clients.Insist = "at 0s for 15s crash v1", true

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Liveness says when a system must serve its clients. Which nodes are healthy follows from the faults alone, never from
-// the nodes' opinions of each other. A node that was killed, or whose disk has lost data, is never healthy again.
+// Liveness specifies when a system must serve its clients. The health of a node follows from the faults alone, never
+// from the nodes' opinions of each other. A node that was killed or has lost data is never healthy again.
 //
 // The zero value requires only that the system does not fall silent for good. That rule, "progress", is violated if no
 // node responds to anything after the faults end, although it would without the faults, and not a minute later either.
@@ -130,8 +130,8 @@ func (p *planRun[M]) checkServes(w *netsim.World[M]) *Failure {
 	return nil
 }
 
-// firstFailureOfAll finds the shortest prefix of attempts in which each of the first nodes fails twice and none succeeds.
-// It returns the attempt of that prefix that ended last.
+// firstFailureOfAll finds the shortest prefix of attempts in which each of the first nodes fails twice and none
+// succeeds. It returns the attempt of that prefix that ended last.
 func firstFailureOfAll(attempts []attempt, nodes int) (last attempt, found bool) {
 	var once, twice netsim.NodeSet
 	for _, a := range attempts {

@@ -42,8 +42,8 @@ func TestDeprecatedNamesAreMarked(t *testing.T) {
 	}
 }
 
-// TestPackageCommentsListDeprecatedNames checks the simulator's main packages, because the index that go doc prints after
-// the package comment does not mark any name.
+// TestPackageCommentsListDeprecatedNames checks the simulator's main packages, because the index that go doc prints
+// after the package comment does not mark any name.
 func TestPackageCommentsListDeprecatedNames(t *testing.T) {
 	declared := regexp.MustCompile(`(?m)^(?:type |func (?:\(.*?\) )?)([A-Z]\w*)`)
 	for _, doc := range []string{"netsim/doc.go", "netsim/lab/doc.go", "netsim/netsimtest/netsimtest.go"} {

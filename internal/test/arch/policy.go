@@ -169,9 +169,10 @@ var table = []packagePolicy{
 	{
 		// This package need not be deterministic, because it runs simulations in parallel. Each single simulation is
 		// deterministic.
-		packages: "./netsim/lab",
-		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", "./internal/impact", "./internal/linearize", porcupine, xxhash},
-		never:    portable,
+		packages:  "./netsim/lab",
+		allow:     []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", "./internal/impact", "./internal/linearize", porcupine, xxhash},
+		testAllow: []string{protobuf, "google.golang.org/protobuf/types/known/structpb", "google.golang.org/protobuf/types/known/wrapperspb"},
+		never:     portable,
 	},
 	{
 		// This package holds back a node's outputs until its disk has synced. It must be deterministic because
