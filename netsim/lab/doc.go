@@ -19,7 +19,7 @@
 //	outcome.go, histogram.go         counting responses; distributions of durations
 //	run.go, plan_run.go              running any system; running a Plan, with its checks and failure trace
 //	plan_client.go, plan_request.go  the clients of a Plan and their timeouts; requests as text
-//	liveness.go, progress.go         when requests must succeed; the default check for a system that falls silent
+//	liveness.go, progress.go         when requests must succeed; the default check for a system that stalls
 //	plan_encode.go                   the default encoding of messages for the digest
 //	sweep.go, pair_coverage.go       running many seeds; whether more seeds still add coverage
 //	sweep_review.go                  per-run counters, and checks of a whole sweep

@@ -13,7 +13,7 @@ import (
 // Liveness specifies when a system must serve its clients. The health of a node follows from the faults alone, never
 // from the nodes' opinions of each other. A node that was killed or has lost data is never healthy again.
 //
-// The zero value requires only that the system does not fall silent for good. That rule, "progress", is violated if no
+// The zero value requires only that the system does not stall permanently. That rule, "progress", is violated if no
 // node responds to anything after the faults end, although it would without the faults, and not a minute later either.
 // It does not change a run or its digest.
 type Liveness struct {
@@ -169,7 +169,7 @@ func begunFaults[M any](w *netsim.World[M]) []netsim.FaultReport {
 	return faults
 }
 
-// lostNodes returns the nodes that a fault may have damaged for good by the given time.
+// lostNodes returns the nodes that a fault may have damaged permanently by the given time.
 func lostNodes(faults []netsim.FaultReport, by netsim.Time) (lost netsim.NodeSet) {
 	lasting := []netsim.FaultKind{
 		netsim.Kill, netsim.Wipe, netsim.Replace, netsim.FalseSync, netsim.FailSync, netsim.FailFiles, netsim.FlipBit, netsim.LoseWrite, netsim.MisplaceWrite,

@@ -32,7 +32,7 @@ type Plan[M any] struct {
 	Sometimes []string
 	// History checks the requests and responses that the clients observed.
 	History Judge
-	// Liveness specifies when requests must succeed. By default, the system must not fall silent for good.
+	// Liveness specifies when requests must succeed. By default, the system must not stall permanently.
 	Liveness Liveness
 
 	// Faults configures the generation of random faults. Unset fields have the defaults of netsim.Swarm, except that a

@@ -16,7 +16,7 @@ const (
 	progressPatience = 60 * netsim.Second
 )
 
-// checkProgress checks that the system does not fall silent for good; see Liveness.
+// checkProgress checks that the system does not stall permanently; see Liveness.
 func (p *planRun[M]) checkProgress(w *netsim.World[M]) *Failure {
 	if p.Liveness.MayStall || p.reordered {
 		return nil
