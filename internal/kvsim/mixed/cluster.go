@@ -20,7 +20,8 @@ const (
 	regionLatency = 20 * netsim.Millisecond
 )
 
-// WithParameters returns the scenario on another cluster or with other clients, described by parameters such as "nodes=100".
+// WithParameters returns the scenario on another cluster or with other clients, described by parameters such as
+// "nodes=100".
 func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
 	base, shardSize, hasShards := s.ID, s.Nodes/s.Shards, false
 	for _, parameter := range parameters {

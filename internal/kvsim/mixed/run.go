@@ -123,8 +123,9 @@ func validate(c *lab.Case) error {
 }
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
-// session, one in a fresh session at each node, one of each key by a command, a strong one if the clients have settings,
-// and a snapshot. Last, a client waits for the lease, which has expired by then, so earlier waiters must not block it.
+// session, one in a fresh session at each node, one of each key by a command, a strong one if the clients have
+// settings, and a snapshot. Last, a client waits for the lease, which has expired by then, so earlier waiters must not
+// block it.
 func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 	plan := slices.Clone(c.Operations)
 	for i := range workload.Clients + s.Nodes {

@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// stream generates the idempotency keys of one client. Each key tells the store that the earlier calls on its stream are
-// complete, so a call without a definite result ends the stream.
+// stream generates the idempotency keys of one client. Each key tells the store that the earlier calls on its stream
+// are complete, so a call without a definite result ends the stream.
 type stream struct {
 	number, calls int
 	busy          bool  // the last call has no definite result
