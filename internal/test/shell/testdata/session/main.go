@@ -95,7 +95,8 @@ func back(store *client.Store) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n, err := strconv.Atoi(r.URL.Query().Get("n"))
 		if err == nil {
-			err = store.Put(r.Context(), "shared", n)
+			// Replicas get a command so early that a read without the session would hardly ever be stale.
+			err = store.Put(client.WithConsistency(r.Context(), client.Available), "shared", n)
 		}
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -65,9 +65,10 @@ func watch(store *client.Store, name string) {
 
 // write is for the same runs: a node that hangs may delay one write, and fails none.
 func write(store *client.Store, name string) {
+	plain := client.WithConsistency(context.Background(), client.Available) // a command fails over without that delay
 	for late := 0; ; time.Sleep(3 * pause) {
 		begin := time.Now()
-		err := store.Put(client.WithSession(context.Background()), name, 1)
+		err := store.Put(client.WithSession(plain), name, 1)
 		sim.Always(err == nil, "fails", "a write fails: %v", err)
 		if took := time.Since(begin); took >= 3*time.Second {
 			sim.Reached("write.late")
