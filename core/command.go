@@ -35,9 +35,11 @@ type command struct {
 	result        callResult // for verdictReject and verdictResult
 	missing       causal.Dot // for verdictMissing
 	missingSlot   shard.Slot
-	readUnapplied bool // its result rests on an entry that may not be committed
-	needsEntry    bool // it needs an entry even if it writes nothing
-	unlocked      bool // it has removed an intent, for which other commands may be waiting
+	blocker       *store.Version // for verdictLocked: the intent, if that is what it waits for
+	addsData      bool           // one of its changes does
+	readUnapplied bool           // its result rests on an entry that may not be committed
+	needsEntry    bool           // it needs an entry even if it writes nothing
+	unlocked      bool           // it has removed an intent, for which other commands may be waiting
 }
 
 // verdict is how the evaluation of a command ends.
@@ -106,6 +108,7 @@ func (cmd *command) read(key string) *store.Version {
 
 // rejectIfMemoryShort rejects the command if memory is too short for a change, and reports whether it did.
 func (cmd *command) rejectIfMemoryShort(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+	cmd.addsData = cmd.addsData || addsData(change, current, effect)
 	lacks := cmd.lacksMemoryFor(cmd.call, change, current, effect)
 	if lacks {
 		cmd.reject(cmd.collector.resultForLowMemory())
@@ -142,7 +145,7 @@ func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Ve
 	if effect.Status == wire.StatusUnmet && effect.Value != nil && cmd.contests.queuesLoser(cmd.call, current.Dot) || cmd.rejectIfMemoryShort(change, current, &effect) {
 		return nil, effect, false
 	}
-	if step := cmd.call.step; step != nil && step.ID != (hidden.ID{}) && cmd.rejectIfOverBudget(isWriteStatus(effect.Status)) {
+	if step := cmd.call.step; step != nil && step.ID != (hidden.ID{}) && cmd.rejectIfOverBudget(isWriteStatus(effect.Status) && !cmd.addsData) {
 		return nil, effect, false
 	}
 	if effect.Failed() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -103,4 +104,23 @@ func (pl *placement) unavailableVoters(l *view.ShardLog) string {
 		}
 	}
 	return strings.Join(addresses, ", ")
+}
+
+// seesQuorumOf reports whether more than half of the owners of a shard are available.
+func (pl *placement) seesQuorumOf(s *view.Shard) bool {
+	available := 0
+	for _, member := range s.Serving {
+		if pl.isVoterAvailable(member) {
+			available++
+		}
+	}
+	return 2*available > len(s.Serving)
+}
+
+// lacksQuorumNearby reports whether this node sees no quorum of a shard whose owners are all in one region. A client
+// should then prefer other nodes.
+func (pl *placement) lacksQuorumNearby(id shard.ID) bool {
+	s, members := pl.configuration.Shard(id), pl.configuration.Members
+	return s != nil && !pl.seesQuorumOf(s) &&
+		!slices.ContainsFunc(s.Serving, func(i int) bool { return members[i].Location.Region != members[s.Serving[0]].Location.Region })
 }

@@ -215,6 +215,10 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 	}
 	switch cmd.verdict {
 	case verdictLocked:
+		if reason := cmd.strandedLockReason(); reason != "" {
+			q.host.respond(c, c.rejection(wire.StatusNoMajority, reason))
+			return
+		}
 		q.awaited.add(c)
 		if c.locked = true; !c.wasLocked {
 			q.probe(ProbeKeyLocked)

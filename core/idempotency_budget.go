@@ -23,11 +23,10 @@ const (
 )
 
 // rejectionForBudget returns the response to c, whose step is about to be recorded, if the budget does not allow that.
-// writesKey says whether the step changes a client's key.
-func (ev *changeEvaluator) rejectionForBudget(c *call, writesKey bool, lookup func(key string) *store.Version) (r callResult, rejected bool) {
+// mustGoOn says that the step changes a key without adding data, as a deletion or the renewal of a lease does.
+func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup func(key string) *store.Version) (r callResult, rejected bool) {
 	step := c.step
-	// While memory is short, the only writes that come this far are those that must go on, such as deletions.
-	if ev.records == RecordsFree || ev.memory != MemoryFree && writesKey {
+	if ev.records == RecordsFree || mustGoOn {
 		return r, false
 	}
 	hasID := step.ID != hidden.ID{} || step.Proposal.Digest != hidden.Digest{}
@@ -52,8 +51,8 @@ func (w *coordinatedWrite) canOmitKey(r *callResult) bool {
 }
 
 // rejectIfOverBudget rejects the command if rejectionForBudget does, and reports whether it did.
-func (cmd *command) rejectIfOverBudget(writesKey bool) bool {
-	r, rejected := cmd.rejectionForBudget(cmd.call, writesKey, cmd.lookup)
+func (cmd *command) rejectIfOverBudget(mustGoOn bool) bool {
+	r, rejected := cmd.rejectionForBudget(cmd.call, mustGoOn, cmd.lookup)
 	if rejected {
 		cmd.reject(r)
 	}
@@ -65,8 +64,10 @@ func changesKeys(o *wire.Outcome) bool {
 	return slices.ContainsFunc(o.Effects, func(e wire.Effect) bool { return isWriteStatus(e.Status) })
 }
 
-// commitsChanges is like changesKeys, for the outcome in a decision.
-func commitsChanges(d *hidden.Decision) bool {
+// mustDecide reports whether the transaction of the proposal d goes on despite the budget. While memory is short, its
+// locks have shown that it adds no data.
+func (cmd *command) mustDecide(d *hidden.Decision) bool {
 	outcome, _ := wire.ReadOutcome(d.Outcome)
-	return changesKeys(&outcome)
+	writesValue := func(e wire.Effect) bool { return e.Status == wire.StatusCreated || e.Status == wire.StatusReplaced }
+	return changesKeys(&outcome) && (cmd.memory != MemoryFree || !slices.ContainsFunc(outcome.Effects, writesValue))
 }

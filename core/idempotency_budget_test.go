@@ -36,6 +36,11 @@ func TestBudgetOfRecords(t *testing.T) {
 		c.wantReplayed(add(streamKey(2)), false)
 		c.wantWriteStatus("n1", add(wire.StreamIDPrefix+"another789abcdefABCDEF.1"), wire.StatusFull)
 		c.wantValues(keys, "4")
+		c.wantReplayed(wire.Write{ID: "deletion", Changes: changeEach(keys, wire.Change{Action: wire.Delete})}, false)
+		lease := wire.Change{Key: keys[0], Action: wire.Put, Value: []byte("1"), TTL: 60}
+		c.write(wire.Write{Changes: []wire.Change{lease}, RequireQuorum: true})
+		lease.If.Asked = true
+		c.wantReplayed(wire.Write{ID: "renewal", Changes: []wire.Change{lease}}, false)
 
 		c.setPressure(core.RecordsFull, core.MemoryShort)
 		c.wantWriteStatus("n1", denied, wire.StatusFull)

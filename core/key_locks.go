@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -23,7 +24,7 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 	writes, takesLock := change.Action != wire.Check, c.step != nil && c.step.Kind == hidden.Lock
 	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
 	conflicts := func(v store.Version) bool {
-		return isOnKey(&v) && (writes || cmd.blocksReaders(&v) || takesLock && hidden.IntentOf(&v).Nonce == c.step.Attempt.Nonce)
+		return isOnKey(&v) && (writes || cmd.blocksReaders(&v) || takesLock && hidden.IntentOf(&v).Nonce == c.step.Attempt.Nonce) && cmd.waitsFor(v)
 	}
 	yields := !writes && takesLock && cmd.awaited[key]
 	locked := yields || writes && cmd.holds.delays(key) || slices.ContainsFunc(cmd.table(slot).Open, conflicts) ||
@@ -36,6 +37,25 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 		cmd.verdict = verdictLocked
 	}
 	return locked
+}
+
+// waitsFor records that the command waits for an intent, and returns true.
+func (cmd *command) waitsFor(intent store.Version) bool {
+	cmd.blocker = &intent
+	return true
+}
+
+// strandedLockReason returns why the lock that cmd waits for cannot be released now, or "" if it may be. Its client can
+// then fall back to a plain request. A transaction that takes locks waits regardless.
+func (cmd *command) strandedLockReason() string {
+	if step := cmd.call.step; cmd.blocker == nil || step != nil && step.Kind == hidden.Lock || cmd.configuration.MinRelease < release.V060 {
+		return ""
+	}
+	home := cmd.configuration.Layout.Owner(shard.SlotOf(hidden.IntentOf(cmd.blocker).Decision))
+	if cmd.seesQuorumOf(cmd.configuration.Shard(home)) {
+		return ""
+	}
+	return keyLocked + ", and its outcome needs a quorum of shard " + home.String()
 }
 
 // blocksReaders reports whether a command that only reads a key must wait for the intent v in the table of its slot.

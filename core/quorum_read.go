@@ -78,6 +78,9 @@ func (cmd *command) readKeys() {
 	if slices.ContainsFunc(keys, cmd.awaitsDependencies) {
 		return
 	}
+	if size > q.Bytes {
+		part = nil
+	}
 	if q.Bytes == 0 {
 		cmd.unlocked = cmd.holds.end(q.Hold)
 	} else if q.Hold != 0 {
@@ -112,7 +115,7 @@ func (cmd *command) readPosition() {
 		key, isIntent := hidden.KeyOf(v.Key)
 		isLater := v.Dot.Replica == c.arrival.Replica && v.Dot.Seq >= c.arrival.Seq
 		if isIntent && !isLater && strings.HasPrefix(key, c.step.Query.Prefix) && locksForWrite(v) {
-			cmd.verdict = verdictLocked
+			cmd.verdict, cmd.blocker = verdictLocked, v
 			return
 		}
 	}
@@ -129,7 +132,7 @@ func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
 	}
 	slot := shard.SlotOf(key)
 	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
-	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && cmd.blocksReaders(&v) })
+	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && cmd.blocksReaders(&v) && cmd.waitsFor(v) })
 	for _, v := range cmd.store.OpenTransactionsInSlot(slot) {
 		if isOnKey(v) && hidden.IntentOf(v).Arbiter != hidden.ByLog {
 			locked, unsettled = locked || locksForWrite(v), true

@@ -203,22 +203,3 @@ func (r *quorumRead) finish() {
 	seen.Vector = r.configuration.RemoveRetiredReplicas(seen.Vector, seen.Epoch)
 	r.respond(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(part, "", fits), context: causal.Pack(*seen), merged: true, after: r.task.after})
 }
-
-// lacksQuorumNearby reports whether this node sees no quorum of a shard whose replicas are all in one region. A client
-// should then prefer other nodes.
-func (pl *placement) lacksQuorumNearby(id shard.ID) bool {
-	s := pl.configuration.Shard(id)
-	if s == nil {
-		return false
-	}
-	available := 0
-	for _, member := range s.Serving {
-		if pl.configuration.Members[member].Location.Region != pl.configuration.Members[s.Serving[0]].Location.Region {
-			return false
-		}
-		if pl.isVoterAvailable(member) {
-			available++
-		}
-	}
-	return 2*available <= len(s.Serving)
-}

@@ -129,7 +129,7 @@ func (cmd *command) transact() {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()
-	if !ok || hasID && cmd.rejectIfOverBudget(changesKeys(&outcome)) {
+	if !ok || hasID && cmd.rejectIfOverBudget(changesKeys(&outcome) && !cmd.addsData) {
 		return
 	}
 	d := newDecision(step.Attempt, step, outcome)
@@ -228,7 +228,7 @@ func (cmd *command) decideInLog() {
 		d = hidden.Decision{Final: true, Fence: cmd.abort(&d.Attempt), Context: cmd.context}
 	case cmd.rejectIfUsedByOtherWrite(earlier):
 		return
-	case cmd.rejectIfOverBudget(commitsChanges(&d)):
+	case cmd.rejectIfOverBudget(cmd.mustDecide(&d)):
 		return
 	default:
 		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())

@@ -61,7 +61,7 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 		return
 	}
 	if hasID {
-		if r, rejected := m.evaluator.rejectionForBudget(c, writes, lookup); rejected {
+		if r, rejected := m.evaluator.rejectionForBudget(c, writes && !addsData(change, current, &effect), lookup); rejected {
 			m.respond(c, r)
 			return
 		}
@@ -93,20 +93,21 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 	m.respondWhenConfirmed(c, r)
 }
 
-// lacksMemoryFor reports whether memory is short, and the change of c would add data. Deletions, removals from a set,
-// renewals of a lease and changes of a time to live add none.
+// lacksMemoryFor reports whether memory is short, and the change of c would add data.
 func (e *nodeEnv) lacksMemoryFor(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
-	if e.memory == MemoryFree || effect.Status != wire.StatusCreated && effect.Status != wire.StatusReplaced {
-		return false
+	isDropped := e.memory == MemoryFull && !c.condition.Asked && effect.Status == wire.StatusReplaced // by full replicas
+	return e.memory != MemoryFree && (isDropped || addsData(change, current, effect))
+}
+
+// addsData reports whether a change with the given effect needs more memory. Deletions, removals from a set, renewals of
+// a lease and changes of a time to live do not.
+func addsData(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+	if effect.Status != wire.StatusReplaced {
+		return effect.Status == wire.StatusCreated
 	}
-	if effect.Status == wire.StatusReplaced && (e.memory == MemoryShort || c.condition.Asked) { // full replicas drop plain writes
-		removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
-		renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
-		if removes || renews || change.Action == wire.Touch {
-			return false
-		}
-	}
-	return true
+	removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
+	renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
+	return !removes && !renews && change.Action != wire.Touch
 }
 
 // addDependencies adds the writes in context to the causal dependencies of the request c.
