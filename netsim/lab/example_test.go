@@ -3,7 +3,6 @@ package lab_test
 import (
 	"context"
 	"fmt"
-	"log"
 
 	"github.com/anishathalye/porcupine"
 
@@ -46,7 +45,7 @@ func newBooth() lab.System {
 		History: lab.Linearizable(counter),
 	})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	return system
 }
@@ -60,7 +59,7 @@ func Example() {
 
 	shrunk, err := lab.Shrink(lab.NewCapsule(system, failed), lab.ShrinkOptions{})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	fmt.Println(len(shrunk.Capsule.Faults), "fault and", len(shrunk.Capsule.Operations), "requests")
 	// Output:
@@ -80,7 +79,7 @@ at 1500ms c1-0 b1 {"Request":1} within 100ms
 at 3s c1-1 b1 {"Request":2} within 100ms
 `, func(string) (lab.System, error) { return newBooth(), nil })
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	result := capsule.Run(nil)
 	for _, entry := range result.Story[1:] {

@@ -102,11 +102,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	if swept.Operations > 0 && swept.Answered == 0 {
 		untested = append(untested, noResponsesMessage+formatNodeProblems(conditions))
 	}
-	if swept.Undecided*100 > swept.Seeds*maxUndecidedPercent {
-		untested = append(untested, describeUndecided(&swept))
-	} else if swept.Undecided > 0 {
-		t.Logf("netsim: WARNING: %s", describeUndecided(&swept))
-	}
+	untested = append(untested, reportUndecided(t, &swept)...)
 	if len(untested) > 0 {
 		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), describeReachedProbes(swept.Probes))
 	}
@@ -115,10 +111,20 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 // maxUndecidedPercent is the share of undecided seeds above which a sweep has tested too little to pass.
 const maxUndecidedPercent = 5
 
-// describeUndecided describes a sweep whose only failures are undecided.
-func describeUndecided(s *lab.SweepResult) string {
-	return fmt.Sprintf("no violation, but %s of %s undecided; the first is -%s=%d: %s",
+// reportUndecided describes the undecided seeds of a sweep without violations. It returns that text if they are too
+// many, and otherwise logs it.
+func reportUndecided(t testing.TB, s *lab.SweepResult) (untested []string) {
+	t.Helper()
+	if s.Undecided == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("no violation, but %s of %s undecided; the first is -%s=%d: %s",
 		words.Grouped(s.Undecided), words.Counted(s.Seeds, "seed"), seedFlag, s.Failures[0].Seed, failureHeadline(&s.Failures[0]))
+	if s.Undecided*100 > s.Seeds*maxUndecidedPercent {
+		return []string{text}
+	}
+	t.Logf("netsim: WARNING: %s", text)
+	return nil
 }
 
 // unusedProbesAndFaults describes the required probes that were never hit and the scripted faults that never had an
