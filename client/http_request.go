@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 const (
@@ -23,12 +25,13 @@ const (
 
 // request describes the HTTP request of a call, independently of the node that it is sent to.
 type request struct {
-	method string
-	path   string // for a read, includes the query
-	body   []byte
-	key    string // "" if the request has no key or several
-	scope  string // a key or prefix that the request needs permission for
-	slot   int    // slot of the first key; -1 if there is no key
+	method     string
+	path       string // for a read, includes the query
+	body       []byte
+	key        string     // "" if the request has no key or several
+	scope      string     // a key or prefix that the request needs permission for
+	slot       int        // slot of the first key; -1 if there is no key
+	recordSlot shard.Slot // the slot of a write's smallest key, which keeps its idempotency record
 
 	severalKeys bool // it is a transaction whose keys may be in different shards
 	longPoll    bool // it waits for a lease, and writes nothing

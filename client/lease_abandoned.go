@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 )
@@ -29,7 +28,7 @@ func (s *Store) releaseAbandoned(w *writeBuilder, ttl time.Duration) {
 		cancel()
 	})()
 	take := &w.changes[0]
-	if len(w.changes) > 1 && !s.awaitHolder(ctx, take) {
+	if len(w.changes) > 1 && !s.reachedCluster(ctx, w) {
 		return // a retry would apply the other changes, long after the caller has given up
 	}
 	w.id, w.idSource, w.committed = w.unresolvedID, callerIdempotencyKey, nil
@@ -39,20 +38,15 @@ func (s *Store) releaseAbandoned(w *writeBuilder, ttl time.Duration) {
 	}
 }
 
-// awaitHolder reports whether the lease has the holder that take names, or gets it while take can still be applied.
-func (s *Store) awaitHolder(ctx context.Context, take *keyChange) bool {
-	settledAt := time.Now().Add(lateWriteTime)
-	for pause := minBackoff; ; pause = min(2*pause, maxBackoff) {
-		settled := time.Now().After(settledAt)
-		a, err := s.get(WithConsistency(ctx, Default), take.key, true)
-		var lease struct{ Holder json.RawMessage }
-		if err == nil && json.Unmarshal(a.Value, &lease) == nil && equalJSON(lease.Holder, take.Holder) {
-			return true
-		}
-		if err == nil && settled || !sleepContext(ctx, pause) {
-			return false
-		}
+// reachedCluster reports whether the cluster has a result for the acquisition w. It uses the idempotency key of w for a
+// write that always fails. That write is invalid if w has used the key, and otherwise keeps w from being applied later.
+func (s *Store) reachedCluster(ctx context.Context, w *writeBuilder) bool {
+	parts := []Part{IdempotencyKey(w.unresolvedID)}
+	for i := range w.changes { // the keys determine where the record is kept
+		parts = append(parts, Delete(w.changes[i].key, IfMatch(etagOf(nil))))
 	}
+	_, err := s.sendUntilDefinite(ctx, newWrite(parts))
+	return errors.Is(err, Invalid)
 }
 
 // sendUntilDefinite sends w until it has a definite result, or ctx ends. Config.Patience may be too short for that.

@@ -27,7 +27,7 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 	r := c.request
 	var stream *keyStream
 	if c.id = r.id; c.generatesKey() {
-		stream = c.store.streams.take()
+		stream = c.store.streams.take(r.recordSlot)
 		c.id = stream.nextKey()
 	}
 	resp, err := c.tryNodes(ctx)

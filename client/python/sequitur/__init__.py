@@ -30,6 +30,7 @@ Reading order:
     _attempt.py      which attempts of a write are commands
     _idempotency.py  whether a write may have been applied, and when retries stop
     _streams.py      generated idempotency keys
+    _slot.py         the slot of a key
     _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        node preference, discovery and health checks
     _regions.py      which shards span several regions

@@ -77,9 +77,8 @@ class Call:
             self._end_turn()
             if self._session.leave(self):
                 self._compact()
-        plain = (reply.succeeded or reply.code == "took-effect") and not reply.fields.get("committed")
-        if plain and self._retry.last.fallback and self._on_fallback and self._request.consistency != "available":
-            self._on_fallback(self._request.key)
+            if self._retry.degraded and self._on_fallback and self._request.consistency != "available":
+                self._on_fallback(self._request.key)
         if not reply.succeeded:
             raise reply.error(self._request.key, node.base)
         return reply

@@ -26,16 +26,22 @@ class RetryState:
         self.settled_at = -math.inf  # after this time, no earlier attempt can still be applied
         self.upload = 0.0  # the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
         self._nodes, self._request, self._size = nodes, request, len(request.body or b"")
-        self._stream_key = nodes.streams.take() if request.id is True and self.plan.has_id else None
+        self._stream_key = nodes.streams.take(request.keys) if request.id is True and self.plan.has_id else None
         self._id = request.id if isinstance(request.id, str) else str(self._stream_key or "")
         self._sent = 0.0  # when the last attempt was sent
         self._in_flight = False  # the last attempt has no result yet
+        self._fallback_applied = False  # a fallback attempt was or may have been applied
         self._quorum_seen_at = math.inf  # when a quorum last seemed available, once maybe_applied is set
 
     @property
     def id_in_doubt(self) -> str:
         """The idempotency key of an attempt that may have been applied, or "" if there is none."""
         return self._id if self.maybe_applied or self._in_flight else ""
+
+    @property
+    def degraded(self) -> bool:
+        """Whether any attempt was or may have been applied as a plain write, because a command was impossible."""
+        return self._fallback_applied or self._in_flight and self.last.fallback
 
     @property
     def _latest_arrival(self) -> float:
@@ -67,6 +73,8 @@ class RetryState:
 
     def record_reply(self, reply: Reply) -> None:
         self._in_flight = reply.code == "unknown"
+        applied = reply.succeeded or reply.code in ("took-effect", "unknown")
+        self._fallback_applied |= applied and self.last.fallback and not reply.fields.get("committed")
         self._nodes.uploads.record(self._size, time.monotonic() - self._sent, succeeded=not reply.code)
 
     def record_not_sent(self) -> None:

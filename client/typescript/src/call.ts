@@ -32,14 +32,14 @@ export async function call(
       await compact(nodes, running.node, session, request.scope ?? request.key, MAX_IDLE, scope.signal);
     }
     scope.end();
-    if (running.appliedPlain && request.consistency === "default") onFallback?.(request.key);
+    if (running.degraded && request.consistency === "default") onFallback?.(request.key);
   }
 }
 
 /** One request with its retry loop: which failures lead to another node, which to a fallback, and which end it. */
 class Call {
   node?: Node; // of the latest attempt
-  appliedPlain = false; // the write was applied without a quorum, although it would have preferred one
+  degraded = false; // an attempt was or may have been applied without a quorum, although it would have preferred one
   #failure: StoreError;
   #failureHasCause = false; // #failure names what the cluster lacks
   #hasTurn = false; // it counts toward the limit of the queue
@@ -215,7 +215,8 @@ class Call {
     const { code, fields, status = 0 } = reply;
     const retry = this.#retry;
     if (retry.probing && code !== "unavailable" && code !== "unknown") throw this.#failure; // there is a quorum
-    if (isResult(reply) || code === "took-effect") this.appliedPlain = retry.fellBack && !fields?.committed;
+    const applied = isResult(reply) || code === "took-effect" || code === "unknown";
+    this.degraded ||= applied && retry.fellBack && !fields?.committed;
     if (isResult(reply)) {
       const sawQuorum = isRead(this.request) ? !reply.noQuorum : fields?.committed;
       if (sawQuorum) node.recordQuorum(fields?.["shard-id"] ?? "", true);

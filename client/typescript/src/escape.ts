@@ -31,9 +31,14 @@ export function pathOf(key: string): string {
   return "/key-value-store/" + (tidy ? escape(key).replaceAll("%2F", "/") : escape(key));
 }
 
+/** Returns the bytes of a key, as a string with one character for each. */
+export function bytesOf(key: string): string {
+  const unescape = (_: string, hex: string) => String.fromCharCode(parseInt(hex, 16));
+  return String(key).replace(/[^\0-\x7f]+/g, (text) => escape(text).replace(/%(..)/g, unescape));
+}
+
 /** Sorts entries by the bytes of their keys, as a listing does. JavaScript itself compares UTF-16 code units. */
-export function inByteOrder<T extends { key: string }>(entries: T[]): T[] {
-  const bytes = (key: string) => escape(key).replace(/%(..)/g, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
-  const keyed = entries.map((entry) => [bytes(entry.key), entry] as const);
+export function inByteOrder<T extends { key: string }>(entries: readonly T[]): T[] {
+  const keyed = entries.map((entry) => [bytesOf(entry.key), entry] as const);
   return keyed.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry);
 }

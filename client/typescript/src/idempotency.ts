@@ -2,6 +2,7 @@ import { NO_TAG } from "./change.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { isWrite, type Reply, type Request } from "./request.js";
+import { slotOf } from "./slot.js";
 import { GENERATED_PREFIX, type Stream } from "./streams.js";
 import { now } from "./time.js";
 
@@ -38,12 +39,12 @@ export class RetryState {
 
   /** Chooses the idempotency key. A call that waits in the queue has none yet, so that it occupies no stream. */
   begin(): void {
-    const { id } = this.request;
+    const { id, key, smallestKey = key } = this.request;
     if (id !== true) {
       this.#id = id || "";
       return;
     }
-    this.#stream = this.nodes.streams.take();
+    this.#stream = this.nodes.streams.take(slotOf(smallestKey));
     this.#id = this.#stream.nextKey();
   }
 

@@ -36,6 +36,7 @@
  *     queue.ts         the limit on calls in flight
  *     idempotency.ts   which attempts of a write are commands or carry its idempotency key, and when retries stop
  *     streams.ts       generating idempotency keys
+ *     slot.ts          the slot of a key
  *     upload.ts        the extra time that a large value needs on a slow link
  *     nodes.ts         node preference, discovery and health checks
  *     node.ts          what is known about one node

@@ -1,4 +1,4 @@
-import type { Change, Result } from "./change.js";
+import { NO_TAG, type Change, type Result } from "./change.js";
 import { hasCode, StoreError } from "./errors.js";
 import type { CallOptions, WriteOptions } from "./options.js";
 import type { Request } from "./request.js";
@@ -51,9 +51,8 @@ export class Lease {
   ): Promise<Lease> {
     const since = now();
     const acquisition = [{ key, lease: holder, ttl }, ...changes];
-    // Only a retry can tell whether the lease was acquired, and with which fencing token. Holders need not be unique.
     const onUnknown = (id: string, ms: number) => {
-      writers.caller(acquisition, { id }, failover(ttl), Math.min(ms, cleanupTime(ttl)))
+      replay(writers.caller, acquisition, id, ttl, Math.min(ms, cleanupTime(ttl)))
         .then(([result]) => abandon(writers.background, key, numberOf(result?.value), ttl))
         .catch(() => undefined); // it was never acquired, or it expires by itself
     };
@@ -121,6 +120,23 @@ const cleanupTime = (ttl: number) => Math.min(ttl * 1000, CLEANUP_TIMEOUT);
 
 function failover(ttl: number): Pick<Request, "attemptTimeout"> {
   return { attemptTimeout: Math.min(Math.max(FAILOVER_AFTER * ttl * 1000, MIN_FAILOVER), MAX_FAILOVER) };
+}
+
+/**
+ * Repeats an acquisition with an unknown outcome, for at most `ms`. Only that can tell whether the lease was acquired,
+ * and with which fencing token, because holders need not be unique.
+ */
+async function replay(write: Write, acquisition: Change[], id: string, ttl: number, ms: number): Promise<Result[]> {
+  const deadline = now() + ms;
+  const send = (changes: Change[]) => write(changes, { id }, failover(ttl), Math.max(deadline - now(), 0));
+  if (acquisition.length > 1) {
+    // The repetition must not be what applies the caller's changes. So first use the idempotency key for a write that
+    // always fails: it is "invalid" if the acquisition has used the key, and otherwise "not-met".
+    await send(acquisition.map(({ key }) => ({ key, delete: true, ifMatch: NO_TAG }))).catch((error: unknown) => {
+      if (!hasCode(error, "invalid")) throw error;
+    });
+  }
+  return send(acquisition);
 }
 
 /** Releases a lease that nobody will use, in the background. If that fails, the lease expires by itself. */

@@ -9,6 +9,7 @@ export interface Request {
   path: string; // for a read, includes the query
   key: string; // "" if there is none; the first key if there are several
   severalKeys?: boolean;
+  smallestKey?: string; // of a transaction; its slot keeps the idempotency record
   scope?: string; // if there is no key: a key or prefix that the request needs permission for
   body?: string;
   headers?: Record<string, string>;

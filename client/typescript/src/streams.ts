@@ -9,22 +9,27 @@ export class Stream {
   readonly #name = randomName();
   #calls = 0;
 
+  constructor(readonly slot: number) {}
+
   nextKey(): string {
     return `${GENERATED_PREFIX}s.${this.#name}.${++this.#calls}`;
   }
 }
 
-/** The idle streams of a client. The latest is reused first, so there are only as many as concurrent calls. */
+/**
+ * The idle streams of a client. A stream has a record in every slot that it writes, so each stream serves one slot. The
+ * latest is reused first, so a slot has only as many streams as concurrent calls.
+ */
 export class Streams {
-  readonly #idle: Stream[] = [];
+  readonly #idle: Stream[][] = []; // by slot
 
-  take(): Stream {
-    return this.#idle.pop() ?? new Stream();
+  take(slot: number): Stream {
+    return this.#idle[slot]?.pop() ?? new Stream(slot);
   }
 
   /** Makes a stream available again. Its last call must have had a definite result. */
   release(stream: Stream): void {
-    this.#idle.push(stream);
+    (this.#idle[stream.slot] ??= []).push(stream);
   }
 }
 

@@ -1,6 +1,6 @@
 import { fieldsOf, needsQuorum, seconds, tagFor, type Change } from "./change.js";
 import { StoreError } from "./errors.js";
-import { KEYS_PATH, pathOf } from "./escape.js";
+import { inByteOrder, KEYS_PATH, pathOf } from "./escape.js";
 import { encode } from "./json.js";
 import type { Consistency, PutOptions, WriteOptions } from "./options.js";
 import type { Request } from "./request.js";
@@ -29,7 +29,7 @@ export function transactionRequest(
   const request: Request = {
     method: "POST", path: KEYS_PATH, key, severalKeys: changes.length > 1, body: encode(key, { changes: fields }),
     needsQuorum: needsQuorum(fields), since060: changes.some((change) => change.touch || change.keepTtl),
-    ...common(key, options, consistency),
+    smallestKey: inByteOrder(changes)[0]?.key, ...common(key, options, consistency),
   };
   if (request.needsQuorum || request.quorum) return request;
   const merges = !changes.every((change) => "value" in change || change.delete); // it changes a counter or a set

@@ -46,14 +46,14 @@ func testSettings(t *testing.T, d *driver) {
 	remote{d, "a"}.do("get", "k", object{"consistency": "eventual"}).fails("invalid")
 }
 
-// testStreams checks that consecutive calls share a stream of idempotency keys until one has an unknown outcome.
+// testStreams checks that consecutive calls on a key share a stream of idempotency keys until one ends as unknown.
 func testStreams(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
 	c := d.openPinned("a", 20, f.url)
-	c.do("put", "k", 1).succeeds()
-	c.do("put", "k", 2, object{"ifAbsent": true}).fails("not-met")
-	c.do("add", "n", 1).succeeds()
+	c.do("put", "n", 0).succeeds()
+	c.do("put", "n", 2, object{"ifAbsent": true}).fails("not-met")
+	c.do("delete", "n").succeeds()
 	stream, ok := strings.CutSuffix(f.ids()[0], ".1")
 	if !ok || !strings.HasPrefix(stream, "sequitur-auto-s.") || !slices.Equal(f.ids()[1:], []string{stream + ".2", stream + ".3"}) {
 		t.Fatalf("the idempotency keys are %q, want the first three of one stream", f.ids())
@@ -66,7 +66,7 @@ func testStreams(t *testing.T, d *driver) {
 	})
 	c.do("add", "n", 1).fails("unknown")
 	f.routeTo(node)
-	c.do("add", "n", 1).returns(3)
+	c.do("add", "n", 1).returns(2)
 	if id := f.ids()[0]; strings.HasPrefix(id, stream) {
 		t.Errorf("the key %s continues a stream whose last call had an unknown outcome", id)
 	}

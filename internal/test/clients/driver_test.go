@@ -42,7 +42,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,
 	"touch and keep ttl": testTouchAndKeepTTL, "cookie middleware": testCookieMiddleware,
-	"no key after isolation": testNoKeyAfterIsolation,
+	"no key after isolation": testNoKeyAfterIsolation, "streams by slot": testStreamsBySlot,
+	"lost fallback": testLostFallback, "lost acquire": testLostAcquire,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.
