@@ -58,6 +58,7 @@
 //	listing_handler.go       a page of keys: parameters, response and the link to the next page
 //	read_handler.go          the POST that reads several keys
 //	listing_page_builder.go  fetching a page of keys from the shards
+//	quorum_read.go           reads with quorum=true
 //	entry_json.go            the JSON form of one key and its value
 //	watch_stream.go          server-sent events: parameters, headers, event format and keep-alives
 //	watcher.go               one watcher: resuming from Last-Event-ID, catching up, ending the stream

@@ -31,6 +31,8 @@
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects
 //	retrying_client.go          sending and retrying the requests of export and import
 //	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
-//	key_lock.go                 kvnode lock; process_group_*.go and parent_death_*.go signal its command
+//	key_lock.go                 kvnode lock
+//	process_group_unix.go       passing signals to its command (also process_group_other.go)
+//	parent_death_linux.go       ending that command if kvnode is killed (also parent_death_other.go)
 //	key_client.go               their flags and connection; key_session.go saves their session; key_output.go prints
 package main

@@ -2,6 +2,8 @@
 // implement idempotent writes and transactions. System keys are replicated, transferred and resharded like all other
 // keys. SPEC §23 and §24 have the rules.
 //
+// # Reading order
+//
 //	receipt.go      idempotency records: the first response to a write with an idempotency key
 //	fingerprint.go  the hashes that identify such a write and its changes
 //	sender.go       the names under which a client's secret has written
@@ -9,6 +11,7 @@
 //	intent.go       a transaction's provisional write to one key
 //	decision.go     the record of whether a transaction commits
 //	step.go         the requests that a coordinating node sends to owners
+//	read.go         the query and the result of a read with a quorum
 //	mask.go         redacting values from all of these, for recordings
 package hidden
 

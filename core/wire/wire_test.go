@@ -345,7 +345,7 @@ func TestRangesAreChecked(t *testing.T) {
 		"unknown operation":                  &wire.Forward{Op: 200},
 		"operation that nobody passes on":    &wire.Forward{Op: wire.OpView},
 		"read at a time":                     &wire.Forward{Op: wire.OpGet, Time: 1},
-		"read with a condition":              &wire.Forward{Op: wire.OpGet, If: wire.Condition{Asked: true}},
+		"listing with a condition":           &wire.Forward{Op: wire.OpList, If: wire.Condition{Asked: true}},
 		"time without its mark":              &wire.Notice{Stamp: 5},
 		"time of sending without its mark":   &wire.Notice{Stamp: wire.StampAt(5), Sent: 5},
 		"no status":                          &wire.Reply{},

@@ -33,7 +33,7 @@ type client[M any] struct {
 }
 
 func newClientPool[M any](c *Config[M]) *clientPool[M] {
-	ranges := min(math.MaxInt, 1<<53)/(c.Nodes*maxClients) - 1 // other languages read the IDs exactly
+	ranges := int(min(math.MaxInt, int64(1)<<53))/(c.Nodes*maxClients) - 1 // other languages read the IDs exactly
 	step := netsim.NodeID(c.Nodes)
 	return &clientPool[M]{first: c.ID + step*maxClients*netsim.NodeID(1+rand.IntN(ranges)), step: step, answers: c.Answers}
 }

@@ -28,4 +28,14 @@
 //
 // Peers are neither authenticated nor encrypted, and neither are the clients of [Main]. Both listen on the loopback
 // unless an address names another host.
+//
+// # Reading order
+//
+//	main.go, config.go  the program and its settings
+//	node.go             starting, calling and stopping a node
+//	process.go          the loop that runs the machine
+//	log.go              its log on disk
+//	peers.go, json.go   the connections between nodes, and the default encoding of messages
+//	clients.go          the pool of clients
+//	handler.go          HTTP
 package serve

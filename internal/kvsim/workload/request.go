@@ -1,6 +1,8 @@
 // Package workload generates and sends requests that mix every kind of write and every option on the same few keys.
 // Its clients retry as the real ones do, and record a history for package oracle.
 //
+// # Reading order
+//
 //	request.go      requests, and their syntax in capsules
 //	generate.go     generating the requests for a seed
 //	rounds.go       bursts of requests that aim at one kind of anomaly

@@ -30,17 +30,19 @@ var fixedNumbers = []struct {
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/shard_source.go boot",
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes",
+		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
-	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
+	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go moveToEndOfArrivals 16",
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *"}},
+	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",

@@ -338,7 +338,7 @@ var table = []packagePolicy{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
 		// responses, and client to measure its leases.
 		packages: "./internal/tools/bench",
-		allow:    []string{"./checker", "./client", "./core/release", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
+		allow:    []string{"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
 	},
 	{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
@@ -354,7 +354,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./internal/test/clients",
-		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/token", "./examples", "./httpnode", "./internal/auth"},
+		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie"},
 	},
 	{packages: "./examples/raftkv/server", allow: []string{"./examples/raftkv", "./netsim/serve"}, testAllow: []string{"./examples/raftkv/model", "./netsim", "./netsim/lab"}},
 	{packages: "./examples/raftkv/model", allow: []string{"./examples/raftkv", porcupine}},

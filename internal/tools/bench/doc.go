@@ -26,6 +26,7 @@
 //	table_rows.go            the rows and their goals
 //	table.go                 running the rounds of a row; table_markdown.go prints the results
 //	throughput.go            GET and PUT compared with the trivial HTTP server
+//	quorum.go                linearizable reads, and the clients' default writes
 //	compare_and_swap.go      conditional writes
 //	counter_add.go           additions to one counter
 //	transactions.go          transactions that transfer an amount between two keys
