@@ -20,8 +20,8 @@ export interface Config {
   /** The consistency of calls that do not set their own. */
   consistency?: Consistency;
   /**
-   * Called with the first key of a write with the default consistency that was plain for lack of a quorum, before the
-   * call returns. If it throws, the call fails with that error, although the write was applied.
+   * Called with the first key of a write with the default consistency that was, or may have been, applied as a plain
+   * write for lack of a quorum, before the call returns. If it throws, the call fails with that error.
    */
   onFallback?: (key: string) => void;
   /** The client's secret for a secured cluster. */

@@ -188,8 +188,8 @@ export class Store {
    * Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held.
    *
    * While this session holds a lease, its reads with the default consistency are linearizable if possible, so they see
-   * what earlier holders have written. After the error "unknown", the client completes the acquisition with its changes
-   * in the background, and releases the lease.
+   * what earlier holders have written. After the error "unknown", the client releases in the background any lease that
+   * it may have acquired.
    */
   async tryAcquire(key: string, holder: unknown, options: LeaseOptions): Promise<Lease> {
     const { ttl, signal, changes } = options;
