@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/checker"
@@ -58,5 +59,12 @@ func CheckCausal(history checker.History, caseNumber func(operation int) int) *F
 	if verdict.Read >= 0 {
 		f.Operation = caseNumber(verdict.Read)
 	}
+	var related []int
+	for _, operation := range append([]int{verdict.Newer, verdict.Stale}, verdict.Witness...) {
+		if operation >= 0 && operation != verdict.Read && !slices.Contains(related, caseNumber(operation)) {
+			related = append(related, caseNumber(operation))
+		}
+	}
+	f.Related = &related
 	return f
 }

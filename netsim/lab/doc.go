@@ -35,6 +35,7 @@
 //	history.go                       calls, their outcomes, and the type of history checks
 //	linearizability.go               the linearizability check for any model
 //	linearizability_search.go        limiting porcupine's search to a budget of steps
+//	linearizability_witness.go       finding the operations that conflict
 //	deprecated.go                    former names
 //
 // A system that needs more than a Plan offers can implement System directly.

@@ -28,17 +28,19 @@ type linearizabilityCheck struct {
 	// pruned is true if operationsAsOf omits the pending operations that cannot matter. Porcupine's own search then
 	// usually suffices.
 	pruned bool
+	// forget makes the outcome of an operation unknown, and returns a function that undoes this.
+	forget func(o *porcupine.Operation) (restore func())
 }
 
 // verdictAsOf checks the history up to the given time. It returns Undecided if the budget runs out.
-func (s *linearizabilityCheck) verdictAsOf(moment int64) Verdict {
+func (s *linearizabilityCheck) verdictAsOf(moment int64, budget int) Verdict {
 	operations := s.operationsAsOf(moment)
 	if s.pruned {
-		if verdict := SearchLinearization(s.model, operations, linearizabilityBudget); verdict != Undecided {
+		if verdict := SearchLinearization(s.model, operations, budget); verdict != Undecided {
 			return verdict
 		}
 	}
-	switch linearize.Check(s.model, operations, s.end, linearizabilityBudget) {
+	switch linearize.Check(s.model, operations, s.end, budget) {
 	case porcupine.Ok:
 		return Holds
 	case porcupine.Illegal:
@@ -51,7 +53,7 @@ func (s *linearizabilityCheck) verdictAsOf(moment int64) Verdict {
 // check checks the whole history and returns nil if it is linearizable. Otherwise culprit is the operation with the
 // first response that no linearization explains, or nil if the search budget runs out before it is found.
 func (s *linearizabilityCheck) check() (f *Failure, culprit *porcupine.Operation) {
-	switch s.verdictAsOf(s.end) {
+	switch s.verdictAsOf(s.end, linearizabilityBudget) {
 	case Holds:
 		return nil, nil
 	case Undecided:
@@ -60,10 +62,9 @@ func (s *linearizabilityCheck) check() (f *Failure, culprit *porcupine.Operation
 	case Violated:
 	}
 	f = &Failure{Kind: KindLinearizability, Name: "linearizability"}
-	answered := slices.DeleteFunc(s.operationsAsOf(s.end), func(o porcupine.Operation) bool { return o.Return > s.end })
-	slices.SortStableFunc(answered, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
+	answered := s.answeredAsOf(s.end)
 	first, _ := slices.BinarySearchFunc(answered, Violated, func(o porcupine.Operation, _ Verdict) int {
-		if s.verdictAsOf(o.Return) == Violated {
+		if s.verdictAsOf(o.Return, linearizabilityBudget) == Violated {
 			return 0
 		}
 		return -1
@@ -82,6 +83,13 @@ func (s *linearizabilityCheck) check() (f *Failure, culprit *porcupine.Operation
 	b.WriteString("   <- first impossible result")
 	f.Explanation = b.String()
 	return f, &answered[first]
+}
+
+// answeredAsOf returns the operations that had a response by the given time, in the order of their responses.
+func (s *linearizabilityCheck) answeredAsOf(moment int64) []porcupine.Operation {
+	answered := slices.DeleteFunc(s.operationsAsOf(moment), func(o porcupine.Operation) bool { return o.Return > s.end })
+	slices.SortStableFunc(answered, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
+	return answered
 }
 
 func (s *linearizabilityCheck) describeOperation(o *porcupine.Operation) string {
@@ -123,7 +131,20 @@ func Linearizable(model porcupine.Model) Judge {
 		for _, part := range parts {
 			s := linearizabilityCheck{what: "the history", clients: h.Clients, model: model, end: int64(h.End)}
 			s.operationsAsOf = func(moment int64) []porcupine.Operation { return truncateHistory(part, moment, s.end) }
+			s.forget = func(o *porcupine.Operation) func() {
+				i := slices.IndexFunc(part, func(other porcupine.Operation) bool { return isSameCall(&other, o) })
+				part[i].Output, part[i].Return = nil, s.end+1
+				return func() { part[i] = *o }
+			}
 			f, culprit := s.check()
+			if culprit != nil {
+				f.relateLater(func() (numbers []int) {
+					for _, o := range s.witness(culprit) {
+						numbers = append(numbers, h.operationNumber(&o))
+					}
+					return numbers
+				})
+			}
 			if f != nil && f.Kind != KindUndecided {
 				f.Operation = h.operationNumber(culprit)
 				return f

@@ -189,6 +189,7 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 	}
 	for _, call := range p.history(w).Calls {
 		s := TraceEntry{At: call.Invoked, Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.Node, p.Describe(call.Request.(M)))}
+		s.Call = &TraceCall{Client: call.Client, Operation: call.Operation, Invoked: call.Invoked, Returned: call.Returned}
 		if call.Answer != nil {
 			s.Text += "; response: " + p.Describe(call.Answer.(M))
 			if call.Outcome != Succeeded {

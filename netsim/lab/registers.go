@@ -76,6 +76,7 @@ func CheckRegisters(history []Access, clients []string, end netsim.Time) *Failur
 		if f.Kind != KindUndecided {
 			if culprit != nil {
 				f.Operation = culprit.Input.(*Access).Operation
+				f.relateLater(func() []int { return s.registerWitness(culprit, history) })
 			}
 			return f
 		}
@@ -97,6 +98,11 @@ func splitByKey(history []Access, clients []string, end netsim.Time) (all []line
 		all = append(all, linearizabilityCheck{
 			what: describeKeyHistory(part[0].Key), clients: clients, model: registerModel(), end: int64(end), pruned: true,
 			operationsAsOf: func(moment int64) []porcupine.Operation { return accessesAsOf(part, netsim.Time(moment), end) },
+			forget: func(o *porcupine.Operation) func() {
+				a := o.Input.(*Access)
+				a.Unknown = true
+				return func() { a.Unknown = false }
+			},
 		})
 		first = next
 	}

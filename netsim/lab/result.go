@@ -58,6 +58,26 @@ type Failure struct {
 	Where       string      `json:"-"` // the node that saw the failure; "" for none
 	Slow        bool        `json:"-"` // each failing run takes seconds, so it is not shrunk
 	Plain       bool        `json:"-"` // the explanation's first line needs no rule name as a prefix
+	// Related lists the operations that conflict with Operation, numbered like it, the most important first. It is nil
+	// if they are unknown. The linearizability checks fill it in only in a run with Options.Tell. It is a pointer so
+	// that Failure stays comparable.
+	Related *[]int `json:"-"`
+
+	findRelated *func() []int // computes Related; see relateLater
+}
+
+// relateLater defers the search for f.Related until resolveRelated, because most failing runs are never shown.
+func (f *Failure) relateLater(find func() []int) { f.findRelated = &find }
+
+// resolveRelated runs the search that relateLater has deferred if it is wanted, and discards it.
+func (f *Failure) resolveRelated(wanted bool) {
+	find := f.findRelated
+	if f.findRelated = nil; find == nil || !wanted {
+		return
+	}
+	defer func() { _ = recover() }() // a model that panics on unknown outcomes must not change the verdict
+	related := (*find)()
+	f.Related = &related
 }
 
 // Error implements error, so that an invariant can return a Failure to end a simulation.
@@ -147,4 +167,13 @@ type TraceEntry struct {
 	// Why lists the causes of the entry, or is nil if they are unknown. It is a pointer so that TraceEntry stays
 	// comparable.
 	Why *[]TraceEntry
+	// Call is set if the entry describes a client's request.
+	Call *TraceCall
+}
+
+// TraceCall locates a client's request in a run, so that a picture can highlight it.
+type TraceCall struct {
+	Client            int // index in Cast.Clients
+	Operation         int // as in Failure.Operation
+	Invoked, Returned netsim.Time
 }

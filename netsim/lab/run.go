@@ -68,6 +68,7 @@ func RunSimulation[M any](s Setup[M], o Options) (result Result) {
 	result.Verdict = Holds
 	if result.Failure = s.Judge(w, violation); result.Failure != nil {
 		result.Verdict = Violated
+		result.Failure.resolveRelated(o.Tell)
 		if result.Failure.Kind == KindUndecided {
 			result.Verdict = Undecided
 		}

@@ -7,14 +7,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// limitEvents reduces the events to at most limit. In order of priority, it keeps the causes of the annotations added
-// by Mark, the events of faults and processes, the events around the annotations, and the events around the faults. If
-// there is no annotation, the end of the run counts as one.
+// limitEvents reduces the events to at most limit. In order of priority, it keeps the events of the highlighted
+// operations, the causes of the annotations added by Mark, the events of faults and processes, the events around the
+// annotations, and the events around the faults. If there is no annotation, the end of the run counts as one.
 func (p *Picture) limitEvents(limit int) {
 	if len(p.events) <= limit {
 		return
 	}
 	k := eventSelection{keep: make([]bool, len(p.events)), left: limit}
+	for _, o := range p.operationData() {
+		for _, i := range slices.Concat(o.Path, o.Effects) {
+			k.keepEvent(i)
+		}
+	}
 	var marks, faults []int
 	for _, m := range slices.Backward(p.marks) {
 		if i := p.eventAtAnnotation(m); i >= 0 {

@@ -1,5 +1,6 @@
 // Package picture renders a simulated run as a space-time diagram. Nodes are horizontal lines, messages are arrows,
-// faults are bands, and the causal chain that led to the violation is highlighted.
+// and faults are bands. The page opens on the operations that conflict (see Picture.Highlight), or else on the causal
+// chain that led to the violation.
 //
 //	p := picture.New(config.Names)
 //	config.Observe = p.Observe
@@ -20,6 +21,7 @@
 //
 //	picture.go              collecting a run, and marking violations
 //	causal_chain.go         the chain of events that led to a violation
+//	operation.go            the operations of a violation, and their events
 //	event_limit.go          selecting the events to keep from a long run
 //	timeline_html.go        the HTML timeline of a run, and its data
 //	external_history.go     the same page for a history that was recorded outside the simulator
@@ -55,6 +57,9 @@ type Picture struct {
 	// events holds the retained events, sorted by number.
 	events []event
 	marks  []annotation
+	// operations holds the operations added by Highlight, and faultTexts the texts set by DescribeFault.
+	operations []Operation
+	faultTexts map[int]string
 	// faults holds the texts of the faults that have begun, by index.
 	faults map[int]string
 	// seen is the number of the latest event, and until is its time.
@@ -82,7 +87,7 @@ type annotation struct {
 
 // New returns an empty picture. The names must match netsim.Config.Names.
 func New(names []string) *Picture {
-	return &Picture{names: slices.Clone(names), faults: make(map[int]string)}
+	return &Picture{names: slices.Clone(names), faults: make(map[int]string), faultTexts: make(map[int]string)}
 }
 
 // Observe records an observation. Use it as netsim.Config.Observe.
@@ -114,6 +119,10 @@ func (p *Picture) Observe(o netsim.Observation) {
 func (p *Picture) Mark(at netsim.Time, node netsim.NodeID, text string) {
 	p.marks = append(p.marks, annotation{at, node, truncateText(text)})
 }
+
+// DescribeFault sets the text that the page shows for a fault, instead of its line in the schedule. The fault is an
+// index in World.Faults.
+func (p *Picture) DescribeFault(fault int, text string) { p.faultTexts[fault] = truncateText(text) }
 
 func (p *Picture) eventLimit() int {
 	if p.Limit <= 0 {

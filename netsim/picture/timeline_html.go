@@ -17,7 +17,7 @@ import (
 var page embed.FS
 
 // scriptFiles lists the JavaScript files of the page, in the order in which they run.
-const scriptFiles = "model.js scale.js scene.js draw.js story.js diagram.js panel.js main.js overview.js begin.js"
+const scriptFiles = "model.js scale.js scene.js draw.js story.js conflict.js diagram.js panel.js main.js overview.js begin.js"
 
 // WriteHTML writes the picture as a self-contained page with the given title.
 //
@@ -90,7 +90,8 @@ type pageData struct {
 	Marks  []markData  `json:"marks"`
 	Gaps   [][3]int64  `json:"gaps"` // start time, end time and number of the omitted events
 
-	Diagram *diagramData `json:"diagram,omitempty"`
+	Operations []operationData `json:"operations,omitempty"`
+	Diagram    *diagramData    `json:"diagram,omitempty"`
 }
 
 // eventRow encodes an event for the page's script. Its elements are the kind, node, peer, time, send time, the index of
@@ -109,6 +110,7 @@ type faultData struct {
 	Text  int64       `json:"text"`
 	Nodes []int       `json:"nodes"`
 	Event int         `json:"event"`
+	Words string      `json:"words,omitempty"` // see Picture.DescribeFault
 }
 
 type markData struct {
@@ -134,7 +136,7 @@ func (p *Picture) pageData() pageData {
 		switch e.kind {
 		case netsim.FaultBegan:
 			begun[e.fault] = len(d.Faults)
-			d.Faults = append(d.Faults, faultData{e.at, p.until, texts.add(e.text), nodeIndexes(e.nodes, len(p.names)), i})
+			d.Faults = append(d.Faults, faultData{e.at, p.until, texts.add(e.text), nodeIndexes(e.nodes, len(p.names)), i, p.faultTexts[e.fault]})
 		case netsim.FaultEnded:
 			if fault, ok := begun[e.fault]; ok {
 				d.Faults[fault].Until = e.at
@@ -149,7 +151,7 @@ func (p *Picture) pageData() pageData {
 	for _, g := range p.omittedIntervals() {
 		d.Gaps = append(d.Gaps, [3]int64{int64(g.from), int64(g.until), int64(g.missing)})
 	}
-	d.Texts = texts.all
+	d.Operations, d.Texts = p.operationData(), texts.all
 	return d
 }
 

@@ -57,6 +57,10 @@ func (r *run) failureTrace(result *lab.Result) []lab.TraceEntry {
 			continue
 		}
 		s := lab.TraceEntry{At: f.invoked, Text: r.describeOperation(int32(number)), Why: r.reasonsFor(int32(number))}
+		s.Call = &lab.TraceCall{Client: r.plan[number].Client, Operation: number + 1, Invoked: f.invoked, Returned: f.returned}
+		if f.outcome == pending {
+			s.Call.Returned = r.world.Now()
+		}
 		if int32(number) == culprit {
 			s.At, s.Mark = f.returned, "violates "+result.Failure.Rule()
 		}

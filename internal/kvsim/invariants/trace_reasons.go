@@ -156,6 +156,10 @@ func (s *server) explainResponse(opIndex int32, status wire.Status, why string) 
 		r.addReason(opIndex, "%s responds: %s", name, cmp.Or(why, status.String()))
 	case !plan.Op.Writes():
 		r.addReason(opIndex, "%s has %s and returns it", name, s.describeKey(plan.Key))
+	case status == wire.StatusNotFound:
+		r.addReason(opIndex, "%s has %s, so it writes nothing and responds: not found", name, s.describeKey(plan.Key))
+	case status == wire.StatusUnmet:
+		r.addReason(opIndex, "%s finds that the condition fails, so it writes nothing", name)
 	case plan.If != unconditional:
 		r.addReason(opIndex, "%s responds, because a quorum has committed the write", name)
 	case plan.Copies != core.CopiesOne:

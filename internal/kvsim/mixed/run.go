@@ -234,6 +234,9 @@ func (r *run) check(violation error) *lab.Failure {
 			f = lab.NewPanicFailure(stopped.Err, stopped.Stack)
 		}
 		f.At, f.Event = stopped.At, stopped.Event
+		if stopped.Node != netsim.NoNode {
+			f.Where = r.world.Name(stopped.Node)
+		}
 		return f
 	}
 	for i := range r.log.Calls {
@@ -259,6 +262,7 @@ func (r *run) check(violation error) *lab.Failure {
 	}
 	if v.Call >= 0 {
 		operation := r.log.Attempts[v.Call].Operation
+		f.Related = r.relatedOperations(v.Call, v.Explanation)
 		if f.At, f.Where = netsim.Time(r.log.Calls[v.Call].Returned), r.cast.Names[r.Nodes+r.plan[operation].Client]; operation < r.planned {
 			f.Operation = operation + 1
 		}

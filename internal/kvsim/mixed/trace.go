@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -32,6 +33,7 @@ func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
 		call, a := &r.log.Calls[i], &r.log.Attempts[i]
 		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s -> %s at %.3f s",
 			call.Name, r.cast.Names[a.Node], describeRequest(call, a), describeResponse(call, a), call.Returned.Seconds())}
+		s.Call = &lab.TraceCall{Client: r.plan[a.Operation].Client, Operation: a.Operation + 1, Invoked: a.At, Returned: netsim.Time(call.Returned)}
 		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.cast.Names[r.Nodes+r.plan[a.Operation].Client] {
 			s.Mark = "violates " + f.Name
 		}
@@ -49,6 +51,33 @@ func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
 		return append(trace, lab.TraceEntry{At: f.At, Text: "panic: " + first, Mark: "unexpected panic"})
 	}
 	return append(trace, lab.TraceEntry{At: f.At, Text: first, Mark: "violates " + f.Name})
+}
+
+// minRelated is the number of operations up to which relatedOperations adds writes that an explanation does not name.
+const minRelated = 2
+
+// relatedOperations returns the numbers of the operations that conflict with a call: those that the oracle's
+// explanation names, and the last writes that the call could have seen.
+func (r *run) relatedOperations(culprit int, explanation string) *[]int {
+	names := strings.FieldsFunc(explanation, func(c rune) bool { return c != '-' && !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	failed := &r.log.Calls[culprit]
+	keys := slices.Clone(failed.Keys)
+	for i := range failed.Changes {
+		keys = append(keys, failed.Changes[i].Key)
+	}
+	var named, earlier []int
+	for i := range slices.Backward(r.log.Calls) {
+		call, number := &r.log.Calls[i], r.log.Attempts[i].Operation+1
+		switch {
+		case i == culprit || call.Invoked > failed.Returned:
+		case slices.Contains(names, call.Name):
+			named = append(named, number)
+		case call.Status != oracle.Rejected && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slices.Contains(keys, c.Key) }):
+			earlier = append(earlier, number)
+		}
+	}
+	named = append(named, earlier[:min(len(earlier), max(0, minRelated-len(named)))]...)
+	return &named
 }
 
 func describeRequest(call *oracle.Call, a *workload.Attempt) string {

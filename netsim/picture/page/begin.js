@@ -15,7 +15,9 @@ function begin() {
 	listTrace();
 	Object.assign(view, failureRange());
 	show(view.from, view.until);
-	openEvent(steps.at(-1) ?? null);
+	if (focused) writeCaption();
+	if (operations.length) onlyInvolved();
+	openEvent(focused ? null : steps.at(-1) ?? null);
 	$("story").scrollTop = 0;
 	count();
 	new ResizeObserver(resize).observe($("stage"));

@@ -1,5 +1,5 @@
 // Painting, from back to front: gaps, faults, node lines, messages, events, the causes of the selected event, and
-// the causes of the failure. Only the visible range is drawn, with at most one item per pixel.
+// the failure. Only the visible range is drawn, with at most one item per pixel.
 
 let opened = null; // the event in the panel
 let hovered = null;
@@ -27,12 +27,14 @@ function paintRun(g, ratio) {
 	g.beginPath();
 	g.rect(stage.left, 0, stage.width - stage.left, stage.height);
 	g.clip();
+	paintFolds(g);
 	paintGaps(g, ratio);
 	paintFaults(g);
 	paintLines(g);
 	paintArrows(g);
 	paintEvents(g);
-	paintTexts(g, false);
+	if (!folding) paintTexts(g, false);
+	paintOperations(g);
 	paintOpened(g);
 	paintStory(g);
 	g.restore();
@@ -52,6 +54,9 @@ function paintAxis(g) {
 	}
 	g.textAlign = "left";
 }
+
+// opacity returns the opacity of messages and events that are not part of the failure.
+const opacity = () => folding ? 0.25 : 1;
 
 function paintGaps(g, ratio) {
 	for (const [from, until, missing] of run.gaps) {
@@ -131,16 +136,15 @@ function paintArrows(g) {
 	const crowd = density(), heads = crowd < 0.6, last = new Float64Array(rows.length * rows.length).fill(-9);
 	g.strokeStyle = g.fillStyle = ink.arrow;
 	g.lineWidth = 1;
-	g.globalAlpha = Math.max(0.1, Math.min(0.9, 0.45 / Math.sqrt(crowd + 0.1)));
+	g.globalAlpha = Math.max(0.1, opacity() * Math.min(0.9, 0.45 / Math.sqrt(crowd + 0.1)));
 	const losses = new Path2D(), ends = new Path2D();
 	let count = 0;
 	g.beginPath();
 	for (const a of arrows) {
-		if (a.at < view.from || a.sent > view.until || rows[a.from].hidden || rows[a.to].hidden) continue;
+		if (!isShown(a) || isFolded(a.sent) && isFolded(a.at)) continue;
 		const l = line(a);
-		if (a.lost || a.open) {
-			losses.moveTo(l.x0, l.y0);
-			losses.lineTo(l.x1, l.y1);
+		if (a.lost || l.stub) {
+			traceArrow(losses, a);
 			if (a.lost) cross(ends, l.x1, l.y1, 3);
 			continue;
 		}
@@ -167,19 +171,19 @@ function paintArrows(g) {
 	g.setLineDash([4, 3]);
 	g.stroke(losses);
 	g.setLineDash([]);
-	g.globalAlpha = 1;
+	g.globalAlpha = opacity();
 	g.strokeStyle = ink.muted;
 	g.lineWidth = 1.5;
 	if (crowd < 4) g.stroke(ends);
+	g.globalAlpha = 1;
 }
 
 function paintHeads(g) {
 	g.beginPath();
 	for (const a of arrows) {
-		if (a.at < view.from || a.sent > view.until || a.lost || a.open || a.from === a.to) continue;
-		if (rows[a.from].hidden || rows[a.to].hidden) continue;
+		if (!isShown(a) || a.lost || a.from === a.to || isFolded(a.at)) continue;
 		const l = line(a);
-		head(g, l.x0, l.y0, l.x1, l.y1, 8);
+		if (!l.stub) head(g, l.x0, l.y0, l.x1, l.y1, 8);
 	}
 	g.fill();
 }
@@ -190,6 +194,7 @@ const visible = (e) => shown[switches[e.kind]] ?? true;
 
 function paintEvents(g) {
 	const crowded = density() > 1, r = crowded ? 1.5 : 2.5;
+	g.globalAlpha = opacity();
 	for (const kind of dots) {
 		if (switches[kind] && !shown[switches[kind]] || crowded && (kind === WOKE || kind === SYNCED)) continue;
 		g.beginPath();
@@ -198,7 +203,7 @@ function paintEvents(g) {
 			let last = -9;
 			for (let i = firstAfter(row.events, view.from); i < row.events.length && row.events[i].at <= view.until; i++) {
 				const e = row.events[i], px = x(e.at);
-				if (e.kind !== kind || px - last < 0.7) continue;
+				if (e.kind !== kind || px - last < 0.7 || isFolded(e.at)) continue;
 				last = px;
 				shape(g, kind, px, row.y, r);
 			}
@@ -206,6 +211,7 @@ function paintEvents(g) {
 		g.fillStyle = kind === WOKE || kind === SYNCED ? ink.line : ink.muted;
 		g.fill();
 	}
+	g.globalAlpha = 1;
 	g.strokeStyle = ink.ink;
 	g.lineWidth = 2;
 	g.beginPath();

@@ -42,7 +42,7 @@ function hide(row, hidden) {
 // onlyInvolved toggles between all nodes and those involved in the failure.
 function onlyInvolved() {
 	const only = $("involved").getAttribute("aria-pressed") !== "true";
-	const involved = new Set(marks.flatMap((m) => [m.node, ...m.chain.flatMap((e) => [e.node, e.peer])]));
+	const involved = involvedNodes();
 	for (const row of rows) row.hidden = only && !involved.has(row.node);
 	$("involved").setAttribute("aria-pressed", only);
 	resize();
@@ -75,7 +75,7 @@ function at(px, py) {
 	if (best || !shown.arrows) return best;
 	least = 5;
 	for (const a of arrows) {
-		if (a.at < view.from || a.sent > view.until || rows[a.from].hidden || rows[a.to].hidden) continue;
+		if (!isShown(a)) continue;
 		const l = line(a), dx = l.x1 - l.x0, dy = l.y1 - l.y0;
 		const t = Math.max(0, Math.min(1, ((px - l.x0) * dx + (py - l.y0) * dy) / (dx * dx + dy * dy || 1)));
 		const away = Math.hypot(l.x0 + t * dx - px, l.y0 + t * dy - py);
@@ -149,12 +149,19 @@ function change(direction) {
 	}
 }
 
-const showAll = () => glide(whole.from, whole.until);
+function showAll() {
+	folding = false;
+	glide(whole.from, whole.until);
+}
 
-// failureRange returns the time range of the last steps before the failure: at most twelve, and none before a gap so
-// long that the others would be unreadable.
+// failureRange returns the time range of the failure. For a run that passed, it returns that of the last steps of the
+// trace: at most twelve, and none before a gap so long that the others would be unreadable.
 function failureRange() {
 	if (diagram) return witnessRange();
+	if (focused) {
+		const length = Math.max(folded(moments.at(-1)) - folded(moments[0]), 4 * hop);
+		return { from: moments[0] - length * 0.04, until: moments.at(-1) + length * 0.14 };
+	}
 	const last = steps.at(-1);
 	if (!last) return whole;
 	const since = (e) => last.at - (isMessage(e) ? e.sent : e.at);
@@ -166,7 +173,12 @@ function failureRange() {
 	length = Math.max(length, run.until / 5000, 1000);
 	return { from: last.at - length * 1.15, until: last.at + length * 0.45 };
 }
-const showFailure = () => { const way = failureRange(); glide(way.from, way.until); };
+
+function showFailure() {
+	folding = focused;
+	const way = failureRange();
+	glide(way.from, way.until);
+}
 
 const keys = {
 	"ArrowLeft": () => step(-1), "ArrowRight": () => step(1), "ArrowUp": () => change(-1), "ArrowDown": () => change(1),
@@ -198,4 +210,4 @@ $("out").addEventListener("click", () => zoom(1 / 0.6));
 $("all").addEventListener("click", showAll);
 $("way").addEventListener("click", showFailure);
 $("involved").addEventListener("click", onlyInvolved);
-$("way").hidden = $("involved").hidden = !steps.length;
+$("way").hidden = $("involved").hidden = !steps.length && !focused;

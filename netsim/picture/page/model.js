@@ -32,7 +32,7 @@ for (const e of events) {
 
 // Overlapping faults get different lanes. Each row also stores the merged intervals of its faults, so that several
 // faults are shaded no darker than one.
-const faults = run.faults.map((f) => ({ ...f, lane: 0, next: Infinity, event: events[f.event], text: run.texts[f.text].replace(/^at \S+ (for \S+ )?/, "") }));
+const faults = run.faults.map((f) => ({ ...f, lane: 0, next: Infinity, event: events[f.event], text: f.words ?? run.texts[f.text].replace(/^at \S+ (for \S+ )?/, "") }));
 const lanes = []; // the latest fault of each
 for (const f of faults) {
 	f.lane = lanes.findIndex((last) => last.until <= f.from);
@@ -53,10 +53,26 @@ for (const e of events) {
 	if (e.kind === SENT && !e.effects.some(isMessage)) arrows.push({ event: e, from: e.node, to: e.peer, sent: e.at, at: e.at, lost: false, open: true });
 }
 
+// hop is the usual time that a message takes. A message is held if it takes far longer.
+const flights = arrows.filter((a) => !a.lost && !a.open && a.from !== a.to).map((a) => a.at - a.sent).sort((a, b) => a - b);
+const hop = flights[flights.length >> 2] || 1e6;
+for (const a of arrows) a.held = a.at - a.sent > 20 * hop;
+
+// The operations that take part in the violation; see Picture.Highlight.
+const operations = (run.operations ?? []).map((o, i) => {
+	const effects = o.effects.map((index) => events[index]), own = new Set(effects);
+	return { ...o, number: i + 1, path: o.path.map((index) => events[index]), effects, arrows: arrows.filter((a) => own.has(a.event)) };
+});
+
 // The marks, and the causal chain of the last one. A step is an event of that chain; a send and its arrival count as
 // one step.
 const marks = run.marks.map((m) => ({ ...m, text: run.texts[m.text], event: events[m.event], chain: m.chain.map((i) => events[i]) }));
 const violation = marks.at(-1);
+const focused = Boolean(violation) && !run.holds && !diagram; // the page opens on a failure, and fades the rest
+// The last event before a violation explains it only if a node ran into it, and no operation shows it.
+if (focused && (operations.some((o) => o.violates) || operations.length && violation.node < 0)) Object.assign(violation, { chain: [], event: null });
+const recentFaults = focused ? faults.filter((f) => f.from <= violation.at).slice(-4) : [];
+const crashes = events.filter((e) => e.kind === CRASHED);
 const stepsOf = (chain) => chain.filter((e, i) => !(e.kind === SENT && chain[i + 1] && isMessage(chain[i + 1])));
 const steps = violation ? stepsOf(violation.chain) : [];
 steps.forEach((e, i) => { e.step = i + 1; });

@@ -27,7 +27,8 @@ function paintMap() {
 	g.globalAlpha = 1;
 	g.fillStyle = ink.strong;
 	for (const e of steps) g.fillRect(mapX(e.at, width) - 1, 10, 2, height - 10);
-	for (const m of marks) {
+	for (const o of operations) g.fillRect(mapX(o.from, width) - 1, 10, 2, height - 10);
+	for (const m of focused ? [violation] : marks) {
 		g.beginPath();
 		g.moveTo(mapX(m.at, width), 12);
 		g.lineTo(mapX(m.at, width) - 5, 2);
@@ -56,12 +57,13 @@ $("overview").addEventListener("pointermove", (event) => { if (event.buttons & 1
 const legend = /** @type {any[][]} */ (diagram ? diagramLegend() : [
 	["arrows", "message", (g) => { g.moveTo(1, 7); g.lineTo(20, 7); head(g, 1, 7, 22, 7, 8); }, 0],
 	[null, "lost", (g) => { g.moveTo(1, 7); g.lineTo(15, 7); cross(g, 19, 7, 3); }, 1],
+	[null, "held", (g) => { g.moveTo(1, 7); g.lineTo(13, 7); pause(g, 19, 7); }],
 	["woke", "timer", (g) => shape(g, WOKE, 13, 7, 3)],
 	["synced", "sync", (g) => shape(g, SYNCED, 13, 3, 3)],
 	["probed", "coverage probe", (g) => shape(g, PROBED, 13, 7, 3)],
 	[null, "start", (g) => shape(g, STARTED, 12, 7, 3.5)],
 	[null, "crash", (g) => cross(g, 13, 7, 4)],
-	[null, run.holds ? "causal chain" : "causal chain of the failure", null],
+	[null, run.holds ? "causal chain" : "cause of the failure", null],
 ]);
 
 function paintLegend() {

@@ -28,6 +28,7 @@ function openEvent(e) {
 	opened = e;
 	$("event").replaceChildren(...(e ? about(e) : hint()));
 	$("event").scrollTop = 0;
+	$("event").classList.toggle("empty", !e);
 	for (const button of $("story").querySelectorAll("button")) {
 		const current = e !== null && button.dataset.event === String(e.index);
 		button.setAttribute("aria-current", current);
@@ -64,18 +65,21 @@ function about(e) {
 
 function listTrace() {
 	const parts = [];
-	if (violation) {
+	const notes = marks.slice(0, -1).map((m) => make("p", { className: "quiet" }, `${seconds(m.at, 1e6)} ${m.node < 0 ? "" : nameOf(m.node) + ": "}${m.text}`));
+	if (focused) parts.push(...aboutConflict());
+	else if (violation) {
 		if (run.holds) $("way").textContent = "Trace";
 		parts.push(make("h2", {}, run.holds ? "Trace" : "Failure"), make("p", { className: "verdict" }, violation.text));
-		for (const m of marks.slice(0, -1)) parts.push(make("p", { className: "quiet" }, `${seconds(m.at, 1e6)} ${nameOf(m.node)}: ${m.text}`));
+		parts.push(...notes);
 	}
 	if (steps.length) {
 		parts.push(make("h2", {}, diagram ? "The witness" : "Causal chain"));
 		if (violation.chain[0].cause === MISSING) parts.push(make("p", { className: "quiet" }, "Earlier causes are not shown."));
 		parts.push(list(steps.map((e) => entry(e, title(e), e.text, e.step)), "numbered"));
 	}
+	if (focused && notes.length) parts.push(make("h2", {}, "Trace"), ...notes);
 	if (faults.length) parts.push(make("h2", {}, "Faults"), list(faults.map((f) => entry(f.event, f.text, `for ${span(f.until - f.from)}`))));
-	if (!parts.length) parts.push(make("h2", {}, "Run"), make("p", { className: "quiet" }, "The run had no violation and no faults."));
+	if (!parts.length && !focused) parts.push(make("h2", {}, "Run"), make("p", { className: "quiet" }, "The run had no violation and no faults."));
 	$("story").replaceChildren(...parts);
 }
 

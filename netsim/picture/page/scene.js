@@ -6,7 +6,7 @@ const shown = { arrows: true, woke: true, synced: true, probed: true };
 // readInk reads the colors of the current theme from the style sheet.
 function readInk() {
 	const style = getComputedStyle(document.documentElement);
-	for (const key of ["paper", "raised", "rule", "ink", "muted", "line", "arrow", "fault", "strong", "onstrong"]) {
+	for (const key of ["paper", "raised", "rule", "ink", "muted", "line", "arrow", "fault", "strong", "related", "onstrong"]) {
 		ink[key] = style.getPropertyValue("--" + key).trim();
 	}
 	ink.hatch = {};
@@ -114,14 +114,24 @@ function head(g, x0, y0, x1, y1, size) {
 	g.closePath();
 }
 
-// line returns the end points of an arrow. A message that was dropped when sent, or whose outcome is not shown, is a
-// short stub.
+// pause adds the symbol for a held message to the path.
+function pause(g, px, py) {
+	for (const dx of [-2, 2]) {
+		g.moveTo(px + dx, py - 4);
+		g.lineTo(px + dx, py + 4);
+	}
+}
+
+const isShown = (a) => a.at >= view.from && a.sent <= view.until && !rows[a.from].hidden && !rows[a.to].hidden;
+
+// line returns the end points of an arrow. It is a short stub if the message was dropped when sent, if its outcome is
+// not shown, or if it was held for so long that it would run along the nodes' lines.
 function line(a) {
 	const y0 = rows[a.from].y, y1 = rows[a.to].y;
 	const from = x(a.sent), until = x(a.at);
-	if (a.open || a.lost && a.at === a.sent) {
+	if (a.open || a.lost && a.at === a.sent || a.held && until - from > 60) {
 		const way = Math.sign(y1 - y0) * Math.min(Math.abs(y1 - y0) * 0.4, 26);
-		return { x0: from, y0, x1: from + 8, y1: y0 + way };
+		return { x0: from, y0, x1: from + 8, y1: y0 + way, stub: true };
 	}
-	return { x0: from, y0, x1: until, y1 };
+	return { x0: from, y0, x1: until, y1, stub: false };
 }

@@ -8,7 +8,8 @@ function chainOf(e) {
 	return chain;
 }
 
-function paintChain(g, chain, colour, width) {
+// paintChain draws a chain of events. Arrowheads stop short by gap, which leaves room for a step number.
+function paintChain(g, chain, colour, width, gap = 10) {
 	g.strokeStyle = g.fillStyle = colour;
 	g.lineWidth = width;
 	g.lineCap = g.lineJoin = "round";
@@ -23,7 +24,7 @@ function paintChain(g, chain, colour, width) {
 		if (isMessage(e) && e.node === e.peer) g.quadraticCurveTo((x0 + x1) / 2, y0 - 18, x1, y1);
 		else g.lineTo(x1, y1);
 		if (!isMessage(e) || e.node === e.peer) return;
-		const length = Math.hypot(x1 - x0, y1 - y0), size = 5 + 2 * width, clear = Math.max(0, (length - 10) / length); // leave room for the step number
+		const length = Math.hypot(x1 - x0, y1 - y0), size = 5 + 2 * width, clear = Math.max(0, (length - gap) / length);
 		if (length > 2 * size) head(heads, x0, y0, x0 + (x1 - x0) * clear, y0 + (y1 - y0) * clear, size);
 	});
 	g.stroke();
@@ -44,12 +45,24 @@ function paintOpened(g) {
 }
 
 function paintStory(g) {
+	if (focused) return paintFailure(g);
 	for (const m of marks) if (m !== violation) paintChain(g, m.chain, ink.strong, 1.5);
 	if (violation) paintChain(g, violation.chain, ink.strong, 3);
 	paintTexts(g, true);
 	paintSteps(g);
 	const boxes = [];
 	for (const m of marks.toReversed()) paintMark(g, m, boxes);
+}
+
+// paintFailure draws the causal chain of the violation, if it has one, and the labels of the failure.
+function paintFailure(g) {
+	const taken = steps.map((e) => around(...place(e), 18, 18));
+	paintChain(g, violation.chain, ink.strong, 3);
+	paintSteps(g);
+	if (!operations.some((o) => o.violates)) paintMark(g, violation, taken);
+	g.font = fonts.bold;
+	for (const e of steps.toReversed()) if (hasLabel(e)) placeLabel(g, e.text, place(e), ink.ink, taken, { offsets: [-10, 10] });
+	paintOperationLabels(g, taken);
 }
 
 // paintSteps numbers the steps. Of steps that are too close together, only the latest gets a number; the others are
