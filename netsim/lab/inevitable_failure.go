@@ -27,7 +27,7 @@ func FindInevitablePoint(c *Capsule, workers int) []TraceEntry {
 	for range max(1, workers) {
 		d.runners = append(d.runners, c.System.Runner())
 	}
-	if d.recordRerunPoints(); d.original.Failure == nil || d.original.Failure.Slow {
+	if d.recordRerunPoints(c.System.Cast()); d.original.Failure == nil || d.original.Failure.Slow {
 		return nil
 	}
 	if len(d.original.Faults) != len(c.Faults) { // the run did not start, or a check panicked
@@ -105,9 +105,10 @@ type rerunPoint struct {
 }
 
 // recordRerunPoints runs the original case and records the times of its events, up to the failure.
-func (d *inevitabilitySearch) recordRerunPoints() {
+func (d *inevitabilitySearch) recordRerunPoints(cast Cast) {
 	d.points = []rerunPoint{{at: -1}}
 	d.original = d.runners[0].Replay(d.runCase, Options{Tell: true, Observe: func(names []string) func(netsim.Observation) {
+		names = cast.displayNames(names)
 		return func(o netsim.Observation) {
 			last := &d.points[len(d.points)-1]
 			text := describeObservation(&o, names)

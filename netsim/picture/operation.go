@@ -26,8 +26,12 @@ func (p *Picture) Highlight(o Operation) {
 	}
 }
 
-// maxEffects bounds the events that are attributed to one operation, because a protocol may never fall silent.
-const maxEffects = 80
+// Limits on the events that are attributed to one operation, because a client may retry forever, and a protocol may
+// never fall silent.
+const (
+	maxRequests = 4
+	maxEffects  = 80
+)
 
 // firstEventAt returns the index of the first event at or after the given time.
 func (p *Picture) firstEventAt(at netsim.Time) int {
@@ -39,19 +43,25 @@ func (p *Picture) firstEventAt(at netsim.Time) int {
 func (p *Picture) responsePath(o *Operation) []int {
 	for i := p.firstEventAt(o.Until); i < len(p.events) && p.events[i].at == o.Until; i++ {
 		if e := &p.events[i]; e.kind == netsim.Arrived && e.node == o.Client {
-			return slices.DeleteFunc(p.causalChain(i), func(cause int) bool { return p.events[cause].at < o.From })
+			return slices.DeleteFunc(p.causalChain(i), func(index int) bool {
+				cause := &p.events[index]
+				return cause.at < o.From || cause.at == o.From && cause.kind != netsim.Sent && index != i
+			})
 		}
 	}
 	return []int{}
 }
 
-// effects returns the indexes of o's requests and of the first events that they caused, including lost messages. It
+// effects returns the indexes of o's first requests and of the first events that they caused, including lost messages. It
 // does not follow timers, or what a client does after a response.
 func (p *Picture) effects(o *Operation) []int {
-	found, causes := []int{}, make(map[uint64]bool)
+	found, causes, requests := []int{}, make(map[uint64]bool), 0
 	for i := p.firstEventAt(o.From); i < len(p.events) && len(found) < maxEffects; i++ {
 		e := &p.events[i]
-		request := e.kind == netsim.Sent && e.node == o.Client && (e.at < o.Until || e.at == o.From)
+		request := e.kind == netsim.Sent && e.node == o.Client && (e.at < o.Until || e.at == o.From) && requests < maxRequests
+		if request {
+			requests++
+		}
 		if request || causes[e.cause] && e.kind != netsim.Woke {
 			found = append(found, i)
 			causes[e.number] = request || !slices.ContainsFunc(p.operations, func(other Operation) bool { return other.Client == e.node })

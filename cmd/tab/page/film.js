@@ -77,7 +77,7 @@ class Player {
 	}
 
 	play(on) {
-		if (on && this.position >= this.film.length) this.position = 0;
+		if (on && this.position >= this.film.length) this.position = this.film.of(this.world.begins);
 		if (on && !this.playing) requestAnimationFrame((now) => { this.last = now; this.frame(now); });
 		this.playing = on;
 		$("play").textContent = on ? "Pause" : "Play";

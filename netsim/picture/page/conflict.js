@@ -15,12 +15,11 @@ function traceArrow(g, a) {
 	return l;
 }
 
-// paintEffects draws the messages that an operation caused, except those that led to its response.
-function paintEffects(g, o) {
-	g.strokeStyle = g.fillStyle = colourOf(o);
+// paintMessages draws messages in thin lines, and marks those that were lost or held.
+function paintMessages(g, messages, colour) {
+	g.strokeStyle = g.fillStyle = colour;
 	g.lineWidth = 1;
-	for (const a of o.arrows) {
-		if (!isShown(a) || o.path.includes(a.event)) continue;
+	for (const a of messages.filter(isShown)) {
 		g.globalAlpha = a.lost || a.held ? 1 : 0.55;
 		g.setLineDash(line(a).stub || a.lost ? [3, 2] : []);
 		g.beginPath();
@@ -29,8 +28,8 @@ function paintEffects(g, o) {
 		g.setLineDash([]);
 		g.beginPath();
 		if (a.lost) cross(g, l.x1, l.y1, 4);
-		else if (l.stub) pause(g, l.x1, l.y1);
-		else if (a.from !== a.to) head(g, l.x0, l.y0, l.x1, l.y1, 7);
+		else if (l.stub && a.held) pause(g, l.x1, l.y1);
+		else if (!l.stub && a.from !== a.to) head(g, l.x0, l.y0, l.x1, l.y1, 7);
 		g.lineWidth = 2;
 		if (a.lost || l.stub) g.stroke(); else g.fill();
 		g.lineWidth = 1;
@@ -40,7 +39,12 @@ function paintEffects(g, o) {
 
 // paintOperations draws each operation as a bar on its client's line, with its messages.
 function paintOperations(g) {
-	for (const o of operations) paintEffects(g, o);
+	paintMessages(g, missed, ink.related);
+	for (const o of operations) paintMessages(g, o.arrows.filter((a) => !o.path.includes(a.event)), colourOf(o));
+	g.fillStyle = ink.related;
+	g.beginPath();
+	for (const e of changes) shape(g, TOLD, ...place(e), 3.5);
+	g.fill();
 	for (const o of operations) {
 		paintChain(g, o.path, colourOf(o), 2.25, 0);
 		g.fillStyle = colourOf(o);
@@ -75,8 +79,22 @@ function placeLabel(g, text, [px, py], colour, taken, { width: room = 230, lines
 	return false;
 }
 
-// paintOperationLabels labels as much as fits, in order of importance: the operations, messages that did not arrive in
-// time, crashes, the nodes' explanations, and the other messages.
+const near = { offsets: [-6, 6, -20, 20] };
+
+// labelMissed labels the messages that were lost or held. A broadcast gets one label.
+function labelMissed(g, messages, colour, taken) {
+	const all = messages.filter((a) => isShown(a) && (a.lost || a.held && line(a).stub));
+	for (const a of all) {
+		const alike = all.filter((other) => other.from === a.from && other.lost === a.lost && other.event.text === a.event.text);
+		if (alike[0] !== a) continue;
+		const l = line(a), to = [...new Set(alike.map((other) => nameOf(other.to)))].join(", ");
+		const fate = a.lost ? `lost on the way to ${to}` : a.open ? `held, has not reached ${to}` : `held, reaches ${to} at ${seconds(a.at, 1e6)}`;
+		placeLabel(g, `${fate}: ${a.event.text}`, [l.x1, l.y1], colour, taken, near);
+	}
+}
+
+// paintOperationLabels labels as much as fits, in order of importance: the operations, states, messages that did not
+// arrive in time, crashes, the nodes' explanations, and the other messages.
 function paintOperationLabels(g, taken) {
 	for (const o of operations) taken.push(around(x(o.from), rows[o.client].y, 18, 18));
 	g.font = fonts.bold;
@@ -85,17 +103,11 @@ function paintOperationLabels(g, taken) {
 		const width = Math.max(150, Math.min(300, x(o.until) - x(o.from)));
 		placeLabel(g, o.text, [x(o.from) - 10, rows[o.client].y], colourOf(o), taken, { width, lines: 3, offsets: [11, -11, 39, -39] });
 	}
+	for (const e of changes) if (!rows[e.node].hidden) placeLabel(g, `state: ${e.text}`, place(e), ink.related, taken, { offsets: [-11, 11] });
 	g.font = fonts.small;
-	const near = { offsets: [-6, 6, -20, 20] };
-	for (const o of ranked) {
-		const missed = Map.groupBy(o.arrows.filter((a) => isShown(a) && (a.lost || a.held && line(a).stub)), (a) => `${a.from} ${a.lost} ${a.event.text}`);
-		for (const group of missed.values()) {
-			const [a] = group, l = line(a), to = [...new Set(group.map((other) => nameOf(other.to)))].join(", ");
-			const fate = a.lost ? `lost on the way to ${to}` : `held, reaches ${to} at ${seconds(a.at, 1e6)}`;
-			placeLabel(g, `${fate}: ${a.event.text}`, [l.x1, l.y1], colourOf(o), taken, near);
-		}
-	}
-	for (const e of crashes) if (!rows[e.node].hidden) placeLabel(g, "goes down", place(e), ink.ink, taken);
+	for (const o of ranked) labelMissed(g, o.arrows, colourOf(o), taken);
+	labelMissed(g, missed.filter((a) => !operations.some((o) => o.arrows.includes(a))), ink.related, taken);
+	for (const e of outages) if (!rows[e.node].hidden) placeLabel(g, e.kind === CRASHED ? "goes down" : "starts", place(e), ink.ink, taken);
 	const label = (list, kind, colour, options) => {
 		for (const e of list) if (e.kind === kind && !e.step && !rows[e.node].hidden && visible(e)) placeLabel(g, e.text, place(e), colour, taken, options);
 	};
@@ -107,12 +119,12 @@ function paintOperationLabels(g, taken) {
 // paintFolds marks the idle periods that are drawn shorter than they are.
 function paintFolds(g) {
 	g.font = fonts.small;
-	g.textAlign = "center";
 	for (const f of folding ? folds : []) {
 		const x0 = x(f.from), x1 = x(f.until);
 		if (x1 < stage.left || x0 > stage.width) continue;
 		g.fillStyle = ink.raised;
 		g.fillRect(x0, stage.top, x1 - x0, stage.height - stage.top);
+		if (x1 - x0 < 11) continue;
 		g.fillStyle = ink.muted;
 		g.save();
 		g.translate((x0 + x1) / 2 + 4, stage.top + 4);
@@ -121,39 +133,41 @@ function paintFolds(g) {
 		g.fillText(`${span(+(f.until - f.from).toPrecision(2))} skipped`, 0, 0);
 		g.restore();
 	}
-	g.textAlign = "left";
 }
 
 // involvedNodes returns the nodes that take part in the failure, or in the trace of a run that passed.
 function involvedNodes() {
 	const own = (focused ? [violation] : marks).flatMap((m) => [m.node, ...m.chain.flatMap((e) => [e.node, e.peer])]);
-	return new Set([...own, ...operations.flatMap((o) => [o.client, ...[...o.path, ...o.effects].flatMap((e) => [e.node, e.peer])])]);
+	return new Set([...own, ...changes.map((e) => e.node), ...missed.map((a) => a.from),
+		...operations.flatMap((o) => [o.client, ...[...o.path, ...o.effects].flatMap((e) => [e.node, e.peer])])]);
 }
 
 // writeCaption names the violation, and lists its operations and the latest faults in time order.
 function writeCaption() {
-	const item = (at, kind, sign, ...text) => ({ at, element: make("li", { className: kind },
-		make("span", { className: "sign" }, sign), make("span", { className: "time" }, seconds(at, 1e6)), make("span", { className: "words" }, ...text)) });
+	const item = (at, until, kind, sign, text) => ({ at, element: make("li", { className: kind },
+		make("span", { className: "sign" }, sign),
+		make("span", { className: "time" }, until > at ? `${(at / 1e9).toFixed(3)} to ${seconds(until, 1e6)}` : seconds(at, 1e6)),
+		make("span", { className: "words" }, text, kind === "violates" ? make("b", {}, " ← the violation") : "")) });
 	const items = [
-		...recentFaults.map((f) => item(f.from, "fault", "fault", f.text)),
-		...operations.map((o) => item(o.from, o.violates ? "violates" : "related", String(o.number), o.text, o.violates ? make("b", {}, " ← the violation") : "")),
+		...recentFaults.map((f) => item(f.from, f.until, "fault", "fault", f.text)),
+		...operations.map((o) => item(o.from, o.until, o.violates ? "violates" : "related", String(o.number), o.text)),
+		...changes.map((e) => item(e.at, 0, "related", "state", `${nameOf(e.node)}: ${e.text}`)),
 	].sort((a, b) => a.at - b.at);
-	if (violation.event && steps.length) items.push(item(violation.at, "violates", "then", `${title(violation.event)}: ${violation.event.text}`.replace(/: $/, ""), make("b", {}, " ← the violation")));
+	const last = steps.at(-1);
+	if (last) items.push(item(last.at, 0, "violates", "event", [title(last), last.text].filter(Boolean).join(": ")));
 	$("caption").replaceChildren(make("p", { className: "verdict" }, violation.text), make("ol", {}, ...items.map((i) => i.element)));
 	$("caption").hidden = false;
 }
 
-// aboutConflict returns the side panel's account of the operations, and the nodes' states if no response shows the
-// violation.
+// aboutConflict returns the side panel's account of each operation, and the nodes' states.
 function aboutConflict() {
 	const parts = [];
 	for (const o of operations.toSorted((a, b) => b.violates - a.violates)) {
-		const told = o.effects.filter((e) => e.at <= violation.at && (e.kind === TOLD || e.kind === LOST || e.kind === ARRIVED && o.path.includes(e)));
-		const own = [...new Set([...told, ...stepsOf(o.path).filter(isMessage)])].sort((a, b) => a.index - b.index);
+		const told = o.effects.filter((e) => e.at <= violation.at && (e.kind === TOLD || e.kind === LOST || e.kind === ARRIVED && e.peer === o.client));
+		const own = [...new Set([...told, ...o.path.filter(isMessage)])].sort((a, b) => a.index - b.index);
 		if (own.length) parts.push(make("h2", {}, `Operation ${o.number}`), list(own.map((e) => entry(e))));
 	}
-	const states = rows.map((row) => row.events.findLast((e) => e.kind === BECAME && e.at <= violation.at)).filter((e) => e?.text);
 	if (!states.length) return parts;
 	const summary = [make("h2", {}, "States at the violation"), list(states.map((e) => entry(e, nameOf(e.node))))];
-	return operations.some((o) => o.violates) ? [...parts, ...summary] : [...summary, ...parts];
+	return observed ? [...parts, ...summary] : [...summary, ...parts];
 }

@@ -112,7 +112,7 @@ function paintFaults(g) {
 function paintLines(g) {
 	for (const row of rows) {
 		const y = Math.round(row.y) + 0.5;
-		g.strokeStyle = ink.line;
+		g.strokeStyle = row.hidden ? ink.rule : ink.line;
 		g.lineWidth = 1;
 		g.setLineDash([1, 5]);
 		g.beginPath();
@@ -141,7 +141,7 @@ function paintArrows(g) {
 	let count = 0;
 	g.beginPath();
 	for (const a of arrows) {
-		if (!isShown(a) || isFolded(a.sent) && isFolded(a.at)) continue;
+		if (!isShown(a) || isFolded(a.sent) && (a.held || isFolded(a.at))) continue;
 		const l = line(a);
 		if (a.lost || l.stub) {
 			traceArrow(losses, a);

@@ -65,7 +65,8 @@ function about(e) {
 
 function listTrace() {
 	const parts = [];
-	const notes = marks.slice(0, -1).map((m) => make("p", { className: "quiet" }, `${seconds(m.at, 1e6)} ${m.node < 0 ? "" : nameOf(m.node) + ": "}${m.text}`));
+	const captioned = new Set([...recentFaults, ...operations].map((item) => item.text));
+	const notes = marks.slice(0, -1).filter((m) => !captioned.has(m.text)).map((m) => make("p", { className: "quiet" }, `${seconds(m.at, 1e6)} ${m.node < 0 ? "" : nameOf(m.node) + ": "}${m.text}`));
 	if (focused) parts.push(...aboutConflict());
 	else if (violation) {
 		if (run.holds) $("way").textContent = "Trace";
@@ -77,8 +78,8 @@ function listTrace() {
 		if (violation.chain[0].cause === MISSING) parts.push(make("p", { className: "quiet" }, "Earlier causes are not shown."));
 		parts.push(list(steps.map((e) => entry(e, title(e), e.text, e.step)), "numbered"));
 	}
-	if (focused && notes.length) parts.push(make("h2", {}, "Trace"), ...notes);
-	if (faults.length) parts.push(make("h2", {}, "Faults"), list(faults.map((f) => entry(f.event, f.text, `for ${span(f.until - f.from)}`))));
+	if (focused && notes.length) parts.push(make("h2", {}, "Also in the trace"), ...notes);
+	if (faults.length) parts.push(make("h2", {}, "Faults"), list(faults.map((f) => entry(f.event, f.text, f.words ? "" : `for ${span(f.until - f.from)}`))));
 	if (!parts.length && !focused) parts.push(make("h2", {}, "Run"), make("p", { className: "quiet" }, "The run had no violation and no faults."));
 	$("story").replaceChildren(...parts);
 }

@@ -11,11 +11,12 @@ const AXIS = 26, NARROW = 14, LANES = 132;
 const moments = !focused ? [] : [
 	violation.at, ...steps.slice(-12).flatMap((e) => isMessage(e) ? [e.sent, e.at] : [e.at]),
 	...operations.flatMap((o) => [o.from, o.until, ...[...o.path, ...o.effects].map((e) => e.at).filter((at) => at <= violation.at)]),
-	...(faults.length === recentFaults.length ? faults.map((f) => f.from) : []),
+	...(earlierFaults.length === recentFaults.length ? recentFaults.map((f) => f.from) : []),
+	...changes.map((e) => e.at), ...missed.map((a) => a.sent),
 ].sort((a, b) => a - b);
 const busy = moments.reduce((sum, at, i) => sum + Math.min(at - (moments[i - 1] ?? at), 4 * hop), 0);
-const FOLD = Math.max(hop, busy / 40), MARGIN = FOLD / 2;
-const folds = moments.slice(1).map((at, i) => ({ from: moments[i] + MARGIN, until: at - MARGIN })).filter((f) => f.until - f.from > 5 * FOLD);
+const FOLD = Math.max(hop / 2, busy / 40), MARGIN = FOLD / 2;
+const folds = moments.slice(1).map((at, i) => ({ from: moments[i] + MARGIN, until: at - MARGIN })).filter((f) => f.until - f.from > Math.max(3 * FOLD, 4 * hop));
 let folding = focused;
 const isFolded = (time) => folding && folds.some((f) => time > f.from && time < f.until);
 
