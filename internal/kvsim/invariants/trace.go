@@ -122,7 +122,7 @@ func (r *run) describeOperation(opIndex int32) string {
 		if len(f.need.Vector) > 0 {
 			token = "with its token"
 		}
-		return fmt.Sprintf("%s reads %s at %s %s: %s", who, plan.Key, node, token, r.describeRead(f))
+		return fmt.Sprintf("%s reads %s at %s %s: %s", who, plan.Key, node, token, r.describeRead(plan.Key, f))
 	case wire.OpPut:
 		value := plan.Value
 		if plan.TTL > math.MaxInt32 {
@@ -172,7 +172,7 @@ func describeAdminResponse(state *opState) string {
 	return describeOutcome(state)
 }
 
-func (r *run) describeRead(state *opState) string {
+func (r *run) describeRead(key string, state *opState) string {
 	switch state.status {
 	case wire.StatusFound:
 		if w := r.oracle.lookupWrite(state.dot); w != nil {
@@ -182,6 +182,9 @@ func (r *run) describeRead(state *opState) string {
 	case wire.StatusNotFound:
 		if w := r.oracle.lookupWrite(state.dot); w != nil && r.expiryTime(w) != 0 {
 			return r.plan[w.operation].Value + " has expired"
+		}
+		if state.dot == (causal.Dot{}) && r.oracle.latestCoveredWrite(r.keyIndex(key), state.need.Vector) != nil {
+			return "not found, as if it had never been written"
 		}
 		return "not found"
 	default:

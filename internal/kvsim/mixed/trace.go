@@ -33,9 +33,11 @@ func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
 		call, a := &r.log.Calls[i], &r.log.Attempts[i]
 		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s -> %s at %.3f s",
 			call.Name, r.cast.Names[a.Node], describeRequest(call, a), describeResponse(call, a), call.Returned.Seconds())}
-		s.Call = &lab.TraceCall{Client: r.plan[a.Operation].Client, Operation: a.Operation + 1, Invoked: a.At, Returned: netsim.Time(call.Returned)}
 		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.cast.Names[r.Nodes+r.plan[a.Operation].Client] {
 			s.Mark = "violates " + f.Name
+		}
+		if s.Mark != "" || call.Status != oracle.Rejected || !r.wasRetried(i) {
+			s.Call = &lab.TraceCall{Client: r.plan[a.Operation].Client, Operation: a.Operation + 1, Invoked: a.At, Returned: netsim.Time(call.Returned)}
 		}
 		trace = append(trace, s)
 	}
@@ -51,6 +53,11 @@ func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
 		return append(trace, lab.TraceEntry{At: f.At, Text: "panic: " + first, Mark: "unexpected panic"})
 	}
 	return append(trace, lab.TraceEntry{At: f.At, Text: first, Mark: "violates " + f.Name})
+}
+
+// wasRetried reports whether a later call belongs to the same operation.
+func (r *run) wasRetried(call int) bool {
+	return slices.ContainsFunc(r.log.Attempts[call+1:], func(a workload.Attempt) bool { return a.Operation == r.log.Attempts[call].Operation })
 }
 
 // minRelated is the number of operations up to which relatedOperations adds writes that an explanation does not name.

@@ -27,10 +27,10 @@ func TestImages(t *testing.T) {
 		}
 	}
 
-	produce("seed-4.capsule", "simulate", "run", "--seed", "4", "--linearizability")
-	produce("seed-4.min.capsule", "simulate", "shrink", "seed-4.capsule")
-	produce("run.html", "simulate", "explain", "--html", "run.html", "seed-4.min.capsule")
-	b := launch(t, 1560, 590)
+	produce("seed-2.capsule", "simulate", "run", "--seed", "2", "--linearizability")
+	produce("seed-2.min.capsule", "simulate", "shrink", "seed-2.capsule")
+	produce("run.html", "simulate", "explain", "--html", "run.html", "seed-2.min.capsule")
+	b := launch(t, 1500, 740)
 	b.open(filepath.Join(dir, "run.html"))
 	b.captureElement("#plot", "failing-run.png")
 

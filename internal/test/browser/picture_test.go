@@ -87,7 +87,7 @@ func show(t *testing.T, p interface{ WriteHTML(io.Writer, string) error }, title
 	if err := errors.Join(p.WriteHTML(file, title), file.Close()); err != nil {
 		t.Fatal(err)
 	}
-	b := launch(t, 1440, 900)
+	b := launch(t, 1366, 768)
 	b.open(path)
 	info, err := os.Stat(path)
 	if err != nil {

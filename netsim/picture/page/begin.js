@@ -17,6 +17,7 @@ function begin() {
 	show(view.from, view.until);
 	if (focused) writeCaption();
 	if (operations.length) onlyInvolved();
+	else if (focused && arrows.length) hideSilent();
 	openEvent(focused ? null : steps.at(-1) ?? null);
 	$("story").scrollTop = 0;
 	count();

@@ -64,12 +64,12 @@ function paintOperations(g) {
 }
 
 // placeLabel writes a text next to a point, in the first free place, and reports whether there was one. taken holds the
-// boxes that are in use.
-function placeLabel(g, text, [px, py], colour, taken, { width: room = 230, lines: most = 2, offsets = [-6, 6] } = {}) {
+// boxes that are in use. If right is set, the text must start at the point.
+function placeLabel(g, text, [px, py], colour, taken, { width: room = 230, lines: most = 2, offsets = [-6, 6], right = false } = {}) {
 	if (px < stage.left - 1 || px > stage.width) return false;
 	const lines = wrap(g, text, room, most), width = Math.max(...lines.map((part) => widthOf(g, part))) + 4, height = 13 * lines.length;
 	for (const dy of offsets) {
-		for (const left of [px + 6, px - width - 6]) {
+		for (const left of right ? [px + 6] : [px + 6, px - width - 6]) {
 			const box = { x: left, y: dy < 0 ? py + dy - height : py + dy, width, height };
 			if (box.x < stage.left || box.x + width > stage.width || box.y < stage.top - 8 || box.y + height > stage.height || !claim(taken, box)) continue;
 			lines.forEach((part, i) => write(g, part, box.x + 2, box.y + 10 + 13 * i, colour));
@@ -96,15 +96,20 @@ function labelMissed(g, messages, colour, taken) {
 // paintOperationLabels labels as much as fits, in order of importance: the operations, states, messages that did not
 // arrive in time, crashes, the nodes' explanations, and the other messages.
 function paintOperationLabels(g, taken) {
-	for (const o of operations) taken.push(around(x(o.from), rows[o.client].y, 18, 18));
+	for (const o of operations) {
+		const y = rows[o.client].y;
+		taken.push(around(x(o.from), y, 18, 18), { x: x(o.from), y: y - 3, width: x(o.until) - x(o.from), height: 6 });
+	}
 	g.font = fonts.bold;
 	const ranked = operations.toSorted((a, b) => b.violates - a.violates);
 	for (const o of ranked) {
 		const width = Math.max(150, Math.min(300, x(o.until) - x(o.from)));
-		placeLabel(g, o.text, [x(o.from) - 10, rows[o.client].y], colourOf(o), taken, { width, lines: 3, offsets: [11, -11, 39, -39] });
+		const at = [x(o.from) - 10, rows[o.client].y];
+		[3, 2, 1].some((lines) => placeLabel(g, o.text, at, colourOf(o), taken, { width, lines, offsets: [11, -11], right: true }));
 	}
 	for (const e of changes) if (!rows[e.node].hidden) placeLabel(g, `state: ${e.text}`, place(e), ink.related, taken, { offsets: [-11, 11] });
 	g.font = fonts.small;
+	labelFolds(g, taken);
 	for (const o of ranked) labelMissed(g, o.arrows, colourOf(o), taken);
 	labelMissed(g, missed.filter((a) => !operations.some((o) => o.arrows.includes(a))), ink.related, taken);
 	for (const e of outages) if (!rows[e.node].hidden) placeLabel(g, e.kind === CRASHED ? "goes down" : "starts", place(e), ink.ink, taken);
@@ -112,26 +117,24 @@ function paintOperationLabels(g, taken) {
 		for (const e of list) if (e.kind === kind && !e.step && !rows[e.node].hidden && visible(e)) placeLabel(g, e.text, place(e), colour, taken, options);
 	};
 	for (const o of ranked) label(o.effects, TOLD, ink.ink, near);
-	for (const o of ranked) label(o.path, ARRIVED, colourOf(o), { width: 130, lines: 1 });
-	for (const o of ranked) label(o.effects.filter((e) => !o.path.includes(e) && e.at <= violation.at), ARRIVED, ink.muted, { width: 110, lines: 1 });
+	// A text that is cut short says little, so an operation gets only a few of them.
+	const arrivals = (list) => list.filter((e) => e.kind === ARRIVED && e.at <= violation.at).filter((e, i) => i < 2 || e.text.length <= 20);
+	for (const o of ranked) label(arrivals(o.path), ARRIVED, colourOf(o), { width: 150, lines: 1 });
+	for (const o of ranked) label(arrivals(o.effects.filter((e) => !o.path.includes(e))), ARRIVED, ink.muted, { width: 130, lines: 1 });
 }
 
-// paintFolds marks the idle periods that are drawn shorter than they are.
+// paintFolds shades the idle periods that are drawn shorter than they are.
 function paintFolds(g) {
-	g.font = fonts.small;
-	for (const f of folding ? folds : []) {
-		const x0 = x(f.from), x1 = x(f.until);
-		if (x1 < stage.left || x0 > stage.width) continue;
-		g.fillStyle = ink.raised;
-		g.fillRect(x0, stage.top, x1 - x0, stage.height - stage.top);
-		if (x1 - x0 < 11) continue;
-		g.fillStyle = ink.muted;
-		g.save();
-		g.translate((x0 + x1) / 2 + 4, stage.top + 4);
-		g.rotate(-Math.PI / 2);
-		g.textAlign = "right";
-		g.fillText(`${span(+(f.until - f.from).toPrecision(2))} skipped`, 0, 0);
-		g.restore();
+	g.fillStyle = ink.raised;
+	for (const f of folding ? folds : []) g.fillRect(x(f.from), stage.top, x(f.until) - x(f.from), stage.height - stage.top);
+}
+
+// labelFolds writes the length of each fold at its foot, the longest first.
+function labelFolds(g, taken) {
+	for (const f of folding ? [...folds].sort((a, b) => b.until - b.from - (a.until - a.from)) : []) {
+		const text = `${span(+(f.until - f.from).toPrecision(2))} skipped`;
+		const box = around((x(f.from) + x(f.until)) / 2, stage.height - 8, widthOf(g, text) + 8, 12);
+		if (claim(taken, box)) write(g, text, box.x + 4, box.y + 10, ink.muted);
 	}
 }
 
@@ -154,7 +157,10 @@ function writeCaption() {
 		...changes.map((e) => item(e.at, 0, "related", "state", `${nameOf(e.node)}: ${e.text}`)),
 	].sort((a, b) => a.at - b.at);
 	const last = steps.at(-1);
-	if (last) items.push(item(last.at, 0, "violates", "event", [title(last), last.text].filter(Boolean).join(": ")));
+	if (last) {
+		const delay = arrows.some((a) => a.event === last && a.held) ? `, ${span(last.at - last.sent)} after it was sent` : "";
+		items.push(item(last.at, 0, "violates", "event", [title(last), last.text].filter(Boolean).join(": ") + delay));
+	}
 	$("caption").replaceChildren(make("p", { className: "verdict" }, violation.text), make("ol", {}, ...items.map((i) => i.element)));
 	$("caption").hidden = false;
 }

@@ -48,6 +48,12 @@ function onlyInvolved() {
 	resize();
 }
 
+// hideSilent hides the nodes that neither send nor receive in the visible range, and take no part in the failure.
+function hideSilent() {
+	const active = new Set([...involvedNodes(), ...arrows.filter(isShown).flatMap((a) => [a.from, a.to]), ...recentFaults.flatMap((f) => f.nodes)]);
+	for (const row of rows) row.hidden = !active.has(row.node);
+}
+
 function placeNames() {
 	rows.forEach((row, i) => {
 		const small = row.height < 22;

@@ -56,7 +56,7 @@ for (const e of events) {
 // hop is the usual time that a message takes. A message is held if it takes far longer.
 const flights = arrows.filter((a) => !a.lost && !a.open && a.from !== a.to).map((a) => a.at - a.sent).sort((a, b) => a - b);
 const hop = flights[flights.length >> 2] || 1e6;
-for (const a of arrows) a.held = (a.open && !run.gaps.length ? run.until : a.at) - a.sent > 20 * hop;
+for (const a of arrows) a.held = (a.open && !run.gaps.length ? run.until : a.at) - a.sent > 10 * hop;
 
 // The operations that take part in the violation; see Picture.Highlight.
 const operations = (run.operations ?? []).map((o, i) => {
@@ -72,16 +72,20 @@ const focused = Boolean(violation) && !run.holds && !diagram; // the page opens 
 const observed = operations.some((o) => o.violates); // the outcome of an operation shows the violation
 // Otherwise the last event before the violation explains it, if a node ran into it.
 if (focused && (observed || operations.length && violation.node < 0)) Object.assign(violation, { chain: [], event: null });
+if (focused) { // the chain begins with the last request in it
+	const request = violation.chain.findLast((e) => e.kind === SENT && operations.some((o) => o.client === e.node));
+	if (request) violation.chain = violation.chain.slice(violation.chain.indexOf(request));
+}
 
 // The context of a failure: the latest faults, and restarts. If no operation shows the violation, it also has the last
-// change of each node's state, and the last messages that did not reach the violation's node in time.
+// change of each node's state, and the first message that a fault kept from the violation's node.
 const earlierFaults = focused ? faults.filter((f) => f.from <= violation.at) : [];
 const recentFaults = earlierFaults.filter((f) => earlierFaults.length <= 4 || f.until >= (operations[0]?.from ?? 0)).slice(-4);
 const outages = events.filter((e) => e.kind === CRASHED || e.kind === STARTED && e.at > 0);
 const states = focused ? rows.map((row) => row.events.findLast((e) => e.kind === BECAME && e.at <= violation.at)).filter((e) => e?.text) : [];
 const changes = observed ? [] : states.filter((e) => e.at > 0).sort((a, b) => a.at - b.at).slice(-3);
 const missed = !focused || observed ? [] : arrows.filter((a) => a.to === violation.node && a.sent <= violation.at &&
-	(a.lost || a.held && (a.open || a.at > violation.at)) && recentFaults.some((f) => f.from <= a.sent && a.sent <= f.until)).slice(-2);
+	(a.lost || a.held && (a.open || a.at > violation.at)) && recentFaults.some((f) => f.from <= a.sent && a.sent <= f.until)).slice(0, 1);
 const stepsOf = (chain) => chain.filter((e, i) => !(e.kind === SENT && chain[i + 1] && isMessage(chain[i + 1])));
 const steps = violation ? stepsOf(violation.chain) : [];
 steps.forEach((e, i) => { e.step = i + 1; });

@@ -88,7 +88,7 @@ function arrange(width, height) {
 	stage.height = height;
 	stage.lane = lanes.length ? Math.min(19, (focused ? LANES / 2 : LANES) / lanes.length) : 0;
 	stage.top = AXIS + lanes.length * stage.lane + (lanes.length ? 8 : 0);
-	const hidden = rows.filter((row) => row.hidden).length, foot = run.gaps.length || operations.length ? 20 : 6; // room for labels
+	const hidden = rows.filter((row) => row.hidden).length, foot = run.gaps.length || focused ? 24 : 6; // room for labels
 	const each = (height - stage.top - foot - hidden * NARROW) / Math.max(1, rows.reduce((sum, row) => sum + (row.hidden ? 0 : row.weight), 0));
 	let y = stage.top;
 	for (const row of rows) {

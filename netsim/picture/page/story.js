@@ -59,7 +59,7 @@ function paintFailure(g) {
 	const taken = steps.map((e) => around(...place(e), 18, 18));
 	paintChain(g, violation.chain, ink.strong, 3);
 	paintSteps(g);
-	if (!observed) paintMark(g, violation, taken);
+	if (!observed) paintMark(g, violation.text.length > 50 ? { ...violation, text: "the violation" } : violation, taken);
 	g.font = fonts.bold;
 	for (const e of steps.toReversed()) if (hasLabel(e)) placeLabel(g, e.text, place(e), ink.ink, taken, { offsets: [-10, 10] });
 	paintOperationLabels(g, taken);
