@@ -65,8 +65,9 @@ function paintOperations(g) {
 
 // placeLabel writes a text next to a point, in the first free place, and reports whether there was one. taken holds the
 // boxes that are in use. If right is set, the text must start at the point.
-function placeLabel(g, text, [px, py], colour, taken, { width: room = 230, lines: most = 2, offsets = [-6, 6], right = false } = {}) {
-	if (px < stage.left - 1 || px > stage.width) return false;
+function placeLabel(g, text, at, colour, taken, { width: room = 230, lines: most = 2, offsets = [-6, 6], right = false } = {}) {
+	const [px, py] = at;
+	if (px < stage.left - 11 || px > stage.width) return false;
 	const lines = wrap(g, text, room, most), width = Math.max(...lines.map((part) => widthOf(g, part))) + 4, height = 13 * lines.length;
 	for (const dy of offsets) {
 		for (const left of right ? [px + 6] : [px + 6, px - width - 6]) {
@@ -118,7 +119,7 @@ function paintOperationLabels(g, taken) {
 	};
 	for (const o of ranked) label(o.effects, TOLD, ink.ink, near);
 	// A text that is cut short says little, so an operation gets only a few of them.
-	const arrivals = (list) => list.filter((e) => e.kind === ARRIVED && e.at <= violation.at).filter((e, i) => i < 2 || e.text.length <= 20);
+	const arrivals = (list) => list.filter((e) => e.kind === ARRIVED && e.at <= violation.at).filter((e, i) => i < 2 || e.text.length <= 16);
 	for (const o of ranked) label(arrivals(o.path), ARRIVED, colourOf(o), { width: 150, lines: 1 });
 	for (const o of ranked) label(arrivals(o.effects.filter((e) => !o.path.includes(e))), ARRIVED, ink.muted, { width: 130, lines: 1 });
 }

@@ -49,8 +49,8 @@ for (const f of faults) {
 // arrows holds the messages: those that arrived or were lost, and those whose outcome is not shown.
 const arrows = [];
 for (const e of events) {
-	if (isMessage(e)) arrows.push({ event: e, from: e.peer, to: e.node, sent: e.sent, at: e.at, lost: e.kind === LOST, open: false });
-	if (e.kind === SENT && !e.effects.some(isMessage)) arrows.push({ event: e, from: e.node, to: e.peer, sent: e.at, at: e.at, lost: false, open: true });
+	if (isMessage(e)) arrows.push({ event: e, from: e.peer, to: e.node, sent: e.sent, at: e.at, lost: e.kind === LOST, open: false, held: false });
+	if (e.kind === SENT && !e.effects.some(isMessage)) arrows.push({ event: e, from: e.node, to: e.peer, sent: e.at, at: e.at, lost: false, open: true, held: false });
 }
 
 // hop is the usual time that a message takes. A message is held if it takes far longer.

@@ -59,7 +59,7 @@ function paintFailure(g) {
 	const taken = steps.map((e) => around(...place(e), 18, 18));
 	paintChain(g, violation.chain, ink.strong, 3);
 	paintSteps(g);
-	if (!observed) paintMark(g, violation.text.length > 50 ? { ...violation, text: "the violation" } : violation, taken);
+	if (!observed) paintMark(g, violation, taken, violation.text.length > 50 ? "the violation" : violation.text); // the caption has all of it
 	g.font = fonts.bold;
 	for (const e of steps.toReversed()) if (hasLabel(e)) placeLabel(g, e.text, place(e), ink.ink, taken, { offsets: [-10, 10] });
 	paintOperationLabels(g, taken);
@@ -96,11 +96,11 @@ function paintSteps(g) {
 const meets = (a, b) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
 // paintMark draws the text of a mark next to its event, on a side that no other mark uses.
-function paintMark(g, m, boxes) {
+function paintMark(g, m, boxes, label = m.text) {
 	const px = x(m.at), py = m.event ? place(m.event)[1] : rows[m.node]?.y ?? stage.top;
 	if (m.at < view.from || m.at > view.until) return;
 	g.font = fonts.bold;
-	const lines = wrap(g, m.text, Math.min(300, stage.width - stage.left - 40), 3);
+	const lines = wrap(g, label, Math.min(300, stage.width - stage.left - 40), 3);
 	const width = Math.max(...lines.map((text) => widthOf(g, text))) + 20, height = lines.length * 16 + 12;
 	const clamp = (v, low, high) => Math.max(low, Math.min(v, high));
 	const places = [[14, 16], [-width - 14, 16], [14, -height - 16], [-width - 14, -height - 16]].map(([dx, dy]) => ({
