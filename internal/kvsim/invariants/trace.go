@@ -183,7 +183,7 @@ func (r *run) describeRead(key string, state *opState) string {
 		if w := r.oracle.lookupWrite(state.dot); w != nil && r.expiryTime(w) != 0 {
 			return r.plan[w.operation].Value + " has expired"
 		}
-		if state.dot == (causal.Dot{}) && r.oracle.latestCoveredWrite(r.keyIndex(key), state.need.Vector) != nil {
+		if k := slices.Index(r.keys, key); k >= 0 && state.dot == (causal.Dot{}) && r.oracle.latestCoveredWrite(k, state.need.Vector) != nil {
 			return "not found, as if it had never been written"
 		}
 		return "not found"
