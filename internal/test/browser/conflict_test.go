@@ -72,8 +72,8 @@ func TestLessonsFitASmallScreen(t *testing.T) {
 		if !eval[bool](b, "['run', 'play'].every((id) => $(id).getBoundingClientRect().bottom <= innerHeight)") {
 			t.Errorf("lesson %d: Run or Play is below the first screen", i+1)
 		}
-		if got := b.text("#figures"); strings.Contains(got, "not started") || eval[float64](b, "player.at") < 1e9 {
-			t.Errorf("lesson %d opens at %s, before the cluster has formed: %q", i+1, b.text("#time"), got)
+		if !eval[bool](b, "player.at > 1e9 && [0, 1, 2, 3].every((node) => world.isUp(node, player.at))") { // spare nodes start later
+			t.Errorf("lesson %d opens at %s, before the cluster has formed: %q", i+1, b.text("#time"), b.text("#figures"))
 		}
 	}
 }

@@ -76,19 +76,19 @@ if (focused) { // the chain begins with the last request in it
 	const request = violation.chain.findLast((e) => e.kind === SENT && operations.some((o) => o.client === e.node));
 	if (request) violation.chain = violation.chain.slice(violation.chain.indexOf(request));
 }
+const stepsOf = (chain) => chain.filter((e, i) => !(e.kind === SENT && chain[i + 1] && isMessage(chain[i + 1])));
+const steps = violation ? stepsOf(violation.chain) : [];
+steps.forEach((e, i) => { e.step = i + 1; });
 
 // The context of a failure: the latest faults, and restarts. If no operation shows the violation, it also has the last
 // change of each node's state, and the first message that a fault kept from the violation's node.
 const earlierFaults = focused ? faults.filter((f) => f.from <= violation.at) : [];
-const recentFaults = earlierFaults.filter((f) => earlierFaults.length <= 4 || f.until >= (operations[0]?.from ?? 0)).slice(-4);
+const recentFaults = earlierFaults.filter((f) => earlierFaults.length <= 4 || f.until >= (operations[0]?.from ?? steps.at(-12)?.at ?? steps[0]?.at ?? 0)).slice(-4);
 const outages = events.filter((e) => e.kind === CRASHED || e.kind === STARTED && e.at > 0);
 const states = focused ? rows.map((row) => row.events.findLast((e) => e.kind === BECAME && e.at <= violation.at)).filter((e) => e?.text) : [];
 const changes = observed ? [] : states.filter((e) => e.at > 0).sort((a, b) => a.at - b.at).slice(-3);
 const missed = !focused || observed ? [] : arrows.filter((a) => a.to === violation.node && a.sent <= violation.at &&
 	(a.lost || a.held && (a.open || a.at > violation.at)) && recentFaults.some((f) => f.from <= a.sent && a.sent <= f.until)).slice(0, 1);
-const stepsOf = (chain) => chain.filter((e, i) => !(e.kind === SENT && chain[i + 1] && isMessage(chain[i + 1])));
-const steps = violation ? stepsOf(violation.chain) : [];
-steps.forEach((e, i) => { e.step = i + 1; });
 
 // Labels are drawn to the right of their events. room is the time until the next label or symbol.
 for (const row of rows) {
