@@ -161,15 +161,17 @@ class Call:
 
     def _order_nodes(self, prefer_quorum: bool) -> list[Node]:
         try:
-            return self._nodes.order(self._request.key, prefer_quorum)
+            nodes = self._nodes.order(self._request.key, prefer_quorum)
         except Invalid:
             if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
                 self._give_up()
             raise
+        only_source = "" if self._request.writes or self._strong_read else self._session.only_source
+        return sorted(nodes, key=lambda node: node.unresponsive or node.base != only_source) if only_source else nodes
 
     def _read_at_quorum(self, search: QuorumSearch, first: Node, last_resort: Reply) -> Reply:
         """Briefly look for a better response to a read than that of a node without a quorum."""
-        if self._request.consistency == "default":
+        if self._request.consistency == "default" and first.base != self._session.only_source:
             self._deadline = min(self._deadline, time.monotonic() + QUORUM_SEARCH_TIME)
             for node in search.alternatives(first):
                 if not self._remaining():
@@ -180,6 +182,8 @@ class Call:
                     self._record_failure(node, reply)
                 elif not reply.no_quorum:
                     return reply
+        if self._patience > FIRST_READ_TIMEOUT:  # other nodes were slow, probably for a write that only first has
+            self._session.record_only_source(first.base)
         self._adopt_token(last_resort)
         return last_resort
 
