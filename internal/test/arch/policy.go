@@ -363,7 +363,7 @@ var table = []packagePolicy{
 	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api", "./internal/test/transcript"}},
 	{
 		packages:  "./internal/test/browser",
-		testAllow: []string{"./netsim", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
+		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
 	},
 	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
 	{packages: "./internal/tools/gosource"},
