@@ -84,3 +84,9 @@ func TestFindsLostRecords(t *testing.T) {
 	}
 	t.Error("100 seeds pass")
 }
+
+func TestPowerCut(t *testing.T) {
+	plan := newPlan()
+	plan.Script, plan.Sometimes = "at 1s for 100ms crash all", nil
+	netsimtest.Sweep(t, 10, plan)
+}

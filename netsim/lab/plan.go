@@ -19,7 +19,7 @@ type Plan[M any] struct {
 	Name string
 	// Nodes are the system under test. Faults hit them, and clients send requests to them.
 	Nodes []Machines[M]
-	// Clients are outside the system and are not affected by faults.
+	// Clients are outside the system and are not affected by generated faults.
 	Clients Clients[M]
 
 	// Always is an invariant, checked after every event. It can inspect all nodes but must not modify them.
@@ -40,7 +40,8 @@ type Plan[M any] struct {
 	Faults netsim.Swarm
 	// Hit restricts generated faults to these nodes. The default is all nodes.
 	Hit netsim.NodeSet
-	// Script, in the format of netsim.ParseSchedule, replaces the generated faults with a fixed schedule.
+	// Script, in the format of netsim.ParseSchedule, replaces the generated faults with a fixed schedule. In it,
+	// "all" and "others" include the clients, except in a fault that ends a process.
 	Script string
 	// Network and Disk default to latencies of a few milliseconds. Links overrides Network for some links.
 	Network netsim.Network
@@ -151,6 +152,7 @@ func New[M any](p Plan[M]) (System, error) {
 		if s.script, err = netsim.ParseSchedule(p.Script, s.cast.Names); err != nil {
 			return nil, fmt.Errorf("lab: Plan.Script: %w", trimPackagePrefix(err))
 		}
+		s.spareClients()
 	}
 	for _, name := range p.Sometimes {
 		when := netsim.Fault{Kind: netsim.Pause, When: netsim.Trigger{Probe: name}, For: 1, Nodes: netsim.Met}
@@ -168,6 +170,17 @@ func New[M any](p Plan[M]) (System, error) {
 		return nil, fmt.Errorf("lab: invalid plan: %w", trimPackagePrefix(err))
 	}
 	return s, nil
+}
+
+// spareClients keeps "crash all" and its like in the script from ending the clients, which would start over.
+func (s *planSystem[M]) spareClients() {
+	everyone := netsim.FirstNodes(len(s.cast.Names))
+	ending := []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.FailDisk, netsim.Stop, netsim.Replace}
+	for i := range s.script {
+		if f := &s.script[i]; f.Nodes&everyone == everyone && slices.Contains(ending, f.Kind) {
+			f.Nodes &^= everyone &^ s.cast.faultTargets()
+		}
+	}
 }
 
 func (s *planSystem[M]) applyDefaults() {

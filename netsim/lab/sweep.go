@@ -19,8 +19,8 @@ const minSeedsForCoverage = 500
 type SweepOptions struct {
 	First, Last uint64 // inclusive range of seeds
 	Workers     int    // goroutines; zero or less means one
-	// FirstFailure stops the sweep at the first failing seed. All earlier seeds are still run, so the first failure
-	// is deterministic.
+	// FirstFailure stops the sweep at the first seed that is violated or undecided. All earlier seeds are still run, so
+	// that seed is deterministic.
 	FirstFailure bool
 	Each         func(r *Result)  // receives each result, in any order, never concurrently; may be nil
 	Progress     func(p Progress) // called periodically, never concurrently; may be nil

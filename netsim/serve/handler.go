@@ -1,11 +1,13 @@
 package serve
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"unicode/utf8"
 )
 
 // Handler returns the HTTP handler for clients. It passes the JSON body of a POST on any path to [Node.Call], and
@@ -58,7 +60,14 @@ func (n *Node[M]) servePost(w http.ResponseWriter, r *http.Request) {
 }
 
 func decodeBody[M any](body io.Reader) (m M, err error) {
-	d := json.NewDecoder(body)
+	text, err := io.ReadAll(body)
+	if err != nil {
+		return m, err
+	}
+	if !utf8.Valid(text) { // the decoder would replace those bytes
+		return m, errors.New("it is not valid UTF-8")
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&m); err != nil {
 		return m, err

@@ -69,6 +69,9 @@ func openLog(dir string, id netsim.NodeID, logger *slog.Logger) (*machineLog, []
 	if err == nil && l.state.ID != int64(id) {
 		err = fmt.Errorf("it belongs to %s, not %s", nodeName(netsim.NodeID(l.state.ID)), nodeName(id))
 	}
+	if errors.Is(err, disk.ErrCorrupt) { // its text recommends a flag of kvnode
+		err = disk.ErrCorrupt
+	}
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("serve: cannot use the directory %s: %w", dir, err), d.Close())
 	}

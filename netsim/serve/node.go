@@ -137,7 +137,7 @@ func (n *Node[M]) Call(ctx context.Context, sent M) (response M, err error) {
 func (n *Node[M]) clone(m M) (M, error) {
 	data, err := n.config.Marshal(m)
 	if err == nil && len(data) > n.config.MaxMessageBytes {
-		err = fmt.Errorf("it has %d bytes, and the limit is %d", len(data), n.config.MaxMessageBytes)
+		err = fmt.Errorf("its encoding has %d bytes, and the limit is %d", len(data), n.config.MaxMessageBytes)
 	}
 	if err != nil {
 		return m, err

@@ -261,6 +261,7 @@ func TestHandler(t *testing.T) {
 		{"POST", `{}`, "", http.StatusBadRequest, "what to do is missing"},
 		{"POST", `{"doo":"sleep"}`, "", http.StatusBadRequest, "unknown field"},
 		{"POST", `{"do":"sleep"} {}`, "", http.StatusBadRequest, "more text follows"},
+		{"POST", "{\"do\":\"\xff\"}", "", http.StatusBadRequest, "not valid UTF-8"},
 		{"POST", "", "", http.StatusBadRequest, "not one JSON message"},
 		{"POST", `{"do":"` + strings.Repeat("x", 1000) + `"}`, "", http.StatusRequestEntityTooLarge, "1000 bytes"},
 		{"POST", `{"do":"sleep"}`, "cross-site", http.StatusForbidden, "cross-origin"},
