@@ -46,6 +46,14 @@ paths:
       security: [{secret: [read]}, {}]
       parameters:
         - $ref: "#/components/parameters/Quorum"
+        - {name: consistent, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: consistent-read, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: linearizable, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: strong, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: consistency, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: consistency-level, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: read-consistency, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
+        - {name: read-concern, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
       responses:
         "200": {$ref: "#/components/responses/Found"}
         "304":
@@ -1001,6 +1009,9 @@ components:
         If true, a quorum must commit a write, and a read includes all committed writes. Without a quorum,
         the request is rejected with 503 and has no effect. It cannot be combined with `w=1`. Release 0.4.0
         rejects this option with 400, and 0.5.0 ignores it in the GET of a key.
+    ForeignQuorum:
+      type: string
+      description: Another database's option for a current read. It counts as `quorum=true`, unless its value is one like `false` or `eventual`.
     Committed:
       type: boolean
       description: >-

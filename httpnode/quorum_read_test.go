@@ -51,6 +51,7 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 		follower.wantResponse(t, "GET", read[0], read[1], http.StatusOK, `"new"`, `"committed":true`)
 		isolated.wantResponse(t, "GET", read[0], read[1], http.StatusServiceUnavailable, `"needs":"quorum"`)
 	}
+	isolated.wantResponse(t, "GET", nodesPath, "", http.StatusOK, leader.Address(), follower.Address())
 	follower.wantResponse(t, "GET", key+"2?quorum=true", "", http.StatusNotFound, `"committed":true`)
 	isolated.wantResponse(t, "PUT", key+"?quorum=true", `{"value":1}`, http.StatusServiceUnavailable, `"needs":"quorum","shard-id":"1"`)
 

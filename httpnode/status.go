@@ -153,8 +153,9 @@ func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request, _ httprouter.
 	writeJSON(w, http.StatusOK, text)
 }
 
-// serveNodeList lists the members that are up, so that clients can fail over. It reveals less than the status, and any
-// authenticated client may call it. A node that is not serving returns an empty list.
+// serveNodeList lists the members that are up, so that clients can fail over. A node without a quorum also lists the
+// others, since its client may reach them. It reveals less than the status, and any authenticated client may call it. A
+// node that is not serving returns an empty list.
 func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	s := n.Status()
 	text := appendJSONString([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
@@ -166,7 +167,7 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	text = append(text, `,"nodes":[`...)
 	separator := ""
 	for i := range s.Members {
-		if m := &s.Members[i]; s.Serving && m.Up {
+		if m := &s.Members[i]; s.Serving && (m.Up || m.Shard != "" && lacksQuorum(s.Problems)) {
 			text = appendJSONString(append(append(text, separator...), `{"address":`...), m.Address)
 			if m.Zone+m.Region != "" {
 				text = appendJSONString(append(text, `,"zone":`...), m.Zone)
