@@ -52,10 +52,16 @@ func (m Message) String() string {
 	return fmt.Sprintf("%s %q", m.Op, m.Value)
 }
 
+// maxRequestBytes keeps an entry far below the size of a message, or no follower could receive it.
+const maxRequestBytes = 64 << 10
+
 // NewRequest validates what a client has sent, and numbers it. earlier is the number of the client's earlier requests.
 func NewRequest(sent Message, _ netsim.NodeID, earlier int) (Message, error) {
 	if sent.Op != Get && sent.Op != Put && sent.Op != Swap || sent.Raft != nil {
 		return sent, errors.New("op must be get, put or swap")
+	}
+	if size := len(sent.Key) + len(sent.Value) + len(sent.Old); size > maxRequestBytes {
+		return sent, fmt.Errorf("the key and values have %d bytes; the limit is %d", size, maxRequestBytes)
 	}
 	sent.Number = earlier + 1
 	return sent, nil

@@ -87,6 +87,6 @@ func TestFindsLostRecords(t *testing.T) {
 
 func TestPowerCut(t *testing.T) {
 	plan := newPlan()
-	plan.Script, plan.Sometimes = "at 1s for 100ms crash all", nil
+	plan.Script, plan.Sometimes = "at 1s for 100ms crash all\nat 3s for 100ms crash all but n1", nil
 	netsimtest.Sweep(t, 10, plan)
 }

@@ -70,6 +70,7 @@ type ExploreResult struct {
 	Judged      uint64 // paths that were run to their end
 	Events      uint64
 	Failed      uint64
+	Undecided   uint64       // those of Failed that are not violations
 	Probes      []ProbeStats // counted over completed paths, sorted by name
 	Failures    []FailedPath
 	Interrupted bool // stopped early by the context, the budget or FirstFailure
@@ -85,14 +86,14 @@ type FailedPath struct {
 // counted.
 const maxFailures = 20
 
-// Verdict returns the verdict of the whole exploration: Violated if any path failed, Undecided if the search is
-// incomplete or the starting probe was not hit, and otherwise Holds.
+// Verdict returns the verdict of the whole exploration: Violated if any path is, Undecided if a path is, the search
+// is incomplete or the starting probe was not hit, and otherwise Holds.
 func (x *ExploreResult) Verdict() Verdict {
 	switch {
-	case x.Failed > 0:
+	case x.Failed > x.Undecided:
 		return Violated
-	case x.Interrupted || x.Reached(x.From).Seeds != x.Judged:
-		return Undecided // incomplete, or the starting probe was not hit
+	case x.Undecided > 0 || x.Interrupted || x.Reached(x.From).Seeds != x.Judged:
+		return Undecided
 	}
 	return Holds
 }
@@ -162,7 +163,9 @@ func (x *Exploration) RunPath(path explore.Path, options Options) (Result, error
 func (x *ExploreResult) addPath(path explore.Path, w *PathResult) {
 	x.Events += w.Result.Events
 	if w.Result.Verdict != Holds {
-		x.Failed++
+		if x.Failed++; w.Result.Verdict == Undecided {
+			x.Undecided++
+		}
 		if len(x.Failures) < maxFailures {
 			x.Failures = append(x.Failures, FailedPath{path, w.Result})
 		}

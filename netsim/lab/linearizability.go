@@ -3,6 +3,7 @@ package lab
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -105,7 +106,13 @@ func (s *linearizabilityCheck) describeOperation(o *porcupine.Operation) string 
 //
 // The search has a fixed budget of steps for each part from Model.Partition. If that runs out, the failure has the kind
 // KindUndecided, and the history may or may not be linearizable.
+//
+// The calls of one client are ordered even if one begins at the instant at which another ends. If the model has no
+// Equal and its initial state cannot be compared with ==, states are compared with reflect.DeepEqual.
 func Linearizable(model porcupine.Model) Judge {
+	if model.Equal == nil && model.Init != nil && !reflect.ValueOf(model.Init()).Comparable() {
+		model.Equal = reflect.DeepEqual
+	}
 	if model.Equal != nil && model.Hash == nil {
 		model.Hash = hashByReflection
 	}

@@ -174,11 +174,12 @@ func New[M any](p Plan[M]) (System, error) {
 
 // spareClients keeps "crash all" and its like in the script from ending the clients, which would start over.
 func (s *planSystem[M]) spareClients() {
-	everyone := netsim.FirstNodes(len(s.cast.Names))
-	ending := []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.FailDisk, netsim.Stop, netsim.Replace}
+	servers := s.cast.faultTargets()
+	clients := netsim.FirstNodes(len(s.cast.Names)) &^ servers
+	ending := []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.Kill, netsim.FailDisk, netsim.Stop, netsim.Replace}
 	for i := range s.script {
-		if f := &s.script[i]; f.Nodes&everyone == everyone && slices.Contains(ending, f.Kind) {
-			f.Nodes &^= everyone &^ s.cast.faultTargets()
+		if f := &s.script[i]; f.Nodes&clients == clients && f.Nodes&servers != 0 && slices.Contains(ending, f.Kind) {
+			f.Nodes &^= clients
 		}
 	}
 }

@@ -41,12 +41,15 @@ type Config[M any] struct {
 	// replaces invalid UTF-8 in strings.
 	Marshal   func(M) ([]byte, error)
 	Unmarshal func([]byte) (M, error)
-	// MaxMessageBytes limits an encoded message, and the body of a request. The default is 4 MiB.
+	// MaxMessageBytes limits an encoded message. The default is 4 MiB, which is also the limit of a request's body
+	// if this one is higher.
 	MaxMessageBytes int
 
 	// Logger receives the lines of Outbox.Log, and warnings. The default is slog.Default.
 	Logger *slog.Logger
 }
+
+const maxBodyBytes = 4 << 20
 
 // The default ports of the first node.
 const firstPeerPort, firstClientPort = 7001, 8001
@@ -54,7 +57,7 @@ const firstPeerPort, firstClientPort = 7001, 8001
 // complete validates c, and fills in the defaults.
 func (c *Config[M]) complete() (err error) {
 	c.Nodes, c.Peers = cmp.Or(c.Nodes, len(c.Peers)), slices.Clone(c.Peers)
-	c.Timeout, c.MaxMessageBytes, c.Logger = cmp.Or(c.Timeout, 5*time.Second), cmp.Or(c.MaxMessageBytes, 4<<20), cmp.Or(c.Logger, slog.Default())
+	c.Timeout, c.MaxMessageBytes, c.Logger = cmp.Or(c.Timeout, 5*time.Second), cmp.Or(c.MaxMessageBytes, maxBodyBytes), cmp.Or(c.Logger, slog.Default())
 	switch {
 	case c.Nodes < 1:
 		return errors.New("serve: set Config.Nodes or Config.Peers")

@@ -39,9 +39,10 @@ func (n *Node[M]) Handler() http.Handler {
 }
 
 func (n *Node[M]) servePost(w http.ResponseWriter, r *http.Request) {
-	sent, err := decodeBody[M](http.MaxBytesReader(w, r.Body, int64(n.config.MaxMessageBytes)))
+	limit := min(n.config.MaxMessageBytes, maxBodyBytes)
+	sent, err := decodeBody[M](http.MaxBytesReader(w, r.Body, int64(limit)))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-		writeError(w, http.StatusRequestEntityTooLarge, fmt.Errorf("the body exceeds %d bytes", n.config.MaxMessageBytes))
+		writeError(w, http.StatusRequestEntityTooLarge, fmt.Errorf("the body exceeds %d bytes", limit))
 		return
 	} else if err != nil {
 		writeError(w, http.StatusBadRequest, fmt.Errorf("the body is not one JSON message: %w", err))

@@ -34,6 +34,7 @@ type Node[M any] struct {
 	ended               chan struct{} // closed when the machine gets no more events
 	done                chan struct{}
 	err                 error // set before done is closed
+	aborted             bool  // likewise
 }
 
 // Start opens the node's log, creates its machine with boot, and runs it until [Node.Shutdown].
@@ -70,6 +71,7 @@ func Start[M any, N netsim.Node[M]](config Config[M], boot func(netsim.Boot[M]) 
 	go func() {
 		defer close(n.done)
 		n.err = p.run(n.stop, n.abort)
+		n.aborted = n.err == nil && !log.state.Ended
 		close(n.ended)
 		n.network.close(flushTime)
 		n.err = errors.Join(n.err, log.disk.Close())
@@ -154,13 +156,9 @@ func (n *Node[M]) Done() <-chan struct{} { return n.done }
 // of ctx.
 func (n *Node[M]) Shutdown(ctx context.Context) error {
 	n.stopOnce.Do(func() { close(n.stop) })
-	select {
-	case <-n.ended:
-		<-n.done
-		return n.err
-	case <-ctx.Done():
-		n.abortOnce.Do(func() { close(n.abort) })
-		<-n.done
+	defer context.AfterFunc(ctx, func() { n.abortOnce.Do(func() { close(n.abort) }) })()
+	if <-n.done; n.aborted && ctx.Err() != nil {
 		return errors.Join(fmt.Errorf("serve: the machine did not exit in time: %w", ctx.Err()), n.err)
 	}
+	return n.err
 }

@@ -117,6 +117,7 @@ type link struct {
 	conn  net.Conn
 	w     *bufio.Writer
 	close func()
+	ended atomic.Bool // the connection is closed
 }
 
 func (n *network) runSender(to netsim.NodeID) {
@@ -127,6 +128,9 @@ func (n *network) runSender(to netsim.NodeID) {
 		if q.bytes.Add(-int64(len(e.data))); to == n.self {
 			n.deliver(n.ctx, e)
 			continue
+		}
+		if l != nil && l.ended.Load() { // the peer has restarted, and the connection would swallow this message
+			l, redialAt = nil, time.Time{}
 		}
 		var err error
 		if l == nil && time.Now().After(redialAt) {
@@ -152,6 +156,11 @@ func (n *network) dial(to netsim.NodeID) (*link, error) {
 		return nil, err
 	}
 	l, greeting := &link{conn: conn, w: bufio.NewWriter(conn), close: n.closeWithNetwork(conn)}, n.greeting(to)
+	n.readers.Go(func() {
+		_, _ = conn.Read(make([]byte, 1)) // nothing arrives, so it returns when the connection ends
+		l.ended.Store(true)
+		l.close()
+	})
 	_, err = l.w.Write(greeting[:])
 	return l, err
 }

@@ -208,6 +208,18 @@ func TestAnyNodeRespondsToClient(t *testing.T) {
 	wantCall(t, nodes[0], "faults", "", "false")
 }
 
+func TestRestartedPeerGetsTheNextMessage(t *testing.T) {
+	configs := newConfigs(t, 3)
+	first, third := start(t, configs[0]), start(t, configs[2])
+	wantCall(t, first, "pass", "a", "n3 got a from n1")
+	if err := third.Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	configs[2].Listener = nil
+	wantCall(t, start(t, configs[2]), "sleep", "", "awake")
+	wantCall(t, first, "pass", "b", "n3 got b from n1")
+}
+
 // A peer that reads nothing, and a message that is too large, must not block the machine.
 func TestUndeliverableMessagesAreDropped(t *testing.T) {
 	wantCall(t, start(t, newConfigs(t, 2)[0]), "flood", strings.Repeat("x", 900), "flooded")

@@ -11,6 +11,6 @@ func main() {
 		Nodes:           raftkv.Replicas,
 		Request:         raftkv.NewRequest,
 		Answers:         raftkv.IsResponse,
-		MaxMessageBytes: 256 << 20, // a snapshot is one message
+		MaxMessageBytes: 64 << 20, // a snapshot is one message
 	}, raftkv.New)
 }

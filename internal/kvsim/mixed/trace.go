@@ -68,10 +68,7 @@ const minRelated = 2
 func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 	names := strings.FieldsFunc(explanation, func(c rune) bool { return c != '-' && !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 	failed := &r.log.Calls[culprit]
-	keys := slices.Clone(failed.Keys)
-	for i := range failed.Changes {
-		keys = append(keys, failed.Changes[i].Key)
-	}
+	keys := failed.AllKeys()
 	var named, earlier []int
 	for i := range slices.Backward(r.log.Calls) {
 		call, number := &r.log.Calls[i], r.log.Attempts[i].Operation+1

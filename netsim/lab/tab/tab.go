@@ -187,7 +187,7 @@ func (l *Lab) findFailingSeed(q *pageRequest) (a pageResponse, err error) {
 	}
 	runner := system.Runner()
 	for seed := q.Seed; seed < q.Seed+q.Seeds; seed++ {
-		if result := runner.Run(seed); result.Failure != nil {
+		if result := runner.Run(seed); result.Failure != nil && result.Verdict != lab.Undecided {
 			c := lab.NewCapsule(system, &result)
 			return l.runCapsule(&c)
 		}
