@@ -1,7 +1,7 @@
 package serve
 
 import (
-	"math"
+	"math/bits"
 	"math/rand/v2"
 	"sync"
 
@@ -33,7 +33,8 @@ type client[M any] struct {
 }
 
 func newClientPool[M any](c *Config[M]) *clientPool[M] {
-	ranges := int(min(math.MaxInt, int64(1)<<53))/(c.Nodes*maxClients) - 1 // other languages read the IDs exactly
+	maxID := int(^uint(0) >> max(1, bits.UintSize-53)) // other languages read the IDs exactly
+	ranges := maxID/(c.Nodes*maxClients) - 1
 	step := netsim.NodeID(c.Nodes)
 	return &clientPool[M]{first: c.ID + step*maxClients*netsim.NodeID(1+rand.IntN(ranges)), step: step, answers: c.Answers}
 }

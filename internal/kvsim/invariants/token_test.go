@@ -61,7 +61,7 @@ func churn() (s Scenario, o Options, before, after []int32) {
 	}
 	for i := range churnReshards {
 		o.Plan = append(o.Plan, Operation{
-			Client: s.Servers, Number: i, At: begin + churnEvery*netsim.Time(2*i) + 5*netsim.Second, Node: i % s.Servers,
+			Client: s.Servers, Number: i, At: begin + churnEvery*netsim.Time(2*i) + 6*netsim.Second, Node: i % s.Servers,
 			Op: wire.OpReshard, Count: 3 - i%2, Timeout: 8 * netsim.Second,
 		})
 	}
