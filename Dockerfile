@@ -6,7 +6,7 @@ COPY . .
 # There is no "go mod download" step, because it would also fetch the modules of
 # tests and tools. Inlining is disabled in packages whose speed does not matter,
 # and functions get less padding, which keeps the image below 22 MB.
-RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=8" -gcflags=all=-dwarf=false \
+RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=4" -gcflags=all=-dwarf=false \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -gcflags='github.com/prometheus/...=-l' -gcflags='github.com/vbauerster/...=-l' \
 	-gcflags='github.com/getsentry/...=-l' -gcflags='go.etcd.io/...=-l' -gcflags='./client=-l' -gcflags='./cmd/kvnode=-l' \
@@ -14,6 +14,10 @@ RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=8" -gcf
 	-gcflags='html/...=-l' -gcflags='github.com/kr/...=-l' -gcflags='runtime/pprof=-l' -gcflags='internal/profile=-l' \
 	-gcflags='regexp/...=-l' -gcflags='encoding/asn1=-l' -gcflags='crypto/x509/...=-l' -gcflags='golang.org/x/text/...=-l' \
 	-gcflags='github.com/klauspost/compress/zstd/...=-l' -gcflags='./httpnode/frontpage=-l' -gcflags='./core/consensus=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/manifest=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/objstorage/...=-l' -gcflags='github.com/minio/...=-l' -gcflags='crypto/tls=-l' \
+	-gcflags='crypto/internal/fips140/ecdsa=-l' -gcflags='crypto/elliptic=-l' -gcflags='math/big=-l' -gcflags='compress/...=-l' \
+	-gcflags='vendor/golang.org/x/text/...=-l' -gcflags='vendor/golang.org/x/net/dns/...=-l' -gcflags='mime/...=-l' \
 	-o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors
 
