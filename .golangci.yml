@@ -146,7 +146,7 @@ linters:
       # Clocks, map iteration and printing are forbidden only in pure code.
       - path-except: ^(core|netsim|checker)/
         linters: [forbidigo]
-      - path: (_test\.go$|^netsim/(netsimtest|lab/command|program)/)
+      - path: (_test\.go$|^netsim/(netsimtest|lab/command|program|serve)/)
         linters: [forbidigo]
 
 formatters:

@@ -2,8 +2,7 @@ package raftkv
 
 import (
 	"encoding/json"
-	"io"
-	"log"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -52,7 +51,7 @@ func New(boot netsim.Boot[Message]) *Replica {
 	r.raft = must(raft.NewRawNode(&raft.Config{
 		ID: raftID(boot.ID), Storage: r.storage, Applied: r.applied, PreVote: true, HeartbeatTick: 1, ElectionTick: math.MaxInt32 / 2,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, MaxUncommittedEntriesSize: 64 << 20,
-		Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
+		Logger: &raft.DefaultLogger{Logger: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)},
 	}))
 	return r
 }

@@ -28,7 +28,7 @@ func ExampleStart() {
 	if err != nil {
 		panic(err)
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	config := serve.Config[ticket]{
 		Peers:   []string{":0"}, // one node, on any free port of the loopback
 		Dir:     dir,
