@@ -169,7 +169,7 @@ func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []caus
 func (r *run) noteDisksAtCalls() {
 	for i := len(r.disksAtCall); i < len(r.log.Calls); i++ {
 		var disks []causal.Coverage
-		if len(r.log.Calls[i].Changes) > 1 || r.log.Attempts[i].Request.Tokens != "" {
+		if isAtomic(&r.log.Calls[i]) || r.log.Attempts[i].Request.Tokens != "" {
 			for _, d := range r.disks {
 				disks = append(disks, d.applied.Clone())
 			}
@@ -206,10 +206,15 @@ func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool
 	return false
 }
 
-// readsDependencyOnBrokenNodes reports whether call i is a transaction that reads a key whose value may depend on a
-// write which only broken nodes have. Its own writes inherit that dependency, as if it had been in the request's token.
+// isAtomic reports whether call is a transaction or a linearizable read of several keys.
+func isAtomic(call *oracle.Call) bool {
+	return len(call.Changes) > 1 || call.Strong && len(call.Keys) > 1
+}
+
+// readsDependencyOnBrokenNodes reports whether call i is atomic, and reads a key whose value may depend on a write which
+// only broken nodes have. Its other keys inherit that dependency, as if it had been in the request's token.
 func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
-	if len(r.log.Calls[i].Changes) < 2 {
+	if !isAtomic(&r.log.Calls[i]) {
 		return false
 	}
 	var onBroken, onOthers, needed causal.Context
@@ -222,11 +227,9 @@ func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
 			of.Vector = of.Vector.RaiseAll(part.Vector)
 		}
 	}
-	isRead := func(c oracle.Change) bool {
-		return slices.ContainsFunc(r.log.Calls[i].Changes, func(own oracle.Change) bool { return own.Key == c.Key })
-	}
+	keys := r.log.Calls[i].AllKeys()
 	for earlier, a := range r.log.Attempts[:i] {
-		if slices.ContainsFunc(r.log.Calls[earlier].Changes, isRead) && r.log.Calls[earlier].Status != oracle.Rejected {
+		if writesAny(&r.log.Calls[earlier], keys) && r.log.Calls[earlier].Status != oracle.Rejected {
 			_, _, _ = r.layouts[0].Tokens.Merge(&needed, a.Request.Tokens, nil, nil) // the tokens are from this cluster
 			if a.Response != nil {
 				_, _, _ = r.layouts[0].Tokens.Merge(&needed, string(a.Response.Token), nil, nil)
@@ -235,7 +238,7 @@ func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
 	}
 	return slices.ContainsFunc(needed.Vector, func(dot causal.Dot) bool {
 		a := r.layoutAt(r.log.Attempts[i].At).Assignment(dot.Replica)
-		elsewhere := func(c oracle.Change) bool { return !a.Slots.Has(shard.SlotOf(c.Key)) }
-		return a != nil && a.Life != 0 && slices.ContainsFunc(r.log.Calls[i].Changes, elsewhere) && onBroken.Vector.Covers(dot) && !onOthers.Vector.Covers(dot)
+		elsewhere := func(key string) bool { return !a.Slots.Has(shard.SlotOf(key)) }
+		return a != nil && a.Life != 0 && slices.ContainsFunc(keys, elsewhere) && onBroken.Vector.Covers(dot) && !onOthers.Vector.Covers(dot)
 	})
 }

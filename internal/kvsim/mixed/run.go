@@ -33,7 +33,7 @@ type run struct {
 	layouts     []timedConfiguration // in time order
 	voters      [][]timedVoters      // by node, in time order
 	disks       []diskSummary        // by node
-	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when a transaction or a token was sent
+	disksAtCall [][]causal.Coverage  // by call and node: the writes on disk when an atomic call or a token was sent
 	losses      []diskLoss
 	nodeChecks
 	discarder string // a node that has concluded that its disk lost synced data, which no generated fault causes
