@@ -203,12 +203,22 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 		l.vote, l.leader, l.due = from, cmp.Or(l.leader, from), 0
 		l.persistVote()
 	}
+	if l.role == candidate && cmp.Or(cmp.Compare(l.lastID(), v.Last), cmp.Compare(l.replica.Voter(from).Rank, l.replica.Voter(l.life).Rank)) < 0 {
+		l.yieldToRival()
+	}
 	// Each new term restarts the back-off, so a candidate with a shorter log and faster timers could keep this node from
 	// ever campaigning. One voter therefore campaigns at once; several would split the vote.
 	if l.wanted = l.vote == 0 && l.leader == 0; l.wanted && l.longestBackOff() > 0 && l.firstVoterBesides(from) == l.life {
 		l.rest = 0
 	}
 	l.replica.Send(from, l.replica.Latest(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: l.replica.Clock().Highest(), Response: true, Granted: granted})
+}
+
+// yieldToRival delays the next campaign of a candidate until after that of a rival with a better claim. Random delays
+// alone can split the vote again and again, if they are not much longer than a sync and a round trip.
+func (l *Log) yieldToRival() {
+	latest := max(l.config.RetryInterval/2, l.longestBackOff()) // until the rival campaigns again
+	l.rest = max(l.rest, l.termBegan+latest+l.config.RetryInterval/4)
 }
 
 // replaceStaleEntries makes a leader append an entry if a voter has a longer log. The commands in that voter's last

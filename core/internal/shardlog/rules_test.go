@@ -3,6 +3,7 @@ package shardlog_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -30,6 +31,26 @@ func TestVotesCarryTheClock(t *testing.T) {
 	v.receive(3, &wire.LogVote{LogHeader: inTerm(2)})
 	if votes := sent[*wire.LogVote](v); len(votes) != 1 || !votes[0].Granted || votes[0].Time < ahead {
 		t.Errorf("sent %+v, want a vote with the time %v", votes, ahead)
+	}
+}
+
+// Rule 7.
+func TestSplitVoteIsNotRepeated(t *testing.T) {
+	// nextCampaign returns when a voter begins term 2, after it has split the vote of term 1 with a rival.
+	nextCampaign := func(self, rival view.IncarnationID) time.Duration {
+		v := newVoter(3)
+		v.replica = newReplica([]image{blankImage(self, firstConfiguration(3))}, 1)
+		v.campaign()
+		v.receive(rival, &wire.LogVote{LogHeader: inTerm(1)})
+		v.receive(rival, &wire.LogVote{LogHeader: inTerm(1), Response: true})
+		for len(sent[*wire.LogVote](v)) == 0 && v.in.Now < 10*retryInterval {
+			v.in.Now += retryInterval / 100
+			v.advance()
+		}
+		return v.in.Now
+	}
+	if first, second := nextCampaign(1, 2), nextCampaign(2, 1); second-first < retryInterval/4 || second > 2*retryInterval {
+		t.Errorf("the candidates campaign again at %v and %v; want the second at least %v later, and by %v", first, second, retryInterval/4, 2*retryInterval)
 	}
 }
 
