@@ -48,7 +48,7 @@ func TestReportsPlainWrites(t *testing.T) {
 	}
 }
 
-// isolatedTransport simulates a node a without a quorum. The other nodes behave as others says.
+// isolatedTransport simulates a node a without a quorum. The field others determines the other nodes' behavior.
 type isolatedTransport struct {
 	others string // "quorum", "isolated" or "waiting"
 	reads  atomic.Int64
@@ -71,7 +71,7 @@ func (i *isolatedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-// TestReadAtIsolatedNode checks the result of a first read, and what the next ones cost.
+// TestReadAtIsolatedNode checks the result of a first read, and the cost of later reads.
 func TestReadAtIsolatedNode(t *testing.T) {
 	for _, test := range []struct {
 		setting       client.Consistency

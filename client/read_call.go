@@ -193,7 +193,7 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 
 // handleTransientFailure records a failed attempt. A read that only prefers a quorum becomes causal if there is none.
 func (c *readCall) handleTransientFailure(ctx context.Context, o *attemptOutcome) {
-	if o.needs() != "" || len(c.search.refused) == 0 { // the lack of a quorum explains more than a node that is down
+	if o.needs() != "" || len(c.search.refused) == 0 { // a missing quorum is a more useful error than a refused connection
 		c.lastErr = o.err
 	}
 	if o.needs() != needsRelease {

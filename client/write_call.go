@@ -131,7 +131,7 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 		return o.response, true, nil
 	}
 	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || len(c.search.refused) == 0) {
-		c.lastErr = o.err // an error stays Unknown, and the lack of a quorum explains more than a node that is down
+		c.lastErr = o.err // an error stays Unknown, and a missing quorum is a more useful error than a refused connection
 	}
 	if c.prepareSimplerRetry(ctx, o) {
 		c.tried--

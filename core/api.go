@@ -87,7 +87,7 @@ type Input struct {
 	// reads and informs its peers.
 	Full   bool
 	Memory MemoryPressure
-	// Records says which writes may add an idempotency record. Stats.Records has the memory that these use.
+	// Records determines which writes may add an idempotency record. Stats.Records has the memory that these use.
 	Records RecordPressure
 	// Snapshotting reports that the shell is reading all keys for a snapshot or a watcher, and must not miss a deletion.
 	// The node then delays the collection of tombstones at all members.

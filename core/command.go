@@ -35,7 +35,7 @@ type command struct {
 	result        callResult // for verdictReject and verdictResult
 	missing       causal.Dot // for verdictMissing
 	missingSlot   shard.Slot
-	blocker       *store.Version // for verdictLocked: the intent, if that is what it waits for
+	blocker       *store.Version // for verdictLocked: the intent that it waits for, if any
 	addsData      bool           // one of its changes does
 	readUnapplied bool           // its result rests on an entry that may not be committed
 	needsEntry    bool           // it needs an entry even if it writes nothing

@@ -12,7 +12,7 @@ import (
 // A record must stay for as long as its write can be retried, so a node keeps within its budget by rejecting writes
 // that need another one (§23). The shell sets the budget, and reports its use in Input.Records.
 
-// RecordPressure says how much of their budget the idempotency records of a node have used.
+// RecordPressure is the extent to which a node's idempotency records have used their budget.
 type RecordPressure uint8
 
 // The levels of RecordPressure, in increasing order. Retries and replicated records are accepted at all of them.
@@ -23,7 +23,7 @@ const (
 )
 
 // rejectionForBudget returns the response to c, whose step is about to be recorded, if the budget does not allow that.
-// mustGoOn says that the step changes a key without adding data, as a deletion or the renewal of a lease does.
+// mustGoOn is set if the step changes a key without adding data, as a deletion or the renewal of a lease does.
 func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup func(key string) *store.Version) (r callResult, rejected bool) {
 	step := c.step
 	if ev.records == RecordsFree || mustGoOn {

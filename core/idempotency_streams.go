@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A slot keeps one record for each idempotency stream: that of the latest call (§23). It replays that call, and
+// A slot keeps only the record of the latest call of each idempotency stream (§23). It replays that call, and
 // rejects copies of earlier ones. Until the cluster's minimum release is 0.6.0, a call on a stream is recorded under
 // its ID like any other, so a replica looks there first.
 

@@ -133,7 +133,7 @@ func TestLaterCallWinsAgainstLaterTimestamp(t *testing.T) {
 	c.wantWriteStatus("n3", putOnStream(1), wire.StatusReused)
 }
 
-// The record of a plain write stands for that of an earlier command, so it must last as long.
+// The record of a plain write replaces an earlier command's record, so it must last as long.
 func TestPlainCallKeepsStreamForWholeWindow(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(3 * time.Second)

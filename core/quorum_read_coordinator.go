@@ -107,7 +107,7 @@ func (r *quorumRead) send(s *shardRead, q hidden.Query, then func(callResult)) {
 	r.task.sendRequest(internalRequest{key: s.route, step: step, context: context, decided: true}, then)
 }
 
-// round sends q to all shards at once, stores each result where into says, and then calls done.
+// round sends q to all shards at once, stores each result at the address that into returns, and then calls done.
 func (r *quorumRead) round(q hidden.Query, into func(*shardRead) *callResult, done func()) {
 	left := len(r.shards)
 	for i := range r.shards {

@@ -14,7 +14,7 @@ func wantSame(t *testing.T, results map[string][2]any) {
 	}
 }
 
-// TestFormerNames checks that each deprecated function does what its successor does.
+// TestFormerNames checks that each deprecated function behaves like its successor.
 func TestFormerNames(t *testing.T) {
 	var trace string
 	node := &actor{

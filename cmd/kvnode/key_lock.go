@@ -121,7 +121,7 @@ func (l *lockCommand) acquire(ctx context.Context, key string) (*client.Lease, e
 			_ = l.release(ctx, lease, key)
 		}
 	}
-	lease, err := l.store.TryAcquire(ctx, key, l.holder, l.ttl) // its error tells a held lease from an outage
+	lease, err := l.store.TryAcquire(ctx, key, l.holder, l.ttl) // its error distinguishes a held lease from an outage
 	if held := (*client.Error)(nil); errors.As(err, &held) && held.Code == client.NotMet {
 		return nil, exitError{exitNotMet, fmt.Errorf("the lease %.100q is held: %s", key, printableText(fmt.Sprintf("%.200s", held.Value)))}
 	}
@@ -188,7 +188,7 @@ func (l *lockCommand) supervise(lease *client.Lease, args []string, signals <-ch
 			case <-exited:
 			case <-time.After(l.killAfter):
 			}
-			signalCommand(child, os.Kill) // also what remains of its process group
+			signalCommand(child, os.Kill) // also the rest of its process group
 			<-exited
 			return context.Cause(lease.Context())
 		case <-exited:

@@ -24,7 +24,7 @@ func selectKeys(exists map[string]bool, q Query) []string {
 	return keys
 }
 
-// modelShards answers the queries of a page. The writes of shard 2 depend on all writes of shard 1.
+// modelShards serves the queries of a page. The writes of shard 2 depend on all writes of shard 1.
 type modelShards struct {
 	t       *rapid.T
 	exists  map[string]bool // false: a tombstone

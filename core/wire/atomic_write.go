@@ -34,7 +34,7 @@ const GeneratedIDPrefix = "sequitur-auto-"
 
 // StreamIDPrefix begins a generated idempotency key that names a call on a stream. It is followed by the stream's random
 // name of at least 22 letters and digits, a dot, and the call's decimal number, from 1. A client makes the calls of a
-// stream one at a time with increasing numbers, so the record of a call replaces those of earlier ones.
+// stream one at a time with increasing numbers, so the record of a call replaces all earlier records.
 const StreamIDPrefix = GeneratedIDPrefix + "s."
 
 // MaxGeneratedIDWindow is the longest time for which an idempotency key with GeneratedIDPrefix is kept.

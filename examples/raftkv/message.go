@@ -55,7 +55,7 @@ func (m Message) String() string {
 // maxRequestBytes keeps an entry far below the size of a message, or no follower could receive it.
 const maxRequestBytes = 64 << 10
 
-// NewRequest validates what a client has sent, and numbers it. earlier is the number of the client's earlier requests.
+// NewRequest validates a client's request, and numbers it. earlier is the number of the client's earlier requests.
 func NewRequest(sent Message, _ netsim.NodeID, earlier int) (Message, error) {
 	if sent.Op != Get && sent.Op != Put && sent.Op != Swap || sent.Raft != nil {
 		return sent, errors.New("op must be get, put or swap")

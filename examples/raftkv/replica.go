@@ -126,7 +126,7 @@ func (r *Replica) propose(p *pendingRequest, now netsim.Clock) {
 	_ = r.raft.Propose(must(json.Marshal(p.command))) // it fails while there is no leader; Wake repeats it
 }
 
-// advance carries out what the library has decided. It treats records as written at once. That is safe because every
+// advance carries out the library's decisions. It treats records as written at once. That is safe because every
 // message waits until all earlier records are durable.
 func (r *Replica) advance(now netsim.Clock, out *netsim.Outbox[Message]) {
 	for r.raft.HasReady() {
@@ -149,7 +149,7 @@ func (r *Replica) advance(now netsim.Clock, out *netsim.Outbox[Message]) {
 				out.Send(netsim.NodeID(m.GetTo()-1), Message{Raft: m}, r.storage.written)
 			}
 			if !raft.IsEmptySnap(m.GetSnapshot()) {
-				r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish) // if it is lost, the follower asks again
+				r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish) // if it is lost, the follower requests it again
 			}
 		}
 	}

@@ -70,7 +70,7 @@ type ExploreResult struct {
 	Judged      uint64 // paths that were run to their end
 	Events      uint64
 	Failed      uint64
-	Undecided   uint64       // those of Failed that are not violations
+	Undecided   uint64       // the seeds in Failed that are not violations
 	Probes      []ProbeStats // counted over completed paths, sorted by name
 	Failures    []FailedPath
 	Interrupted bool // stopped early by the context, the budget or FirstFailure

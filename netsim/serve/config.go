@@ -28,7 +28,7 @@ type Config[M any] struct {
 	// Listener, if not nil, accepts the connections of peers in place of this node's address. The node closes it.
 	Listener net.Listener
 
-	// Request turns what a client has sent into a request, or rejects it with an error. Like lab.Clients.Next, it gets
+	// Request turns a client's message into a request, or rejects it with an error. Like lab.Clients.Next, it gets
 	// the ID of the client and the number of its earlier requests, to make the request unique. It must reject the
 	// messages that only peers may send. Calls can be concurrent.
 	Request func(sent M, client netsim.NodeID, number int) (M, error)

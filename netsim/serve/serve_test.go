@@ -20,7 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/serve"
 )
 
-// note is the message of the machine in these tests. Do says what its receiver does.
+// note is the message of the machine in these tests. Do selects the receiver's action.
 type note struct {
 	Do, Text string
 	Number   int

@@ -214,7 +214,7 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 	l.replica.Send(from, l.replica.Latest(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: l.replica.Clock().Highest(), Response: true, Granted: granted})
 }
 
-// yieldToRival delays the next campaign of a candidate until after that of a rival with a better claim. Random delays
+// yieldToRival makes a candidate wait until a rival with a better claim has campaigned again. Random delays
 // alone can split the vote again and again, if they are not much longer than a sync and a round trip.
 func (l *Log) yieldToRival() {
 	latest := max(l.config.RetryInterval/2, l.longestBackOff()) // until the rival campaigns again

@@ -115,7 +115,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	})
 }
 
-// prerequisites returns what the calls of an operation need: one of the nodes that adopted the configuration early
+// prerequisites returns the requirements of an operation's calls: one of the nodes that adopted the configuration early
 // enough, and the shards of some keys, or all shards if keys is nil.
 func (r *run) prerequisites(calls []int, damage *impact.Damage) (adopters netsim.NodeSet, keys []string) {
 	start, last := r.log.Attempts[calls[0]].At, calls[len(calls)-1]

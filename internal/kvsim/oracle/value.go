@@ -42,7 +42,7 @@ type decodedValue struct {
 	base    string   // identifies the reset; "" for a deletion, or if there was no reset
 	updates []string // the amounts or elements; one that was applied twice is listed twice
 	token   uint64   // the fencing token of a lease
-	exists  bool     // tells an empty set from an absent key
+	exists  bool     // distinguishes an empty set from an absent key
 }
 
 // decodeValue decodes a JSON value into the writes that produced it. If no combination of writes can produce text, the

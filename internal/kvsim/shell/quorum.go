@@ -15,7 +15,7 @@ const maxReadBytes = 1 << 20
 // isStrongRead reports whether the machine reads all keys itself, so that no page needs to be assembled.
 func (p *pendingPage) isStrongRead() bool { return p.request.Quorum && len(p.request.Query.Keys) > 0 }
 
-// readWithQuorum asks the machine for the keys of a strong read, or for the token with which a strong page starts.
+// readWithQuorum requests the keys of a strong read from the machine, or the token with which a strong page starts.
 func (ps *Pages) readWithQuorum(now netsim.Clock, p *pendingPage, out *Outbox) {
 	q := &p.request.Query
 	p.waits = []core.RequestID{ps.nextPartID()}

@@ -2,7 +2,7 @@ package workload
 
 import "github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 
-// Consistency says which consistency settings the clients of a run use. With the zero value they have none, and send
+// Consistency selects the consistency settings of a run's clients. With the zero value they have none, and send
 // only explicit options.
 type Consistency string
 
@@ -39,7 +39,7 @@ func (g *generator) applySettings() {
 	if g.Consistency == AllSettings {
 		settings = pick(g, all, all, all[:2])
 	}
-	generatesKeys := g.drawPercentage(50, 100, 100) // the other calls are like those of curl
+	generatesKeys := g.drawPercentage(50, 100, 100) // the other calls have no options, as with curl
 	for client := range Clients {
 		own, planned := pick(g, settings...), g.plan[client]
 		for i := range planned {

@@ -9,12 +9,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Under the default setting, a client asks every responsive replica before it does without a quorum.
+// Under the default setting, a client tries every responsive replica before it falls back to a plain write.
 
 // briefAttempt is the timeout of a read that already has a result from a node without a quorum.
 const briefAttempt = 200 * netsim.Millisecond
 
-// Cluster is what real clients learn from discovery and from refused connections.
+// Cluster provides the information that real clients get from discovery and from refused connections.
 type Cluster interface {
 	// Replicas returns the nodes that serve a key, and reports whether they are in several regions.
 	Replicas(key string) (nodes []int, multiRegion bool)
@@ -82,7 +82,7 @@ func (c *Client) continueSearch(t *task, response *shell.Response) bool {
 }
 
 // continueRead is like continueSearch for a GET. Where the real clients keep a response without a quorum as their last
-// resort, this one asks that node again.
+// resort, this one tries that node again.
 func (c *Client) continueRead(t *task, response *shell.Response) bool {
 	s, served := t.search, response != nil && response.Status.Succeeded()
 	if served && response.NoQuorum {

@@ -23,7 +23,7 @@ func (r *Request) query() page.Query {
 	return page.Query{After: r.After, End: r.End, Reverse: r.Reversed, Limit: cmp.Or(r.Limit, len(Keys())), Values: true}
 }
 
-// decodePage fills in the results of a call that has read several keys. It drops those of the next page.
+// decodePage fills in the results of a call that has read several keys. It drops the keys of the next page.
 func decodePage(r *shell.Response, request *shell.Request, call *oracle.Call) {
 	call.Torn, call.Barrier = r.Torn, r.Barrier || request.Quorum
 	if q := &request.Query; r.More && q.Limit < len(Keys()) && q.Keys == nil {

@@ -69,7 +69,7 @@ func connectToSequiturQuorum(sys *systemUnderTest) (clients []quorumClient, err 
 	return clients, nil
 }
 
-// sequiturQuorumClient sends what the Go client sends, including the session's token.
+// sequiturQuorumClient sends the same requests as the Go client, including the session's token.
 type sequiturQuorumClient struct {
 	*rawClient
 	stream  string // of idempotency keys
