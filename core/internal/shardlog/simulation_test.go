@@ -119,7 +119,7 @@ func TestDeposedLeader(t *testing.T) {
 			for _, nth := range []string{"1st", "8th", "15th", "25th"} {
 				p.Script += fmt.Sprintf("when %s logged then isolate met from n1..n%d for 600ms\n", nth, voters)
 			}
-			netsimtest.Sweep(t, seeds(10), p)
+			netsimtest.Sweep(t, seeds(20), p)
 		})
 	}
 }
