@@ -35,7 +35,7 @@ func (q *commandQueue) obstacle(c *call) string {
 	case open == nil:
 		return reasonOwnersChanging
 	case !q.logs.IsQuorumAvailable(open.ShardLog):
-		subject := "A conditional write"
+		subject := "This write"
 		if c.isQuorumRead() {
 			subject = "A read with a quorum"
 		}

@@ -78,7 +78,11 @@ func (n *Node) readyResponse() []byte {
 		text = append(text, ", but memory is full: the node serves reads and deletes, and rejects new values"...)
 	}
 	n.engine.inspectMachine(func(m stateMachine) {
-		if lacksQuorum(problemsOf(m)) {
+		switch {
+		case !lacksQuorum(problemsOf(m)):
+		case n.config.RequireQuorum:
+			text = append(text, `","warning":"This node has no quorum of its shard, and rejects reads and writes for it because of --require-quorum`...)
+		default:
 			text = append(text, `","warning":"This node has no quorum of its shard, and serves only reads and plain writes for it`...)
 		}
 	})

@@ -48,6 +48,8 @@ func TestProblemsAreReported(t *testing.T) {
 	wantStatus(`"shard-leader":false`)
 	wantJSON(t, do(n.Handler(), "GET", readyPath, ""), 200,
 		`{"message":"OK","warning":"This node has no quorum of its shard, and serves only reads and plain writes for it"}`)
+	wantJSON(t, do(fakeNode(t, &fakeMachine{configuration: m.configuration, problems: m.problems}, Config{RequireQuorum: true}).Handler(), "GET", readyPath, ""), 200,
+		`{"message":"OK","warning":"This node has no quorum of its shard, and rejects reads and writes for it because of --require-quorum"}`)
 	wantMetrics(t, n, `problems{kind="lossy-link"} 2`, `problems{kind="no-quorum"} 1`, `problems{kind="slow-disk"} 0`,
 		`problem_info{kind="lossy-link",member="b:1",shard=""} 1`, `problem_info{kind="no-quorum",member="",shard="1"} 1`)
 }

@@ -276,7 +276,7 @@ func (opts *requestOptions) setOption(kind optionKind, name, text string) {
 	case kind == optCondition:
 		opts.recordError("%.100s is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written", name)
 	case kind == optForeignW:
-		opts.recordError("%.100s is not supported; use w=majority or w=all to wait for more replicas. Nothing was written", name)
+		opts.recordError("%.100s is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written", name)
 	case opts.op == wire.OpDelete:
 	case kind == optTTL:
 		opts.setTTL(text)

@@ -14,7 +14,7 @@ func TestRequestOptions(t *testing.T) {
 	const (
 		one, half, all = core.CopiesOne, core.CopiesMajority, core.CopiesAll
 		noCondition    = " is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written"
-		useW           = " is not supported; use w=majority or w=all to wait for more replicas. Nothing was written"
+		useW           = " is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written"
 		useTTL         = " is not supported; use ttl to set a time to live in seconds. Nothing was written"
 	)
 	for _, test := range []struct {

@@ -48,7 +48,8 @@ then, so other systems should reject a fencing token below the highest that they
 terminal, COMMAND runs in a process group of its own, and signals reach the whole group.
 
 lock exits with the code of COMMAND, or with 128 plus the number of the signal that ended it. Otherwise it exits with
-4 if the lease is still held after --wait, 5 if it was lost, 126 if COMMAND cannot run, and 127 if it does not exist.`,
+1 if the store is unavailable, 4 if the lease is still held after --wait, 5 if it was lost, 126 if COMMAND cannot run,
+and 127 if it does not exist.`,
 		Example: "  kvnode lock jobs/report --wait 0 -- ./report.sh",
 		Args:    l.checkArguments,
 		PreRunE: func(_ *cobra.Command, args []string) error {

@@ -39,8 +39,8 @@ If the variable ENDPOINTS names no node that responds, it may be meant for anoth
 node too.
 
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
-also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, or a
-shard whose commands fail. Each problem has one line below the table.
+also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, a
+shard whose commands fail, or members that differ in --require-quorum. Each problem has one line below the table.
 
 Columns:
   keys             the number of keys that the node holds
