@@ -114,13 +114,17 @@ var _ = stopsRules.define(rule{
 	},
 })
 
+// hasCrashed reports whether s has ended without a request to stop. That makes the run disorderly, but the run learns
+// it only at the next boot, which an overlapping Stop can delay beyond the end of the crash.
+func hasCrashed(s *server) bool { return s != nil && s.stopping.endedAt != 0 && !s.stopping.asked }
+
 // mayFailDuringRestart reports whether a ready node may fail an operation during a rolling restart. Requests that need
 // several nodes may be rejected (SPEC §26); sweeps compare the rate of such failures with the last release.
 func (r *run) mayFailDuringRestart(o *observation) bool {
 	s, f, plan, c := o.server, &r.opStates[o.number], &r.plan[o.number], r.oracle.newest
 	decided := plan.If != unconditional
 	switch member := c.MemberOf(f.life); {
-	case r.timedOutOnSlowSyncs(o):
+	case r.timedOutOnSlowSyncs(o), slices.ContainsFunc(r.servers, hasCrashed):
 		return true
 	case f.outcome == unknown:
 		return r.mayHaveIgnoredForward(f.invoked) ||
