@@ -120,7 +120,12 @@ func (cmd *command) readPosition() {
 		}
 	}
 	c.after = cmd.latestPosition()
-	applied := causal.Context{Epoch: cmd.configuration.Epoch, Clock: cmd.clock.Highest(), Vector: cmd.store.Applied().MinVector(cmd.batch.Slots())}
+	applied := causal.Context{Epoch: cmd.configuration.Epoch, Clock: cmd.clock.Highest()}
+	for _, group := range cmd.store.Applied() { // after a reshard, each former owner's writes are in only some of the slots
+		if group.Slots.Intersects(cmd.batch.Slots()) {
+			applied.Vector = applied.Vector.RaiseAll(group.Vector)
+		}
+	}
 	cmd.submit(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(nil, "", true), context: causal.Pack(applied), joined: true})
 }
 
