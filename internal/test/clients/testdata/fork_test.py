@@ -10,6 +10,7 @@ import threading
 import time
 import traceback
 import unittest
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from typing import Any
@@ -45,6 +46,8 @@ class ForkTest(unittest.TestCase):
     def in_child(self, test: Callable[[], object]) -> None:
         if (child := os.fork()) == 0:
             signal.alarm(15)
+            # Printing a warning takes interpreter locks, which another thread may have held during the fork.
+            warnings.simplefilter("ignore", ResourceWarning)
             try:
                 test()
             except BaseException:
