@@ -1,0 +1,2 @@
+// Package transfer moves bulk data between nodes.
+package transfer

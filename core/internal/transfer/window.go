@@ -1,0 +1,67 @@
+package transfer
+
+import "time"
+
+// Window limits the bytes that a node has requested and not yet received. It grows until requests begin to queue
+// somewhere on their way, be it for the link, a processor or a disk, and then keeps that queue short. Bulk data thus
+// fills the spare capacity, and delays other traffic only a little. Create one with NewWindow.
+type Window struct {
+	least, most int
+	queue       time.Duration // the queueing delay to aim for, if the round trip is short
+
+	size, inFlight int
+	smoothed       time.Duration // moving average of the round trips
+	base           time.Duration // the round trip without a queue: the lowest value of smoothed
+}
+
+// NewWindow returns a window whose size stays between least and most bytes. It aims for a queueing delay of queue, or
+// of half a round trip if that is longer.
+func NewWindow(least, most int, queue time.Duration) Window {
+	return Window{least: min(least, most), most: most, queue: queue, size: min(least, most)}
+}
+
+// Size returns the current limit in bytes.
+func (w *Window) Size() int { return w.size }
+
+// InFlight returns the bytes that were added and not yet removed.
+func (w *Window) InFlight() int { return w.inFlight }
+
+// HasRoom reports whether another request may be sent. That request may exceed the limit.
+func (w *Window) HasRoom() bool { return w.inFlight < w.size }
+
+// Add counts a request.
+func (w *Window) Add(bytes int) { w.inFlight += bytes }
+
+// Remove stops counting a request, and leaves the size as it is.
+func (w *Window) Remove(bytes int) { w.inFlight -= bytes }
+
+// Acknowledge removes a request whose response has arrived after roundTrip, and adapts the size.
+func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) {
+	isUsed := 2*w.inFlight >= w.size
+	w.Remove(bytes)
+	w.measure(max(roundTrip, 1), bytes)
+	queue := max(w.queue, w.base/2)
+	switch delay := w.smoothed - w.base; {
+	case delay <= queue && !isUsed: // a larger size is untested
+	case delay < queue/4:
+		w.resize(w.size + bytes) // doubles the size in each round trip
+	default: // in one round trip, reaches the size at which the delay would be right
+		w.resize(w.size + max(int(int64(bytes)*int64(queue-delay)/int64(w.smoothed)), -bytes/2))
+	}
+}
+
+// measure updates the estimates of the round trip. A request weighs by its share of the window, but at least 1/8.
+func (w *Window) measure(roundTrip time.Duration, bytes int) {
+	if w.smoothed == 0 {
+		w.smoothed, w.base = roundTrip, roundTrip
+	}
+	w.smoothed += (roundTrip - w.smoothed) / time.Duration(min(max(w.size/max(bytes, 1), 2), 8))
+	if w.smoothed < w.base || w.size == w.least && w.smoothed-w.base > max(w.queue, w.base/2) {
+		w.base = w.smoothed // a delay that remains at the smallest size has another cause
+	}
+}
+
+// TimedOut halves the size, because a request has had no response.
+func (w *Window) TimedOut() { w.resize(w.size / 2) }
+
+func (w *Window) resize(size int) { w.size = min(max(size, w.least), w.most) }

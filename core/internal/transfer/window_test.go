@@ -1,0 +1,62 @@
+package transfer
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+// path is a link with a queue before it.
+type path struct {
+	roundTrip time.Duration
+	rate      int64         // bytes per second
+	jitter    time.Duration // the longest random delay of a response, as from a sync
+}
+
+// run keeps w full for the given time. It returns the share of the link that it used, and the last queueing delay.
+func (p path) run(w *Window, duration time.Duration) (share float64, queued time.Duration) {
+	type request struct {
+		bytes      int
+		sent, done time.Duration
+	}
+	var requests []request
+	var now, free, last time.Duration
+	received, random := int64(0), rand.New(rand.NewPCG(1, 2))
+	for now < duration {
+		for w.HasRoom() {
+			bytes := max(w.Size()/8, 16<<10)
+			w.Add(bytes)
+			queued = max(free-now, 0)
+			free = max(free, now) + time.Duration(int64(bytes)*int64(time.Second)/p.rate)
+			last = max(last, free+p.roundTrip+time.Duration(random.Int64N(int64(p.jitter)+1)))
+			requests = append(requests, request{bytes, now, last})
+		}
+		r := requests[0]
+		requests, now, received = requests[1:], r.done, received+int64(r.bytes)
+		w.Acknowledge(r.bytes, now-r.sent)
+	}
+	return float64(received) / float64(p.rate) / now.Seconds(), queued
+}
+
+func TestWindowFillsTheLinkAndKeepsItsQueueShort(t *testing.T) {
+	const ms = time.Millisecond
+	for _, p := range []path{
+		{80 * ms, 12_500_000, 0}, {80 * ms, 12_500_000, 20 * ms}, {300 * ms, 12_500_000, 0}, {80 * ms, 1_250_000, 0},
+		{ms / 5, 125_000_000, 0}, {ms / 5, 125_000_000, 20 * ms},
+	} {
+		w := NewWindow(32<<10, 8<<20, 25*ms)
+		share, queued := p.run(&w, 30*time.Second)
+		if most := max(p.roundTrip*3/4, 50*ms); share < 0.9 || queued > most {
+			t.Errorf("%+v: used %.2f of the link with a queue of %v, want at least 0.9 and at most %v", p, share, queued, most)
+		}
+	}
+}
+
+func TestWindowRecoversWhenTheRoundTripGrows(t *testing.T) {
+	w := NewWindow(32<<10, 8<<20, 25*time.Millisecond)
+	path{time.Millisecond, 12_500_000, 0}.run(&w, time.Second)
+	w.Remove(w.InFlight())
+	if share, _ := (path{100 * time.Millisecond, 12_500_000, 0}).run(&w, 30*time.Second); share < 0.8 {
+		t.Errorf("used %.2f of the link, want at least 0.8", share)
+	}
+}
