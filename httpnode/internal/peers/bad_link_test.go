@@ -54,6 +54,7 @@ func servePipe(conn net.Conn, n *node) {
 			return
 		}
 		w := httptest.NewRecorder()
+		w.Header().Set("Content-Length", "0") // otherwise the response closes the connection
 		if n.ServeHTTP(w, r); w.Result().Write(conn) != nil {
 			return
 		}

@@ -19,9 +19,16 @@ import (
 // for a while or reaches these limits, so that its response confirms delivery. The next request starts without waiting
 // for that response.
 const (
-	maxRequestAge      = 500 * time.Millisecond // longest time from a request's start to its last chunk
-	maxRequestBytes    = 1 << 20                // no more chunks are added beyond this
-	maxPendingRequests = 2                      // the sender waits when this many await a response
+	maxRequestAge   = 500 * time.Millisecond // longest time from a request's start to its last chunk
+	maxRequestBytes = 1 << 20                // no more chunks are added beyond this
+
+	// The sender waits for a response when maxPendingRequests await one. Full requests then cover the round trip of a
+	// fast link between regions; their bytes are in the network, not in this process. It also waits when several
+	// requests are pending and none has had a response for maxUnconfirmedTime, which detects a broken link.
+	maxPendingRequests = 32
+	maxUnconfirmedTime = 2 * maxRequestAge
+
+	maxCopiedBytes = 256 << 10 // a larger body is written without a copy, separately from its chunk header
 
 	renewRetryDelay = time.Second // wait after a failure to dial a replacement connection
 )
@@ -71,7 +78,7 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 		err = l.endRequest(timeout)
 	}
 	if err == nil && !l.open {
-		err = l.awaitResponsesOrDetachConn(maxPendingRequests-1, timeout)
+		err = l.awaitResponsesOrDetachConn(l.allowedPending(), timeout)
 	}
 	switch {
 	case err == nil:
@@ -88,6 +95,14 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 	}
 }
 
+// allowedPending returns how many requests may await a response when the next one begins.
+func (l *peerLink) allowedPending() int {
+	if len(l.pending) > 1 && time.Since(l.waitingSince) >= maxUnconfirmedTime {
+		return len(l.pending) - 1
+	}
+	return maxPendingRequests - 1
+}
+
 // sendBody sends body, which holds the given number of encoded messages, as one HTTP chunk. prepareToSend must be
 // called first. sendBody never replaces an existing connection, so the caller can encode the messages for the software
 // version that the peer has reported on that connection. It returns the same errors as prepareToSend.
@@ -97,7 +112,16 @@ func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) er
 		l.lost.add(trafficCount{messages, 1})
 		return err
 	}
-	if err = l.write(timeout, l.encodeChunk(body, messages)); err != nil {
+	if len(body) <= maxCopiedBytes {
+		err = l.write(timeout, l.encodeChunk(body, messages))
+	} else {
+		for _, part := range [][]byte{l.beginChunk(len(body), messages), body, []byte(endOfChunk)} {
+			if err == nil {
+				err = l.write(timeout, part)
+			}
+		}
+	}
+	if err != nil {
 		l.close()
 	}
 	if cap(l.buf) > maxPooled {
@@ -106,23 +130,28 @@ func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) er
 	return err
 }
 
-// encodeChunk returns body encoded as an HTTP chunk, preceded by the request header if no request is open, and counts
-// its messages as awaiting a response. It returns a single slice because with TLS each write becomes a separate record
-// and packet.
+// encodeChunk begins a chunk, and returns all of it. It returns a single slice because with TLS each write becomes a
+// separate record and packet.
 func (l *peerLink) encodeChunk(body []byte, messages int) []byte {
+	l.buf = append(append(l.beginChunk(len(body), messages), body...), endOfChunk...)
+	return l.buf
+}
+
+// beginChunk returns the header of an HTTP chunk of the given size, preceded by the request header if no request is
+// open, and counts the chunk's messages as awaiting a response.
+func (l *peerLink) beginChunk(size, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
 		l.buf = append(l.buf, l.header...)
 		l.open, l.begun, l.size = true, time.Now(), 0
 		if len(l.pending) == 0 {
-			l.overdue = l.peerReachable.whenReachableAgain()
+			l.overdue, l.waitingSince = l.peerReachable.whenReachableAgain(), l.begun
 		}
 		l.pending = append(l.pending, trafficCount{})
 	}
-	l.size += len(body)
+	l.size += size
 	l.pending[len(l.pending)-1].add(trafficCount{messages, 1})
-	l.buf = append(strconv.AppendInt(l.buf, int64(len(body)), 16), "\r\n"...)
-	l.buf = append(append(l.buf, body...), "\r\n"...)
+	l.buf = append(strconv.AppendInt(l.buf, int64(size), 16), "\r\n"...)
 	return l.buf
 }
 

@@ -52,6 +52,10 @@ type frameReader struct {
 // frameBufferSize is the size of a frameReader's read buffer. It is small because every open request holds one.
 const frameBufferSize = 4 << 10
 
+// maxPooledFrame is the capacity of the largest frame buffer that is reused. It fits a part of a state transfer, which
+// may exceed 1 MiB, in a buffer that has grown by doubling.
+const maxPooledFrame = 4 << 20
+
 var (
 	frameReaderPool = sync.Pool{New: func() any { return &frameReader{reader: bufio.NewReaderSize(nil, frameBufferSize)} }}
 	largePool       = sync.Pool{New: func() any { return new(bytes.Buffer) }}
@@ -60,7 +64,7 @@ var (
 // releaseMemory returns the memory of the frames read so far to the budget b, and the large-frame buffer to its pool.
 func (f *frameReader) releaseMemory(b *budget.Budget) {
 	b.ReleaseReserved(&f.held)
-	if f.large != nil && f.large.Cap() <= maxBodyBytes {
+	if f.large != nil && f.large.Cap() <= maxPooledFrame {
 		largePool.Put(f.large)
 	}
 	f.large = nil

@@ -25,6 +25,7 @@ type peerConn struct {
 	responded     bool           // a response has arrived on conn
 	deferredErr   error          // error from recordResponse, returned by drainResponses
 	pending       []trafficCount // requests awaiting a response
+	waitingSince  time.Time      // when the last response arrived, or a request began while none was pending
 	// overdue signals that this connection should be replaced. It is closed if the peer becomes reachable after an
 	// outage while requests on the connection still await a response. It is renewed at each response, and when a
 	// request starts while no other is pending.
@@ -69,7 +70,10 @@ var (
 	errOverdue     = errors.New("peers: the peer is reachable again, but has not responded on this connection")
 )
 
-const endOfRequest = "0\r\n\r\n"
+const (
+	endOfChunk   = "\r\n"
+	endOfRequest = "0\r\n\r\n"
+)
 
 // finishRequests ends the last request and waits up to timeout for each outstanding response. Unlike
 // peerLink.finishRequests, it keeps waiting on this connection when the peer becomes reachable again.
@@ -177,7 +181,7 @@ func (c *peerConn) handleResponse(err error) error {
 	c.responded = true
 	c.arrived.add(c.pending[0])
 	c.pending = append(c.pending[:0], c.pending[1:]...)
-	c.overdue = c.peerReachable.whenReachableAgain()
+	c.overdue, c.waitingSince = c.peerReachable.whenReachableAgain(), time.Now()
 	return nil
 }
 

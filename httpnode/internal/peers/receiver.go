@@ -116,6 +116,9 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 		}
 		messages = append(messages, message)
 		size += len(frame)
+		if _, ok := message.Body.(*wire.Pull); ok { // small, but its response may be as large as a body
+			size += maxBodyBytes
+		}
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 // Limits of a peer's queue and buffers.
 const (
-	maxQueued      = 4096
+	maxQueued      = 16384 // several seconds of writes, which may wait behind the parts of a state transfer
 	maxQueuedBytes = 64 << 20
 	maxPooled      = 64 << 10 // largest buffer that is reused for the next body
 )

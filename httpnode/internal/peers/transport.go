@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -285,6 +286,7 @@ func (t *Transport) encodeBody(p *peer, messages []queuedMessage) (n int) {
 	p.body = p.body[:0]
 	for n < len(messages) && len(p.body) < maxBodyBytes {
 		message, joined := p.merger.merge(messages[n:])
+		p.body = slices.Grow(p.body, min(messages[n].size, maxFrame)) // append would copy a large message many times
 		var ok bool
 		if p.body, ok = AppendFrame(p.body, message); !ok {
 			t.logger.Error("a message is too large for the peer protocol", "bytes", estimateSize(message))
