@@ -60,7 +60,7 @@ const busyGroupRecords = 16
 // runCommitLoop is the group commit loop. The records appended during one commit form the next group.
 func (l *Log) runCommitLoop() {
 	defer close(l.written)
-	batch := l.store.db.NewBatch()
+	batch, pacer := l.store.db.NewBatch(), writePacer{sublevels: l.store.sublevels}
 	for g, busy := new(commitGroup), false; ; {
 		position, more := l.takePendingRecords(g, busy)
 		if !more {
@@ -68,7 +68,7 @@ func (l *Log) runCommitLoop() {
 		}
 		err := g.addToBatch(batch, position)
 		if err == nil {
-			err = l.commitAndSync(batch, position)
+			err = l.commitAndSync(batch, position, &pacer)
 		}
 		if err != nil {
 			l.store.fail(err)
@@ -84,10 +84,11 @@ func (l *Log) runCommitLoop() {
 	}
 }
 
-func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position) error {
+func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position, pacer *writePacer) error {
 	l.committing <- struct{}{}
 	defer func() { <-l.committing }()
 	begin := time.Now()
+	time.Sleep(pacer.pauseBefore(batch.Len()))
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return err
 	}

@@ -150,8 +150,9 @@ func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pe
 	if memory > 0 {
 		tableSize = min(tableSize, max(memory/64, memTableSize/16))
 	}
-	return &pebble.Options{
+	options := &pebble.Options{
 		FS: monitoredFS{fs, s}, ReadOnly: readOnly, Logger: s, CacheSize: cacheSize, MemTableSize: tableSize,
+		L0StopWritesThreshold: maxSublevels,
 		// This format distinguishes a torn final write from corruption, so corruption is never mistaken for the end
 		// of the log.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
@@ -164,6 +165,11 @@ func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pe
 			},
 		},
 	}
+	// Writes wait for a flush that falls behind, and a flush syncs each of its files, so it should write few.
+	for level := range options.TargetFileSizes {
+		options.TargetFileSizes[level] = int64(tableSize)
+	}
+	return options
 }
 
 // fail records a fatal error. Only the first one is kept.
