@@ -20,6 +20,9 @@ const (
 	keyOverhead = 100
 )
 
+// memorySettleTime is how long the live heap must stay just below a limit before the state improves.
+const memorySettleTime = 5 * time.Second
+
 // memoryMonitor tracks the live heap of the process and decides when the node must reject new values.
 type memoryMonitor struct {
 	softLimit uint64                      // live bytes above which client values are rejected; 0: no limit
@@ -31,9 +34,10 @@ type memoryMonitor struct {
 	live, cycle uint64
 	added       uint64    // bytes of records written since the last GC; live may include some
 	fresh       uint64    // bytes of records written since the last checkMemory
-	changed     bool      // data was written or dropped since the last forced GC
+	changed     bool      // memory may have been freed since the last forced GC
 	estimated   bool      // state is estimated from record sizes, not measured by a GC
 	nextGC      time.Time // earliest time to force a GC that checks whether deletions freed memory
+	exceededAt  time.Time // the last check at which the heap was above the limit of state
 
 	records        store.RecordBytes // of the idempotency records at the last check; see record_budget.go
 	liveRecords    uint64            // their part of live
@@ -87,30 +91,41 @@ func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 	m.fresh = 0
 }
 
-// needsForcedGC reports whether a garbage collection must be forced to find out if memory is full.
+// needsForcedGC reports whether a garbage collection must be forced to find out if memory is full. A collection that the
+// runtime started does not prove that: it may have run at a peak, such as while the stored data was being loaded.
 func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.estimated {
 		return m.changed && now.After(m.nextGC)
 	}
-	return m.estimated || m.countedLive()+m.added > m.softLimit && m.added > m.softLimit/10
+	live := m.countedLive()
+	return m.estimated || live > m.softLimit || live+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
-// computeMemoryState returns the memory state for the current size of the live heap: free, short (above the soft limit)
-// or full (above the hard limit). To avoid flapping, the state improves only when the heap is 10% below the limit that
-// it had exceeded.
-func (m *memoryMonitor) computeMemoryState() core.MemoryPressure {
-	before := m.state
-	if m.estimated {
-		before = core.MemoryFree
-	}
-	switch live := m.countedLive(); {
-	case live > m.hardLimit, before == core.MemoryFull && live > m.hardLimit/10*9:
+// pressureOf returns the state for a live heap of the given size: free, short (above the soft limit) or full (above the
+// hard limit).
+func (m *memoryMonitor) pressureOf(live uint64) core.MemoryPressure {
+	switch {
+	case live > m.hardLimit:
 		return core.MemoryFull
-	case live > m.softLimit, before != core.MemoryFree && live > m.softLimit/10*9:
+	case live > m.softLimit:
 		return core.MemoryShort
 	default:
 		return core.MemoryFree
 	}
+}
+
+// nextState returns the state that follows before, for the current size of the live heap. To avoid flapping, the state
+// improves at once only if the heap is 10% below the limit that it had exceeded, and otherwise after memorySettleTime.
+func (m *memoryMonitor) nextState(before core.MemoryPressure, now time.Time) core.MemoryPressure {
+	live := m.countedLive()
+	state := m.pressureOf(live)
+	switch {
+	case state >= before:
+		m.exceededAt = now
+	case now.Sub(m.exceededAt) < memorySettleTime:
+		state = min(before, m.pressureOf(live/9*10))
+	}
+	return state
 }
 
 // isMemoryFull reports whether the node is rejecting values for lack of memory.
@@ -145,11 +160,13 @@ func (e *engine) checkMemory() {
 		m.recordLiveHeap(live, cycle)
 		m.nextGC = end.Add(max(time.Second, 50*end.Sub(begin)))
 	}
-	reported, before, state := m.state, m.state, m.computeMemoryState()
+	reported, before := m.state, m.state
 	if m.estimated {
 		before = core.MemoryFree
 	}
+	state := m.nextState(before, time.Now())
 	m.state, m.estimated = state, false
+	m.changed = m.changed || state > before // requests and transfers release their buffers without a write
 	if state != before {
 		e.logMemoryState()
 	}

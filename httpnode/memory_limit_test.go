@@ -78,29 +78,68 @@ func TestMemory(t *testing.T) {
 		time.Sleep(checkInterval)
 		expect("with 105 that are alive", core.MemoryShort, 3)
 		time.Sleep(time.Hour)
-		expect("while nothing happens", core.MemoryShort, 3)
+		expect("while nothing happens", core.MemoryShort, 4)
 		process.live.Store(95 * size)
 		write(1)
 		time.Sleep(2 * time.Second)
-		expect("with hardly fewer", core.MemoryShort, 4)
+		expect("with hardly fewer", core.MemoryShort, 5)
 		process.live.Store(130 * size)
 		write(1)
 		time.Sleep(2 * time.Second)
-		expect("when others have added too many", core.MemoryFull, 5)
+		expect("when others have added too many", core.MemoryFull, 6)
 		process.live.Store(80 * size)
 		write(1)
 		time.Sleep(2 * time.Second)
-		expect("when some are deleted", core.MemoryFree, 6)
+		expect("when some are deleted", core.MemoryFree, 7)
 
 		process.live.Store(130 * size)
 		write(130)
 		time.Sleep(2 * time.Second)
-		expect("with too many again", core.MemoryFull, 7)
+		expect("with too many again", core.MemoryFull, 9)
 		process.live.Store(0)
 		e.submitWithMetrics(t.Context(), core.Request{Op: wire.OpDelete}).release()
 		time.Sleep(2 * time.Second)
-		expect("when nothing is left, and nothing was added", core.MemoryFree, 8)
+		expect("when nothing is left, and nothing was added", core.MemoryFree, 10)
 	})
+}
+
+// TestMemoryAfterPeak checks that a node whose data is just below the limit accepts values after a peak has passed.
+func TestMemoryAfterPeak(t *testing.T) {
+	const size = 1 << 20
+	for _, test := range []struct {
+		name       string
+		peakLasts  time.Duration // after the start
+		acceptsNow bool
+	}{
+		{"while loading", 0, true},
+		{"after the start", checkInterval, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := Config{}
+				config.setDefaults()
+				e, process := newEngine(memoryLog{}, config.Logger, new(sent).send), &heap{}
+				e.memory = newMemoryMonitor(memoryBase + 100*size/6*10)
+				e.memory.gauge, e.memory.collect = process.gauge, process.collect
+				process.live.Store(110 * size)
+				process.collect()
+				if test.peakLasts == 0 {
+					process.live.Store(96 * size)
+				}
+				e.start(&fakeMachine{}, 0)
+				defer e.close()
+				if full := e.isMemoryFull(); full == test.acceptsNow {
+					t.Errorf("at the start, memory is full: %t", full)
+				}
+				time.Sleep(test.peakLasts)
+				process.live.Store(96 * size)
+				time.Sleep(memorySettleTime + 2*time.Second)
+				if e.isMemoryFull() {
+					t.Error("memory is still full at 96% of the limit")
+				}
+			})
+		})
+	}
 }
 
 // TestMemoryShort checks that a node with full memory rejects values, and reports that in /readyz, its metrics and

@@ -88,10 +88,11 @@ func (n *Node) bootMachine() error {
 	if err = n.startRecording(records, position); err != nil {
 		return err
 	}
+	count := len(records) // the slice must be garbage by the time that the engine measures its memory
 	machine, err := core.New(n.config.Machine, records, position)
 	if log, ok := n.config.Log.(ReplaceableLog); ok && errors.Is(err, core.ErrDamaged) {
 		if err = log.Replace(err); err == nil {
-			records, position = nil, 0
+			position = 0
 			n.engine.stopRecording()
 			if err = n.startRecording(nil, 0); err != nil {
 				return err
@@ -104,7 +105,7 @@ func (n *Node) bootMachine() error {
 	}
 	n.engine.start(machine, position)
 	if position > 0 {
-		n.logger.Info("loaded stored data", "records", len(records), "position", position, "seconds", time.Since(begin).Seconds())
+		n.logger.Info("loaded stored data", "records", count, "position", position, "seconds", time.Since(begin).Seconds())
 	}
 	return nil
 }

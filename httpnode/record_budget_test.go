@@ -27,7 +27,7 @@ func TestRecordBudget(t *testing.T) {
 		m := newMemoryMonitor(memoryBase + 160*mib)
 		m.records = store.RecordBytes{Single: test.single * mib, Streams: test.streams * mib}
 		m.recordLiveHeap(test.others*mib+m.records.Total(), 1)
-		if records, memory := m.computeRecordPressure(), m.computeMemoryState(); records != test.records || memory != test.memory {
+		if records, memory := m.computeRecordPressure(), m.pressureOf(m.countedLive()); records != test.records || memory != test.memory {
 			t.Errorf("%+v: the pressure is %d on records and %d on memory", test, records, memory)
 		}
 	}
