@@ -129,13 +129,13 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	had, complete := m.store.Applied().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
-		m.store.DropSlots(&surplus, m.keyRecordDeleter())
+		m.dropSlots(&surplus)
 		// Stop telling peers that this node has the writes of the slots that it is dropping. Heartbeats and state
-		// transfer requests under the new configuration are sent only when this step is durable, and by then the data
-		// of these slots is gone.
+		// transfer requests under the new configuration are sent only when this step is durable, and by then the disk
+		// no longer lists these writes.
 		m.advertised.dropSlots(&surplus)
 	}
-	m.store.AddSlots(&held)
+	m.addSlots(&held)
 	if old == nil || len(old.Retirements) != len(m.configuration.Retirements) {
 		m.store.RemoveReplicas(m.isRetired) // also after a restart, since their writes are still on disk
 	}
@@ -146,7 +146,7 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	m.complete = m.complete.Intersect(&kept)
 	m.complete = m.complete.Union(&ready)
 	m.lastWriteSeq = m.lastOwnWriteSeq()
-	if had != held || m.complete != complete || m.dirty {
+	if !had.Contains(&held) || m.complete != complete || m.dirty {
 		m.persistReplicaState()
 	}
 }

@@ -100,6 +100,8 @@
 //	state_transfer.go          sending pulls and responding to them
 //	state_transfer_install.go  installing a transfer; full transfers and their pacing
 //	tombstone_gc.go            the watermark, and dropping tombstones (--keep-deletions)
+//	dropped_slots.go           deleting the disk records of slots that the node has given up
+//	background_pacer.go        the pace of that work, of expiry, and of dropping tombstones
 //	durability_report.go       the reports that advance the watermark and confirm writes
 //	backup_import.go           the keys of a backup, and their import
 //	backup_scan.go             turning a node's disk records into a backup

@@ -62,8 +62,8 @@ func (m *Machine) CheckRestored(next *Machine) error {
 		return fmt.Errorf("restart changes the hybrid logical clock from %s to %s", m.clock.Highest(), next.clock.Highest())
 	case m.complete != next.complete:
 		return fmt.Errorf("restart changes the set of completely copied slots (%d before, %d after)", m.complete.Len(), next.complete.Len())
-	case !m.store.Applied().Equal(next.store.Applied()):
-		return fmt.Errorf("restart changes the version vector of applied writes from %v to %v", m.store.Applied(), next.store.Applied())
+	case !m.persistedCoverage().Equal(next.store.Applied()):
+		return fmt.Errorf("restart changes the version vector of applied writes from %v to %v", m.persistedCoverage(), next.store.Applied())
 	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
 		return fmt.Errorf("restart changes the tombstone collection watermark from %s to %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:
@@ -75,8 +75,8 @@ func (m *Machine) CheckRestored(next *Machine) error {
 }
 
 func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {
-	if m.store.Len() != restarted.store.Len() {
-		return fmt.Errorf("restart changes the number of keys from %d to %d", m.store.Len(), restarted.store.Len())
+	if keys := m.store.Len() + uint64(m.dropped.Len()); keys != restarted.store.Len() {
+		return fmt.Errorf("restart changes the number of keys from %d to %d", keys, restarted.store.Len())
 	}
 	var here, there []byte
 	m.store.Versions(func(v *store.Version) bool {

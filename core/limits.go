@@ -51,7 +51,10 @@ type Limits struct {
 
 	Expired    int // keys expired in one step; 256
 	Tombstones int // tombstones examined in one step, which always finishes its slot; 1,024
+	Dropped    int // disk records of dropped slots that are deleted in one step; 1,024
 	SlabBytes  int // size of one allocation for the deletion records of dropped slots; 64 KiB
+
+	UnsyncedBytes int // size of the records of background work at which it waits for the first to be durable; 2 MiB
 
 	ImportBatch  int // imports started in one step; no more start until these are durable; 64
 	ImportWindow int // imports in flight; 64
@@ -92,6 +95,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Lapses, ofStore.Lapses)
 	setDefault(&l.Expired, 256)
 	setDefault(&l.Tombstones, 1024)
+	setDefault(&l.Dropped, 1024)
+	setDefault(&l.UnsyncedBytes, 2<<20)
 	setDefault(&l.SlabBytes, 64<<10)
 	setDefault(&l.ImportBatch, 64)
 	setDefault(&l.ImportWindow, 64)

@@ -158,6 +158,7 @@ func (m *Machine) reset(e nodeEnv) {
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
 	state.nodeEnv, state.journal, state.placement, state.store = env, journal, placement, store.New()
+	state.pacer.journal = journal
 	m.logs = newShardLogs(&logReplica{replicaState: state, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks})
 	m.commands = commandQueue{
 		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
@@ -192,6 +193,7 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.persistIncarnation()
 	}
 	m.confirmer.recheck = m.advertised.update(m.store.Applied(), m.position, m.durable) || m.confirmer.recheck
+	m.pacer.beginStep()
 	m.runDueTimers()
 	m.expirer.expireKeyBatch()
 	switch input.Kind {
@@ -223,6 +225,8 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.rescueInheritedReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()
+	m.deleteDroppedRecordBatch()
+	m.pacer.endStep(m.hasBackgroundWork)
 	m.updateVotingReadiness()
 	if len(m.administration.requests) > 0 && m.CanExit() {
 		m.administration.respondAllBeforeExit()

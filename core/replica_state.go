@@ -20,6 +20,8 @@ type replicaState struct {
 	lastWriteSeq uint64    // sequence number of the last write under this node's replica id
 	complete     shard.Set // slots that this node has fully transferred or has served
 	advertised   advertisedVector
+	dropped      store.DetachedKeys // keys of dropped slots that still have disk records
+	pacer        backgroundPacer
 }
 
 // persistReplicaState persists the version vector of applied writes, the set of completely copied slots, and the
@@ -32,7 +34,7 @@ func (rs *replicaState) persistReplicaState() {
 	}
 	rs.scratch = codec.AppendUint(rs.scratch[:0], uint64(rs.clock.Highest()))
 	rs.scratch = shard.AppendSet(rs.scratch, &rs.complete)
-	rs.scratch = causal.AppendCoverage(rs.scratch, rs.store.Applied())
+	rs.scratch = causal.AppendCoverage(rs.scratch, rs.persistedCoverage())
 	rs.addRecord(recordReplicaState, nil, rs.scratch)
 }
 

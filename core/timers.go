@@ -90,10 +90,7 @@ func (m *Machine) nextWakeTime() time.Duration {
 		next = min(next, m.nextHealthAt)
 	}
 	next = m.commands.nextWakeTime(next)
-	next = m.tasks.nextRunTime(min(next, m.expirer.nextExpiryTime()))
-	if m.collector.canDropTombstones() {
-		next = min(next, m.collector.due)
-	}
+	next = m.tasks.nextRunTime(min(next, m.nextBackgroundTime()))
 	if due, ok := m.imports.nextBatchTime(); ok {
 		next = min(next, due)
 	}

@@ -43,7 +43,6 @@ type tombstoneCollector struct {
 	dropping     bool
 	rescan       bool          // scan again from the start: there are new tombstones below dropBelow
 	nextScanSlot shard.Slot    // slot at which the scan continues
-	due          time.Duration // when the scan continues
 	progressAt   time.Duration // last time there was progress, or nothing to do
 	expiredUpTo  hlc.Time      // keys that expired up to this time may have left no tombstone
 
@@ -218,26 +217,25 @@ func (c *tombstoneCollector) updateAgreedWatermark() {
 func (c *tombstoneCollector) startDroppingIfCaughtUp() {
 	if c.agreed.Clock != 0 && c.memberHasWrites(c.self, c.agreed.Vector) {
 		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
-		c.dropping, c.nextScanSlot, c.due, c.progressAt = true, 0, c.mono, c.mono
+		c.rescan, c.progressAt = true, c.mono // a scan in progress goes on, or it might never reach the last slots
 	}
 }
 
 // canDropTombstones reports whether there are tombstones that the next call to dropTombstoneBatch may drop.
 func (c *tombstoneCollector) canDropTombstones() bool {
-	return c.dropping && !c.readOnly && c.configuration != nil
+	return (c.dropping || c.rescan) && !c.readOnly && c.configuration != nil
 }
 
 // dropTombstoneBatch drops a bounded number of collectable tombstones.
 func (c *tombstoneCollector) dropTombstoneBatch() {
-	if !c.dropping && c.rescan {
-		c.dropping, c.rescan, c.nextScanSlot = true, false, 0
-	}
-	if !c.canDropTombstones() || c.mono < c.due {
+	if !c.canDropTombstones() || !c.pacer.startBatch() {
 		return
+	}
+	if !c.dropping {
+		c.rescan, c.nextScanSlot = false, 0
 	}
 	before := len(c.out.Collected)
 	c.nextScanSlot, c.dropping = c.store.CollectTombstones(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
-	c.due = c.mono + c.config.CopyPause
 	if len(c.out.Collected) > before {
 		c.probe(ProbeCollected)
 	}

@@ -16,7 +16,6 @@ type keyExpirer struct {
 	*replicaState
 	collector *tombstoneCollector
 	clocks    *clockTracker
-	resume    time.Duration // earliest time of the next batch
 }
 
 // lookupWithExpiry returns the version of the call's key, as a tombstone if it has expired, and the position at which
@@ -37,12 +36,17 @@ func (e *keyExpirer) lookupWithExpiryInto(c *call, into *store.Version) (*store.
 	return v.ExpiryTombstone(), e.advanceClock(v.Expires())
 }
 
+// hasExpiredKeys reports whether expireKeyBatch may have work.
+func (e *keyExpirer) hasExpiredKeys() bool {
+	due := e.store.NextExpiryTime()
+	return due != 0 && due <= e.clocks.timeForExpiry() && !e.readOnly
+}
+
 // expireKeyBatch removes a bounded number of expired values.
 func (e *keyExpirer) expireKeyBatch() {
-	if due := e.store.NextExpiryTime(); due == 0 || due > e.clocks.timeForExpiry() || e.mono < e.resume || e.readOnly {
+	if !e.hasExpiredKeys() || !e.pacer.startBatch() {
 		return
 	}
-	e.resume = e.mono + e.config.CopyPause
 	last := hlc.Time(0)
 	e.store.Expire(e.clocks.timeForExpiry(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
 		last = max(last, v.ObservedTime())
@@ -60,19 +64,15 @@ func (e *keyExpirer) expireKeyBatch() {
 	}
 }
 
-// nextExpiryTime returns when expireKeyBatch next has work. If that is not known, it returns the time of the next
-// heartbeat.
+// nextExpiryTime returns when the next key expires. If that is not known, it returns the time of the next heartbeat.
 func (e *keyExpirer) nextExpiryTime() time.Duration {
 	due := e.store.NextExpiryTime()
 	if due == 0 || e.readOnly {
 		return e.nextHeartbeat
 	}
-	if due <= e.clocks.timeForExpiry() {
-		return e.resume
-	}
 	left := due.Millis() + 1 - e.wall
 	if left <= 0 { // the local time is unconfirmed
 		return e.nextHeartbeat
 	}
-	return max(e.resume, e.mono+time.Duration(min(left, 1000))*time.Millisecond)
+	return e.mono + time.Duration(min(left, 1000))*time.Millisecond
 }

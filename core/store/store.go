@@ -82,24 +82,6 @@ func (s *Store) RemoveReplicas(gone func(causal.ReplicaID) bool) {
 	s.growth = slices.DeleteFunc(s.growth, func(c arrivalCheckpoint) bool { return gone(c.dot.Replica) })
 }
 
-// DropSlots removes slots from the store. If dropped is not nil, DropSlots calls it for each key removed; otherwise its
-// cost does not depend on the number of keys.
-func (s *Store) DropSlots(slots *shard.Set, dropped func(key string)) {
-	s.applied = s.applied.RemoveSlots(slots)
-	var u slabAllocator
-	for slot, st := range s.tables.all {
-		if !slots.Has(slot) {
-			continue
-		}
-		if dropped != nil {
-			for e := range st.all {
-				dropped(u.copyKey(e))
-			}
-		}
-		s.setTable(slot, nil)
-	}
-}
-
 // setTable replaces the table of a slot, or removes it if with is nil.
 func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {

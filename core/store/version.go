@@ -10,6 +10,7 @@
 //	store.go              PutIfNewer, MarkReceived, Lookup
 //	slot_table.go         the versions of one slot
 //	slot_directory.go     the tables of all slots
+//	detached_slots.go     dropping slots: DetachSlots
 //	entry_layout.go       the memory layout of a version
 //	hash_table.go         lookup by key within a slot
 //	transfer_source.go    sending a state transfer: NextTransferPart

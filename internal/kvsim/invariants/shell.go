@@ -220,6 +220,8 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.TermWrites, 10, 200},
 		{&l.Replies, 1, 8},
 		{&l.ReplyBytes, 1, 40},
+		{&l.Dropped, 1, 2},
+		{&l.UnsyncedBytes, 1, 2000},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

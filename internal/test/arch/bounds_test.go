@@ -47,6 +47,7 @@ var fixedNumbers = []struct {
 	{"an interval, as a multiple of a configured or measured duration", []string{
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
 		"internal/health/link.go *LossMemory", "internal/shardlog/transfer.go returnDelay", "internal/shardlog/transfer.go maxReturnDoublings",
+		"background_pacer.go maxHalvings",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
