@@ -46,9 +46,9 @@ type Config struct {
 	MaxWaitingBytes int           // the same limit for the keys and values of these requests; 64 MiB
 	MaxBuffered     int           // out-of-order writes buffered per replication stream; 1,024
 	MaxBufferedSize int           // bytes of these writes, which one batch may exceed; 16 MiB
-	ChunkBytes      int           // target size of one part of a state transfer; 16 KiB
-	CopyBytes       int           // size at which a full transfer leaves its remaining slots to the next one; 2 MiB
-	CopyPause       time.Duration // longest pause between parts of a full transfer, to leave time for requests; 15 ms
+	ChunkBytes      int           // size of the smallest part of a state transfer, and of a part of a listing; 16 KiB
+	CopyBytes       int           // size of the largest part of a snapshot, and of a batch of imports; 2 MiB
+	CopyPause       time.Duration // how much background work, such as a state transfer, may delay requests; 15 ms
 
 	// KeepTombstones disables the garbage collection of tombstones. Setting it on one node affects the whole cluster.
 	KeepTombstones bool

@@ -225,7 +225,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 			c.wasLocked = true
 		}
 	case verdictMissing:
-		q.transfers.startRepair(cmd.missing, cmd.missingSlot, -1)
+		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)
 	case verdictReject:
 		q.host.respond(c, cmd.result)
 	case verdictResult:

@@ -68,15 +68,14 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.clocks.requireClockConfirmation()
 	}
 	if old == nil || old.Epoch != next.Epoch {
-		if m.transfers.repair.hasReceivedVersions() || m.transfers.full.hasReceivedVersions() {
+		if m.transfers.abortAll() { // a state transfer is valid only within one epoch
 			m.probe(ProbeCopyVoided)
 		}
-		m.transfers.abortAllTransfers() // a state transfer is valid only within one epoch
 		m.collector.next, m.collector.ready = causal.Context{}, false
 		m.raft.epochSince = m.mono
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
-		m.transfers.copied, m.transfers.toCopy, m.transfers.abandoned = 0, 0, 0
+		m.transfers.receiver.BeginReshard()
 	}
 	m.raft.reportAwaited, m.raft.nextReport = true, m.mono
 	m.raft.markEndedIncarnationsDead()

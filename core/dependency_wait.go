@@ -53,7 +53,7 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 		m.probe(ProbeTokenNewer)
 		m.requestConfiguration()
 	} else {
-		m.transfers.startRepair(missing, c.slot, -1)
+		m.transfers.repairForRequest(missing, c.slot)
 	}
 	if again {
 		return

@@ -97,8 +97,10 @@
 // Replication and storage:
 //
 //	replication.go             streams of batches, gaps and ordering
-//	state_transfer.go          sending pulls and responding to them
-//	state_transfer_install.go  installing a transfer; full transfers and their pacing
+//	replication_buffer.go      the batches that some slots cannot apply yet
+//	state_transfer.go          sending pulls, installing their results, and responding to them
+//	state_transfer_repair.go   when to fetch missed writes, and from which replica
+//	state_transfer_full.go     the same for slots that this node gains
 //	tombstone_gc.go            the watermark, and dropping tombstones (--keep-deletions)
 //	dropped_slots.go           deleting the disk records of slots that the node has given up
 //	background_pacer.go        the pace of that work, of expiry, and of dropping tombstones
@@ -127,7 +129,7 @@
 //	deprecated.go          former names, kept for compatibility
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
-// internal/shardlog (the shard logs), internal/health (links and disks), store (the local store) and forming
-// (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and testdata/README.md
-// lists their commands.
+// internal/shardlog (the shard logs), internal/transfer (state transfer), internal/health (links and disks), store
+// (the local store) and forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs
+// them, and testdata/README.md lists their commands.
 package core

@@ -97,8 +97,8 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	if report.Asked {
 		m.collector.respondToReport(from, report)
 	}
-	if t := m.transfers.full; raised && t != nil && m.detector.Up(t.source) {
-		m.transfers.resendPulls(t.source) // the source may have been withholding the transfer
+	if raised {
+		m.transfers.resendWithheldPulls()
 	}
 	m.collector.advanceWatermark()
 }

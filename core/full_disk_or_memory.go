@@ -28,7 +28,7 @@ func (m *Machine) updateReadOnlyState(full bool) {
 	}
 	if full {
 		m.probe(ProbeFull)
-		m.transfers.abortAllTransfers() // their data could not be persisted
+		m.transfers.abortAll() // their data could not be persisted
 	}
 }
 

@@ -67,13 +67,15 @@ func (m *Machine) sendHeartbeats() {
 // newHeartbeat returns this node's heartbeat. The version vector in it names only durable writes, so the message need
 // not wait for the disk.
 func (m *Machine) newHeartbeat() *wire.Heartbeat {
-	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress, Health: m.ownHealth()}
+	copied, toCopy := m.transfers.receiver.ReshardKeys()
+	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: copied, ToCopy: toCopy, Full: m.readOnly, Restoring: m.imports.inProgress, Health: m.ownHealth()}
 }
 
 // currentHeartbeat returns the heartbeat to send. It reuses the previous one, with its serial, if nothing has changed.
 func (m *Machine) currentHeartbeat() *wire.Heartbeat {
+	copied, toCopy := m.transfers.receiver.ReshardKeys()
 	if last := m.heartbeat; last == nil || last.Serial.Boot != m.serial.Boot || !last.Have.Equal(m.advertised.have) || last.Health != m.ownHealth() ||
-		last.Copied != m.transfers.copied || last.ToCopy != m.transfers.toCopy || last.Full != m.readOnly || last.Restoring != m.imports.inProgress {
+		last.Copied != copied || last.ToCopy != toCopy || last.Full != m.readOnly || last.Restoring != m.imports.inProgress {
 		m.heartbeat = m.newHeartbeat()
 		m.heartbeat.Serial = m.nextSerial()
 	}
@@ -95,7 +97,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	if m.detectDataLoss(heartbeat.Have) {
 		return
 	}
-	if missing, slot, ok := m.findMissingPeerWrite(p.lastHave); ok && p.have.At(slot).Covers(missing) {
+	if missing, slot, ok := m.findMissingPeerWriteIn(new(m.transfers.repairableSlots()), p.lastHave); ok && p.have.At(slot).Covers(missing) {
 		m.transfers.startRepair(missing, slot, from)
 	}
 }

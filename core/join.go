@@ -140,7 +140,8 @@ func (m *Machine) handleOwnDeletion(c *view.Configuration) {
 	m.config.addToView(memberAddresses(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
 	m.configuration, m.monitor, m.discovery.foreignPeers = nil, nil, nil
-	m.raft.configLogState, m.transfers.incomingTransfers = configLogState{}, incomingTransfers{lastID: m.transfers.lastID}
+	m.raft.configLogState = configLogState{}
+	m.transfers.abortAll()
 	m.nextHeartbeat = m.mono
 }
 

@@ -56,6 +56,11 @@ type Limits struct {
 
 	UnsyncedBytes int // size of the records of background work at which it waits for the first to be durable; 2 MiB
 
+	PartBytes   int // largest part of a state transfer; 1 MiB
+	Scanned     int // versions examined for one such part; 2,048
+	WindowBytes int // parts in flight from one source; also what a transfer may install before it is synced; 8 MiB
+	Pulls       int // parts in flight in one state transfer; 64
+
 	ImportBatch  int // imports started in one step; no more start until these are durable; 64
 	ImportWindow int // imports in flight; 64
 
@@ -98,6 +103,10 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Dropped, 1024)
 	setDefault(&l.UnsyncedBytes, 2<<20)
 	setDefault(&l.SlabBytes, 64<<10)
+	setDefault(&l.PartBytes, 1<<20)
+	setDefault(&l.Scanned, 2048)
+	setDefault(&l.WindowBytes, 8<<20)
+	setDefault(&l.Pulls, 64)
 	setDefault(&l.ImportBatch, 64)
 	setDefault(&l.ImportWindow, 64)
 	setDefault(&l.FullMesh, 16)

@@ -33,13 +33,18 @@ func (pl *placement) affinity(a, b consensus.ID) int {
 	return locationOf(a).Affinity(locationOf(b))
 }
 
+// affinityTo returns the affinity between the locations of this node and a member.
+func (pl *placement) affinityTo(member int) int {
+	return pl.config.Location.Affinity(pl.configuration.Members[member].Location)
+}
+
 // nearestFrom returns the first position from start on at which the circular list members has one of the available
 // peers that are nearest to this node. It returns start if this node has no location.
 func (pl *placement) nearestFrom(members []int, start int) int {
 	here, nearest, highest := pl.config.Location, start, -1
 	for at := start; here != (view.Location{}) && at < start+len(members); at++ {
 		member := members[at%len(members)]
-		if affinity := here.Affinity(pl.configuration.Members[member].Location); affinity > highest && pl.canPeerAcceptWrites(member) {
+		if affinity := pl.affinityTo(member); affinity > highest && pl.canPeerAcceptWrites(member) {
 			nearest, highest = at, affinity
 		}
 	}

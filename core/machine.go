@@ -144,7 +144,7 @@ func (m *Machine) reset(e nodeEnv) {
 		leases:         leaseQueues{replicaState: state, host: m, commands: &m.commands, tasks: &m.tasks, byKey: make(map[string]*leaseQueue)},
 		confirmer:      writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
 		lister:         keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
-		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector},
+		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector, receiver: newTransferReceiver(&e)},
 		collector:      tombstoneCollector{replicaState: state, imports: &m.imports},
 		expirer:        keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
 		imports:        backupImporter{journal: journal, submit: m.importKey},
@@ -167,7 +167,6 @@ func (m *Machine) reset(e nodeEnv) {
 	}
 	m.collector.logs = m.logs
 	m.store.SetLimits(m.config.Limits.storeLimits())
-	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot must match no transfer: that boot's data may be lost
 }
 
 // generateIncarnation picks a new random identity for this node: its incarnation id, and its contribution to the

@@ -85,7 +85,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Pull:
 		m.transfers.respondToPull(from, message.Epoch, body)
 	case *wire.State:
-		m.transfers.receiveTransferPart(from, message.Epoch, body)
+		m.transfers.receivePart(from, message.Epoch, body)
 	case *wire.Forward:
 		m.receiveForward(from, message.Epoch, body)
 	case *wire.DurabilityReport:

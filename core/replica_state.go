@@ -65,6 +65,11 @@ func (rs *replicaState) lastOwnWriteSeq() uint64 {
 // findMissingPeerWrite returns a write that a peer has applied and this node lacks. It considers only slots that are
 // assigned to this node and that it has copied completely.
 func (rs *replicaState) findMissingPeerWrite(peerApplied causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
+	return rs.findMissingPeerWriteIn(new(rs.active.Intersect(&rs.complete)), peerApplied) // new slots get a full transfer instead
+}
+
+// findMissingPeerWriteIn is like findMissingPeerWrite, but considers only the given slots.
+func (rs *replicaState) findMissingPeerWriteIn(slots *shard.Set, peerApplied causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range peerApplied {
 		theirs := &peerApplied[i]
 		for j := range rs.store.Applied() {
@@ -73,8 +78,7 @@ func (rs *replicaState) findMissingPeerWrite(peerApplied causal.Coverage) (missi
 				continue
 			}
 			common := ours.Slots.Intersect(&theirs.Slots)
-			common = common.Intersect(&rs.active)
-			common = common.Intersect(&rs.complete) // new slots get a full transfer instead
+			common = common.Intersect(slots)
 			if slot, ok = common.First(); !ok {
 				continue
 			}

@@ -12,24 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// replicationStream buffers the batches from another replica that cannot be applied yet, because an earlier batch or a
-// dependency from a third replica is missing.
-type replicationStream struct {
-	replica  causal.ReplicaID
-	life     view.IncarnationID
-	buffered []*wire.Batch // sorted by From
-	count    int           // number of buffered writes
-	size     int           // bytes of their keys and values
-}
-
-// versionBytes returns the size of the keys, values and metadata of versions.
-func versionBytes(versions []store.Version) (size int) {
-	for i := range versions {
-		size += len(versions[i].Key) + len(versions[i].Value) + len(versions[i].Notes)
-	}
-	return size
-}
-
 func (m *Machine) replicationStreamOf(replica causal.ReplicaID) *replicationStream {
 	for i := range m.streams {
 		if m.streams[i].replica == replica {
@@ -71,43 +53,35 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 		return
 	}
 	b = m.restrictBatchToOwnSlots(b)
-	switch m.classifyBatch(b) {
-	case batchForOtherSlots:
+	if b.Slots.IsEmpty() {
 		m.probe(ProbeSlotSet) // the batch names none of this node's slots, so it must not advance the applied vector
 		return
-	case batchApplied:
+	}
+	if !m.lacksBatch(b) {
 		m.probe(ProbeStreamRepeated)
 		return
-	case batchAfterGap, batchInOrder:
 	}
 	if m.configuration.Assignment(b.Replica).Stage == view.Closed {
 		m.probe(ProbeUnawareOwner) // the writer's last sequence number will include this write
 	}
-	if s.count+len(b.Writes) > m.config.MaxBuffered || s.size > m.config.MaxBufferedSize {
-		m.probe(ProbeStreamOverflow)
-		m.startRepairForBatch(b, from)
-		return
-	}
-	at, _ := slices.BinarySearchFunc(s.buffered, b.From, func(h *wire.Batch, start uint64) int {
-		return cmp.Compare(h.From, start)
-	})
-	if at < len(s.buffered) && s.buffered[at].From == b.From && s.buffered[at].To >= b.To && s.buffered[at].Slots.Contains(&b.Slots) {
+	if !s.insert(b) {
 		m.probe(ProbeStreamRepeated)
 		return
 	}
-	s.buffered = slices.Insert(s.buffered, at, b)
-	s.count += len(b.Writes)
-	s.size += versionBytes(b.Writes)
 	m.applyBufferedBatches()
-	switch {
-	case len(s.buffered) == 0 && m.classifyBatch(b) == batchAfterGap: // the batch was in order in only some of its slots
+	if len(s.buffered) == 0 {
+		return
+	}
+	for s.isOverfull(m.config.MaxBuffered, m.config.MaxBufferedSize) {
+		m.probe(ProbeStreamOverflow)
+		s.dropOldest()
+	}
+	unserved := *b // in the slots that no transfer is about to bring
+	unserved.Slots = b.Slots.Intersect(new(m.transfers.repairableSlots()))
+	if missing, slot, ok := m.findGap(s, &unserved); ok {
 		m.probe(ProbeStreamGap)
-		m.startRepairForBatch(b, from)
-	case len(s.buffered) == 0:
-	case m.classifyBatch(s.buffered[0]) == batchAfterGap:
-		m.probe(ProbeStreamGap)
-		m.startRepairForBatch(s.buffered[0], from)
-	default:
+		m.transfers.startRepair(missing, slot, from)
+	} else if m.lacksBatch(&unserved) {
 		m.probe(ProbeStreamHeld)
 	}
 }
@@ -130,50 +104,29 @@ func (m *Machine) restrictBatchToOwnSlots(b *wire.Batch) *wire.Batch {
 	return &cut
 }
 
-// startRepairForBatch starts an incremental state transfer to fetch the batch b and the writes before it, in the slots
-// where they are missing.
-func (m *Machine) startRepairForBatch(b *wire.Batch, from int) {
+// findGap returns a write before the batch b that is neither buffered nor applied in slot, one of the slots of b.
+func (m *Machine) findGap(s *replicationStream, b *wire.Batch) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
-		common := p.Slots.Intersect(&b.Slots)
-		if p.Vector.Get(b.Replica) < b.To && common.Intersects(&m.complete) {
-			slot, _ := common.First()
-			m.transfers.startRepair(causal.Dot{Replica: b.Replica, Seq: max(b.From, 1)}, slot, from)
-			return
-		}
-	}
-}
-
-// batchSequenceStatus describes how a batch of replicated writes relates to the writes that this node has already
-// applied, for example whether there is a gap before it.
-type batchSequenceStatus uint8
-
-const (
-	batchForOtherSlots batchSequenceStatus = iota // it names none of this node's slots
-	batchApplied                                  // all its writes are applied
-	batchAfterGap                                 // an earlier batch is missing
-	batchInOrder                                  // it is next in at least one slot
-)
-
-// classifyBatch determines whether the batch b is next in sequence, already applied, or preceded by a gap. Slots that
-// await a full state transfer never have a gap, since the transfer will bring the missing writes.
-func (m *Machine) classifyBatch(b *wire.Batch) batchSequenceStatus {
-	place := batchForOtherSlots
-	for i := range m.store.Applied() {
-		p := &m.store.Applied()[i]
-		if !p.Slots.Intersects(&b.Slots) {
+		common, have := p.Slots.Intersect(&b.Slots), p.Vector.Get(b.Replica)
+		if slot, ok = common.First(); !ok || have >= b.To {
 			continue
 		}
-		switch have := p.Vector.Get(b.Replica); {
-		case have >= b.To:
-			place = max(place, batchApplied)
-		case have >= b.From:
-			return batchInOrder
-		case p.Slots.Intersects(&m.complete):
-			place = max(place, batchAfterGap)
+		if next := s.next(have, &common); next == nil || next.From > have {
+			return causal.Dot{Replica: b.Replica, Seq: max(cmp.Or(next, b).From, 1)}, slot, true
 		}
 	}
-	return place
+	return causal.Dot{}, 0, false
+}
+
+// lacksBatch reports whether any slot of b has yet to apply it.
+func (m *Machine) lacksBatch(b *wire.Batch) bool {
+	for i := range m.store.Applied() {
+		if p := &m.store.Applied()[i]; p.Vector.Get(b.Replica) < b.To && p.Slots.Intersects(&b.Slots) {
+			return true
+		}
+	}
+	return false
 }
 
 // applyBufferedBatches applies all buffered writes whose dependencies are satisfied. It loops because a write of one
@@ -187,24 +140,21 @@ func (m *Machine) applyBufferedBatches() {
 	}
 }
 
+// applyStreamBuffer takes each group of slots as far as the buffered batches of s allow, and drops the batches that no
+// slot needs any more.
 func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
-	for len(s.buffered) > 0 {
-		b := m.restrictBatchToOwnSlots(s.buffered[0])
-		place := m.classifyBatch(b)
-		if place == batchAfterGap {
-			break
-		}
-		if place == batchInOrder {
-			done, changed := m.applyBatch(b)
-			moved = moved || changed
-			if !done {
-				break
+	for progress := true; progress && len(s.buffered) > 0; moved = moved || progress {
+		progress = false
+		for i := 0; i < len(m.store.Applied()); i++ { // applying a batch can split and merge the groups
+			p := &m.store.Applied()[i]
+			have := p.Vector.Get(s.replica)
+			if b := s.next(have, &p.Slots); b != nil && b.From <= have {
+				progress = m.applyBatch(m.restrictBatchToOwnSlots(b)) || progress
 			}
 		}
-		s.count -= len(b.Writes)
-		s.size -= versionBytes(b.Writes)
-		s.buffered[0] = nil
-		s.buffered = s.buffered[1:]
+		for len(s.buffered) > 0 && !m.lacksBatch(m.restrictBatchToOwnSlots(s.buffered[0])) {
+			s.dropOldest()
+		}
 	}
 	if moved {
 		m.persistReplicaState()
@@ -213,9 +163,9 @@ func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
 	return moved
 }
 
-// applyBatch applies the replicated writes in batch until it reaches one whose dependencies are missing. done is true
-// if it applied all of them.
-func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
+// applyBatch applies the replicated writes in batch until it reaches one whose dependencies are missing. It applies
+// them in the slots where no earlier batch is missing, and reports whether the applied vector has changed.
+func (m *Machine) applyBatch(batch *wire.Batch) (changed bool) {
 	from := batch.From
 	for i := range batch.Writes {
 		v := &batch.Writes[i]
@@ -225,12 +175,12 @@ func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
 			continue // already applied, or left to a transfer
 		}
 		if v.Context.Epoch() > m.configuration.Epoch {
-			return false, changed // a replica that serves it must know which replica ids had retired at its epoch
+			return changed // a replica that serves it must know which replica ids had retired at its epoch
 		}
 		for dot := range v.Context.Dots {
 			if dot.Replica != batch.Replica && m.configuration.RequiredSeq(slot, dot) > have.Get(dot.Replica) {
 				m.detectLostOwnWrite(dot)
-				return false, changed
+				return changed
 			}
 		}
 		changed = m.store.MarkReceived(&batch.Slots, from, to) || changed
@@ -241,7 +191,7 @@ func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
 	if changed {
 		m.markDirty()
 	}
-	return true, changed
+	return changed
 }
 
 // applyReplicatedWrite applies another replica's write to the local store.
@@ -280,24 +230,6 @@ func (m *Machine) checkStreams() error {
 	}
 	if len(m.streams) != followed {
 		return fmt.Errorf("this node has %d replication streams, want %d", len(m.streams), followed)
-	}
-	return nil
-}
-
-// checkBuffer returns an error if the stream's buffered batches are out of order, or their cached count or size is
-// wrong.
-func (s *replicationStream) checkBuffer() error {
-	count, size := 0, 0
-	for i, b := range s.buffered {
-		count += len(b.Writes)
-		size += versionBytes(b.Writes)
-		if i > 0 && b.From < s.buffered[i-1].From {
-			return fmt.Errorf("replication stream of replica id %d is out of order: the batch from sequence number %d is buffered after the batch from %d", s.replica, b.From, s.buffered[i-1].From)
-		}
-	}
-	if s.count != count || s.size != size {
-		return fmt.Errorf("replication stream of replica id %d: buffer counts %d writes and %d bytes, want %d and %d",
-			s.replica, s.count, s.size, count, size)
 	}
 	return nil
 }

@@ -347,7 +347,7 @@ func (m *Machine) retryCall(c *call) {
 		m.routeCall(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats already show peers that this node needs a newer configuration
 	case c.state == callParked:
-		m.transfers.startRepair(c.missing, c.slot, -1)
+		m.transfers.repairForRequest(c.missing, c.slot)
 		m.proxyReadToOtherReplica(c)
 	case !c.op.Writes():
 		m.retryReadAtNextOwner(c)

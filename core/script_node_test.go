@@ -16,6 +16,7 @@ import (
 // numbers, as from release 0.4.0. preferred lists the nodes of the region that should lead.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
+	s.splitsTransfers = d.number("chunk-bytes") != 0
 	s.unnumbered, s.relays = d.has("unnumbered"), d.has("relays")
 	if len(s.names) == 0 {
 		return
@@ -45,7 +46,6 @@ func (d directive) limits() func(*core.Config) {
 		c.MaxBufferedSize = d.number("max-buffered-size")
 		c.MaxSetBytes = d.number("max-set-bytes")
 		c.ChunkBytes = d.number("chunk-bytes")
-		c.CopyBytes = d.number("copy-bytes")
 		c.DependencyWait = d.duration(d.option("dependency-wait"))
 		c.Limits.Executed = d.number("forwards-remembered")
 		c.Limits.Replies = d.number("replies-kept")
@@ -74,6 +74,7 @@ func (s *script) cmdBoot(d directive) {
 	name := d.word(0)
 	config := core.Config{Address: name, View: strings.Split(d.option("view"), ","), ShardCount: d.number("shards")}
 	d.limits()(&config)
+	s.splitsTransfers = s.splitsTransfers || config.ChunkBytes != 0
 	if !slices.Contains(s.names, name) {
 		s.names = append(s.names, name)
 		slices.Sort(s.names)

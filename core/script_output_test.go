@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -78,8 +79,12 @@ func (s *script) describe(m *wire.Message) string {
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
 	case *wire.Pull:
 		text := fmt.Sprintf("pull #%d beyond %s", s.transfer(m.From, b.Transfer), b.Have)
+		if s.splitsTransfers && b.Slots != shard.All() {
+			first, _ := b.Slots.First()
+			text += fmt.Sprintf(", slots %d+%d", first, b.Slots.Len()-1)
+		}
 		if b.Cursor != 0 {
-			text += fmt.Sprintf(", from slot %d, %d on", b.Cursor>>48, b.Cursor&(1<<48-1))
+			text += fmt.Sprintf(", from arrival %d", b.Cursor&(1<<48-1))
 		}
 		return text
 	case *wire.State:

@@ -93,7 +93,8 @@ type script struct {
 	muted          map[string]bool               // kinds of messages, and probes, that are not printed
 	reached        map[core.Probe]int
 
-	transfers map[view.IncarnationID][]uint64 // ids of the transfers that each incarnation has requested
+	transfers       map[view.IncarnationID][]uint64 // ids of the transfers that each incarnation has requested
+	splitsTransfers bool                            // a node has small parts, so the slots of pulls are printed
 }
 
 // handlers returns the commands, by group. Each group has its own file.
@@ -197,8 +198,14 @@ func (s *script) replied(_ string, r core.Response, token string) {
 func (s *script) refused(name string, err error) { s.print("%s does not start: %v\n", name, err) }
 
 // key returns the key for a name in a script. "x@2" belongs to shard 2, and "x@n5" is forwarded to n5 while n5 is up.
-// Dots are appended to the name until that holds.
+// "x#7" is in slot 7. Dots are appended to the name until that holds.
 func (s *script) key(name string) string {
+	if _, slot, ok := strings.Cut(name, "#"); ok {
+		for strconv.Itoa(int(shard.SlotOf(name))) != slot {
+			name += "."
+		}
+		return name
+	}
 	_, place, ok := strings.Cut(name, "@")
 	if !ok {
 		return name

@@ -1,20 +1,20 @@
 package core
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/transfer"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// transferManager runs state transfers (§8): it fetches missing data from other replicas with Pull messages, and
-// responds to theirs. A repair is an incremental transfer of missed writes; a full transfer copies whole slots.
+// transferManager connects state transfers (§8) to the node: it chooses their sources, sends their pulls, installs
+// what they bring, and responds to the pulls of other nodes. Package transfer decides what to pull and when.
 type transferManager struct {
 	*replicaState
 	host interface {
@@ -22,261 +22,175 @@ type transferManager struct {
 		resumeAfterTransfer()
 	}
 	collector *tombstoneCollector
+	receiver  *transfer.Receiver
 	logged    string // the last alarm about ownerless slots
-	incomingTransfers
-}
 
-// incomingTransfers is the state of this node's incoming transfers. It is discarded when the node leaves the cluster.
-type incomingTransfers struct {
-	lastID uint64         // id of the last transfer; distinct from the ids of earlier boots
-	repair *stateTransfer // the incremental transfer in progress, or nil
-	full   *stateTransfer // the full transfer of new slots in progress, or nil
+	unsynced []installedRange // oldest first
 
-	installed Position // position of the last installed transfer, or zero
-
-	// emptyRepairs is the number of consecutive incremental transfers (repairs) that returned no new writes; the
-	// replica with the missing write may be down. Each source is tried once without delay, and then the node backs off.
+	// emptyRepairs is the number of consecutive repairs that returned no new writes; the replica with the missing write
+	// may be down. Each source is tried once without delay, and then the node backs off.
 	emptyRepairs int
 	backoffUntil time.Duration
-
-	// copied and toCopy are the number of keys transferred so far and in total for the last reshard.
-	copied, toCopy uint64
-	abandoned      uint64 // keys in toCopy whose transfers were abandoned and not yet restarted
 }
 
-// stateTransfer is an incoming state transfer in progress. It buffers the versions and the applied vector from one boot
-// of one source until all parts have arrived. Mixing two sources, or installing half a transfer, would make the applied
-// vector claim writes that were never received.
-type stateTransfer struct {
-	id         uint64
-	full       bool // a full transfer, including writes of retired replica ids; otherwise a repair
-	forReshard bool // a full transfer of slots gained through a reshard
-	catchingUp bool // only the writes that the source received during the transfer are missing
-	source     int
-	slots      shard.Set
-	complete   shard.Set     // the subset of slots that the source holds completely
-	want       causal.Dot    // the write that triggered a repair; zero for a full transfer
-	wantSlot   shard.Slot    // the slot of want
-	due        time.Duration // when to send the next pull, or repeat the last one
-	attempts   int           // number of pulls for the next part
-	have       causal.Vector // writes that the source can omit
-	after      Position      // position at which have is durable
-	boot       uint64
-	cursor     uint64
-	staged     *store.StagedTransfer // nil before the first part
-	gotWant    bool                  // want itself has arrived
-
-	keys, copied uint64 // if forReshard: keys to transfer, and keys received
-	split        bool   // keys includes slots that were left to a later transfer
+// installedRange is a range of slots that a transfer has installed, and that is not yet in the advertised vector.
+type installedRange struct {
+	position Position
+	slots    shard.Set
+	bytes    int
 }
 
-// checkProgress verifies the reshard progress counters: the number of keys left must equal the remaining keys of the
-// current transfer plus those of abandoned transfers. It also verifies that an incremental transfer includes the slot
-// of the write that it is meant to fetch.
-func (ts *incomingTransfers) checkProgress() error {
-	left := ts.abandoned
-	if t := ts.full; t != nil {
-		left += t.keys - t.copied
-		if came := t.staged; came != nil && t.forReshard && !t.catchingUp && t.copied != uint64(came.Len()) {
-			return fmt.Errorf("state transfer counts %d keys as copied, but has buffered %d", t.copied, came.Len())
-		}
-	}
-	if ts.toCopy-ts.copied != left {
-		return fmt.Errorf("reshard progress says that %d of %d keys are copied, which does not match the %d keys left to transfer", ts.copied, ts.toCopy, int64(left))
-	}
-	if t := ts.repair; t != nil && !t.slots.Has(t.wantSlot) {
-		return fmt.Errorf("the state transfer that should fetch the missing write %s does not include that write's slot", t.want)
-	}
-	return nil
+func newTransferReceiver(e *nodeEnv) *transfer.Receiver {
+	c := &e.config
+	return transfer.NewReceiver(transfer.Config{
+		ChunkBytes: c.ChunkBytes, PartBytes: c.Limits.PartBytes, WindowBytes: c.Limits.WindowBytes, Pulls: c.Limits.Pulls,
+		Queue: c.CopyPause, RetryInterval: c.RetryInterval,
+	}, e.boot>>1) // responses to an earlier boot must match no pull: that boot's data may be lost
 }
 
-// transferByID returns the transfer in progress with the given id, or nil.
-func (tm *transferManager) transferByID(id uint64) *stateTransfer {
-	for _, t := range []*stateTransfer{tm.repair, tm.full} {
-		if t != nil && t.id == id {
-			return t
-		}
-	}
-	return nil
-}
+// Progress returns the progress of the long transfers.
+func (tm *transferManager) Progress() transfer.Progress { return tm.receiver.Progress(tm.mono) }
 
-// hasReceivedVersions reports whether any versions have arrived.
-func (t *stateTransfer) hasReceivedVersions() bool {
-	return t != nil && t.staged != nil && t.staged.Len() > 0
-}
+// abortAll abandons all transfers, and reports whether any versions had arrived. The installed ranges stay.
+func (tm *transferManager) abortAll() (hadVersions bool) { return tm.receiver.Reset() }
 
-// maxPullAttempts is the number of times that a part of a state transfer is requested from one source. A response to
-// any attempt is accepted, so a transfer makes progress even on a link that is slower than the retry interval.
-const maxPullAttempts = 4
-
-// startRepair starts an incremental state transfer to fetch a write that is missing in slot. It fetches from the member
-// preferred, unless that is -1 or clearly worse than a replica that has reported the write. Otherwise it picks such a
-// replica, the write's author, or any replica, in that order. Only one repair runs at a time; callers that still lack a
-// write afterwards call startRepair again.
-func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
-	if tm.readOnly || tm.repair != nil && !tm.shouldReplaceRepair(missing, slot, preferred) || !tm.complete.Has(slot) || !tm.active.Has(slot) {
-		return // a new slot gets a full transfer, and a slot being given up gets nothing
-	}
-	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
+// advance gives up the transfers whose sources do not respond, and sends the pulls that are due.
+func (tm *transferManager) advance() {
+	if tm.receiver.IsIdle() {
 		return
 	}
-	source, _ := tm.chooseRepairSource(missing, slot, preferred)
-	if source == nil {
-		return
-	}
-	if tm.repair != nil {
-		tm.probe(ProbePullOtherSource)
-	}
-	t := &stateTransfer{source: source.member, want: missing, wantSlot: slot}
-	for i := range tm.store.Applied() {
-		if p := &tm.store.Applied()[i]; p.Slots.Has(slot) {
-			t.slots = p.Slots.Intersect(&source.slots)
-			t.slots = t.slots.Intersect(&tm.complete) // a repair omits writes of retired replica ids, which new slots need
+	tm.replaceFailedRepair(transfer.Repair)
+	tm.replaceFailedRepair(transfer.Backlog)
+	if t := tm.receiver.Running(transfer.Full); t != nil {
+		shouldLeave := func(source int) bool { return !tm.detector.Up(source) || tm.hasBetterOwner(source, &t.Slots) }
+		if tm.receiver.HasFailed(transfer.Full, tm.mono, shouldLeave) {
+			tm.receiver.Abort(transfer.Full)
+			tm.fetchMissingData()
 		}
 	}
-	// The request names only the writes that are already durable here, so it can be sent without waiting for the disk.
-	// The exception is right after another transfer was installed: waiting for the sync is then cheaper than fetching
-	// that data again.
-	t.have = tm.advertised.have.MinVector(&t.slots)
-	if tm.installed > tm.advertised.at {
-		t.have, t.after = tm.store.Applied().MinVector(&t.slots), tm.latestPosition()
-	}
-	tm.repair = t
-	tm.beginTransfer(t)
+	tm.sendPulls()
 }
 
-// shouldReplaceRepair reports whether the current repair is waiting for an impaired source, while a clearly better one
-// has a missing write. The arguments are those of startRepair.
-func (tm *transferManager) shouldReplaceRepair(missing causal.Dot, slot shard.Slot, preferred int) bool {
-	if !tm.isOverdue(tm.repair) || tm.costOfUsing(tm.repair.source) == 0 {
-		return false
-	}
-	source, hasWrite := tm.chooseRepairSource(missing, slot, preferred)
-	return hasWrite && tm.isWorseThan(tm.repair.source, source.member)
+// start begins a transfer.
+func (tm *transferManager) start(request transfer.Request) {
+	tm.receiver.Start(tm.mono, request)
+	tm.sendPulls()
 }
 
-// chooseRepairSource returns the source for startRepair, or nil, and reports whether it is known to have the write.
-func (tm *transferManager) chooseRepairSource(missing causal.Dot, slot shard.Slot, preferred int) (source *siblingReplica, hasWrite bool) {
-	source = tm.pickRepairSource(missing, slot)
-	hasWrite = source != nil && tm.peers[source.member].have.At(slot).Covers(missing)
-	if first := tm.replicaIfUpAndHoldsSlot(preferred, slot); first != nil && !(hasWrite && tm.isWorseThan(preferred, source.member)) {
-		return first, true
-	}
-	return source, hasWrite
-}
+func (tm *transferManager) sendPulls() { tm.receiver.Pulls(tm.input(), tm.sendPull) }
 
-// isOverdue reports whether the response to the last pull of t is taking long.
-func (tm *transferManager) isOverdue(t *stateTransfer) bool {
-	return t.attempts > 1 || t.attempts == 1 && tm.mono >= t.due-tm.config.RetryInterval*3/4
-}
-
-// beginTransfer requests the first part of a transfer.
-func (tm *transferManager) beginTransfer(t *stateTransfer) {
-	tm.lastID++
-	t.id = tm.lastID
-	tm.requestNextPart(t)
-}
-
-// pickRepairSource picks a replica that is up to fetch the missing write from, or returns nil. The search starts at a
-// different replica for each transfer, so that a bad choice is not repeated.
-func (tm *transferManager) pickRepairSource(missing causal.Dot, slot shard.Slot) *siblingReplica {
-	var found, holder *siblingReplica
-	for i := range tm.sources {
-		s := &tm.sources[(i+int(tm.lastID%uint64(len(tm.sources))))%len(tm.sources)]
-		switch {
-		case !tm.detector.Up(s.member) || !s.slots.Has(slot):
-		case tm.peers[s.member].have.At(slot).Covers(missing):
-			if holder == nil || tm.isWorseThan(holder.member, s.member) {
-				holder = s
-			}
-		case found == nil || tm.memberOwnsReplicaID(s.member, missing.Replica):
-			found = s
-		}
-	}
-	return cmp.Or(holder, found)
-}
-
-// requestNextPart requests the next part of a transfer.
-func (tm *transferManager) requestNextPart(t *stateTransfer) {
-	t.attempts++
-	t.due = tm.mono + tm.config.RetryInterval
-	pull := &wire.Pull{Transfer: t.id, Full: t.full && !t.catchingUp, Slots: t.slots, Have: t.have, Boot: t.boot, Cursor: t.cursor}
-	if pull.Full && pull.Cursor == 0 {
-		pull.Watermark, t.after = max(tm.collector.watermark.Clock, 1), tm.collector.watermarkSavedAt
-	}
-	tm.sendToMember(t.source, t.after, pull)
-}
-
-// resendPulls repeats the first request of each state transfer that fetches from the member source. That member may
-// have ignored the request because its configuration was older.
+// resendPulls repeats the pulls to the member source that it may have ignored because its configuration was older.
 func (tm *transferManager) resendPulls(source int) {
-	for _, t := range []*stateTransfer{tm.repair, tm.full} {
-		if t != nil && t.source == source && t.boot == 0 && t.attempts < maxPullAttempts {
-			tm.requestNextPart(t)
-		}
+	tm.receiver.Resend(tm.input(), source, tm.sendPull)
+}
+
+// resendWithheldPulls repeats the pulls of the full transfer after the watermark has risen, since its source may have
+// been waiting for that.
+func (tm *transferManager) resendWithheldPulls() {
+	if t := tm.receiver.Running(transfer.Full); t != nil && tm.detector.Up(t.Source) {
+		tm.resendPulls(t.Source)
 	}
 }
 
-// isRepairOutdated reports whether the incremental transfer t should be restarted with a newer version vector. That is
-// so if its request does not list some writes that this node has received since, and these are older than the time up
-// to which tombstones may have been dropped. No source responds to such a request, because it looks like data loss.
-func (tm *transferManager) isRepairOutdated(t *stateTransfer) bool {
-	lacks := func(have causal.Vector) bool {
-		_, lacks := tm.findMissingWriteInSlots(&t.slots, have, tm.collector.watermark.Vector, true)
-		return lacks
+// input describes this node to the receiver.
+func (tm *transferManager) input() transfer.Input {
+	tm.unsynced = slices.DeleteFunc(tm.unsynced, func(r installedRange) bool { return r.position <= tm.advertised.at })
+	unsynced := 0
+	for i := range tm.unsynced {
+		unsynced += tm.unsynced[i].bytes
 	}
-	return t.boot == 0 && lacks(t.have) && !lacks(tm.advertised.have.MinVector(&t.slots))
+	return transfer.Input{
+		Now: tm.mono, Applied: tm.store.Applied(), CanSize: tm.configuration.MinRelease >= release.V060,
+		Busy: unsynced > tm.config.Limits.WindowBytes, Fragmented: len(tm.store.Applied()) > 2*tm.mergeThreshold(),
+	}
 }
 
-// alternativeSource returns another member that has the write that the current incremental transfer is fetching, if
-// that transfer's source has announced its shutdown and stopped responding. Otherwise it returns -1. Without switching
-// sources, requests would wait until that source counts as down.
-func (tm *transferManager) alternativeSource() int {
-	t := tm.repair
-	if t == nil || !tm.peers[t.source].stopping || tm.mono < t.due-tm.config.RetryInterval*3/4 {
-		return -1
+// sendPull completes a pull and sends it. It names only the writes that are already durable here, so that it need not
+// wait for the disk. The exception is right after a transfer was installed in the same slots: waiting for the sync is
+// then cheaper than fetching that data again.
+func (tm *transferManager) sendPull(p transfer.Pull) {
+	body, after := p.Body, Position(0)
+	switch {
+	case body.Full && body.Cursor == 0:
+		body.Watermark, after = max(tm.collector.watermark.Clock, 1), tm.collector.watermarkSavedAt
+	case !p.NeedsHave:
+	case slices.ContainsFunc(tm.unsynced, func(r installedRange) bool { return r.slots.Intersects(&body.Slots) }):
+		body.Have, after = tm.store.Applied().MinVector(&body.Slots), tm.latestPosition()
+	default:
+		body.Have = tm.advertised.have.MinVector(&body.Slots)
 	}
-	for i := range tm.sources {
-		if s := &tm.sources[i]; tm.isPeerAvailable(s.member) && s.slots.Has(t.wantSlot) && tm.peers[s.member].hasDurableWrite(t.wantSlot, t.want) {
-			return s.member
-		}
-	}
-	return -1
+	tm.sendToMember(p.Source, after, body)
 }
 
-// retryPulls repeats the state transfer requests that got no response, and eventually switches to another source.
-func (tm *transferManager) retryPulls() {
-	if other := tm.alternativeSource(); other >= 0 {
-		t := tm.repair
-		tm.repair = nil
-		tm.probe(ProbePullOtherSource)
-		tm.startRepair(t.want, t.wantSlot, other)
+// receivePart handles one part of an incoming transfer, and installs the slots that it completes.
+func (tm *transferManager) receivePart(from int, epoch uint64, s *wire.State) {
+	if epoch != tm.configuration.Epoch {
+		return
 	}
-	if t := tm.repair; t != nil && tm.mono >= t.due {
-		switch {
-		case tm.isRepairOutdated(t):
-			tm.repair = nil
-			tm.startRepair(t.want, t.wantSlot, -1)
-		case tm.detector.Up(t.source) && t.attempts < maxPullAttempts:
-			tm.requestNextPart(t)
-		default:
-			tm.repair = nil
-			if tm.store.Applied().At(t.wantSlot).Covers(t.want) {
-				break
-			}
-			if source := tm.pickRepairSource(t.want, t.wantSlot); source != nil && source.member != t.source {
-				tm.probe(ProbePullOtherSource)
-			}
-			tm.startRepair(t.want, t.wantSlot, -1)
-		}
+	result := tm.receiver.Receive(tm.mono, from, s, tm.isRetired)
+	switch {
+	case result.Malformed:
+		tm.probe(ProbeSlotSet)
+	case result.Split:
+		tm.probe(ProbeCopySplit)
+	case result.Extended:
+		tm.probe(ProbeInstallOvertaken)
 	}
-	if t := tm.full; t != nil && tm.mono >= t.due {
-		if tm.detector.Up(t.source) && t.attempts < maxPullAttempts && (t.attempts == 0 || !tm.hasBetterOwner(t.source, &t.slots)) {
-			tm.requestNextPart(t)
-			return
+	tm.redirectToNearest(transfer.Backlog)
+	tm.redirectToNearest(transfer.Full)
+	tm.sendPulls() // first, since the installation may start a repair that holds back the long transfers
+	if r := result.Range; r != nil {
+		if r.Kind != transfer.Full {
+			tm.updateBackoff(r)
 		}
-		tm.abortFullTransfer()
-		tm.fetchMissingData()
+		tm.install(r)
+	}
+}
+
+// install applies a range to the local store, and persists it atomically.
+func (tm *transferManager) install(r *transfer.Range) {
+	to, full := r.Staged.TargetCoverage(), r.Kind == transfer.Full
+	if tm.host.detectDataLoss(to) {
+		return
+	}
+	had := tm.store.Applied().At(r.WantSlot).Covers(r.Want)
+	if tm.store.Applied().CoversAll(to) && r.Staged.Len() == 0 && !full {
+		return
+	}
+	position := tm.markDirty()
+	tm.unsynced = append(tm.unsynced, installedRange{position: position, slots: r.Slots, bytes: r.Staged.Bytes()})
+	tm.clock.Observe(r.Staged.Clock())
+	if full {
+		tm.complete = tm.complete.Union(&r.Whole)
+		tm.collector.expiredUpTo = max(tm.collector.expiredUpTo, tm.collector.watermark.Clock) // the source may have dropped their tombstones
+		tm.collector.rescan = tm.collector.rescan || tm.collector.dropBelow != 0               // or it may have sent tombstones that can be dropped
+		gave := &tm.peers[r.Source].transferred
+		*gave = gave.Union(&r.Slots)
+	}
+	n := tm.store.Install(r.Staged, tm.isRetired, full, uint64(position), tm.versionPersister())
+	tm.persistReplicaState()
+	if n.Skipped {
+		tm.probe(ProbeInstallCovered)
+	}
+	isEntry := tm.configuration.Log(r.Want.Replica) != nil // an entry of a shard log may have no version at all
+	if !full && !r.HasWant && !had && !isEntry && to.At(r.WantSlot).Covers(r.Want) {
+		tm.probe(ProbePullOverwritten)
+	}
+	tm.host.resumeAfterTransfer()
+	tm.fetchMissingData()
+	if r.Kind != transfer.Repair {
+		tm.mergeInstalledRanges(r)
+	}
+}
+
+// resumeAfterTransfer resumes everything that may have been waiting for a state transfer: this node's progress report
+// to the Raft log, buffered replicated writes, and client requests.
+func (m *Machine) resumeAfterTransfer() {
+	m.raft.nextReport = m.mono
+	m.commands.unblock()
+	m.applyBufferedBatches()
+	for _, list := range m.waiting.missing {
+		m.wakeCallsWaitingFor(list.replica)
 	}
 }
 
@@ -293,7 +207,7 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 	if tm.collector.withholdTransferIfBehind(from, p) {
 		return
 	}
-	request := store.TransferRequest{Slots: p.Slots, Have: p.Have}
+	request := store.TransferRequest{Slots: p.Slots, Have: p.Have, Limit: tm.config.Limits.Scanned}
 	if !p.Full {
 		request.Gone = tm.isRetired
 	}
@@ -311,13 +225,15 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 			tm.probe(ProbePullRestarted)
 		}
 	}
-	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, tm.config.ChunkBytes)
+	size := max(tm.config.ChunkBytes, min(p.Bytes, tm.config.Limits.PartBytes))
+	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, size)
 	tm.sendToMember(from, tm.latestPosition(), state)
 }
 
 // totalProgress sums the transfer progress that all members have reported.
 func (tm *transferManager) totalProgress() ReshardProgress {
-	p := ReshardProgress{Moved: tm.copied, ToMove: tm.toCopy}
+	var p ReshardProgress
+	p.Moved, p.ToMove = tm.receiver.ReshardKeys()
 	for i := range tm.peers {
 		p.Moved += tm.peers[i].copied
 		p.ToMove += tm.peers[i].toCopy

@@ -141,7 +141,7 @@ type Stats struct {
 func (m *Machine) Stats() Stats {
 	f := Stats{
 		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
-		Outstanding: len(m.waiting.forwarded), Copying: m.transfers.repair != nil || m.transfers.full != nil,
+		Outstanding: len(m.waiting.forwarded), Copying: !m.transfers.receiver.IsIdle(),
 		Expiring:  m.schema >= expiringSchema,
 		ClockLead: m.clocks.hybridClockLead(), Records: m.store.RecordBytes(),
 	}

@@ -33,7 +33,7 @@ func (m *Machine) runDueTimers() {
 	if m.configuration == nil {
 		return
 	}
-	m.transfers.retryPulls()
+	m.transfers.advance()
 	m.handleDueCalls()
 	if m.raft.reportAwaited && m.mono >= m.raft.nextReport && !m.readOnly {
 		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites())
@@ -66,12 +66,7 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if c := m.waiting.earliestDue(); c != nil {
 		next = min(next, c.due)
 	}
-	if m.transfers.repair != nil {
-		next = min(next, m.transfers.repair.due)
-	}
-	if m.transfers.full != nil {
-		next = min(next, m.transfers.full.due)
-	}
+	next = m.transfers.receiver.NextWakeTime(next)
 	if by := m.writesDelayedUntil(); by > m.mono && m.postponed {
 		next = min(next, by)
 	}

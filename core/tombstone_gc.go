@@ -129,9 +129,11 @@ func (c *tombstoneCollector) nextWatermark() causal.Context {
 		if a := c.configuration.Assignment(member.Replica); a != nil {
 			slot, _ := a.Slots.First()
 			next.Vector = next.Vector.Raise(causal.Dot{Replica: a.Replica, Seq: have.At(slot).Get(a.Replica)})
-			for _, dot := range have.At(slot) {
-				if c.configuration.Log(dot.Replica) != nil {
-					next.Vector = next.Vector.Raise(dot)
+			for _, part := range have { // a state transfer may have brought an entry to only some of the slots
+				for _, dot := range part.Vector {
+					if c.configuration.Log(dot.Replica) != nil {
+						next.Vector = next.Vector.Raise(dot)
+					}
 				}
 			}
 		}

@@ -88,6 +88,17 @@ func (s *Set) UpTo(last Slot) Set {
 	return s.Intersect(&low)
 }
 
+// Lowest returns the n lowest slots of s, or all of s if it has fewer.
+func (s *Set) Lowest(n int) (lowest Set) {
+	for i, word := range s.words {
+		for ; word != 0 && n > 0; n-- {
+			lowest.words[i] |= word & -word
+			word &= word - 1
+		}
+	}
+	return lowest
+}
+
 // First returns the lowest slot of the set. ok is false if the set is empty.
 func (s *Set) First() (slot Slot, ok bool) {
 	first := s.runEnd(0, false)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -14,6 +15,7 @@ type TransferRequest struct {
 	Slots shard.Set
 	Have  causal.Vector
 	Gone  func(causal.ReplicaID) bool
+	Limit int // versions examined for one part; 0 means no limit
 }
 
 // mayLackWrite reports whether the requester may lack a write.
@@ -47,7 +49,7 @@ const scanCost = 16
 // again at a position that the transfer has yet to reach, so no key is missed.
 func (s *Store) NextTransferPart(cursor uint64, r *TransferRequest, size int) (versions []Version, next uint64, last bool) {
 	var u slabAllocator
-	next, last = s.scanArrivals(cursor, &r.Slots, s.firstArrivalToSend(r), math.MaxInt, func(e *entry) bool {
+	next, last = s.scanArrivals(cursor, &r.Slots, s.firstArrivalToSend(r), cmp.Or(r.Limit, math.MaxInt), func(e *entry) bool {
 		if size <= 0 {
 			return false
 		}
@@ -55,11 +57,30 @@ func (s *Store) NextTransferPart(cursor uint64, r *TransferRequest, size int) (v
 		if size -= scanCost; v.HasWrite(r.mayLackWrite) {
 			v.Key = u.copyKey(e)
 			versions = append(versions, v)
-			size -= len(v.Key) + len(v.Value) + len(v.Notes) + len(v.Context) + 16
+			size -= transferSize(&v)
 		}
 		return true
 	})
 	return versions, next, last
+}
+
+func transferSize(v *Version) int {
+	return len(v.Key) + len(v.Value) + len(v.Notes) + len(v.Context) + scanCost
+}
+
+// TransferSize returns the number of bytes that versions count against the size of a part in NextTransferPart.
+func TransferSize(versions []Version) (size int) {
+	for i := range versions {
+		size += scanCost + transferSize(&versions[i])
+	}
+	return size
+}
+
+// CursorSlot returns the slot in which a transfer continues at cursor. The earlier slots are complete. All releases
+// encode their cursors alike.
+func CursorSlot(cursor uint64) shard.Slot {
+	slot, _ := splitCursor(cursor)
+	return slot
 }
 
 // cursorBits is the number of low bits of a scan cursor that hold the position within a slot: the sequence number,

@@ -31,8 +31,7 @@ func (c *StagedTransfer) TargetCoverage() causal.Coverage { return c.to }
 // Len returns the number of versions received.
 func (c *StagedTransfer) Len() int { return c.count }
 
-// entryBytes is the size counted for a version besides its key and value. It exceeds the real overhead, and
-// determines where a transfer is split.
+// entryBytes is the size counted for a version besides its key and value. It exceeds the real overhead.
 const entryBytes = 256
 
 // Bytes returns a high estimate of the memory that the received versions use.

@@ -120,7 +120,7 @@ func TestMalformedHealthAndRoutes(t *testing.T) {
 		{"more relays than bytes", relayed + "ffffffff0f 1a" + body, codec.ErrMalformed},
 		{"route without a kind", relayed + relay + "00" + body, codec.ErrMalformed},
 		{"two routes", relayed + relay + "1f" + relay + "1a" + body, codec.ErrMalformed},
-		{"route with a kind of a later release", relayed + relay + "21" + body, wire.ErrUnknownKind},
+		{"route with a kind of a later release", relayed + relay + "22" + body, wire.ErrUnknownKind},
 	} {
 		if _, err := wire.Decode(fromHex(t, test.encoded)); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, err, test.want)

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"math"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -105,9 +107,18 @@ type Pull struct {
 	// Watermark is the persisted time up to which the sender knows that tombstones may have been dropped, or 1 if it
 	// has no such time. It is set only in the first pull of a full transfer.
 	Watermark hlc.Time
+
+	// Bytes is the size that the reply should have. Zero leaves it to the source. Other values need the minimum release
+	// 0.6.0.
+	Bytes int
 }
 
-func (*Pull) kind() kind { return kindPull }
+func (b *Pull) kind() kind {
+	if b.Bytes != 0 {
+		return kindSizedPull
+	}
+	return kindPull
+}
 
 func (b *Pull) append(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Transfer)
@@ -116,12 +127,21 @@ func (b *Pull) append(buf []byte) []byte {
 	buf = causal.AppendVector(buf, b.Have)
 	buf = codec.AppendFixed64(buf, b.Boot)
 	buf = codec.AppendUint(buf, b.Cursor)
-	return codec.AppendUint(buf, uint64(b.Watermark))
+	buf = codec.AppendUint(buf, uint64(b.Watermark))
+	if b.Bytes != 0 {
+		buf = codec.AppendUint(buf, uint64(b.Bytes))
+	}
+	return buf
 }
 
 func (b *Pull) read(r *codec.Reader) {
 	b.readOriginalFields(r)
 	b.Watermark = hlc.Time(r.Uint())
+	if b.Bytes != 0 {
+		if b.Bytes = int(r.UintMax(math.MaxInt32)); b.Bytes == 0 {
+			r.Fail()
+		}
+	}
 }
 
 func (b *Pull) readOriginalFields(r *codec.Reader) {

@@ -85,8 +85,9 @@ const (
 	kindHealthHeartbeat kind = 30
 	kindRelayed         kind = 31 // the header is followed by a Route, and then by the type of the body
 	kindHealthChange    kind = 32
+	kindSizedPull       kind = 33
 
-	kindEnd kind = 33
+	kindEnd kind = 34
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -104,6 +105,8 @@ func newBody(k kind) Body {
 		return new(Batch)
 	case kindPull:
 		return new(Pull)
+	case kindSizedPull:
+		return &Pull{Bytes: 1}
 	case kindState:
 		return new(State)
 	case kindForward:

@@ -108,6 +108,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 		},
 		func(t *rapid.T) wire.Body {
 			pull := &wire.Pull{Transfer: number(t), Full: rapid.Bool().Draw(t, "full"), Slots: drawSet(t), Have: drawVector(t), Cursor: number(t)}
+			pull.Bytes = rapid.IntRange(0, 1<<20).Draw(t, "bytes")
 			if boot := number(t); pull.Full && pull.Cursor == 0 {
 				pull.Watermark = hlc.Time(boot)
 			} else {
@@ -326,10 +327,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 33, 255} {
+	for _, kind := range []byte{0, 10, 34, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 33) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 34) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}

@@ -118,9 +118,9 @@ var _ = replicationRules.define(rule{
 	name: "have.covers_what_is_held", spec: 8, at: atAppliedChange,
 	description: "After a state transfer, a node's applied vector covers all versions that it stores.",
 	check: func(r *run, o *observation) error {
-		part, ok := receivedBody[*wire.State](r)
+		_, ok := receivedBody[*wire.State](r)
 		c := o.server.adopted
-		if !ok || !part.Last || c == nil {
+		if !ok || c == nil {
 			return nil
 		}
 		for _, key := range r.keys {
@@ -207,8 +207,8 @@ type transferLog struct {
 
 var _ = replicationRules.define(rule{
 	name: "copy.is_of_one_source", spec: 8, at: atSendTransfer,
-	description: "A state transfer runs between the same two processes, in one epoch, and covers the same slots " +
-		"throughout.",
+	description: "A state transfer runs between the same two processes, in one epoch, and gains no slots on " +
+		"the way.",
 	check: func(r *run, o *observation) error {
 		s := o.server
 		for i := range r.output.Sends {
@@ -220,12 +220,10 @@ var _ = replicationRules.define(rule{
 					return fmt.Errorf("%s reused the state transfer number %d of an earlier process", r.names[s.index], b.Transfer)
 				}
 				setMapEntry(&t.requester, name, s)
-				if slots, continues := t.slots[name]; continues && !b.Full && slots != b.Slots {
-					return fmt.Errorf("%s continued state transfer %d with different slots than it had requested", r.names[s.index], b.Transfer)
+				if slots, continues := t.slots[name]; continues && !slots.Contains(&b.Slots) {
+					return fmt.Errorf("%s continued state transfer %d with slots that it had not requested", r.names[s.index], b.Transfer)
 				}
-				if !b.Full {
-					setMapEntry(&t.slots, name, b.Slots)
-				}
+				setMapEntry(&t.slots, name, b.Slots)
 			case *wire.State:
 				t, name := runState[transferLog](r), transferID{m.To, b.Transfer}
 				if b.First {

@@ -222,6 +222,10 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.ReplyBytes, 1, 40},
 		{&l.Dropped, 1, 2},
 		{&l.UnsyncedBytes, 1, 2000},
+		{&l.PartBytes, 1, 1000},
+		{&l.Scanned, 1, 8},
+		{&l.WindowBytes, 1, 2000},
+		{&l.Pulls, 1, 8},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

@@ -164,6 +164,9 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 		c.MaxBufferedSize = count(600, 2600)
 	}
 	c.Limits.BriefWindow = millis(8000, 10_000) // clients retry for half of it, which covers workload.LongTimeout
+	if c.Limits.Growth != 0 {
+		c.Limits.PartBytes, c.Limits.Scanned, c.Limits.WindowBytes, c.Limits.Pulls = count(200, 2000), count(4, 16), count(400, 4000), count(1, 8)
+	}
 	return c
 }
 

@@ -39,13 +39,13 @@ var fixedNumbers = []struct {
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
-		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go moveToEndOfArrivals 16",
+		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go maxAttempts", "store/slot_table.go moveToEndOfArrivals 16",
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *"}},
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
-		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
+		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff",
 		"internal/health/link.go *LossMemory", "internal/shardlog/transfer.go returnDelay", "internal/shardlog/transfer.go maxReturnDoublings",
 		"background_pacer.go maxHalvings",
 	}},
@@ -54,6 +54,7 @@ var fixedNumbers = []struct {
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
+	{"a share of the window of a transfer, whose size is a limit", []string{"internal/transfer/pull.go partsPerWindow", "internal/transfer/window.go measure 8"}},
 	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
 	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }

@@ -102,6 +102,13 @@ var table = []packagePolicy{
 		never:     portable,
 	},
 	{
+		// State transfer knows nothing of requests or configurations.
+		packages: "./core/internal/transfer", pure: true,
+		allow:     []string{"./core/causal", "./core/shard", "./core/store", "./core/wire"},
+		testAllow: []string{"./core/hlc"},
+		never:     portable,
+	},
+	{
 		// These packages may import net/netip because they only compare addresses and never resolve them.
 		packages: "./core/...", pure: true, std: []string{"net/netip"},
 		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},

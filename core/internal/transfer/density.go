@@ -1,0 +1,26 @@
+package transfer
+
+// density estimates how many slots fit into a part, from the recent responses. The zero value has seen none.
+type density struct {
+	slots int // weighted sum of the slots that the responses have covered
+	bytes int // the same sum of their sizes
+}
+
+func (d *density) isKnown() bool { return d.slots > 0 }
+
+// recordComplete accounts for a response that had room for all its slots. A version that exceeds the size of a part
+// counts as one part.
+func (d *density) recordComplete(slots, bytes, size int) {
+	d.slots, d.bytes = d.slots/2+slots, d.bytes/2+min(bytes, size)
+}
+
+// recordFull accounts for a response of the given size that has completed only some slots. It outweighs all earlier ones.
+func (d *density) recordFull(slots, size int) { d.slots, d.bytes = max(slots, 1), size }
+
+// slotsFor returns a number of slots that should fill most of a part of the given size, or at most most.
+func (d *density) slotsFor(size, most int) int {
+	if d.bytes == 0 {
+		return most
+	}
+	return int(min(max(int64(d.slots)*int64(size)*3/(int64(d.bytes)*4), 1), int64(most)))
+}

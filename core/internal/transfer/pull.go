@@ -1,0 +1,153 @@
+package transfer
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const (
+	// maxAttempts is the number of times that a part is requested from one source. A response to any attempt is accepted,
+	// so a transfer makes progress even on a link that is slower than the retry interval.
+	maxAttempts = 4
+	// partsPerWindow is the number of parts among which a window is divided, so that the link stays busy while a part is
+	// handled.
+	partsPerWindow = 8
+)
+
+// Pulls calls send for each pull that is due: the repetitions, and new ones as far as the windows allow.
+func (r *Receiver) Pulls(in Input, send func(Pull)) {
+	isFull := r.stagedBytes() > 2*r.config.WindowBytes
+	for _, t := range r.transfers {
+		if t == nil {
+			continue
+		}
+		for i, f := range t.flights {
+			switch {
+			case f.attempts == 0 && !isFull:
+				send(r.request(t, f, in, min(len(t.flights)+t.todo.Len(), partsPerWindow)))
+			case f.attempts == 0 && i == 0: // the oldest slot continues alone, and frees its memory first
+				send(r.request(t, f, in, 1))
+			case f.attempts > 0 && f.attempts < maxAttempts && in.Now >= f.sentAt+r.config.RetryInterval:
+				f.link.TimedOut()
+				send(r.attempt(t, f, in))
+			}
+		}
+		for !t.todo.IsEmpty() {
+			l := r.linkTo(t.Source, in.Now)
+			isHeld := in.Busy || isFull || in.Fragmented && t.Kind != Repair && r.transfers[Repair] != nil
+			if t.density.isKnown() && (isHeld || len(t.flights) > 0 && !l.HasRoom() || len(t.flights) >= r.config.Pulls) {
+				break
+			}
+			r.lastID++
+			f := &flight{id: r.lastID, link: l, slots: t.takeRange(r.partSize(l, in, partsPerWindow), in.Applied)}
+			t.flights = append(t.flights, f)
+			send(r.request(t, f, in, partsPerWindow))
+		}
+	}
+}
+
+// partSize returns the size of a part that is one of parts in the window of l.
+func (r *Receiver) partSize(l *link, in Input, parts int) int {
+	if !in.CanSize {
+		return r.config.ChunkBytes
+	}
+	return max(min(l.Size()/parts, r.config.PartBytes), r.config.ChunkBytes)
+}
+
+// takeRange removes the slots for the next pull from t.todo: as many as should fill most of a part of the given size.
+// The first pull takes all, since a transfer usually needs no other.
+func (t *transfer) takeRange(size int, applied causal.Coverage) (slots shard.Set) {
+	if slots = t.todo; t.density.isKnown() {
+		if urgent := t.urgent.Intersect(&t.todo); !urgent.IsEmpty() {
+			slots = urgent
+		}
+		slots = furthestBehind(slots, t.density.slotsFor(size, slots.Len()), applied)
+	}
+	t.todo = t.todo.Minus(&slots)
+	return slots
+}
+
+// furthestBehind returns count of slots, and prefers those in which the fewest writes are applied. A pull names only
+// the writes that all its slots have, so mixing them with the others would fetch those again.
+func furthestBehind(slots shard.Set, count int, applied causal.Coverage) (chosen shard.Set) {
+	for chosen.Len() < count {
+		group, fewest := slots, uint64(math.MaxUint64)
+		for i := range applied {
+			writes := uint64(0)
+			for _, dot := range applied[i].Vector {
+				writes += dot.Seq
+			}
+			if writes < fewest && applied[i].Slots.Intersects(&slots) {
+				group, fewest = applied[i].Slots.Intersect(&slots), writes
+			}
+		}
+		group = group.Lowest(count - chosen.Len())
+		chosen, slots = chosen.Union(&group), slots.Minus(&group)
+	}
+	return chosen
+}
+
+// request returns the first pull for the next part of f, which is one of parts in its window.
+func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
+	f.size = r.partSize(f.link, in, parts)
+	f.charge = max(f.size, t.lastBytes) // a single version can exceed the size
+	f.link.Add(f.charge)
+	return r.attempt(t, f, in)
+}
+
+// attempt returns a pull for the next part of f.
+func (r *Receiver) attempt(t *transfer, f *flight, in Input) Pull {
+	f.attempts, f.sentAt = f.attempts+1, in.Now
+	body := &wire.Pull{Transfer: f.id, Full: t.Kind == Full && !f.extended, Slots: f.slots, Boot: f.boot, Cursor: f.cursor}
+	if f.size > r.config.ChunkBytes {
+		body.Bytes = f.size
+	}
+	if f.extended {
+		body.Have = f.base
+	}
+	return Pull{Source: f.link.source, Body: body, NeedsHave: !body.Full && !f.extended}
+}
+
+// Resend repeats the pulls to source that have had no response at all. The source may have ignored them because its
+// configuration was older.
+func (r *Receiver) Resend(in Input, source int, send func(Pull)) {
+	for _, t := range r.transfers {
+		for _, f := range t.allFlights() {
+			if f.link.source == source && f.boot == 0 && f.attempts < maxAttempts {
+				send(r.attempt(t, f, in))
+			}
+		}
+	}
+}
+
+// IsOverdue reports whether a response for a transfer is taking long.
+func (r *Receiver) IsOverdue(k Kind, now time.Duration) bool {
+	return slices.ContainsFunc(r.transfers[k].allFlights(), func(f *flight) bool {
+		return f.attempts > 1 || f.attempts == 1 && now >= f.sentAt+r.config.RetryInterval/4
+	})
+}
+
+// HasFailed reports whether a pull of a transfer has timed out, and will not be repeated: because it was the last
+// attempt, or because shouldLeave returns true for its source. The node must then abort the transfer.
+func (r *Receiver) HasFailed(k Kind, now time.Duration, shouldLeave func(source int) bool) bool {
+	return slices.ContainsFunc(r.transfers[k].allFlights(), func(f *flight) bool {
+		return f.attempts > 0 && now >= f.sentAt+r.config.RetryInterval && (f.attempts >= maxAttempts || shouldLeave(f.link.source))
+	})
+}
+
+// NextWakeTime returns the time at which the next pull times out, or latest if that is earlier.
+func (r *Receiver) NextWakeTime(latest time.Duration) time.Duration {
+	for _, t := range r.transfers {
+		for _, f := range t.allFlights() {
+			if f.attempts > 0 {
+				latest = min(latest, f.sentAt+r.config.RetryInterval)
+			}
+		}
+	}
+	return latest
+}

@@ -1,0 +1,225 @@
+package transfer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+)
+
+// Receiver runs the incoming transfers of a node. Create one with NewReceiver.
+type Receiver struct {
+	config    Config
+	lastID    uint64 // of the last pull
+	transfers [kindCount]*transfer
+	links     []*link
+
+	copied, toCopy uint64 // keys that the transfers for a reshard have installed, and will have at their end
+}
+
+// link is the way to one source. The transfers from that source share it.
+type link struct {
+	Window
+	source int
+	usedAt time.Duration
+}
+
+// transfer is a sweep over the slots of a Request.
+type transfer struct {
+	Request
+	todo    shard.Set // the slots that no pull in flight includes, and that are not installed
+	urgent  shard.Set // the slots that requests are waiting for
+	flights []*flight // oldest first
+
+	density   density
+	lastBytes int // size of the last part
+
+	began time.Duration
+	done  int    // slots installed
+	bytes uint64 // received
+}
+
+// flight is a range of slots that has been requested. After a response that does not complete it, it is a single slot.
+type flight struct {
+	id    uint64
+	link  *link
+	slots shard.Set
+
+	attempts int           // pulls for the next part; zero if it is yet to be requested
+	sentAt   time.Duration // time of the last of them
+	size     int           // the size that they ask for
+	charge   int           // what they count in the window
+
+	// The state of a slot whose parts are arriving. They must all come from one boot of the source.
+	staged   *store.StagedTransfer
+	boot     uint64
+	cursor   uint64
+	whole    shard.Set
+	hasWant  bool
+	extended bool          // only the writes that the source has received since the first part are missing
+	base     causal.Vector // if extended, the writes that are staged
+}
+
+// NewReceiver returns a Receiver whose pulls have ids above lastID. These must differ from the ids of the node's earlier
+// boots.
+func NewReceiver(config Config, lastID uint64) *Receiver {
+	return &Receiver{config: config, lastID: lastID}
+}
+
+// Start begins a transfer, and aborts the previous one of its kind.
+func (r *Receiver) Start(now time.Duration, request Request) {
+	r.Abort(request.Kind)
+	r.transfers[request.Kind] = &transfer{Request: request, todo: request.Slots, began: now}
+}
+
+// Abort ends a transfer, if there is one, and discards what it has staged.
+func (r *Receiver) Abort(k Kind) {
+	if t := r.transfers[k]; t != nil {
+		for _, f := range t.flights {
+			f.link.Remove(f.charge)
+		}
+	}
+	r.transfers[k] = nil
+}
+
+// Reset aborts all transfers, and forgets the sources. It reports whether any versions had arrived.
+func (r *Receiver) Reset() (hadVersions bool) {
+	hadVersions = slices.ContainsFunc(r.transfers[:], func(t *transfer) bool { return t != nil && t.bytes > 0 })
+	r.transfers, r.links = [kindCount]*transfer{}, nil
+	return hadVersions
+}
+
+// IsIdle reports whether no transfer is in progress.
+func (r *Receiver) IsIdle() bool { return r.transfers == [kindCount]*transfer{} }
+
+// Running returns the transfer of the given kind, or nil. The caller must not modify it.
+func (r *Receiver) Running(k Kind) *Request {
+	if t := r.transfers[k]; t != nil {
+		return &t.Request
+	}
+	return nil
+}
+
+// Pending returns the slots that a transfer has yet to complete.
+func (r *Receiver) Pending(k Kind) (slots shard.Set) {
+	if t := r.transfers[k]; t != nil {
+		slots = t.todo
+		for _, f := range t.flights {
+			slots = slots.Union(&f.slots)
+		}
+	}
+	return slots
+}
+
+// Hurry makes the running transfers request slot before the others.
+func (r *Receiver) Hurry(slot shard.Slot) {
+	for _, t := range r.transfers {
+		if t != nil {
+			t.urgent.Add(slot)
+		}
+	}
+}
+
+// Redirect makes a running transfer request its remaining ranges from source.
+func (r *Receiver) Redirect(k Kind, source int) { r.transfers[k].Source = source }
+
+// Turn returns a number that changes with every new pull, with which the node can rotate among equal sources.
+func (r *Receiver) Turn() uint64 { return r.lastID }
+
+// linkTo returns the link to source. One that has been unused for a while starts again with the smallest window.
+func (r *Receiver) linkTo(source int, now time.Duration) *link {
+	at := slices.IndexFunc(r.links, func(l *link) bool { return l.source == source })
+	if at < 0 {
+		at, r.links = len(r.links), append(r.links, &link{source: source})
+	}
+	l := r.links[at]
+	if l.InFlight() == 0 && (l.Size() == 0 || now-l.usedAt > 2*r.config.RetryInterval) {
+		l.Window = NewWindow(2*r.config.ChunkBytes, r.config.WindowBytes, r.config.Queue)
+	}
+	l.usedAt = now
+	return l
+}
+
+// stagedBytes returns the size of the slots that wait for further parts.
+func (r *Receiver) stagedBytes() (size int) {
+	for _, t := range r.transfers {
+		for _, f := range t.allFlights() {
+			if f.staged != nil {
+				size += f.staged.Bytes()
+			}
+		}
+	}
+	return size
+}
+
+// allFlights returns the flights of t, which may be nil.
+func (t *transfer) allFlights() []*flight {
+	if t == nil {
+		return nil
+	}
+	return t.flights
+}
+
+// Progress returns the progress of the full transfer and the backlog.
+func (r *Receiver) Progress(now time.Duration) (p Progress) {
+	for _, t := range r.transfers[Backlog:] {
+		if t == nil {
+			continue
+		}
+		slots := t.Slots.Len()
+		p.Slots, p.SlotsDone, p.Bytes = p.Slots+slots, p.SlotsDone+t.done, p.Bytes+t.bytes
+		if t.done > 0 {
+			p.Left = max(p.Left, (now-t.began)/time.Duration(t.done)*time.Duration(slots-t.done))
+		}
+	}
+	return p
+}
+
+// ReshardKeys returns the number of keys that the transfers for the current reshard have received, and their total as
+// far as it is known.
+func (r *Receiver) ReshardKeys() (copied, total uint64) {
+	copied = r.copied
+	if t := r.transfers[Full]; t != nil && t.ForReshard {
+		for _, f := range t.flights {
+			if f.staged != nil {
+				copied += uint64(f.staged.Len())
+			}
+		}
+	}
+	return copied, max(copied, r.toCopy)
+}
+
+// BeginReshard resets ReshardKeys.
+func (r *Receiver) BeginReshard() { r.copied, r.toCopy = 0, 0 }
+
+// Check returns an error if the state of r is inconsistent.
+func (r *Receiver) Check() error {
+	for _, l := range r.links {
+		charged := 0
+		for _, t := range r.transfers {
+			for _, f := range t.allFlights() {
+				if f.link == l {
+					charged += f.charge
+				}
+			}
+		}
+		if charged != l.InFlight() {
+			return fmt.Errorf("the window of a state transfer counts %d bytes in flight, want %d", l.InFlight(), charged)
+		}
+	}
+	for k, t := range r.transfers {
+		if t == nil {
+			continue
+		}
+		if pending := r.Pending(Kind(k)); pending.IsEmpty() || t.done+pending.Len() != t.Slots.Len() {
+			return fmt.Errorf("a state transfer of %d slots has installed %d, and has %d left", t.Slots.Len(), t.done, pending.Len())
+		}
+		if t.Want != (causal.Dot{}) && !t.Slots.Has(t.WantSlot) {
+			return fmt.Errorf("the state transfer that should fetch the missing write %s does not include that write's slot", t.Want)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,140 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/transfer"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// A node copies the slots that it gains with a full transfer, before it may serve them (§8, §14).
+
+// fetchMissingData fetches the data that this node needs before it may serve: first a full transfer of its new slots,
+// then the last writes of the former replicas of these slots.
+func (tm *transferManager) fetchMissingData() {
+	if tm.readOnly {
+		return
+	}
+	if tm.receiver.Running(transfer.Full) == nil {
+		tm.startFullTransfer()
+	}
+	if tm.receiver.Running(transfer.Repair) != nil {
+		return
+	}
+	if missing, slot, ok := tm.findMissingWriteOfFormerReplica(); ok {
+		if tm.configuration.Assignment(missing.Replica).Dead {
+			tm.probe(ProbeFinalRaised)
+		}
+		tm.startRepair(missing, slot, -1)
+	}
+}
+
+// startFullTransfer starts a full state transfer of slots that are new to this node. The source is an owner. If a slot
+// has no owner, the node fetches it in turn from each member that holds some of it, until one has the complete slot. If
+// none has, the node starts with the union of their data. It waits for such a member if it is down, since it may have
+// the only copy of a write of a retired replica id (§13).
+func (tm *transferManager) startFullTransfer() {
+	fresh := tm.active.Minus(&tm.complete)
+	if fresh.IsEmpty() { // the common case
+		return
+	}
+	orphans, awaited, down := fresh, shard.Set{}, []string(nil)
+	for i := range tm.configuration.Assignments {
+		if a := &tm.configuration.Assignments[i]; a.Stage == view.Serving {
+			orphans = orphans.Minus(&a.Slots)
+		}
+	}
+	for i := range tm.sources {
+		s := &tm.sources[(i+int(tm.receiver.Turn()%uint64(len(tm.sources))))%len(tm.sources)]
+		more := s.slots.Intersect(&orphans)
+		more = more.Minus(&tm.peers[s.member].transferred)
+		slots := s.serves.Intersect(&fresh)
+		if slots.IsEmpty() {
+			slots = more
+		}
+		switch {
+		case slots.IsEmpty() || tm.hasBetterOwner(s.member, &slots):
+		case tm.detector.Up(s.member):
+			slots, forReshard := tm.prioritizeTransferSlots(slots)
+			tm.start(transfer.Request{Kind: transfer.Full, Source: s.member, Slots: slots, ForReshard: forReshard})
+			return
+		case !more.IsEmpty():
+			awaited = awaited.Union(&more)
+			down = append(down, tm.addressOf(s.member))
+		}
+	}
+	tm.alarmAboutUnreachableData(down, awaited.Len())
+	if left := orphans.Minus(&awaited); !left.IsEmpty() {
+		tm.complete = tm.complete.Union(&left)
+		tm.persistReplicaState()
+		tm.probe(ProbeStartedEmpty)
+		tm.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains", formatCount(left.Len(), "slot"))
+	}
+}
+
+// hasBetterOwner reports whether a member that is up serves some of slots, and is clearly a better source than member.
+func (tm *transferManager) hasBetterOwner(member int, slots *shard.Set) bool {
+	return slices.ContainsFunc(tm.sources, func(s siblingReplica) bool {
+		return tm.isWorseThan(member, s.member) && tm.detector.Up(s.member) && s.serves.Intersects(slots)
+	})
+}
+
+// alarmAboutUnreachableData alerts the operator that some slots have no serving replica, and names the members that are
+// down and may hold the remaining data of these slots.
+func (tm *transferManager) alarmAboutUnreachableData(down []string, slots int) {
+	if len(down) == 0 {
+		return
+	}
+	slices.Sort(down)
+	text := fmt.Sprintf("no node has a complete copy of %s; the remaining data may be on %s (down), so this node is waiting: restart each such node, or delete it from the view",
+		formatCount(slots, "slot"), strings.Join(down, ", "))
+	if text != tm.logged {
+		tm.logged = text
+		tm.alarm("%s", text)
+	}
+}
+
+// prioritizeTransferSlots returns those of slots that a full transfer should bring first. Slots that this
+// node needs in the current layout, for example after data loss, come first. Slots that it gains only through a reshard
+// come afterwards.
+func (tm *transferManager) prioritizeTransferSlots(slots shard.Set) (urgent shard.Set, forReshard bool) {
+	var brought shard.Set
+	for _, a := range tm.own {
+		if a.Target {
+			brought = brought.Union(&a.Slots)
+		}
+	}
+	for _, a := range tm.own {
+		if !a.Target && a.Stage != view.Closed {
+			brought = brought.Minus(&a.Slots)
+		}
+	}
+	if rest := slots.Minus(&brought); !rest.IsEmpty() {
+		return rest, false
+	}
+	return slots, true
+}
+
+// findMissingWriteOfFormerReplica returns the last write of a former replica, one that has given up its shard, if this
+// node should have that write but lacks it.
+func (tm *transferManager) findMissingWriteOfFormerReplica() (missing causal.Dot, slot shard.Slot, ok bool) {
+	for a := range tm.configuration.Writers {
+		for j := range a.Finals { // empty until the replica id is closed and its last write is known
+			f := &a.Finals[j]
+			for k := range tm.store.Applied() {
+				p := &tm.store.Applied()[k]
+				common := p.Slots.Intersect(&f.Slots)
+				common = common.Intersect(&tm.complete)
+				common = common.Intersect(&tm.active)
+				if slot, ok = common.First(); ok && p.Vector.Get(a.Replica) < f.Seq {
+					return causal.Dot{Replica: a.Replica, Seq: f.Seq}, slot, true
+				}
+			}
+		}
+	}
+	return causal.Dot{}, 0, false
+}

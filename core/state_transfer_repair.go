@@ -1,0 +1,207 @@
+package core
+
+import (
+	"cmp"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/transfer"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// A repair fetches the writes that a node has missed. One that needs several parts becomes the backlog, and further
+// repairs keep the slots that it has finished up to date (§8).
+
+// startRepair fetches a write that is missing in slot, unless a transfer is about to bring that slot. It fetches from
+// the member preferred, unless that is -1 or clearly worse than a replica that has reported the write. Otherwise it
+// picks such a replica, the write's author, or any replica, in that order. Only one repair runs at a time; callers that
+// still lack a write afterwards call startRepair again.
+func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
+	if tm.readOnly || !tm.complete.Has(slot) || !tm.active.Has(slot) {
+		return // a new slot gets a full transfer, and a slot being given up gets nothing
+	}
+	blocking := transfer.Repair
+	if backlog := tm.receiver.Pending(transfer.Backlog); backlog.Has(slot) {
+		blocking = transfer.Backlog
+	}
+	isBlocked := tm.receiver.Running(blocking) != nil
+	if isBlocked && !tm.shouldReplaceRepair(blocking, missing, slot, preferred) {
+		return
+	}
+	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
+		return
+	}
+	source, _ := tm.chooseRepairSource(missing, slot, preferred)
+	if source == nil {
+		return
+	}
+	if isBlocked {
+		tm.probe(ProbePullOtherSource)
+		tm.receiver.Abort(blocking)
+	}
+	if tm.receiver.Running(transfer.Repair) == nil {
+		tm.start(transfer.Request{Kind: transfer.Repair, Source: source.member, Slots: tm.slotsToRepair(missing, slot, source), Want: missing, WantSlot: slot})
+	}
+}
+
+// repairForRequest is like startRepair, for a write that a client is waiting for. A long transfer fetches its slot next.
+func (tm *transferManager) repairForRequest(missing causal.Dot, slot shard.Slot) {
+	tm.startRepair(missing, slot, -1)
+	tm.receiver.Hurry(slot)
+}
+
+// slotsToRepair returns the slots of a repair: those with the same applied vector as slot, and those with the same
+// writers that also lack the missing write. Other slots have no vector in common with slot that a pull could name.
+func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, source *siblingReplica) (slots shard.Set) {
+	alike := shard.All()
+	for a := range tm.configuration.Writers {
+		if a.Slots.Has(slot) {
+			alike = alike.Intersect(&a.Slots)
+		} else {
+			alike = alike.Minus(&a.Slots)
+		}
+	}
+	for i := range tm.store.Applied() {
+		switch p := &tm.store.Applied()[i]; {
+		case p.Slots.Has(slot):
+			slots = slots.Union(&p.Slots)
+		case missing == causal.Dot{} || !p.Vector.Covers(missing):
+			lacking := p.Slots.Intersect(&alike)
+			slots = slots.Union(&lacking)
+		}
+	}
+	repairable := tm.repairableSlots()
+	slots = slots.Intersect(&repairable)
+	return slots.Intersect(&source.slots)
+}
+
+// repairableSlots returns the slots that a new repair may include. A repair omits the writes of retired replica ids,
+// which new slots need.
+func (tm *transferManager) repairableSlots() shard.Set {
+	slots, backlog := tm.complete.Intersect(&tm.active), tm.receiver.Pending(transfer.Backlog)
+	return slots.Minus(&backlog)
+}
+
+// mergeThreshold returns the number of distinct applied vectors above which a node merges them.
+func (tm *transferManager) mergeThreshold() int { return tm.config.Limits.Pulls/4 + 1 }
+
+// mergeInstalledRanges starts a repair of the ranges that a long transfer has installed, if they have many different
+// applied vectors. Each has the source's vector of another moment, unless the replication streams have evened them out.
+func (tm *transferManager) mergeInstalledRanges(last *transfer.Range) {
+	if len(tm.store.Applied()) > tm.mergeThreshold() && tm.receiver.Running(last.Kind) != nil {
+		slot, _ := last.Slots.First()
+		tm.startRepair(causal.Dot{}, slot, last.Source)
+	}
+}
+
+// shouldReplaceRepair reports whether the transfer k is waiting for an impaired source, while a clearly better one has
+// a missing write. The other arguments are those of startRepair.
+func (tm *transferManager) shouldReplaceRepair(k transfer.Kind, missing causal.Dot, slot shard.Slot, preferred int) bool {
+	current := tm.receiver.Running(k).Source
+	if tm.costOfUsing(current) == 0 || !tm.receiver.IsOverdue(k, tm.mono) {
+		return false
+	}
+	source, hasWrite := tm.chooseRepairSource(missing, slot, preferred)
+	return hasWrite && tm.isWorseThan(current, source.member)
+}
+
+// chooseRepairSource returns the source for startRepair, or nil, and reports whether it is known to have the write.
+func (tm *transferManager) chooseRepairSource(missing causal.Dot, slot shard.Slot, preferred int) (source *siblingReplica, hasWrite bool) {
+	source = tm.pickRepairSource(missing, slot)
+	hasWrite = source != nil && tm.peers[source.member].have.At(slot).Covers(missing)
+	if first := tm.replicaIfUpAndHoldsSlot(preferred, slot); first != nil && !(hasWrite && tm.isWorseThan(preferred, source.member)) {
+		return first, true
+	}
+	return source, hasWrite
+}
+
+// pickRepairSource picks a replica that is up to fetch the missing write from, or returns nil. The search starts at a
+// different replica for each transfer, so that a bad choice is not repeated.
+func (tm *transferManager) pickRepairSource(missing causal.Dot, slot shard.Slot) *siblingReplica {
+	var found, holder *siblingReplica
+	for i := range tm.sources {
+		s := &tm.sources[(i+int(tm.receiver.Turn()%uint64(len(tm.sources))))%len(tm.sources)]
+		switch {
+		case !tm.detector.Up(s.member) || !s.slots.Has(slot):
+		case tm.peers[s.member].have.At(slot).Covers(missing):
+			if holder == nil || tm.isBetterSource(s.member, holder.member) {
+				holder = s
+			}
+		case found == nil || tm.memberOwnsReplicaID(s.member, missing.Replica):
+			found = s
+		}
+	}
+	return cmp.Or(holder, found)
+}
+
+// isBetterSource reports whether member is clearly healthier than other, or nearer without being clearly worse.
+func (tm *transferManager) isBetterSource(member, other int) bool {
+	return tm.isWorseThan(other, member) || tm.affinityTo(member) > tm.affinityTo(other) && !tm.isWorseThan(member, other)
+}
+
+// redirectToNearest makes the transfer k continue at a better source, if that has the data. For a backlog, that means
+// all writes that the present source had a heartbeat ago.
+func (tm *transferManager) redirectToNearest(k transfer.Kind) {
+	t := tm.receiver.Running(k)
+	if t == nil {
+		return
+	}
+	for i := range tm.sources {
+		s := &tm.sources[i]
+		if !tm.isPeerAvailable(s.member) || !s.serves.Contains(&t.Slots) || !tm.isBetterSource(s.member, t.Source) {
+			continue
+		}
+		if k == transfer.Full || tm.peers[s.member].have.CoversAll(tm.peers[t.Source].lastHave.RestrictToSlots(&t.Slots)) {
+			tm.receiver.Redirect(k, s.member)
+		}
+	}
+}
+
+// replaceFailedRepair starts the transfer k again, from another source if possible, when its source no longer responds.
+func (tm *transferManager) replaceFailedRepair(k transfer.Kind) {
+	t := tm.receiver.Running(k)
+	if t == nil {
+		return
+	}
+	other := tm.alternativeSource(k)
+	if other < 0 && !tm.receiver.HasFailed(k, tm.mono, func(source int) bool { return !tm.detector.Up(source) }) {
+		return
+	}
+	pending := tm.receiver.Pending(k)
+	tm.receiver.Abort(k)
+	slot := t.WantSlot
+	if !pending.Has(slot) {
+		slot, _ = pending.First()
+	}
+	if other < 0 && tm.store.Applied().At(slot).Covers(t.Want) {
+		return
+	}
+	if source := tm.pickRepairSource(t.Want, slot); other >= 0 || source != nil && source.member != t.Source {
+		tm.probe(ProbePullOtherSource)
+	}
+	tm.startRepair(t.Want, slot, other)
+}
+
+// alternativeSource returns another member that has the write that the transfer k is fetching, if that transfer's source
+// has announced its shutdown and stopped responding. Otherwise it returns -1. Without switching sources, requests would
+// wait until that source counts as down.
+func (tm *transferManager) alternativeSource(k transfer.Kind) int {
+	t := tm.receiver.Running(k)
+	if !tm.peers[t.Source].stopping || !tm.receiver.IsOverdue(k, tm.mono) {
+		return -1
+	}
+	for i := range tm.sources {
+		if s := &tm.sources[i]; tm.isPeerAvailable(s.member) && s.slots.Has(t.WantSlot) && tm.peers[s.member].hasDurableWrite(t.WantSlot, t.Want) {
+			return s.member
+		}
+	}
+	return -1
+}
+
+// updateBackoff counts consecutive repairs that returned no new writes, and delays the next one after each of them.
+func (tm *transferManager) updateBackoff(r *transfer.Range) {
+	if r.Staged.Len() > 0 || !tm.store.Applied().CoversAll(r.Staged.TargetCoverage()) {
+		tm.emptyRepairs, tm.backoffUntil = 0, 0
+	} else if r.IsSingle {
+		tm.emptyRepairs, tm.backoffUntil = tm.emptyRepairs+1, tm.mono+tm.config.HeartbeatInterval/4
+	}
+}
