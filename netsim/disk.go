@@ -34,7 +34,7 @@ type disk struct {
 func (d *disk) appendedPosition() Position { return d.forgotten + Position(len(d.ends)) }
 
 func (d *disk) append(record []byte) Position {
-	if len(record) > cap(d.bytes)-len(d.bytes) && len(d.bytes) < 1<<20 { // double it: append grows by a quarter, which would copy a small log too often
+	if len(record) > cap(d.bytes)-len(d.bytes) && len(d.bytes) < 1<<26 { // double it: append grows by a quarter, which would copy a small log too often
 		d.bytes = slices.Grow(d.bytes, len(d.bytes)+len(record))
 	}
 	d.bytes = append(d.bytes, record...)

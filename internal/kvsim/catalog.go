@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/volume"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -14,6 +15,9 @@ import (
 func Rows() []invariants.Row {
 	all := invariants.Rows()
 	for _, row := range mixedRows {
+		all = append(all, invariants.Row{Name: row.ID, Seeds: row.seeds, Purpose: row.purpose})
+	}
+	for _, row := range volumeRows {
 		all = append(all, invariants.Row{Name: row.ID, Seeds: row.seeds, Purpose: row.purpose})
 	}
 	return all
@@ -39,6 +43,10 @@ func Find(name string) (lab.System, error) {
 	}
 	parts := strings.Split(name, "+")
 	switch system := findMixed(parts[0]); {
+	case findVolume(name) != nil:
+		return findVolume(name), nil
+	case findVolume(parts[0]) != nil:
+		return nil, fmt.Errorf("kvsim: the scenario %s takes no modifiers or parameters, got %q", parts[0], parts[1])
 	case system != nil:
 		return system.(mixed.Scenario).WithParameters(parts[1:])
 	case strings.Contains(name, "="):
@@ -67,6 +75,9 @@ func Rules() []invariants.Rule {
 	all := invariants.Rules()
 	for _, r := range mixed.Rules() {
 		all = append(all, invariants.Rule{Name: r.Name, Promise: "oracle", Says: r.Description, Scenario: "mixed"})
+	}
+	for _, r := range volume.Rules() {
+		all = append(all, invariants.Rule{Name: r.Name, Promise: "volume", Says: r.Description, Scenario: "volume-outage"})
 	}
 	slices.SortStableFunc(all, func(a, b invariants.Rule) int { return strings.Compare(a.Promise, b.Promise) })
 	return all

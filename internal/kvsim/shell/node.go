@@ -103,6 +103,7 @@ type Node struct {
 	durable  core.Position
 	received *wire.Message // in the latest step, or nil
 	output   core.Output
+	sizes    []int // of the frames of output.Sends
 	scratch  []byte
 	stopping bool
 	pages    Pages
@@ -113,6 +114,9 @@ func (n *Node) Probes() []core.Probe { return n.output.Probes }
 
 // LastStep returns the message that the machine has received in its latest step, if any, and that step's output.
 func (n *Node) LastStep() (*wire.Message, *core.Output) { return n.received, &n.output }
+
+// SentSizes returns the encoded size of each message that the machine has sent in its latest step.
+func (n *Node) SentSizes() []int { return n.sizes }
 
 // completionTimeout is Pages.CompletionTimeout for a Node. It is shorter than in production, like the other timeouts of
 // nodes and clients.
@@ -225,8 +229,10 @@ func (n *Node) step(now netsim.Clock, input core.Input, out *Outbox) {
 		n.scratch = AppendRecords(n.scratch[:0], o)
 		out.Append(n.scratch)
 	}
+	n.sizes = n.sizes[:0]
 	for _, send := range o.Sends {
 		n.scratch = wire.Append(n.scratch[:0], send.Message)
+		n.sizes = append(n.sizes, len(n.scratch))
 		out.Send(netsim.NodeID(slices.Index(n.names, send.To)), Packet{Frame: slices.Clone(n.scratch)}, netsim.Position(send.After))
 	}
 	for _, reply := range o.Replies {

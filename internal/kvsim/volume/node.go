@@ -1,0 +1,116 @@
+package volume
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// The probes that trigger faults in the middle of a state transfer. They count only parts that have versions.
+const (
+	partSent     = "transfer.part_sent"
+	partReceived = "transfer.part_received"
+)
+
+// node is one process of a node, with what the rules know about it. It implements netsim.Node.
+type node struct {
+	*shell.Node
+	run    *run
+	id     int
+	name   string
+	disk   disk
+	slots  shard.Set // that it should hold, according to the newest configuration of any node
+	probes []string  // to report at the end of the current event
+	lag    lagHistory
+	memory memoryMeter
+}
+
+// bootNode starts a process of a node.
+func (r *run) bootNode(b netsim.Boot[shell.Packet]) *node {
+	n := &node{run: r, id: int(b.ID), name: b.Names[b.ID], disk: newDisk(&r.keys)}
+	if r.nodes[n.id] = n; b.Count > 0 {
+		r.logs.Boot(r.world.Now(), n.id, core.Position(b.Position))
+	}
+	if b.Wiped {
+		r.writes.forgetPlainWritesOf(n.id, r.calls)
+	}
+	var records []core.Record
+	for _, step := range b.Records {
+		records = shell.ReadRecords(step, records)
+	}
+	for _, record := range records {
+		n.disk.apply(record, &r.keys)
+	}
+	config := r.scale.config
+	config.View, config.ShardCount = b.Names[:r.Nodes], r.shards(netsim.Seed(r.Seed))
+	if r.Regions > 1 {
+		config.Location.Region = fmt.Sprint(r.regionOf(n.id))
+	}
+	n.Node = shell.Boot(b, config, func(*shell.Node) { n.afterStep() })
+	n.OnEnd = func() { r.logs.Sync(r.world) }
+	n.updateSlots()
+	return n
+}
+
+// updateSlots sets n.slots from the newest configuration.
+func (n *node) updateSlots() {
+	n.slots = shard.Set{}
+	if c := n.run.configuration; c != nil && c.MemberAt(n.name) >= 0 {
+		for _, a := range c.AssignmentsOf(c.Members[c.MemberAt(n.name)].Life) {
+			if a.Stage != view.Closed {
+				n.slots = n.slots.Union(&a.Slots)
+			}
+		}
+	}
+}
+
+// holds reports whether the node should hold a key.
+func (n *node) holds(key int) bool { return n.slots.Has(n.run.keys.slots[key]) }
+
+func (n *node) afterStep() {
+	r := n.run
+	received, out := n.LastStep()
+	if out.Forget {
+		n.disk = newDisk(&r.keys)
+	}
+	for _, record := range out.Records {
+		if key, s := n.disk.apply(record, &r.keys); s != nil {
+			r.writes.add(key, s, n.id)
+		}
+	}
+	if received != nil && isPart(received) {
+		n.probes = append(n.probes, partReceived)
+	}
+	for _, send := range out.Sends {
+		if isPart(send.Message) {
+			n.probes = append(n.probes, partSent)
+		}
+	}
+	r.adopt(n.Machine.Configuration())
+	r.logs.Observe(protocol.StepOf(r.world.Now(), n.id, n.Machine, received, out))
+	r.fail(stepRule, n, n.checkStep(out))
+	r.fail(memoryRule, n, n.checkMemory(out))
+}
+
+func isPart(m *wire.Message) bool {
+	state, ok := m.Body.(*wire.State)
+	return ok && len(state.Versions) > 0
+}
+
+// Receive implements netsim.Node.
+func (n *node) Receive(now netsim.Clock, from netsim.NodeID, p shell.Packet, out *shell.Outbox) {
+	if n.memory.received += len(p.Frame); p.Request != nil {
+		n.memory.received += len(p.Request.Value)
+	}
+	n.Node.Receive(now, from, p, out)
+	for _, probe := range n.probes {
+		out.Probe(probe)
+	}
+	n.probes = n.probes[:0]
+}

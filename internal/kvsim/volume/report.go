@@ -1,0 +1,54 @@
+package volume
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+func kib(bytes int) string { return words.Grouped(uint64(bytes>>10)) + " KiB" }
+
+// stats counts the calls of a run by their outcome.
+func (r *run) stats(result *lab.Result) (s shell.Stats) {
+	s.CountFaults(result.Faults)
+	for i := range r.calls {
+		c := &r.calls[i]
+		if c.sent == 0 { // a key of a backup
+			continue
+		}
+		if out, only := faults.Outages(result.Faults, r.Nodes, c.sent, max(c.sent, c.returned)); out != 0 || !only {
+			s.Overlapping++
+		}
+		switch s.Operations++; {
+		case c.returned == 0:
+			s.Unanswered++
+		case c.status == wire.StatusUnknown:
+			s.Unknown++
+		case !c.status.Succeeded():
+			s.Refused++
+		default:
+			s.AtOnce++
+		}
+	}
+	return s
+}
+
+// failureTrace lists the faults, the changes of owners and the lag of the nodes in time order, up to the failure.
+func (r *run) failureTrace(f *lab.Failure) []lab.TraceEntry {
+	trace := slices.Clone(r.trace)
+	for _, fault := range r.world.Faults() {
+		if fault.Touched > 0 {
+			trace = append(trace, lab.TraceEntry{At: fault.Began, Text: lab.DescribeFault(&fault, r.names)})
+		}
+	}
+	slices.SortStableFunc(trace, func(a, b lab.TraceEntry) int { return cmp.Compare(a.At, b.At) })
+	if f != nil {
+		trace = append(trace, lab.TraceEntry{At: r.world.Now(), Text: f.Headline(), Mark: "violates " + f.Name})
+	}
+	return trace
+}

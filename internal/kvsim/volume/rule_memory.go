@@ -1,0 +1,83 @@
+package volume
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var memoryRule = Rule{
+	Name: "volume.memory_is_bounded",
+	Description: "The memory of a node beyond its keys, including the messages that wait for its links, is bounded by its limits. " +
+		"It frees the keys that have expired or moved to other nodes within a second.",
+}
+
+// freeTime is how long a healthy node may keep a value that it no longer needs.
+const freeTime = second
+
+// memoryMeter is the state of the memory rule for one process.
+type memoryMeter struct {
+	received int           // bytes, since the machine was last measured
+	machine  int           // the size of the machine then, beyond its data
+	idleAt   []netsim.Time // by peer: when the link will have sent all messages
+}
+
+// memoryBound returns how much memory a node may use beyond its data: a fixed amount, the window and the staged slots of
+// its transfers, and the buffers of its replication streams.
+func (r *run) memoryBound() int {
+	const fixed = 256 << 10
+	return fixed + 3*r.scale.windowBytes() + (r.Nodes-1)*r.scale.streamBytes()
+}
+
+// checkMemory returns an error if the node exceeds memoryBound after a step. The keys of a backup that it has yet to
+// import count as data.
+func (n *node) checkMemory(out *core.Output) error {
+	m, bound := &n.memory, n.run.memoryBound()
+	if m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
+		m.received, m.machine = 0, max(0, sizeBeyondStore(n.Machine)-n.disk.importBytes)
+	}
+	queued := n.longestQueue(out)
+	if m.machine+queued > bound {
+		return fmt.Errorf("holds %s beyond its data, and has %s waiting for a link, want at most %s in total", kib(m.machine), kib(queued), kib(bound))
+	}
+	return nil
+}
+
+// longestQueue adds the messages of a step to the queues of the node's links, and returns the bytes in the longest one.
+// The others may hold the same values.
+func (n *node) longestQueue(out *core.Output) int {
+	m, now, bandwidth := &n.memory, n.run.world.Now(), netsim.Time(n.run.scale.bandwidth)
+	if m.idleAt == nil {
+		m.idleAt = make([]netsim.Time, n.run.Nodes)
+	}
+	for i, size := range n.SentSizes() {
+		idleAt := &m.idleAt[slices.Index(n.Config.View, out.Sends[i].To)]
+		*idleAt = max(*idleAt, now) + netsim.Time(size)*second/bandwidth
+	}
+	return int(max(0, slices.Max(m.idleAt)-now) * bandwidth / second)
+}
+
+// checkFreed returns an error if the node's disk still has values that it has not needed for freeTime. The cluster must
+// have been undisturbed for that long.
+func (n *node) checkFreed() error {
+	expired, surplus, before := 0, 0, n.run.clockAt(n.run.world.Now()-freeTime)
+	for key, s := range n.disk.versions {
+		switch {
+		case s == nil:
+		case !n.holds(key):
+			surplus++
+		case !s.Deleted && s.ExpiredBy(before):
+			expired++
+		}
+	}
+	if n.run.isHandingOver() {
+		surplus = 0
+	}
+	// A few may just have arrived from another node.
+	if expired+surplus > n.run.scale.partVersions() {
+		return fmt.Errorf("still has %d values that expired and %d keys that it gave up more than %v ago", expired, surplus, freeTime)
+	}
+	return nil
+}

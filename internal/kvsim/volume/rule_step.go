@@ -1,0 +1,48 @@
+package volume
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+var stepRule = Rule{
+	Name: "volume.step_is_bounded",
+	Description: "The records and messages of one step are bounded by the node's limits and the size of one slot, however many keys " +
+		"it copies, imports, expires or gives up.",
+}
+
+// stepBounds returns the most records that one step may write, and the most bytes that it may write or send to one
+// peer. A step may finish one part and one slot of a transfer, apply the streams that were waiting for it, and do one
+// batch of each kind of background work.
+func (r *run) stepBounds() (records, bytes int) {
+	s, limits := &r.scale, &r.scale.config.Limits
+	background := limits.Expired + limits.Tombstones + 2*limits.ImportBatch + 2*r.keys.fullest
+	records = s.partVersions() + r.keys.fullest + (r.Nodes-1)*s.config.MaxBuffered + background
+	bytes = s.partBytes() + (r.keys.fullest+limits.ImportBatch)*s.valueBytes*3/2 + (r.Nodes-1)*s.streamBytes()
+	return records, bytes
+}
+
+// checkStep returns an error if the output of the latest step exceeds stepBounds.
+func (n *node) checkStep(out *core.Output) error {
+	maxRecords, maxBytes := n.run.stepBounds()
+	written := 0
+	for _, record := range out.Records {
+		written += len(record.Key) + len(record.Value)
+	}
+	if len(out.Records) > maxRecords || written > maxBytes {
+		return fmt.Errorf("wrote %d records with %s in one step, want at most %d records and %s", len(out.Records), kib(written), maxRecords, kib(maxBytes))
+	}
+	for _, to := range n.Config.View {
+		sent := 0
+		for i, size := range n.SentSizes() {
+			if out.Sends[i].To == to {
+				sent += size
+			}
+		}
+		if sent > maxBytes {
+			return fmt.Errorf("sent %s to %s in one step, want at most %s", kib(sent), to, kib(maxBytes))
+		}
+	}
+	return nil
+}

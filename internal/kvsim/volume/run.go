@@ -1,0 +1,272 @@
+package volume
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Rule is a property that every run must have.
+type Rule struct{ Name, Description string }
+
+// Rules returns the rules of this package. Its runs also check the rule of package protocol.
+func Rules() []Rule {
+	return []Rule{lagRule, memoryRule, stepRule, causalRule, appliedRule, convergenceRule}
+}
+
+// sampleInterval is the time between two looks at all disks. A write reaches all replicas in less.
+const sampleInterval = 250 * milli
+
+// run is the state of one run.
+type run struct {
+	Scenario
+	*lab.Case
+	scale scale
+	keys  keySpace
+	names []string
+	world *netsim.World[shell.Packet]
+	nodes []*node // the latest process of each
+	logs  protocol.Observer
+
+	calls    []call
+	sessions int
+	written  int         // bytes of the values in calls
+	stopAt   netsim.Time // of the clients
+	writes   storedWrites
+
+	configuration *view.Configuration // the newest of any node
+	disturbedAt   netsim.Time         // the last time of a fault or a change of owners
+	laggedAt      netsim.Time         // the last time at which a node had lag
+	sampledAt     netsim.Time
+	sampled       []*stored // the newest versions then
+	faults        []netsim.FaultReport
+	hasLostDisk   bool
+
+	trace   []lab.TraceEntry
+	failure *lab.Failure // the first one
+}
+
+// Replay implements lab.Runner.
+func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
+	r := &run{Scenario: s, Case: c, scale: s.scale(netsim.Seed(c.Seed)), names: s.Cast().Names, nodes: make([]*node, s.Nodes), stopAt: c.Settled, writes: storedWrites{}}
+	r.keys = newKeySpace(netsim.Seed(c.Seed), &r.scale)
+	var result lab.Result
+	if err := r.validate(); err != nil {
+		result.Failure = &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}
+	} else {
+		result = lab.RunSimulation(lab.Setup[shell.Packet]{
+			Config: r.config,
+			Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
+			Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
+			Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
+				if result.Details = r.stats(result); o.Tell {
+					result.Story = r.failureTrace(result.Failure)
+				}
+			},
+		}, o)
+	}
+	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
+	return result
+}
+
+// validate returns an error if the result of the case would be misleading.
+func (r *run) validate() error {
+	if least := r.scale.timeToSettle(); r.Settled-r.ChaosEnd < least || r.End-r.Settled < drainTime {
+		return fmt.Errorf("settles must be at least %v after heals, and ends at least %v after settles", least, drainTime)
+	}
+	for _, o := range r.Operations {
+		switch request := o.Request.(request); {
+		case (request.kind == fill || request.kind == restore) && request.first+request.count > r.scale.keys:
+			return fmt.Errorf("%s needs %d keys, but the scenario has %d", request.kind, request.first+request.count, r.scale.keys)
+		case request.kind != mix && o.At > r.ChaosEnd:
+			return fmt.Errorf("%s must begin by %v, when the faults end, got %v", request.kind, r.ChaosEnd, o.At)
+		}
+	}
+	return nil
+}
+
+func (r *run) regionOf(node int) int { return node % r.Regions }
+
+func (r *run) config() netsim.Config[shell.Packet] {
+	local := netsim.Range{Min: milli / 10, Max: milli / 2}
+	var links []netsim.Link
+	for from := range r.Nodes {
+		for to := range r.Nodes {
+			link := netsim.Link{From: netsim.Nodes(netsim.NodeID(from)), To: netsim.Nodes(netsim.NodeID(to)), Latency: local, Bandwidth: uint64(r.scale.bandwidth)}
+			if r.regionOf(from) != r.regionOf(to) {
+				link.Latency = netsim.Range{Min: r.scale.latency, Max: r.scale.latency}
+			}
+			links = append(links, link)
+		}
+	}
+	return netsim.Config[shell.Packet]{
+		Seed: netsim.Seed(r.Seed), Branches: r.Branches, Names: r.names, Schedule: r.Faults, StartWithin: allStarted, ChaosEnd: r.ChaosEnd, End: r.End,
+		Network: netsim.Network{Latency: local, Jitter: milli / 2}, Links: links,
+		Disk: netsim.DiskModel{Sync: netsim.Range{Min: milli, Max: 5 * milli}, Write: netsim.Range{Max: milli}}, Stored: r.restoredDisks(),
+		Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
+		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
+			if int(b.ID) >= r.Nodes {
+				return r.newClient(int(b.ID) - r.Nodes)
+			}
+			return r.bootNode(b)
+		},
+	}
+}
+
+// restoredDisks returns the records that "kvnode restore" leaves on the disks. Each key counts as a write.
+func (r *run) restoredDisks() [][][]byte {
+	disks := make([][][]byte, r.Nodes)
+	for _, o := range r.Operations {
+		request := o.Request.(request)
+		if request.kind != restore || disks[o.Node] != nil {
+			continue
+		}
+		var out core.Output
+		for key := range request.count {
+			r.calls = append(r.calls, call{session: r.newSession(), node: o.Node, keys: []int{key}, isWrite: true, status: wire.StatusCreated, outcome: checker.Acknowledged})
+			entry := core.BackupEntry{Key: r.keys.names[key], Value: newValue(len(r.calls), r.scale.valueBytes), Time: r.clockAt(-second) + hlc.Time(o.Node)}
+			out.Records = append(out.Records, core.ImportRecord(uint64(key+1), &entry))
+		}
+		end := core.EndOfImportRecords
+		if request.snapshot {
+			end = core.EndOfSnapshotImportRecords
+		}
+		out.Records = append(out.Records, end(uint64(request.count))...)
+		disks[o.Node] = [][]byte{shell.AppendRecords(nil, &out)}
+	}
+	return disks
+}
+
+func (r *run) newSession() *session {
+	r.sessions++
+	return &session{number: r.sessions - 1}
+}
+
+// clockAt returns the timestamp of a correct clock.
+func (r *run) clockAt(t netsim.Time) hlc.Time {
+	return hlc.At((netsim.DefaultEpoch + int64(t)) / int64(milli))
+}
+
+// adopt takes note of a node's configuration.
+func (r *run) adopt(c *view.Configuration) {
+	if c == nil || r.configuration != nil && c.Epoch <= r.configuration.Epoch {
+		return
+	}
+	r.configuration, r.disturbedAt = c, r.world.Now()
+	r.trace = append(r.trace, lab.TraceEntry{At: r.world.Now(), Text: fmt.Sprintf("epoch %d begins, with %s", c.Epoch, words.Counted(len(c.Shards), "shard"))})
+	for _, n := range r.nodes {
+		if n != nil {
+			n.updateSlots()
+		}
+	}
+}
+
+// isHandingOver reports whether some node has given up slots, and other nodes may still need its writes.
+func (r *run) isHandingOver() bool {
+	return slices.ContainsFunc(r.configuration.Assignments, func(a view.Assignment) bool { return a.Stage == view.Closed })
+}
+
+// hasFinalOwners reports whether all nodes serve a shard, and no slots are moving.
+func (r *run) hasFinalOwners() bool {
+	return r.configuration.AllReplicasServing() && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.slots.IsEmpty() })
+}
+
+// isHealthySince reports whether the nodes have had time to recover from all faults and changes of owners by t.
+func (r *run) isHealthySince(t netsim.Time) bool { return r.disturbedAt+r.scale.recoveryTime() <= t }
+
+// fail records that a node violates a rule, if err is not nil.
+func (r *run) fail(rule Rule, n *node, err error) {
+	if err != nil && r.failure == nil {
+		r.failure = &lab.Failure{Kind: lab.KindInvariant, Name: rule.Name, Explanation: n.name + " " + err.Error(), At: r.world.Now(), Where: n.name}
+	}
+}
+
+func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
+	r.logs.Sync(w)
+	if w.Now() >= r.sampledAt+sampleInterval && r.configuration != nil && !slices.Contains(r.nodes, nil) {
+		r.sample()
+	}
+	if r.failure != nil || w.Now() >= r.stopAt+drainTime {
+		w.Stop()
+	}
+	return nil
+}
+
+// sample checks the rules that need the disks of all nodes. It stops the clients early once they have nothing left to
+// show.
+func (r *run) sample() {
+	now, newest := r.world.Now(), r.newestVersions()
+	r.faults = r.world.UpdateFaults(r.faults)
+	for _, f := range r.faults {
+		if f.Began != 0 && f.Ended == 0 {
+			r.disturbedAt = now
+		}
+		r.disturbedAt, r.hasLostDisk = max(r.disturbedAt, f.Ended), r.hasLostDisk || f.Effect.Kind == netsim.Wipe
+	}
+	for key, s := range r.sampled {
+		if s != nil && newest[key].isOlderThan(s) { // it was lost in a crash, or its tombstone was collected
+			r.sampled[key] = newest[key]
+		}
+	}
+	lags := ""
+	for _, n := range r.nodes {
+		if !r.world.Up(netsim.NodeID(n.id)) {
+			continue
+		}
+		lag := n.measureLag(r.sampled)
+		if lag > r.negligibleLag() {
+			r.laggedAt, lags = now, fmt.Sprintf("%s, %s lags by %s", lags, n.name, kib(lag))
+		}
+		r.fail(appliedRule, n, n.checkApplied(newest))
+		if r.fail(lagRule, n, n.checkLag(lag)); r.isHealthySince(now - freeTime) {
+			r.fail(memoryRule, n, n.checkFreed())
+		}
+	}
+	if lags != "" {
+		r.trace = append(r.trace, lab.TraceEntry{At: now, Text: lags[2:]})
+	}
+	if r.sampledAt, r.sampled = now, newest; now > r.ChaosEnd && r.laggedAt < now-sampleInterval && r.isHealthySince(now) && r.hasFinalOwners() {
+		r.stopAt = min(r.stopAt, now)
+	}
+}
+
+// check returns the failure of a finished run, or nil.
+func (r *run) check(violation error) *lab.Failure {
+	if stopped := (*netsim.Violation)(nil); errors.As(violation, &stopped) {
+		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error()}
+		if stopped.Panic {
+			f = lab.NewPanicFailure(stopped.Err, stopped.Stack)
+		}
+		f.At, f.Event = stopped.At, stopped.Event
+		return f
+	}
+	if err := r.checkHistory(); err != nil {
+		return &lab.Failure{Kind: lab.KindCausal, Name: causalRule.Name, Explanation: err.Error()}
+	}
+	if v := r.logs.Violation(); v != nil {
+		return v.Failure(r.names)
+	}
+	for _, n := range r.nodes {
+		if n != nil && r.failure == nil {
+			r.fail(Rule{Name: "machine.agrees_with_itself"}, n, n.Machine.Check())
+		}
+	}
+	if r.failure != nil || r.configuration == nil || slices.Contains(r.nodes, nil) {
+		return r.failure
+	}
+	if err := r.checkConvergence(); err != nil {
+		return &lab.Failure{Kind: lab.KindPromise, Name: convergenceRule.Name, Explanation: err.Error(), At: r.world.Now()}
+	}
+	return nil
+}
