@@ -19,6 +19,7 @@
 //	engine.go             passing inputs to the state machine (stepMachine), and halting on a panic
 //	machine_interface.go  the methods of core.Machine that the engine uses
 //	machine_call.go       a request that waits for the state machine's response
+//	step_time.go          measuring the processor time of steps, for /debug/steps
 //	engine_durability.go  appending records, holding responses until they are synced, halting on a failed write
 //	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go          detecting a full disk

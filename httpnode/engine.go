@@ -17,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 	"github.com/sequitur-kv/sequitur/internal/base/outbox"
+	"github.com/sequitur-kv/sequitur/internal/base/steptime"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
@@ -302,7 +303,11 @@ func (e *engine) stepMachine(input core.Input) {
 	if e.recording != nil {
 		e.recording.RecordInput(&input)
 	}
-	e.machine.Step(input, out)
+	if steptime.IsWatched() {
+		measureStep(e.machine, input, out)
+	} else {
+		e.machine.Step(input, out)
+	}
 	if e.recording != nil {
 		e.recordOutput()
 	}

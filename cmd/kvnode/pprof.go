@@ -9,10 +9,12 @@ import (
 	"net/http/pprof"
 	"net/netip"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/base/steptime"
 )
 
-// startPprofServer serves profiles of this process under /debug/pprof/ until stop is called. It does nothing if address
-// is empty. Profiles are meant for the operator only, so it logs a warning if address is not a loopback address.
+// startPprofServer serves profiles of this process under /debug/ until stop is called. It does nothing if address is
+// empty. Profiles are meant for the operator only, so it logs a warning if address is not a loopback address.
 func startPprofServer(address string, logger *slog.Logger) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
@@ -30,6 +32,7 @@ func startPprofServer(address string, logger *slog.Logger) (stop func(), err err
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	mux.HandleFunc("/debug/steps", serveLongestSteps)
 	ctx, cancel := context.WithCancel(context.Background())
 	server := &http.Server{
 		Handler: mux, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute,
@@ -47,6 +50,25 @@ func startPprofServer(address string, logger *slog.Logger) (stop func(), err err
 		server.Close()
 		<-ended
 	}, nil
+}
+
+// serveLongestSteps writes a line for each step that takes more processor time than all earlier ones, until the client
+// disconnects.
+func serveLongestSteps(w http.ResponseWriter, r *http.Request) {
+	watcher, err := steptime.Watch()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	defer watcher.Close()
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	for http.NewResponseController(w).Flush() == nil {
+		step, err := watcher.Next(r.Context())
+		if err != nil {
+			return
+		}
+		fmt.Fprintf(w, "%.3f ms %s\n", step.Took.Seconds()*1000, step.Input)
+	}
 }
 
 func isLoopback(address net.Addr) bool {

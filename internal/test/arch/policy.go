@@ -189,6 +189,7 @@ var table = []packagePolicy{
 	},
 	{packages: "./internal/base/words"},
 	{packages: "./internal/base/secret"},
+	{packages: "./internal/base/steptime", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/impact", allow: []string{"./netsim"}, never: portable},
 	{packages: "./internal/linearize", allow: []string{porcupine}, never: portable},
@@ -322,7 +323,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/words", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
@@ -338,7 +339,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording"},
 	},
 	{
