@@ -99,7 +99,7 @@ images: ## regenerate docs/images (needs Chromium and Graphviz)
 	dot -Tsvg -o docs/images/architecture.svg docs/images/architecture.dot
 	go test -count=1 -vet=off -v -run '^TestImages$$' ./internal/test/browser -shots "$(CURDIR)/docs/images"
 
-bench: ## print the benchmark table (seven minutes); WHAT=help lists the other benchmarks
+bench: ## print the benchmark table (14 minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html

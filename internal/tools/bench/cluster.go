@@ -31,6 +31,7 @@ type cluster struct {
 	data      string   // data directory, or "" for in-memory nodes
 	record    string   // directory for recordings, or ""
 	addresses []string // addresses of the nodes
+	relays    []string // the addresses at which peers reach the nodes, if those differ
 	nodes     []*exec.Cmd
 	ceiling   *exec.Cmd // nil if not started
 	debug     string    // the first node's pprof address, or ""
@@ -101,11 +102,15 @@ func withPopulatedCluster(o options, nodes, shards int, fn func(*cluster, *keysp
 
 // startNode starts the process of the node at s.addresses[i], with args as additional arguments.
 func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
-	args = append(args, "--socket-address", s.addresses[i], "--view", strings.Join(s.addresses, ","), "--log-level", "error")
+	view := s.addresses
+	if s.relays != nil {
+		view, args = s.relays, append(args, "--listen-address", s.addresses[i])
+	}
+	args = append(args, "--socket-address", view[i], "--view", strings.Join(view, ","), "--log-level", "error")
 	if s.data == "" {
 		args = append(args, "--in-memory")
 	} else {
-		args = append(args, "--data-dir", filepath.Join(s.data, fmt.Sprint(i)))
+		args = append(args, "--data-dir", s.dataDir(i))
 	}
 	if s.security.dir != "" {
 		args = append(args, "--doors", s.security.dir) // the older name of --certs-dir, which earlier releases also accept
@@ -118,6 +123,8 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	}
 	return startServerProcess(s.ctx, s.kvnode, args...)
 }
+
+func (s *cluster) dataDir(i int) string { return filepath.Join(s.data, fmt.Sprint(i)) }
 
 // startTrivialHTTPServer starts the trivial HTTP server whose throughput is the reference for the nodes' throughput,
 // and returns its address.
@@ -208,14 +215,28 @@ func (s *cluster) requestJSON(into any, method, address, path, body string) erro
 
 // freeAddresses returns n unused addresses on 127.0.0.1.
 func freeAddresses(n int) ([]string, error) {
-	var addresses []string
+	addresses, release, err := reserveAddresses(n)
+	if err == nil {
+		release()
+	}
+	return addresses, err
+}
+
+// reserveAddresses is like freeAddresses, but keeps the addresses in use until release is called.
+func reserveAddresses(n int) (addresses []string, release func(), err error) {
+	var listeners []net.Listener
+	release = func() {
+		for _, listener := range listeners {
+			listener.Close()
+		}
+	}
 	for range n {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
-			return nil, err
+			release()
+			return nil, nil, err
 		}
-		defer listener.Close()
-		addresses = append(addresses, listener.Addr().String())
+		listeners, addresses = append(listeners, listener), append(addresses, listener.Addr().String())
 	}
-	return addresses, nil
+	return addresses, release, nil
 }

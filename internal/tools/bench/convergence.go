@@ -14,6 +14,8 @@ type nodeStatus struct {
 	Keys       uint64            `json:"keys"`
 	Waiting    int               `json:"waiting"`
 	Tombstones uint64            `json:"tombstones"`
+	Epoch      uint64            `json:"epoch"`
+	Unready    string            `json:"unready"`
 	Members    []struct {
 		Address string `json:"address"`
 		State   string `json:"state"`

@@ -33,6 +33,11 @@
 //	watch_latency.go         latency from a write to its watch event
 //	simulator.go             simulator seeds per second; simulated_programs.go measures ordinary programs in it
 //	memory_per_key.go        memory overhead per key
+//	relay.go                 links with delay and limited bandwidth; relayed_cluster.go runs nodes behind them
+//	replacement.go           replacing a node in another region
+//	catch_up.go              time and memory for a node to catch up on missed writes
+//	restore_delay.go         how much a delay slows down a restore
+//	longest_step.go          the longest step of state transfers, a restore and expiry
 //	competitors.go           the other stores; redis.go is the Redis client
 //	etcd.go, grpc_client.go  the etcd client; protobuf.go encodes its messages
 //

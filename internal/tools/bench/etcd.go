@@ -16,31 +16,60 @@ type etcdClient struct{ *grpcConn }
 // startEtcd starts an etcd cluster with default settings. The first member returned is the leader, and
 // sys.processes has the same order.
 func (sys *systemUnderTest) startEtcd() (members []etcdClient, err error) {
-	addresses, err := freeAddresses(2 * replicas)
+	all, err := newEtcdAddresses(replicas)
 	if err != nil {
 		return nil, err
 	}
-	clients, peers := addresses[:replicas], addresses[replicas:]
-	var cluster []string
-	for i, peer := range peers {
-		cluster = append(cluster, fmt.Sprintf("n%d=http://%s", i, peer))
+	return sys.startEtcdAt(all)
+}
+
+// etcdAddresses holds the addresses of one etcd member.
+type etcdAddresses struct{ client, listen, advertised string }
+
+func newEtcdAddresses(members int) (all []etcdAddresses, err error) {
+	addresses, err := freeAddresses(2 * members)
+	for pair := range slices.Chunk(addresses, 2) {
+		all = append(all, etcdAddresses{pair[0], pair[1], pair[1]})
 	}
-	for i := range replicas {
-		client, peer := "http://"+clients[i], "http://"+peers[i]
-		if err := sys.startProcess(competitorForColumn(colEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
-			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--logger", "zap", "--log-level", "error"); err != nil {
+	return all, err
+}
+
+func (a etcdAddresses) name() string { return strings.ReplaceAll(a.client, ":", "-") }
+
+// startEtcdMember starts the process of all[i]. state is "new", or "existing" for a member that joins.
+func (sys *systemUnderTest) startEtcdMember(all []etcdAddresses, i int, state string) error {
+	var cluster []string
+	for _, a := range all {
+		cluster = append(cluster, fmt.Sprintf("%s=http://%s", a.name(), a.advertised))
+	}
+	a := all[i]
+	return sys.startProcess(competitorForColumn(colEtcd).program, "--name", a.name(), "--initial-cluster", strings.Join(cluster, ","),
+		"--initial-cluster-state", state, "--listen-client-urls", "http://"+a.client, "--advertise-client-urls", "http://"+a.client,
+		"--listen-peer-urls", "http://"+a.listen, "--initial-advertise-peer-urls", "http://"+a.advertised, "--logger", "zap", "--log-level", "error")
+}
+
+// connectToEtcd waits until a member listens.
+func (sys *systemUnderTest) connectToEtcd(address string) (member etcdClient, err error) {
+	_, err = pollUntil(startTimeout, "etcd is not listening", func() (bool, error) {
+		c, err := sys.connect(address)
+		if err == nil {
+			member = etcdClient{newGRPCConn(c.conn)}
+		}
+		return err == nil, sys.ctx.Err()
+	})
+	return member, err
+}
+
+// startEtcdAt is startEtcd with given addresses.
+func (sys *systemUnderTest) startEtcdAt(all []etcdAddresses) (members []etcdClient, err error) {
+	for i := range all {
+		if err := sys.startEtcdMember(all, i, "new"); err != nil {
 			return nil, err
 		}
 	}
-	for _, address := range clients {
-		if _, err := pollUntil(startTimeout, "etcd is not listening", func() (bool, error) {
-			c, err := sys.connect(address)
-			if err == nil {
-				members = append(members, etcdClient{newGRPCConn(c.conn)})
-			}
-			return err == nil, sys.ctx.Err()
-		}); err != nil {
+	members = make([]etcdClient, len(all))
+	for i, a := range all {
+		if members[i], err = sys.connectToEtcd(a.client); err != nil {
 			return nil, err
 		}
 	}
@@ -94,6 +123,12 @@ func (m etcdClient) get(key string, serializable bool) (etcdValue, error) {
 
 func (m etcdClient) put(key, value string) error {
 	_, err := m.callUnary("/etcdserverpb.KV/Put", etcdPutRequest(key, value))
+	return err
+}
+
+// addMember adds a member that has not started yet.
+func (m etcdClient) addMember(a etcdAddresses) error {
+	_, err := m.callUnary("/etcdserverpb.Cluster/MemberAdd", protoMessage{}.appendBytesField(1, []byte("http://"+a.advertised))) // peerURLs
 	return err
 }
 

@@ -16,8 +16,7 @@ import (
 type fixedRateSessions struct {
 	keys     *keyspace
 	clients  []*rawClient
-	interval time.Duration                             // between two requests of one session
-	writes   func(session int, random *rand.Rand) bool // reports whether the next request is a write
+	interval time.Duration // between two requests of one session
 	begin    time.Time
 	over     atomic.Bool
 	group    sync.WaitGroup
@@ -34,17 +33,31 @@ func writeOneRequestInFive(_ int, random *rand.Rand) bool { return random.IntN(5
 // onlyOddSessionsWrite makes the odd-numbered sessions send only writes, and the even-numbered ones only reads.
 func onlyOddSessionsWrite(session int, _ *rand.Rand) bool { return session%2 == 1 }
 
-// startSessions starts one session per client, with a total of rate requests per second.
+// startSessions starts one session per client, with a total of rate requests per second for random keys. writes reports
+// whether a session's next request is a write.
 func startSessions(keys *keyspace, clients []*rawClient, rate int, writes func(int, *rand.Rand) bool, failureLog io.Writer) *fixedRateSessions {
+	s := newSessions(keys, clients, rate, failureLog)
+	s.start(func(i int, random *rand.Rand) (bool, error) {
+		write := writes(i, random)
+		return write, s.readOrWriteKey(i, random.IntN(len(keys.writes)), write)
+	})
+	return s
+}
+
+func newSessions(keys *keyspace, clients []*rawClient, rate int, failureLog io.Writer) *fixedRateSessions {
 	n := len(clients)
-	s := &fixedRateSessions{
-		keys: keys, clients: clients, writes: writes, interval: time.Second * time.Duration(n) / time.Duration(rate), begin: time.Now(),
+	return &fixedRateSessions{
+		keys: keys, clients: clients, interval: time.Second * time.Duration(n) / time.Duration(rate),
 		tokens: make([][]byte, n), samples: make([][]latencySample, n), log: failureLog,
 	}
-	for i := range clients {
-		s.group.Go(func() { s.runSession(i) })
+}
+
+// start starts the sessions, which call send for each request.
+func (s *fixedRateSessions) start(send func(session int, random *rand.Rand) (write bool, err error)) {
+	s.begin = time.Now()
+	for i := range s.clients {
+		s.group.Go(func() { s.runSession(i, send) })
 	}
-	return s
 }
 
 // elapsed returns the time since the load started.
@@ -60,14 +73,12 @@ func (s *fixedRateSessions) stopAndCollectSamples() (samples []latencySample) {
 	return samples
 }
 
-func (s *fixedRateSessions) runSession(i int) {
+func (s *fixedRateSessions) runSession(i int, send func(int, *rand.Rand) (bool, error)) {
 	random := rand.New(rand.NewPCG(1, uint64(i)))
 	due := s.interval * time.Duration(i) / time.Duration(len(s.clients))
 	for ; !s.over.Load(); due += s.interval {
 		time.Sleep(due - s.elapsed())
-		write := s.writes(i, random)
-		key := random.IntN(len(s.keys.writes))
-		err := s.readOrWriteKey(i, key, write)
+		write, err := send(i, random)
 		s.samples[i] = append(s.samples[i], latencySample{due: due, took: s.elapsed() - due, write: write})
 		if err == nil {
 			continue

@@ -2,10 +2,13 @@ package main
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -14,20 +17,50 @@ import (
 type keyspace struct {
 	writes []uint32 // how often each key was overwritten; only the session that writes a key updates its count
 	shards []uint8  // the shard that last served each key
+
+	valueSize int // values are padded to this many bytes
 }
 
 func newKeyspace(keys int) *keyspace {
 	return &keyspace{writes: make([]uint32, keys), shards: make([]uint8, keys)}
 }
 
-func keyPath(key int) string { return fmt.Sprintf("%skey-%d", keysPath, key) }
+func keyName(key int) string { return "key-" + strconv.Itoa(key) }
+
+func keyPath(key int) string { return keysPath + keyName(key) }
 
 // valueForWrite returns the JSON value to store in a key, given the sequence number of the write. The value contains
 // both numbers, so a read shows which write it returned.
 func valueForWrite(key int, write uint32) string { return fmt.Sprintf(`"%d-%d"`, key, write) }
 
+// randomText returns incompressible text for the padding of values.
+var randomText = sync.OnceValue(func() string {
+	random := make([]byte, 3<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random) // never fails
+	return base64.RawURLEncoding.EncodeToString(random)
+})
+
+// value is valueForWrite with padding.
+func (k *keyspace) value(key int, write uint32) string {
+	value := valueForWrite(key, write)
+	missing := k.valueSize - len(value)
+	if missing <= 0 {
+		return value
+	}
+	padding := randomText()[key*k.valueSize%(len(randomText())-missing):][:missing-1]
+	return value[:len(value)-1] + " " + padding + `"`
+}
+
+// sizeOfKeys returns the bytes of the names and values of the keys in [from, to).
+func (k *keyspace) sizeOfKeys(from, to int) (size float64) {
+	for key := from; key < to; key++ {
+		size += float64(len(keyName(key)) + max(k.valueSize, len(valueForWrite(key, 0))))
+	}
+	return size
+}
+
 func (k *keyspace) putRequest(key int, write uint32, token []byte) []byte {
-	return rawRequest("PUT", keyPath(key), tokenHeaderLine(token), `{"value":`+valueForWrite(key, write)+`}`)
+	return rawRequest("PUT", keyPath(key), tokenHeaderLine(token), `{"value":`+k.value(key, write)+`}`)
 }
 
 func (k *keyspace) getRequest(key int, token []byte) []byte {
@@ -43,7 +76,7 @@ func tokenHeaderLine(token []byte) string {
 
 // hasLatestValue reports whether a response body contains the last value written to key.
 func (k *keyspace) hasLatestValue(key int, body []byte) bool {
-	return bytes.Contains(body, []byte(`"value":`+valueForWrite(key, k.writes[key])))
+	return bytes.Contains(body, []byte(`"value":`+k.value(key, k.writes[key])))
 }
 
 // recordShard records which shard holds key, according to the shard-id field of a response body.
@@ -98,6 +131,12 @@ func (k *keyspace) sendPipelinedBatch(c *rawClient, first, last, step int, reque
 // writeAllKeys writes every key once.
 func (k *keyspace) writeAllKeys(clients []*rawClient) error {
 	put := func(key int) []byte { return k.putRequest(key, 0, nil) }
+	return k.requestEveryKey(clients, put, func(_ int, _ *rawClient, err error) error { return err })
+}
+
+// overwriteAllKeys gives every key a new value.
+func (k *keyspace) overwriteAllKeys(clients []*rawClient) error {
+	put := func(key int) []byte { k.writes[key]++; return k.putRequest(key, k.writes[key], nil) }
 	return k.requestEveryKey(clients, put, func(_ int, _ *rawClient, err error) error { return err })
 }
 

@@ -35,6 +35,7 @@ type options struct {
 	// Options for the comparison table that "make bench" prints.
 	rows   []string // empty means all
 	rivals bool     // also measure etcd and Redis
+	scale  float64  // multiplies the data and the outages in the rows about state transfer
 
 	// Options for benchmarks with a fixed request rate, such as resharding.
 	keys   int
@@ -73,6 +74,7 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 		o.addBaseFlag(flags, lastRelease())
 		flags.IntVar(&o.keys, "keys", 200_000, "number of keys for the memory row; GET and PUT use at most 1,000")
 		flags.BoolVar(&o.rivals, "rivals", true, "also measure etcd and Redis")
+		flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer")
 		return printTable
 	case "":
 		o.addLoadFlags(flags)
@@ -177,8 +179,8 @@ func main() {
 	switch {
 	case len(o.rows) > 0 && name != tableCommand:
 		exit(fmt.Errorf("unexpected argument %q", o.rows[0]))
-	case flags.Lookup("rounds") != nil && o.rounds < 1, name == tableCommand && (o.roundTime <= 0 || o.keys < 1):
-		exit(errors.New("-rounds, -turn and -keys must be positive"))
+	case flags.Lookup("rounds") != nil && o.rounds < 1, name == tableCommand && (o.roundTime <= 0 || o.keys < 1 || o.scale <= 0):
+		exit(errors.New("-rounds, -turn, -keys and -scale must be positive"))
 	}
 	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // active until the process exits
 	exit(runBenchmark(o, measured, os.Stdout))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 )
 
@@ -17,9 +16,7 @@ func setupMemoryPerKey(sys *systemUnderTest) (roundFunc, error) {
 	}
 	return func(time.Duration) (roundResult, error) {
 		bytes, err := grow(sys)
-		for key := range sys.keys {
-			bytes -= float64(len(keyPath(key)) - len(keysPath) + len(valueForWrite(key, 0)))
-		}
+		bytes -= new(keyspace).sizeOfKeys(0, sys.keys)
 		return roundResult{values: []float64{bytes / float64(sys.keys)}}, err
 	}, nil
 }
@@ -77,7 +74,7 @@ func measureRedisMemoryGrowth(sys *systemUnderTest) (float64, error) {
 	for first := 0; first < sys.keys; first += pipelineDepth {
 		set := []string{"MSET"}
 		for key := first; key < min(sys.keys, first+pipelineDepth); key++ {
-			set = append(set, strings.TrimPrefix(keyPath(key), keysPath), valueForWrite(key, 0))
+			set = append(set, keyName(key), valueForWrite(key, 0))
 		}
 		if err := c.roundTripWithTimeout(encodeRedisCommand(set...)); err != nil {
 			return 0, err

@@ -71,7 +71,7 @@ func (s *cluster) measureBackupAndRestore(o options, w io.Writer) error {
 	if err := killProcess(s.nodes[0]); err != nil {
 		return err
 	}
-	own := filepath.Join(s.data, "0")
+	own := s.dataDir(0)
 	if err := errors.Join(os.RemoveAll(own), os.Rename(dir, own)); err != nil {
 		return err
 	}

@@ -149,7 +149,7 @@ func printTable(o options, w io.Writer) error {
 	if t.trees[colTree], err = moduleRoot(o.ctx); err != nil {
 		return err
 	}
-	if o.base == "" {
+	if o.base == "" || !slices.ContainsFunc(rows, func(r benchmarkRow) bool { return slices.Contains(r.columns, colBase) }) {
 		return t.measureAndPrint(rows, w)
 	}
 	fmt.Fprintf(t.progress, "building %s\n", o.base)

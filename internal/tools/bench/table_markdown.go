@@ -151,6 +151,9 @@ func (t *comparisonTable) printFootnotes(w io.Writer, all []benchmarkRowResults,
 	if slices.ContainsFunc(all, func(m benchmarkRowResults) bool { return m.schedule == singleRound }) {
 		fmt.Fprintln(w, "A result without ± comes from a single round.")
 	}
+	if t.scale != 1 {
+		fmt.Fprintf(w, "The rows about state transfer ran with %g times the data and outages that their names state.\n", t.scale)
+	}
 	var ceilings []string
 	for _, m := range all {
 		if figures := m.valuesPerRound(0, colCeiling); figures != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Throughput goals, as fractions of the throughput of a trivial net/http handler that returns a constant.
@@ -47,7 +48,7 @@ func allBenchmarkRows() []benchmarkRow {
 	}
 	ours := []systemColumn{colTree, colBase}
 	with := func(others ...systemColumn) []systemColumn { return slices.Concat(ours, others) }
-	return []benchmarkRow{
+	return append([]benchmarkRow{
 		{"get", with(colCeiling, colEtcd, colRedis), normalRounds, throughputBench{"GET", defaultClients, false}.setup,
 			share("GET at an owner, 64 connections", goalGet)},
 		{"put", with(colCeiling, colRedis), normalRounds, throughputBench{"PUT", defaultClients, false}.setup,
@@ -94,6 +95,46 @@ func allBenchmarkRows() []benchmarkRow {
 		{"memory", with(colRedis), singleRound, setupMemoryPerKey, []reportedMetric{
 			{"memory per key, in addition to the key and its value", " bytes", performanceGoal{bound: 150, atMost: true}},
 		}},
+	}, stateTransferRows()...)
+}
+
+// stateTransferRows returns the benchmarks in which nodes copy or drop much data.
+func stateTransferRows() []benchmarkRow {
+	row := func(name string, measure func(*systemUnderTest) ([]float64, error), lines ...reportedMetric) benchmarkRow {
+		return benchmarkRow{name, []systemColumn{colTree}, singleRound, func(sys *systemUnderTest) (roundFunc, error) {
+			return func(time.Duration) (roundResult, error) {
+				values, err := measure(sys)
+				return roundResult{values: values}, err
+			}, nil
+		}, lines}
+	}
+	line := func(label, unit string) reportedMetric { return reportedMetric{label: label, unit: unit} }
+	replace := row("replace", measureReplacement,
+		line("replacing a node with 200 MB, at 80 ms and 100 Mbit/s", " s"),
+		line("… share of the link", " %"))
+	replace.columns = append(replace.columns, colEtcd)
+	return []benchmarkRow{
+		replace,
+		row("return", measureReturn,
+			line("catching up after 60 s, while writers use a third of that link", " s"),
+			line("… ÷ the time that the link allows", ""),
+			line("… 99th percentile of the writers' latency before the node returns", " ms"),
+			line("… and while it catches up", " ms")),
+		row("restore", measureRestoreWithDelay,
+			line("restoring 100,000 keys without delay", " s"),
+			line("… with round trips of 150 ms", " s"),
+			line("… ratio", "")),
+		row("catch-up-memory", measureCatchUpMemory,
+			line("live memory of a catch-up beyond the data, 100,000 keys", " MiB"),
+			line("… 1,000,000 keys", " MiB")),
+		row("steps", measureTransferSteps,
+			line("longest step with 1,000,000 keys, in processor time: catch-up", " ms"),
+			line("… replacement", " ms"),
+			line("… reshard", " ms"),
+			line("… restore", " ms")),
+		row("expiry", measureExpiry,
+			line("longest step while 1,000,000 keys expire together", " ms"),
+			line("… keys freed", "/s")),
 	}
 }
 

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 
 // tiny returns options that are just enough to show that a row works.
 func tiny(t *testing.T) options {
-	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, roundTime: 5 * time.Millisecond, keys: 20}
+	return options{ctx: t.Context(), scratch: t.TempDir(), rounds: 1, roundTime: 5 * time.Millisecond, keys: 20, scale: 0.001}
 }
 
 // TestRows checks that each row for the store produces a result from real processes.
@@ -45,6 +45,17 @@ func TestOtherRows(t *testing.T) {
 	o := tiny(t)
 	o.rivals = true
 	o.rows = []string{"get", "put", "durable", "conditional", "counter", "add", "add-no-id", "watch", "memory", "simulator", "programs"}
+	checkRows(t, o)
+}
+
+// TestStateTransferRows does the same for the rows about state transfer.
+func TestStateTransferRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-all runs it")
+	}
+	o := tiny(t)
+	o.rivals = true
+	o.rows = []string{"replace", "restore", "catch-up-memory", "steps", "expiry"}
 	checkRows(t, o)
 }
 
