@@ -28,7 +28,7 @@ type memoryMeter struct {
 // its transfers, and the buffers of its replication streams.
 func (r *run) memoryBound() int {
 	const fixed = 256 << 10
-	return fixed + 3*r.scale.windowBytes() + (r.Nodes-1)*r.scale.streamBytes()
+	return fixed + 3*r.scale.config.Limits.WindowBytes + (r.Nodes-1)*r.scale.streamBytes()
 }
 
 // checkMemory returns an error if the node exceeds memoryBound after a step. The keys of a backup that it has yet to
@@ -76,7 +76,7 @@ func (n *node) checkFreed() error {
 		surplus = 0
 	}
 	// A few may just have arrived from another node.
-	if expired+surplus > n.run.scale.partVersions() {
+	if expired+surplus > n.run.scale.config.Limits.Scanned {
 		return fmt.Errorf("still has %d values that expired and %d keys that it gave up more than %v ago", expired, surplus, freeTime)
 	}
 	return nil

@@ -17,9 +17,9 @@ var stepRule = Rule{
 // batch of each kind of background work.
 func (r *run) stepBounds() (records, bytes int) {
 	s, limits := &r.scale, &r.scale.config.Limits
-	background := limits.Expired + limits.Tombstones + 2*limits.ImportBatch + 2*r.keys.fullest
-	records = s.partVersions() + r.keys.fullest + (r.Nodes-1)*s.config.MaxBuffered + background
-	bytes = s.partBytes() + (r.keys.fullest+limits.ImportBatch)*s.valueBytes*3/2 + (r.Nodes-1)*s.streamBytes()
+	background := limits.Expired + limits.Tombstones + limits.Dropped + 2*limits.ImportBatch + 2*r.keys.fullest
+	records = limits.Scanned + r.keys.fullest + (r.Nodes-1)*s.config.MaxBuffered + background
+	bytes = limits.PartBytes + (r.keys.fullest+limits.ImportBatch)*s.valueBytes*3/2 + (r.Nodes-1)*s.streamBytes()
 	return records, bytes
 }
 

@@ -36,6 +36,7 @@ func smallScale(seed netsim.Seed) scale {
 			MaxWaiting: 128, MaxBuffered: 64, MaxBufferedSize: 128 << 10, ChunkBytes: count(2<<10, 8<<10), CopyBytes: 64 << 10,
 			Limits: core.Limits{
 				Growth: count(16, 256), Executed: 1024, Replies: 16, Expired: count(4, 16), Tombstones: count(8, 32),
+				Dropped: count(8, 32), PartBytes: count(8<<10, 16<<10), Scanned: count(16, 32), WindowBytes: 320 << 10,
 				ImportBatch: 16, ImportWindow: 16, LogMessageBytes: 16 << 10,
 			}.WithDefaults(),
 		},
@@ -52,11 +53,6 @@ func productionScale() scale {
 		},
 	}
 }
-
-// partBytes, partVersions and windowBytes are the limits of a state transfer.
-func (s *scale) partBytes() int    { return max(16<<10, s.bandwidth/12_500_000<<20) }
-func (s *scale) partVersions() int { return max(32, s.bandwidth/12_500_000*2048) }
-func (s *scale) windowBytes() int  { return max(320<<10, s.bandwidth/12_500_000*8<<20) }
 
 // writesPerSecond returns the rate of writes whose values take the given percentage of a link.
 func (s *scale) writesPerSecond(percent int) int { return s.bandwidth / s.valueBytes * percent / 100 }

@@ -183,7 +183,7 @@ func (g *generator) interrupt(begin netsim.Time) netsim.Time {
 			f.At = begin + g.Between(0, g.copyTime()/2)
 		default:
 			probe := []string{partSent, partReceived}[g.Below(2)]
-			f.Nodes, f.When = netsim.Met, netsim.Trigger{Probe: probe, Skip: uint32(g.Below(uint64(g.keys * g.valueBytes / g.partBytes() / 2)))}
+			f.Nodes, f.When = netsim.Met, netsim.Trigger{Probe: probe, Skip: uint32(g.Below(uint64(g.keys * g.valueBytes / g.config.Limits.PartBytes / 2)))}
 		}
 		g.Faults = append(g.Faults, f)
 	}
