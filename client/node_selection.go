@@ -16,6 +16,7 @@ import (
 const (
 	discoveryInterval      = 30 * time.Second // between discoveries, while there are calls
 	discoveryRetryInterval = time.Second      // between discoveries after a failure
+	lagCheckInterval       = 5 * time.Second  // between discoveries while a node lags
 	discoveryTimeout       = 2 * time.Second  // for the status request to one node
 	failurePenalty         = 2 * time.Second  // how long other nodes are preferred after a failure
 	noQuorumPenalty        = 5 * time.Second  // how long other nodes are preferred after a node had no quorum
@@ -35,6 +36,7 @@ type node struct {
 	avoidUntil   time.Time     // other nodes are preferred until then
 	unresponsive bool          // its last response did not arrive; it is tried last until one does
 	unreachable  bool          // moreover, that request failed, and was not merely slow
+	lagging      bool          // its last response said that it has long lacked writes of other replicas
 	clockOffset  time.Duration // how far its clock is ahead at least, from the Date header (whole seconds)
 	clockKnown   bool          // clockOffset is set
 	probed       bool          // it has responded to a status request, so features is set
@@ -54,8 +56,9 @@ type nodeFeatures struct {
 }
 
 // nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, has a
-// quorum if the call wants one, is in the client's region, holds a replica of the key, is in the client's zone, and has
-// a low latency, in that order. All calls on a key prefer the same node, so that node already has the client's writes.
+// quorum if the call wants one, does not lag, is in the client's region, holds a replica of the key, is in the client's
+// zone, and has a low latency, in that order. All calls on a key prefer the same node, so that node already has the
+// client's writes.
 type nodeSet struct {
 	here          location // of the client
 	mu            sync.Mutex
@@ -89,9 +92,12 @@ func (s *nodeSet) nodesByPreference(slot int, seekQuorum bool) []*node {
 	}
 	cost := func(n *node) (c int) {
 		if n.unresponsive {
-			c += 32
+			c += 64
 		}
 		if n.avoidUntil.After(now) || seekQuorum && n.lacksQuorum(owner, now) {
+			c += 32
+		}
+		if n.lagging {
 			c += 16
 		}
 		remote := s.here.Region != "" && n.location.Region != s.here.Region
@@ -145,11 +151,12 @@ func (s *nodeSet) writeDeadline(n *node, upload time.Duration) string {
 	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay + upload).UTC().Format(time.RFC3339Nano)
 }
 
-// markResponsive marks n as responsive and estimates its clock offset from the Date header.
+// markResponsive marks n as responsive, records whether it lags, and estimates its clock offset from the Date header.
 func (s *nodeSet) markResponsive(n *node, header http.Header) {
 	date, err := http.ParseTime(header.Get("Date"))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	n.lagging = header.Get("Sequitur-Lagging") != ""
 	if n.unresponsive, n.unreachable = false, false; err == nil {
 		n.clockOffset, n.clockKnown = time.Until(date), true
 	}
@@ -266,7 +273,9 @@ func (s *nodeSet) tryStartDiscovery() bool {
 	defer s.mu.Unlock()
 	since := time.Since(s.lastDiscovery)
 	failing := s.lastFailure.Add(failurePenalty).After(s.lastDiscovery)
-	if s.discovering != nil || since < discoveryRetryInterval || since < discoveryInterval && !failing {
+	due := since >= discoveryInterval || failing && since >= discoveryRetryInterval ||
+		since >= lagCheckInterval && slices.ContainsFunc(s.all, func(n *node) bool { return n.lagging })
+	if s.discovering != nil || !due {
 		return false
 	}
 	s.discovering = make(chan struct{})

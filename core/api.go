@@ -233,6 +233,7 @@ type Output struct {
 	Warnings  []string      // messages about a new Problem
 	Alarms    []string      // messages that require action by the operator
 	Queued    bool          // the request is a command that this node leads, and normally runs after one round trip
+	Lagging   bool          // this node has the problem ProblemLag, so clients should prefer others
 	Forget    bool          // discard the records of all earlier Steps: a new incarnation has begun
 	Records   []Record      // to be persisted atomically, at Position; empty if Volatile
 	Position  Position      // position after this Step; unchanged if no durable state changed

@@ -31,6 +31,8 @@ func (m *Machine) sendHeartbeats() {
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
 	m.contests.forget()
+	m.lag.measure(m.isCopyingOwnShard())
+	m.restoreEstimate.observe(m.mono, m.imports.remainingCount())
 	m.problems.look()
 	m.rerouteListings()
 	if m.readOnly {

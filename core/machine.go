@@ -57,6 +57,7 @@ type Machine struct {
 	counters       requestNumberAllocator
 	dedup          forwardDeduplicator
 	problems       problemTracker
+	lag            lagTracker
 
 	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
 	bootstrapper           *forming.Bootstrapper
@@ -74,6 +75,7 @@ type Machine struct {
 	announcedHealth      *wire.Health    // the report that the neighbors were last sent
 	nextHealthAt         time.Duration   // earliest time to announce a new report
 	distant              distantChecks
+	restoreEstimate      restoreEstimator
 	waiting              waitingCalls
 	streams              []replicationStream // incoming replication streams, by replica id
 	seenIntentChanges    uint64              // store.TransactionChangeCount when the calls blocked by intents were last checked
@@ -153,7 +155,8 @@ func (m *Machine) reset(e nodeEnv) {
 		recoverer:      recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
 		counters:       requestNumberAllocator{journal: journal},
 		dedup:          forwardDeduplicator{journal: journal},
-		problems:       problemTracker{placement: placement, commands: &m.commands},
+		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag},
+		lag:            lagTracker{replicaState: state},
 		waiting:        newWaitingCalls(),
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
@@ -236,7 +239,7 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.position++
 		m.dirty = false
 	}
-	output.Position = m.position
+	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
 	m.dueAt = max(m.nextWakeTime(), Immediately)
 	output.WakeAt = m.dueAt
 }

@@ -14,7 +14,7 @@ import (
 // Problem is a lasting fault that a node observes, and that an operator should look into.
 type Problem struct {
 	Kind   ProblemKind
-	Member string   // for a link: the address of its other end; for a disk: that of its node
+	Member string   // for a link: the address of its other end; for a disk or lag: that of its node
 	Shard  shard.ID // for ProblemNoQuorum and ProblemFailingCommands
 	Text   string   // a description for the operator
 }
@@ -30,6 +30,7 @@ const (
 	ProblemSlowDisk        ProblemKind = "slow-disk"        // the syncs of this node or of a neighbor are slow
 	ProblemNoQuorum        ProblemKind = "no-quorum"        // this node cannot reach a quorum of its shard
 	ProblemFailingCommands ProblemKind = "failing-commands" // all recent commands for a shard have failed at this node
+	ProblemLag             ProblemKind = "lag"              // this node has long lacked writes that another replica has
 )
 
 // Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
@@ -46,6 +47,7 @@ func (m *Machine) Problems() (problems []Problem) {
 type problemTracker struct {
 	*placement
 	commands *commandQueue
+	lag      *lagTracker
 
 	open    []openProblem
 	spare   []openProblem // reused by look
@@ -102,6 +104,9 @@ func (t *problemTracker) look() {
 	t.open, t.spare = t.spare[:0], before
 	t.findProblemsOfMembers()
 	t.findProblemsOfShards()
+	if t.lag.lasting {
+		t.add(problemSubject{what: "the lag of ", member: t.config.Address}, ProblemLag, 0, t.lag.describe())
+	}
 	for i := range t.open {
 		p := &t.open[i]
 		for j := range before {

@@ -3,6 +3,7 @@ package core_test
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/store"
 )
@@ -131,6 +132,15 @@ func (s *script) cmdProblems(d directive) {
 				subject += "shard " + p.Shard.String()
 			}
 			s.print("%s: %s (%s): %s\n", name, p.Kind, subject, p.Text)
+		}
+	}
+}
+
+// lag [NODE…]: prints the lag of the nodes that have any.
+func (s *script) cmdLag(d directive) {
+	for _, name := range s.chosen(d) {
+		if lag := s.nodes[name].machine.Stats().Lag; lag > 0 {
+			s.print("%s: %v\n", name, lag.Round(time.Second/2))
 		}
 	}
 }

@@ -115,7 +115,7 @@ func (s *script) handlers() map[string]func(directive) {
 
 		"have": s.cmdHave, "store": s.cmdStore, "equal": s.cmdEqual, "unsynced": s.cmdUnsynced, "waiting": s.cmdWaiting,
 		"token": s.cmdToken, "obstacle": s.cmdObstacle, "probes": s.cmdProbes, "configuration": s.cmdConfiguration, "leader": s.cmdLeader, "delay": s.cmdDelay,
-		"logs": s.cmdLogs, "shard-leaders": s.cmdShardLeaders, "problems": s.cmdProblems,
+		"logs": s.cmdLogs, "shard-leaders": s.cmdShardLeaders, "problems": s.cmdProblems, "lag": s.cmdLag,
 	}
 }
 

@@ -127,6 +127,10 @@ type Stats struct {
 	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 
+	Lag         time.Duration    // how long this node has lacked a write that a replica has reported, or has copied its shard
+	Transfer    TransferProgress // progress of the data that it is receiving
+	RestoreLeft time.Duration    // estimated time until its restore ends; zero if unknown
+
 	Progress ReshardProgress // progress of the last reshard
 	Leader   string          // address of the Raft leader as far as this node knows, or ""
 	Voters   int             // number of Raft voters
@@ -147,13 +151,14 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total
+		f.RestoreLeft = m.restoreEstimate.left
 		if f.RestoreError = m.imports.failure; m.readOnly {
 			f.RestoreError = m.describeOutOfSpace(m.self)
 		}
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)
-		f.LeadsShard = m.commands.isLeading()
+		f.LeadsShard, f.Lag = m.commands.isLeading(), m.lag.lag
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {

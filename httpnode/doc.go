@@ -80,6 +80,7 @@
 //	stats_snapshot.go           a consistent snapshot of all stats
 //	metrics.go                  /metrics
 //	status.go                   /sequitur/status and the node list for clients
+//	lag.go                      lag, and the progress of transfers and restores, for operators and clients
 //	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics
 //	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone

@@ -55,6 +55,7 @@ type engine struct {
 	space         diskSpace
 	memory        memoryMonitor
 	snapshots     atomic.Int32 // see pauseTombstoneCollection
+	lagging       atomic.Bool  // see core.Output.Lagging
 
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
@@ -312,6 +313,9 @@ func (e *engine) stepMachine(input core.Input) {
 		e.recordOutput()
 	}
 	e.updatePeers()
+	if out.Lagging != e.lagging.Load() {
+		e.lagging.Store(out.Lagging)
+	}
 
 	if out.Position != e.position {
 		e.position = out.Position

@@ -33,11 +33,12 @@ func (m metricsCollector) Collect(out chan<- prometheus.Metric) {
 	m.collectMemberMetrics(out, &s)
 	m.collectNetworkMetrics(out)
 	collectProblemMetrics(out, s.problems)
+	collectLagMetrics(out, &s.Stats)
 	sendHistogram(out, "sync_duration_seconds", &m.node.engine.syncs.histogram, "Time to write and sync one group of records; empty for an in-memory node.")
 }
 
 // sendGauge sends one gauge to Prometheus. labels holds pairs of a label name and its value.
-func sendGauge[T int | int64 | uint64](out metricSink, name string, value T, help string, labels ...string) {
+func sendGauge[T int | int64 | uint64 | float64](out metricSink, name string, value T, help string, labels ...string) {
 	out.send(prometheus.GaugeValue, name, float64(value), help, labels)
 }
 

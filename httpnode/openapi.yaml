@@ -1263,6 +1263,19 @@ components:
         shard-count: {type: integer}
         shard-leader: {type: boolean, description: "The node is the leader of its shard's log, and has a quorum."}
         problems: {type: array, items: {$ref: "#/components/schemas/ProblemStatus"}}
+        lag-seconds:
+          type: number
+          description: >-
+            How long the node has lacked a write that a replica which is up has reported, or has been copying its shard.
+            While it has the problem `lag`, all its responses have the header `Sequitur-Lagging: true`.
+        transfer:
+          type: object
+          description: The progress of the long state transfers that the node is receiving. Absent if there are none.
+          properties:
+            slots: {type: integer}
+            slots-done: {type: integer}
+            bytes: {type: integer, description: The data received so far.}
+            seconds-left: {type: number, description: An estimate. Zero if unknown.}
         reshard:
           type: object
           properties:
@@ -1286,6 +1299,7 @@ components:
         copying: {type: boolean, description: A state transfer from another replica is in progress.}
         keys-restored: {type: integer}
         keys-to-restore: {type: integer}
+        restore-seconds-left: {type: number, description: An estimate. Zero if unknown.}
         log-position: {type: integer}
         log-durable: {type: integer}
         disk-full: {type: boolean}
@@ -1307,9 +1321,9 @@ components:
         kind:
           type: string
           description: >-
-            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum and failing-commands. Later releases may
-            add kinds.
-        member: {type: string, description: "The other end of a link, or the node of a disk."}
+            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands and lag. Later releases
+            may add kinds.
+        member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags."}
         shard-id: {type: string, description: "The shard that has no quorum, or whose commands fail."}
         text: {type: string, description: A description for the operator.}
     MemberStatus:

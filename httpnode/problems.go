@@ -6,10 +6,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// ProblemStatus is a lasting fault of a link, a disk or a shard, as the reporting node observes it.
+// ProblemStatus is a lasting fault of a link, a disk, a shard or the node itself, as the reporting node observes it.
 type ProblemStatus struct {
 	Kind   core.ProblemKind `json:"kind"`
-	Member string           `json:"member,omitempty"`   // the other end of a link, or the node of a disk
+	Member string           `json:"member,omitempty"`   // the other end of a link, the node of a disk, or the node that lags
 	Shard  string           `json:"shard-id,omitempty"` // the shard that has no quorum, or whose commands fail
 	Text   string           `json:"text"`
 }
@@ -17,6 +17,7 @@ type ProblemStatus struct {
 // problemKinds lists the kinds whose metrics are exported even while they are zero.
 var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
+	core.ProblemLag,
 }
 
 // problemsOf returns the problems that m observes.
@@ -37,7 +38,7 @@ func lacksQuorum(problems []ProblemStatus) bool {
 }
 
 // collectProblemMetrics sends the number of problems of each kind, and one series for each problem. A node has at most
-// two problems for each member, one for each shard, and one for its quorum.
+// two problems for each member, one for each shard, one for its quorum, and one for its lag.
 func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 	counts := make(map[core.ProblemKind]int, len(problemKinds))
 	for _, kind := range problemKinds {
@@ -48,6 +49,6 @@ func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 		sendGauge(out, "problem_info", 1, "1 for each problem that this node observes, with the member or shard that it concerns.", "kind", string(p.Kind), "member", p.Member, "shard", p.Shard)
 	}
 	for kind, count := range counts {
-		sendGauge(out, "problems", count, "Problems of links, disks and shards that this node observes, by kind.", "kind", string(kind))
+		sendGauge(out, "problems", count, "Problems of links, disks, shards and lag that this node observes, by kind.", "kind", string(kind))
 	}
 }

@@ -37,7 +37,7 @@ func TestProblemsAreReported(t *testing.T) {
 	}
 	wantStatus(`"shard-leader":true,"problems":[]`)
 	wantMetrics(t, n, `problems{kind="one-way-link"} 0`, `problems{kind="broken-link"} 0`, `problems{kind="lossy-link"} 0`,
-		`problems{kind="slow-disk"} 0`, `problems{kind="no-quorum"} 0`, `problems{kind="failing-commands"} 0`, `sync_duration_seconds_count 0`)
+		`problems{kind="slow-disk"} 0`, `problems{kind="no-quorum"} 0`, `problems{kind="failing-commands"} 0`, `problems{kind="lag"} 0`, `sync_duration_seconds_count 0`)
 
 	m.problems = []core.Problem{{Kind: core.ProblemLossyLink, Member: "a:1", Text: "a"}, {Kind: core.ProblemLossyLink, Member: "b:1", Text: "b"}}
 	wantStatus(`"shard-leader":true,"problems":[{"kind":"lossy-link","member":"a:1","text":"a"},{`)

@@ -29,6 +29,7 @@ func (n *Node) trackRequests(next http.Handler) http.Handler {
 	debug, recorded := n.logger.Enabled(context.Background(), slog.LevelDebug), n.config.Recording.Dir != ""
 	ids := newRequestIDGenerator()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		n.engine.markIfLagging(w)
 		if isPeerOrMonitoringPath(r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return

@@ -43,6 +43,9 @@ type Status struct {
 
 	Problems []ProblemStatus `json:"problems"` // the faults of links, disks and shards that the node observes
 
+	Lag      float64         `json:"lag-seconds"`        // how long it has lacked a write that a replica has reported
+	Transfer *TransferStatus `json:"transfer,omitempty"` // nil unless it is receiving a long state transfer
+
 	PlacementRisks []string `json:"placement-risks"` // the shards and quorums that the loss of one zone or region would stop
 
 	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap
@@ -63,6 +66,8 @@ type Status struct {
 	Full       bool   `json:"disk-full"`        // the node is read-only
 	Free       uint64 `json:"disk-free-bytes"`  // free space at the last check; 0 for an in-memory node
 	Least      uint64 `json:"disk-least-bytes"` // free space needed to write; 0 for an in-memory node
+
+	RestoreLeft float64 `json:"restore-seconds-left"` // estimated; 0 if unknown, or if no restore is running
 
 	SlowestSync float64 `json:"slowest-sync-seconds"` // the longest sync of the last 10 s; 0 if there was none
 
@@ -116,6 +121,7 @@ func (n *Node) Status() Status {
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
+	status.Lag, status.Transfer, status.RestoreLeft = roundedSeconds(s.Lag), transferStatusOf(s.Transfer), roundedSeconds(s.RestoreLeft)
 	if s.life != 0 {
 		status.Life = s.life.String()
 	}

@@ -21,6 +21,7 @@
 //	node_client.go              how the commands below connect to a node: TLS, the secret, hints if access is denied
 //	status.go                   kvnode status; status_table.go prints its table; healthcheck.go is kvnode healthcheck
 //	status_problems.go          merging the problems that the nodes report
+//	status_progress.go          the notes on lag, and on the progress of transfers and restores
 //	status_target.go            choosing the node that kvnode status contacts first
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
 //	backup_fetch.go             downloading the backup of one node

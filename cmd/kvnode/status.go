@@ -40,14 +40,17 @@ node too.
 
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
 also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, a
-shard whose commands fail, or members that differ in --require-quorum. Each problem has one line below the table.
+shard whose commands fail, lasting lag, or members that differ in --require-quorum. Each problem has one line below the
+table.
 
 Columns:
   keys             the number of keys that the node holds
   replicas behind  the number of peers that have not confirmed all of this node's writes; 0 in an idle cluster.
                    A peer that is down counts until it returns or is deleted
   waiting          the number of requests that are waiting for their causal dependencies or for another node
-  release          the node's release, or "earlier" for a release before 0.4.0`,
+  release          the node's release, or "earlier" for a release before 0.4.0
+  note             roles and faults; the lag, which is how long the node has lacked a write that another replica has;
+                   and the progress and time left of a catch-up or restore`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			report, err := findClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args, env.stderr)

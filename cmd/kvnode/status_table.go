@@ -225,7 +225,7 @@ func (n *nodeStatus) noteColumnText(leader string) string {
 			notes = append(notes, why)
 		}
 		if n.Status.ToRestore > 0 {
-			notes = append(notes, fmt.Sprintf("restoring, %s of %s keys", words.Grouped(n.Status.Restored), words.Grouped(n.Status.ToRestore)))
+			notes = append(notes, restoreNote(n.Status))
 		}
 		notes = append(notes, n.problemNotes()...)
 		if n.Status.Full {
@@ -243,9 +243,7 @@ func (n *nodeStatus) noteColumnText(leader string) string {
 		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < auth.ExpiryWarningPeriod {
 			notes = append(notes, "certificate expiry: "+end.UTC().Format("2006-01-02 15:04 UTC"))
 		}
-		if n.Status.Copying {
-			notes = append(notes, "catching up")
-		}
+		notes = append(notes, lagNotes(n.Status)...)
 	}
 	return strings.Join(notes, "; ")
 }

@@ -42,6 +42,16 @@ function showMembers(members) {
 	$("members").replaceChildren(table);
 }
 
+const timeLeft = (seconds) => seconds ? `, about ${duration(Math.ceil(seconds))} left` : "";
+
+// progressRows describes the node's lag, the data that it is receiving, and its restore.
+function progressRows(s) {
+	const rows = [["Lag", s["lag-seconds"] >= 1 ? duration(s["lag-seconds"]) : "none"]], t = s.transfer;
+	if (t) rows.push(["Catching up", `${Math.floor(100 * t["slots-done"] / t.slots)}%, ${bytes(t.bytes)} received${timeLeft(t["seconds-left"])}`]);
+	if (s["keys-to-restore"]) rows.push(["Restoring", `${number(s["keys-restored"])} of ${number(s["keys-to-restore"])} keys${timeLeft(s["restore-seconds-left"])}`]);
+	return rows;
+}
+
 function showNode(s) {
 	document.title = `${s.address} – Sequitur`;
 	$("address").textContent = s.address;
@@ -51,6 +61,7 @@ function showNode(s) {
 	const rows = [
 		["Uptime", duration(s["uptime-seconds"])], ["Keys", number(s.keys)], ["Tombstones", number(s.tombstones)],
 		["Waiting requests", number(s.waiting)], ["Reshard", s.reshard.phase], ["Leader", s.leader || "unknown"],
+		...progressRows(s),
 	];
 	if (s["in-memory"]) rows.push(["Disk", "none (in-memory node)"]);
 	else rows.push([s["disk-full"] ? "Free space (disk full)" : "Free disk space", bytes(s["disk-free-bytes"])]);

@@ -28,6 +28,7 @@ DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 FAILURE_PENALTY = 2.0  # how long other nodes are preferred after a failure
 QUORUM_CHECK_INTERVAL = 3.0  # seconds between discoveries while a node has no quorum
+LAG_CHECK_INTERVAL = 5.0  # seconds between discoveries while a node lags
 REDISCOVERY_WAIT = 0.25  # how long a node that was unreachable long ago has to show that it is back
 HEALTH_CHECK_TIME = 1.0  # the silence before a health check, and the timeout of the check
 MAX_CALLS = 256  # in flight; thousands of connections would make a busy node fail its health checks
@@ -45,6 +46,7 @@ class Node:
     avoid_until: float = -math.inf  # other nodes are preferred until then
     unresponsive: bool = False  # its last response did not arrive
     unreachable: bool = False  # it is unresponsive, and not merely slow
+    lagging: bool = False  # its last response said that it has long lacked writes of other replicas
     direct: bool = False  # base is the node's own address, and not that of a proxy
     no_quorum_at: dict[str, float] = field(default_factory=dict)  # when it last had none, by shard or ""
     last_check: float = -math.inf  # the start of its latest health check
@@ -59,6 +61,7 @@ class Node:
             date = parsedate_to_datetime(response.getheader("Date", ""))
             self.clock_offset = date.timestamp() - time.monotonic()
         self.unresponsive = self.unreachable = False
+        self.lagging = bool(response.getheader("Sequitur-Lagging"))
 
     def record_failure(self, silent: bool, slow: bool = False) -> None:
         self.avoid_until, self.unresponsive = time.monotonic() + FAILURE_PENALTY, silent
@@ -118,12 +121,12 @@ class Nodes:
         return self.ranked(key, prefer_quorum)
 
     def ranked(self, key: str, prefer_quorum: bool) -> list[Node]:
-        """Sort the nodes: responsive, with a quorum if preferred, same region, a replica of key, same zone, fast."""
+        """Sort the nodes: responsive, with a quorum if preferred, no lag, same region, a replica, same zone, fast."""
         nodes, now, owner = self._all, time.monotonic(), self._owners.get(key)
         near = 2 * min(node.latency for node in nodes) + 0.001
         return sorted(nodes, key=lambda n: (
-            n.unresponsive, prefer_quorum and n.lacks_quorum(owner or ""), n.avoid_until > now, n.other_region,
-            n.shard != owner, n.other_zone, n.latency > near, n.rank,
+            n.unresponsive, prefer_quorum and n.lacks_quorum(owner or ""), n.avoid_until > now, n.lagging,
+            n.other_region, n.shard != owner, n.other_zone, n.latency > near, n.rank,
         ))
 
     def shard_of(self, keys: Iterable[str]) -> str:
@@ -214,7 +217,9 @@ class Nodes:
     def _discovery_interval(self, node: Node) -> float:
         if node.avoid_until > self._last_discovery:
             return DISCOVERY_RETRY_INTERVAL
-        return QUORUM_CHECK_INTERVAL if node.no_quorum_at else DISCOVERY_INTERVAL
+        if node.no_quorum_at:
+            return QUORUM_CHECK_INTERVAL
+        return LAG_CHECK_INTERVAL if node.lagging else DISCOVERY_INTERVAL
 
     def await_discovery(self, timeout: float) -> None:
         """Wait for the first discovery, and briefly for a later one if the previous one is long past."""

@@ -31,6 +31,7 @@ export class Node {
   avoidUntil = -Infinity; // other nodes are preferred until then
   unresponsive = false; // its last response did not arrive in time
   unreachable = false; // more than slow: a connection, a health check or a status request has failed
+  lagging = false; // its last response said that it has long lacked writes of other replicas
   healthCheck?: Promise<unknown>; // the check that is in flight
   window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
   oldRelease = false; // it runs a release before 0.4.0
@@ -52,6 +53,7 @@ export class Node {
     const date = Date.parse(response.headers.get("Date") ?? "");
     if (date) this.clockOffset = date - now();
     this.unresponsive = this.unreachable = false;
+    this.lagging = response.headers.has("Sequitur-Lagging");
   }
 
   /** Records the response to a status request. A rejection does not override a known status. */

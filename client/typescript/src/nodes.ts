@@ -8,6 +8,7 @@ import { UploadTimer } from "./upload.js";
 
 const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
 const DISCOVERY_RETRY_INTERVAL = 1000; // ms between discoveries after a failure
+const LAG_CHECK_INTERVAL = 5000; // ms between discoveries while a node lags
 const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
 const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
 const REDISCOVERY_WAIT = 250; // how long a fallback waits for the discovery that finds out
@@ -60,8 +61,8 @@ export class Nodes {
   }
 
   /**
-   * Returns the nodes in order of preference: responsive, with a quorum if `byQuorum` is set, same region, a replica of
-   * the key, same zone, fast.
+   * Returns the nodes in order of preference: responsive, with a quorum if `byQuorum` is set, without lag, same region,
+   * a replica of the key, same zone, fast.
    */
   order(key = "", byQuorum = false): Node[] {
     this.discoverIfDue();
@@ -75,7 +76,7 @@ export class Nodes {
       const otherRegion = Boolean(region) && n.member?.region !== region;
       const otherZone = otherRegion || (Boolean(zone) && n.member?.zone !== zone);
       const otherShard = !owner || n.member?.["shard-id"] !== owner;
-      const unhealthy = [n.unresponsive, needsQuorum && n.lacksQuorum(owner), n.avoidUntil > time];
+      const unhealthy = [n.unresponsive, needsQuorum && n.lacksQuorum(owner), n.avoidUntil > time, n.lagging];
       const penalties = [...unhealthy, otherRegion, otherShard, otherZone, n.latency > near];
       return penalties.reduce((sum, penalty) => 2 * sum + +penalty, 0) + n.rank;
     };
@@ -154,7 +155,8 @@ export class Nodes {
   discoverIfDue(): void {
     const failed = this.#all.some((node) => node.avoidUntil > this.#lastDiscovery);
     const age = now() - this.#lastDiscovery;
-    if (age <= (failed ? DISCOVERY_RETRY_INTERVAL : DISCOVERY_INTERVAL)) return;
+    const interval = this.#all.some((node) => node.lagging) ? LAG_CHECK_INTERVAL : DISCOVERY_INTERVAL;
+    if (age <= (failed ? DISCOVERY_RETRY_INTERVAL : interval)) return;
     this.#lastDiscovery = Infinity;
     const done = this.#runDiscovery().finally(() => {
       this.#lastDiscovery = now();

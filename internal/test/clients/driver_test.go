@@ -34,7 +34,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
 	"timed-out waiter": testTimedOutWaiter, "late lease with changes": testLateLeaseWithChanges,
 	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
-	"reused address": testReusedAddress, "two clusters": testTwoClusters,
+	"reused address": testReusedAddress, "two clusters": testTwoClusters, "lagging node": testLaggingNode,
 	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,

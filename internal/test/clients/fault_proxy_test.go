@@ -26,6 +26,7 @@ type faultProxy struct {
 	handle atomic.Pointer[interceptor]
 	edit   atomic.Pointer[func(object)] // if set, changes the status that the node reports
 	status atomic.Pointer[object]       // if set, replaces the whole status
+	lags   atomic.Bool                  // if set, all responses say that the node lags
 
 	mu       sync.Mutex
 	requests []request // the requests on keys since the last call of set
@@ -45,6 +46,9 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 	f := new(faultProxy)
 	f.routeTo(node)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if f.lags.Load() {
+			w.Header().Set("Sequitur-Lagging", "true")
+		}
 		switch edit := f.edit.Load(); {
 		case strings.HasPrefix(r.URL.Path, "/key-value-store"):
 			f.mu.Lock()

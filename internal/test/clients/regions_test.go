@@ -139,3 +139,25 @@ func testLocalWrite(t *testing.T, d *driver) {
 	sites[1].stop()
 	c.do("put", "k", 3, local).fails("took-effect")
 }
+
+// testLaggingNode lets the nearest node report lasting lag. The client must avoid it, and return to it once the lag has
+// ended.
+func testLaggingNode(t *testing.T, d *driver) {
+	sites := startSites(t, core.Config{ShardCount: 1}, "eu/a", "us/b")
+	near, c := sites[0], d.openAt("eu/a", sites)
+	usesNear := func() bool {
+		near.routeTo(near.node)
+		c.do("put", "k", 1).succeeds()
+		return len(near.attempts()) > 0
+	}
+	await(t, "the client uses the nearest node", usesNear)
+	near.lags.Store(true)
+	await(t, "the client avoids the node", func() bool { return !usesNear() })
+	for range 5 {
+		if usesNear() {
+			t.Fatal("the client uses a node that lags")
+		}
+	}
+	near.lags.Store(false)
+	await(t, "the client returns to the nearest node", usesNear)
+}
