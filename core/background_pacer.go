@@ -6,7 +6,8 @@ import "time"
 const maxHalvings = 6
 
 // backgroundPacer schedules the work that no request waits for: expiring keys and idempotency records, dropping
-// tombstones, and deleting the records of dropped slots. In a round, each of these tasks runs one bounded batch.
+// tombstones, deleting the records of dropped slots, and importing a backup. In a round, each of these tasks runs one
+// bounded batch.
 //
 // Rounds are Config.CopyPause apart. Each round that leaves a backlog halves the pause, until it is as short as a round.
 // Removing a key costs less than writing it, so that half of the time is enough to keep up with any writers. A slow disk
@@ -62,21 +63,29 @@ func (p *backgroundPacer) waitsForDisk() bool {
 
 // nextRoundTime returns when the machine needs a Step for work that is ready at the given time.
 func (p *backgroundPacer) nextRoundTime(ready time.Duration) time.Duration {
-	if p.waitsForDisk() && !p.untimed {
+	switch {
+	case p.untimed:
+		return p.mono
+	case p.waitsForDisk():
 		return p.nextHeartbeat // the sync causes a Step
 	}
 	return max(ready, p.due)
 }
 
-// hasBackgroundWork reports whether any task of the pacer has work that is ready.
-func (m *Machine) hasBackgroundWork() bool {
+// hasBacklog reports whether any task of the pacer has work left. Imports may have to wait for those in flight.
+func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasKeysToRemove() }
+
+func (m *Machine) hasKeysToRemove() bool {
 	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords()
 }
 
 // nextBackgroundTime returns when the machine next needs a Step for the tasks of the pacer.
 func (m *Machine) nextBackgroundTime() time.Duration {
-	if m.hasBackgroundWork() {
-		return m.pacer.nextRoundTime(m.mono)
+	ready := m.expirer.nextExpiryTime()
+	if m.hasKeysToRemove() {
+		ready = m.mono
+	} else if due, ok := m.imports.nextImportTime(); ok {
+		ready = min(ready, due)
 	}
-	return m.pacer.nextRoundTime(m.expirer.nextExpiryTime())
+	return m.pacer.nextRoundTime(ready)
 }

@@ -24,19 +24,20 @@ const importIDFlag RequestID = 1 << 63
 // order and more than once, and never overwrite newer data.
 type backupImporter struct {
 	*journal
-	submit func(RequestID, BackupEntry) // starts a write; the result is delivered later
+	pacer  *backgroundPacer
+	submit func(id RequestID, e BackupEntry, isSample bool) *call // see Machine.importKey
 
-	inProgress bool   // all import records were written, and some imports are not done
-	total      uint64 // number of keys in the restore; a snapshot begins with further imports
-	snapshot   bool   // the backup is of a whole cluster
-	awaited    bool   // this member is Restoring in the configuration; the restore stays in progress until that ends
-	pending    []pendingImport
-	failed     []pendingImport // to be retried
-	active     int             // number in flight
-	overloaded bool            // the last import was rejected as overloaded; start no more until one finishes
-	waitFor    Position        // start no more imports until this position is durable
-	retryAt    time.Duration   // when the failed imports are retried
-	failure    string          // the reason for the last failed import; "" once an import succeeds with none left to retry
+	inProgress       bool   // all import records were written, and some imports are not done
+	total            uint64 // number of keys in the restore; a snapshot begins with further imports
+	snapshot         bool   // the backup is of a whole cluster
+	awaited          bool   // this member is Restoring in the configuration; the restore stays in progress until that ends
+	needsAllReplicas bool   // the cluster serves no keys yet, so an import is done only once all replicas have it
+	pending          []pendingImport
+	failed           []pendingImport // to be retried
+	flow             importFlow
+	doneAt           Position      // position of the record that the last import is done
+	retryAt          time.Duration // when the failed imports are retried
+	failure          string        // the reason for the last failed import; "" once an import succeeds with none left to retry
 }
 
 // pendingImport is a key from a backup that has yet to be written into the cluster, with its sequence number in the
@@ -48,65 +49,64 @@ type pendingImport struct {
 
 // remainingCount returns the number of backup keys that no replica is known to have stored durably yet.
 func (i *backupImporter) remainingCount() uint64 {
-	return uint64(len(i.pending) + len(i.failed) + i.active)
+	return uint64(len(i.pending) + len(i.failed) + i.flow.inFlight.calls)
 }
 
 // canStartImports reports whether a backup is being restored, and this node may start writing more of its keys into the
 // cluster now.
 func (i *backupImporter) canStartImports() bool {
-	return i.inProgress && i.stage == stageMember && i.durable >= i.waitFor && !i.readOnly && !i.stopping
+	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping
 }
 
-// maxInFlight returns how many keys of a backup may be imported concurrently. It leaves about half of the limit on
-// waiting requests to clients.
-func (i *backupImporter) maxInFlight() int {
-	if i.overloaded {
-		return 0
+// nextImportTime returns the time from which startImportBatch can start an import. ok is false if that depends on
+// another input.
+func (i *backupImporter) nextImportTime() (due time.Duration, ok bool) {
+	switch {
+	case !i.canStartImports() || !i.flow.hasRoom():
+		return 0, false
+	case len(i.pending) > 0:
+		return i.mono, true
+	default:
+		return i.retryAt, len(i.failed) > 0
 	}
-	return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2)
 }
 
 // startImportBatch starts writing the next batch of backup keys into the cluster, once this node is a member. The batch
 // is small enough not to disturb clients.
 func (i *backupImporter) startImportBatch() {
-	if !i.canStartImports() {
+	if due, ok := i.nextImportTime(); !ok || due > i.mono || !i.pacer.startBatch() {
 		return
 	}
-	if len(i.pending) == 0 && len(i.failed) > 0 && i.mono >= i.retryAt {
+	if len(i.pending) == 0 {
 		i.pending, i.failed = i.failed, nil
 	}
 	size := 0 // the shell holds several copies of a batch until it is durable
 	for range i.config.Limits.ImportBatch {
-		if len(i.pending) == 0 || i.active >= i.maxInFlight() || size >= i.config.CopyBytes {
+		if len(i.pending) == 0 || !i.flow.hasRoom() || size >= i.config.CopyBytes {
 			break
 		}
 		next := i.pending[0]
 		i.pending[0] = pendingImport{}
 		i.pending = i.pending[1:]
-		i.active++
 		size += len(next.Value)
-		i.submit(importIDFlag|RequestID(next.number), next.BackupEntry)
-	}
-	i.waitFor = i.latestPosition()
-	if i.remainingCount() == 0 && !i.awaited {
-		i.addRecord(recordImport, nil, nil)
-		i.log("restore complete: the cluster has all %d keys that this node restored, or newer versions of them", i.total)
-		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
+		sampled := i.flow.count(&next.BackupEntry)
+		if c := i.submit(importIDFlag|RequestID(next.number), next.BackupEntry, sampled > 0); c != nil && sampled > 0 {
+			i.flow.addSample(c, sampled)
+		}
 	}
 }
 
-// nextBatchTime returns the time at which the next batch of backup keys should be imported. ok is false if no timer is
-// needed, because another input will start the batch.
-func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
-	switch {
-	case !i.canStartImports() || i.active >= i.maxInFlight():
-		return 0, false
-	case len(i.pending) > 0:
-		return i.mono, true
-	case len(i.failed) > 0:
-		return i.retryAt, true
-	default:
-		return 0, false
+// areAllImportsDone reports whether no imports of a restore remain, even after a crash.
+func (i *backupImporter) areAllImportsDone() bool {
+	return i.canStartImports() && i.remainingCount() == 0 && i.durable >= i.doneAt
+}
+
+// endRestoreIfComplete ends the restore once all imports are done, and the cluster no longer waits for this node.
+func (i *backupImporter) endRestoreIfComplete() {
+	if i.areAllImportsDone() && !i.awaited {
+		i.addRecord(recordImport, nil, nil)
+		i.log("restore complete: the cluster has all %d keys that this node restored, or newer versions of them", i.total)
+		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
 	}
 }
 
@@ -114,10 +114,10 @@ func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
 // harmless if it did take effect.
 func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	number := uint64(c.request &^ importIDFlag)
-	i.active--
-	i.overloaded = r.status == wire.StatusOverloaded && i.active > 0
-	if r.status.Succeeded() && !i.readOnly { // a read-only node cannot persist the completion
-		i.addRecord(recordImport, codec.AppendFixed64(nil, number), nil)
+	i.flow.finish(c.request, r.status)
+	done := r.status.Succeeded() || r.status == wire.StatusUnconfirmed && !i.needsAllReplicas
+	if done && !i.readOnly { // a read-only node cannot persist the completion
+		i.doneAt = i.addRecord(recordImport, codec.AppendFixed64(nil, number), nil)
 		if len(i.failed) == 0 {
 			i.failure = ""
 		}
@@ -153,7 +153,7 @@ func (i *backupImporter) persistUnfinishedImports() {
 // reportRestored proposes that the cluster stop waiting for this node's imports, once they are durable. A node
 // that has lost its disk has no restore in progress, so the cluster keeps waiting.
 func (l *configLog) reportRestored() {
-	if l.imports.awaited && l.imports.canStartImports() && l.imports.remainingCount() == 0 {
+	if l.imports.awaited && l.imports.areAllImportsDone() {
 		l.proposeAnywhere(view.Restored{Life: l.identity.Life})
 	}
 }
@@ -164,6 +164,7 @@ func (m *Machine) updateRestoreWait() {
 	if address := m.configuration.RestoringMember(); address != "" {
 		m.restoreWait = "The cluster serves no keys until " + address + " has restored its backup"
 	}
+	m.imports.needsAllReplicas = m.restoreWait != ""
 }
 
 // RestoringMember returns the address of a member that is known to be importing a backup, or "" if there is none.
@@ -177,20 +178,6 @@ func (m *Machine) RestoringMember() string {
 		}
 	}
 	return ""
-}
-
-// checkActiveCount returns an error if the count of imports in flight differs from the number of imports among calls.
-func (i *backupImporter) checkActiveCount(calls []*call) error {
-	active := 0
-	for _, c := range calls {
-		if c.isFromLocalRestore() {
-			active++
-		}
-	}
-	if i.active != active {
-		return fmt.Errorf("cached count of backup keys being imported is %d, want %d", i.active, active)
-	}
-	return nil
 }
 
 // BackupEntry is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original

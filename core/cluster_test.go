@@ -36,6 +36,7 @@ type cluster struct {
 	observe      func(format string, args ...any)
 	hooks        hooks
 	unnumbered   bool // deliver removes the serials of messages
+	unchecked    bool // step does not call Machine.Check, whose cost grows with the data
 	relays       bool // messages follow their routes; otherwise a cut or held link cannot be bypassed
 }
 
@@ -198,7 +199,7 @@ func (c *cluster) step(name string, input core.Input) {
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
 	input.Durable, input.Full, input.Memory, input.Records = n.durable, n.full, n.memory, n.budget
 	n.machine.Step(input, &c.output)
-	if c.steps++; c.steps%64 == 0 { // Check is slow
+	if c.steps++; c.steps%64 == 0 && !c.unchecked { // Check is slow
 		if err := n.machine.Check(); err != nil {
 			c.t.Fatalf("%s contradicts itself: %v", name, err)
 		}

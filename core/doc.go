@@ -108,6 +108,7 @@
 //	background_pacer.go        the pace of that work, of expiry, and of dropping tombstones
 //	durability_report.go       the reports that advance the watermark and confirm writes
 //	backup_import.go           the keys of a backup, and their import
+//	backup_import_flow.go      how many imports are in flight
 //	backup_scan.go             turning a node's disk records into a backup
 //	full_disk_or_memory.go     a full or hanging disk, and full memory
 //	data_loss_detection.go     detecting that the disk has lost durable writes

@@ -21,7 +21,7 @@ func (m *Machine) Check() error {
 	if m.configuration != nil {
 		gone = m.isRetired
 	}
-	err := cmp.Or(m.store.Check(gone), m.waiting.checkIndexes(), m.transfers.receiver.Check(), m.imports.checkActiveCount(m.waiting.timers.Items()))
+	err := cmp.Or(m.store.Check(gone), m.waiting.checkIndexes(), m.transfers.receiver.Check())
 	for i := range m.streams {
 		err = cmp.Or(err, m.streams[i].checkBuffer())
 	}

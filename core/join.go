@@ -180,7 +180,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	position, dirty, imports := m.position, m.dirty, m.imports
 	m.reset(m.nodeEnv)
 	m.position, m.dirty, m.imports = position, dirty, imports
-	m.nextHeartbeat, m.imports.waitFor = m.mono, 0
+	m.nextHeartbeat = m.mono
 	m.wasMember = true
 	m.generateIncarnation()
 	m.probe(ProbeStartedOver)

@@ -58,11 +58,11 @@ type Limits struct {
 
 	PartBytes   int // largest part of a state transfer; 1 MiB
 	Scanned     int // versions examined for one such part; 2,048
-	WindowBytes int // parts in flight from one source; also what a transfer may install before it is synced; 8 MiB
+	WindowBytes int // parts in flight from one source, parts that are installed but not synced, or imports in flight; 8 MiB
 	Pulls       int // parts in flight in one state transfer; 64
 
-	ImportBatch  int // imports started in one step; no more start until these are durable; 64
-	ImportWindow int // imports in flight; 64
+	ImportBatch  int // imports started in one step; 256
+	ImportWindow int // imports in flight, if the round trip is long enough; 16,384
 
 	FullMesh int // most members that all exchange heartbeats; must be the same on all nodes; 16
 	Formers  int // most recent former members to which Hello is still sent; 64
@@ -107,8 +107,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Scanned, 2048)
 	setDefault(&l.WindowBytes, 8<<20)
 	setDefault(&l.Pulls, 64)
-	setDefault(&l.ImportBatch, 64)
-	setDefault(&l.ImportWindow, 64)
+	setDefault(&l.ImportBatch, 256)
+	setDefault(&l.ImportWindow, 1<<14)
 	setDefault(&l.FullMesh, 16)
 	setDefault(&l.Formers, 64)
 	setDefault(&l.Callers, 64)

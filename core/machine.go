@@ -149,7 +149,7 @@ func (m *Machine) reset(e nodeEnv) {
 		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector, receiver: newTransferReceiver(&e)},
 		collector:      tombstoneCollector{replicaState: state, imports: &m.imports},
 		expirer:        keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
-		imports:        backupImporter{journal: journal, submit: m.importKey},
+		imports:        backupImporter{journal: journal, pacer: &m.pacer, submit: m.importKey},
 		tasks:          newTaskRunner(env, m.submitInternalCall),
 		changer:        writeCoordinator{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*coordinatedWrite)},
 		recoverer:      recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
@@ -169,6 +169,7 @@ func (m *Machine) reset(e nodeEnv) {
 		awaited: awaitedKeys{},
 	}
 	m.collector.logs = m.logs
+	m.imports.flow = importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)}
 	m.store.SetLimits(m.config.Limits.storeLimits())
 }
 
@@ -223,12 +224,13 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.confirmer.respondToConfirmedWrites()
 	m.lister.pollWatchesIfChanged()
 	m.imports.startImportBatch()
+	m.imports.endRestoreIfComplete()
 	m.collector.dropTombstoneBatch()
 	m.rescueInheritedReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()
 	m.deleteDroppedRecordBatch()
-	m.pacer.endStep(m.hasBackgroundWork)
+	m.pacer.endStep(m.hasBacklog)
 	m.updateVotingReadiness()
 	if len(m.administration.requests) > 0 && m.CanExit() {
 		m.administration.respondAllBeforeExit()

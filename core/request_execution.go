@@ -64,16 +64,19 @@ func (m *Machine) handleClientRequest(r *Request) {
 	m.routeCall(c)
 }
 
-// importKey starts the write of one key from a backup.
-func (m *Machine) importKey(id RequestID, s BackupEntry) {
+// importKey starts the write of one key from a backup. It returns the call if that has to wait. For isSample,
+// see importFlow.
+func (m *Machine) importKey(id RequestID, s BackupEntry, isSample bool) *call {
 	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timerIndex: -1, waitIndex: -1}
-	if m.restoreWait != "" {
-		m.current.copies = CopiesAll // imports have no dependencies, so no request would wait for a missing one
+	// Imports have no dependencies, so once a restored cluster serves, no request would wait for a missing one.
+	if m.imports.needsAllReplicas || isSample && m.canAllReplicasConfirm(&m.current) {
+		m.current.copies = CopiesAll
 	}
 	if s.Deleted {
 		m.current.op = wire.OpDelete
 	}
 	m.routeCall(&m.current)
+	return m.waiting.byRequestID[id]
 }
 
 // routeCall sends a call to a node that can serve it in the current configuration.

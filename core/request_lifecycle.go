@@ -199,8 +199,8 @@ func (m *Machine) suspendCall(c *call, state callState, timeout, retryAfter time
 // hasRoomToWait reports whether the limits on waiting calls allow c to wait in the given state. c may already be
 // waiting in another state.
 func (m *Machine) hasRoomToWait(c *call, state callState) bool {
-	load := m.waiting.totalsForState(state)
-	return c != &m.current && load == m.waiting.totalsForState(c.state) || load.hasRoomFor(c, &m.config)
+	load := m.waiting.totalsForState(c, state)
+	return c.isFromLocalRestore() || c != &m.current && load == m.waiting.totalsForState(c, c.state) || load.hasRoomFor(c, &m.config)
 }
 
 // removeWaitingCall removes c from the waiting calls, if it is among them.

@@ -40,7 +40,7 @@ func describeSaved(saved *core.BackupEntry) string {
 	return text + " at " + clockText(saved.Time)
 }
 
-// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [max-waiting-bytes=N] [manual] [cut] [snapshot]:
+// restore NODE from=LABEL,… view=a,b,c [shards=S] [max-waiting=N] [window-bytes=N] [manual] [cut] [snapshot]:
 // boots a node with backups to import; with cut, only half of the restore's records were written. With snapshot, they
 // count as the backup of a whole cluster.
 func (s *script) cmdRestore(d directive) {
@@ -64,7 +64,7 @@ func (s *script) cmdRestore(d directive) {
 		slices.Sort(s.names)
 	}
 	config := core.Config{Address: name, View: strings.Split(d.option("view"), ","), ShardCount: d.number("shards"), KeepTombstones: !d.has("collects")}
-	config.MaxWaiting, config.MaxWaitingBytes = d.number("max-waiting"), d.number("max-waiting-bytes")
+	config.MaxWaiting, config.Limits.WindowBytes = d.number("max-waiting"), d.number("window-bytes")
 	s.nodes[name] = &node{name: name, config: config, manual: d.has("manual"), boots: s.boots(name)}
 	s.cluster.boot(name, units, core.Position(len(units)))
 }

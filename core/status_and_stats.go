@@ -144,7 +144,7 @@ type Stats struct {
 // does not allocate.
 func (m *Machine) Stats() Stats {
 	f := Stats{
-		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
+		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
 		Outstanding: len(m.waiting.forwarded), Copying: !m.transfers.receiver.IsIdle(),
 		Expiring:  m.schema >= expiringSchema,
 		ClockLead: m.clocks.hybridClockLead(), Records: m.store.RecordBytes(),

@@ -85,9 +85,5 @@ func (m *Machine) nextWakeTime() time.Duration {
 		next = min(next, m.nextHealthAt)
 	}
 	next = m.commands.nextWakeTime(next)
-	next = m.tasks.nextRunTime(min(next, m.nextBackgroundTime()))
-	if due, ok := m.imports.nextBatchTime(); ok {
-		next = min(next, due)
-	}
-	return next
+	return m.tasks.nextRunTime(min(next, m.nextBackgroundTime()))
 }

@@ -23,6 +23,7 @@ type waitingCalls struct {
 	watching    callList            // watch queries waiting for a change
 	parked      waitingCallTotals   // load of the calls waiting for dependencies
 	elsewhere   waitingCallTotals   // load of the calls waiting for other nodes
+	imports     waitingCallTotals   // load of this node's imports, which importFlow limits
 }
 
 func newWaitingCalls() waitingCalls {
@@ -39,10 +40,13 @@ func (l *waitingCallTotals) hasRoomFor(c *call, config *Config) bool {
 	return l.calls < config.MaxWaiting && l.size+c.payloadBytes() <= config.MaxWaitingBytes
 }
 
-// totalsForState returns the counters that track the requests waiting in the given state. Requests waiting for
-// dependencies and requests waiting for other nodes have separate limits.
-func (w *waitingCalls) totalsForState(state callState) *waitingCallTotals {
-	if state == callParked {
+// totalsForState returns the counters that track c while it waits in the given state. Requests waiting for
+// dependencies and requests waiting for other nodes have separate limits, and imports take no room from either.
+func (w *waitingCalls) totalsForState(c *call, state callState) *waitingCallTotals {
+	switch {
+	case c.isFromLocalRestore():
+		return &w.imports
+	case state == callParked:
 		return &w.parked
 	}
 	return &w.elsewhere
@@ -51,7 +55,7 @@ func (w *waitingCalls) totalsForState(state callState) *waitingCallTotals {
 // adjustCountAndSize adds the request c to the count and size of the requests that wait in the same state, or subtracts
 // it if delta is -1.
 func (w *waitingCalls) adjustCountAndSize(c *call, delta int) {
-	load := w.totalsForState(c.state)
+	load := w.totalsForState(c, c.state)
 	load.calls += delta
 	load.size += delta * c.payloadBytes()
 }
@@ -219,8 +223,8 @@ func (w *waitingCalls) checkIndexes() error {
 	own, forwarded, parked, ahead := 0, 0, 0, 0
 	loads := map[*waitingCallTotals]waitingCallTotals{}
 	for _, c := range w.timers.Items() {
-		l := loads[w.totalsForState(c.state)]
-		loads[w.totalsForState(c.state)] = waitingCallTotals{calls: l.calls + 1, size: l.size + c.payloadBytes()}
+		l := loads[w.totalsForState(c, c.state)]
+		loads[w.totalsForState(c, c.state)] = waitingCallTotals{calls: l.calls + 1, size: l.size + c.payloadBytes()}
 		if !c.isForwardedByMember() {
 			own++
 		}
@@ -272,6 +276,8 @@ func (w *waitingCalls) checkIndexes() error {
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
 		return fmt.Errorf("cached count and size are %v for requests waiting for dependencies and %v for requests waiting for other nodes, want %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])
+	case w.imports != loads[&w.imports]:
+		return fmt.Errorf("cached count and size of the imports in flight are %v, want %v", w.imports, loads[&w.imports])
 	}
 	return w.timers.Check()
 }

@@ -60,7 +60,11 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	}
 	c.result, c.since = *r, cf.mono
 	cf.waiting.dropForwards(c)
-	c = cf.host.suspendCall(c, callAwaitingReplicas, cf.config.ForwardTimeout, cf.config.HeartbeatInterval/4)
+	pollAfter := cf.config.HeartbeatInterval / 4
+	if c.isImport() {
+		pollAfter = min(pollAfter, cf.config.CopyPause)
+	}
+	c = cf.host.suspendCall(c, callAwaitingReplicas, cf.config.ForwardTimeout, pollAfter)
 	c.deadline = cf.mono + cf.config.ForwardTimeout // the full timeout, even if the call has already waited for its owner
 	cf.waiting.confirming = append(cf.waiting.confirming, c)
 	cf.probe(ProbeConfirming)
@@ -134,6 +138,8 @@ func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.
 // pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one
 // request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon as
 // it responds. A replica that does not have the write when it responds confirms it in a later heartbeat.
+//
+// Imports do not wait for the pending request, since their window would take that wait for congestion.
 func (cf *writeConcernTracker) pollReplicas(c *call) {
 	for _, i := range cf.countedReplicas(c) {
 		p := &cf.peers[i]
@@ -141,7 +147,8 @@ func (cf *writeConcernTracker) pollReplicas(c *call) {
 			continue
 		}
 		again := cf.mono - p.reportRequestedAt
-		if again >= cf.config.RetryInterval || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
+		overtakes := c.isImport() && c.since > p.reportRequestedAt && again >= cf.config.CopyPause
+		if overtakes || again >= cf.config.RetryInterval || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
 			cf.collector.requestDurabilityReport(i)
 		}
 	}
