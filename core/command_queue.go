@@ -94,7 +94,7 @@ func (q *commandQueue) input() shardlog.Input {
 
 // adopt passes a new configuration to the logs, and gives up the commands of those that have ended.
 func (q *commandQueue) adopt() {
-	q.logs.Adopt(q.mono, q.configuration, q.identity.Life)
+	q.logs.Adopt(q.configuration, q.identity.Life)
 	q.unblock()
 	for _, c := range q.waiting.all() {
 		if c.entry != 0 && q.logs.Find(c.log) == nil {

@@ -66,7 +66,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	m.dispatchMessage(from, message)
 	if caughtUp {
 		m.transfers.resendPulls(from)
-		m.logs.ResendSoon(m.mono)
+		m.logs.ResendTo(message.From)
 	}
 }
 

@@ -19,11 +19,15 @@ type voterState struct {
 	match   uint64          // the voter durably holds the log up to this id
 	barrier uint64          // the last barrier that it has responded to
 	have    causal.Coverage // its applied vector in that response
+
+	lostBarrier, lostEntries bool // it has probably dropped these messages, or this node its response
 }
 
+// record handles an acknowledgment. Any response to a barrier will do, and under steady writes each repetition has more
+// writes than the last. So the first one counts, unless the voter has given up some of its writes since.
 func (v *voterState) record(ack *wire.LogAck) {
 	v.match = max(v.match, ack.Match)
-	if ack.Barrier != 0 && ack.Barrier >= v.barrier {
+	if ack.Barrier > v.barrier || ack.Barrier == v.barrier && ack.Barrier != 0 && !ack.Have.CoversAll(v.have) {
 		v.barrier, v.have = ack.Barrier, ack.Have
 	}
 }

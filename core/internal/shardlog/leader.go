@@ -69,6 +69,7 @@ func (l *Log) replicate() stage {
 		l.sendToFollowers(0, nil)
 	}
 	l.reportSeal()
+	l.resendLost()
 	l.resendIfDue()
 	if l.nextSeq%wire.IDsPerTerm > uint64(l.config.TermWrites) && len(l.entries) == 0 {
 		l.stepDown() // the term is running out of sequence numbers
@@ -176,6 +177,25 @@ func (l *Log) sendToFollowers(barrier uint64, e *wire.LogEntry) {
 	for voter, id := range l.Voters {
 		if l.isPeerUp(id) && (e == nil || l.voters[voter].match < e.ID) {
 			l.replica.Send(id, after, message)
+		}
+	}
+}
+
+// resendLost repeats what single followers have missed during a change of the epoch.
+func (l *Log) resendLost() {
+	for voter, id := range l.Voters {
+		v := &l.voters[voter]
+		barrier, entries := v.lostBarrier && l.confirmed < l.barrier, v.lostEntries && l.appendedAt <= l.in.Durable
+		if v.lostBarrier, v.lostEntries = false, false; !barrier && !entries || !l.isPeerUp(id) {
+			continue
+		}
+		if barrier {
+			l.replica.Send(id, l.savedAt, &wire.LogAppend{LogHeader: l.header(), Commit: l.applied, Barrier: l.barrier})
+		}
+		for _, e := range l.entries {
+			if entries && v.match < e.ID {
+				l.replica.Send(id, l.replica.Latest(), &wire.LogAppend{LogHeader: l.header(), Commit: l.applied, Entry: e})
+			}
 		}
 	}
 }

@@ -73,7 +73,7 @@ func (s *Logs) NextBarrier() uint64 { return s.node.lastBarrier + 1 }
 
 // Adopt aligns the logs with a new configuration, in which this node is the member self. A dead log is dropped at
 // once, because this node is about to report how much of it is applied. The outcome of its entries is unknown.
-func (s *Logs) Adopt(now time.Duration, c *view.Configuration, self view.IncarnationID) {
+func (s *Logs) Adopt(c *view.Configuration, self view.IncarnationID) {
 	s.node.configuration, s.node.life, s.node.open = c, self, nil
 	for i := range c.Logs {
 		config := &c.Logs[i]
@@ -97,15 +97,19 @@ func (s *Logs) Adopt(now time.Duration, c *view.Configuration, self view.Incarna
 		}
 		return ended
 	})
-	s.ResendSoon(now)
+	for _, l := range s.all {
+		for i := range l.voters {
+			l.voters[i].lostBarrier = true // a response from the new epoch was dropped
+		}
+	}
 }
 
-// ResendSoon makes the leaders repeat their messages in the next Advance. Call it when a peer has reached this node's
-// epoch, because messages from a later epoch are dropped.
-func (s *Logs) ResendSoon(now time.Duration) {
+// ResendTo makes the leaders repeat their messages to a peer in the next Advance. Call it when that peer has reached this
+// node's epoch, because messages from a later epoch are dropped.
+func (s *Logs) ResendTo(peer view.IncarnationID) {
 	for _, l := range s.all {
-		if l.role == leader && l.due != 0 {
-			l.due = now
+		if voter := slices.Index(l.Voters, peer); l.role == leader && voter >= 0 {
+			l.voters[voter].lostBarrier, l.voters[voter].lostEntries = true, true
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (n *node) Receive(now netsim.Clock, _ netsim.NodeID, m message, out *netsim
 	switch {
 	case m.Kind == kindConfig:
 		if m.To == n.life && (n.config == nil || m.Config.Index > n.config.Index) {
-			n.adopt(n.in.Now, m.Config)
+			n.adopt(m.Config)
 		}
 	case n.config == nil:
 	case m.isRequest():
@@ -91,7 +91,7 @@ func (n *node) receiveFromPeer(m *message) {
 	case m.Kind == kindHeartbeat:
 		previous := n.detector.hear(m.From, heartbeat{*m.Voter, m.Epoch, n.in.Now})
 		if previous.epoch < m.Epoch && m.Epoch == n.config.Epoch {
-			n.logs.ResendSoon(n.in.Now)
+			n.logs.ResendTo(m.From)
 		}
 	case m.Kind == kindFetch:
 		copied := n.memory.clone()

@@ -120,10 +120,10 @@ func (r *replica) restore() *shardlog.Logs {
 }
 
 // adopt persists a configuration, and passes it to the logs.
-func (r *replica) adopt(now time.Duration, c *view.Configuration) {
+func (r *replica) adopt(c *view.Configuration) {
 	r.config, r.dirty = c, true
 	r.since = r.Latest()
-	r.logs.Adopt(now, c, r.life)
+	r.logs.Adopt(c, r.life)
 }
 
 // install merges a state transfer. It shows the times of versions, but not those of empty entries.

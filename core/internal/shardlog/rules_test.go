@@ -180,7 +180,7 @@ func TestLeaderDropsLaterEpoch(t *testing.T) {
 // Rule 20. The log closes while a new leader runs the barrier for its empty entry.
 func TestSealNeedsNewBarrier(t *testing.T) {
 	v := newLeaderWithOldEntry(t)
-	v.adopt(v.in.Now, withVoters(v.config, 2, 3, 4))
+	v.adopt(withVoters(v.config, 2, 3, 4))
 	if v.receive(3, &wire.LogAck{LogHeader: inTerm(3), Barrier: 1}); v.hasSentEntry() {
 		t.Fatal("the seal rests on a barrier that began before the log was closed")
 	}
@@ -218,7 +218,7 @@ func TestEndedLogDeletesItsRecords(t *testing.T) {
 		}
 		c := withVoters(v.config, 2, 3, 4)
 		end(c)
-		if v.adopt(v.in.Now, c); v.log() != nil || len(v.records) != 0 {
+		if v.adopt(c); v.log() != nil || len(v.records) != 0 {
 			t.Errorf("a %s log still runs, or leaves %d records", name, len(v.records))
 		}
 	}
