@@ -132,11 +132,15 @@ func (m *Machine) lacksBatch(b *wire.Batch) bool {
 // applyBufferedBatches applies all buffered writes whose dependencies are satisfied. It loops because a write of one
 // stream can unblock another stream.
 func (m *Machine) applyBufferedBatches() {
-	for progress := true; progress; {
+	moved := false
+	for progress := true; progress; moved = moved || progress {
 		progress = false
 		for i := range m.streams {
 			progress = m.applyStreamBuffer(&m.streams[i]) || progress
 		}
+	}
+	if moved {
+		m.persistReplicaState()
 	}
 }
 
@@ -157,7 +161,6 @@ func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
 		}
 	}
 	if moved {
-		m.persistReplicaState()
 		m.wakeCallsWaitingFor(s.replica)
 	}
 	return moved

@@ -19,7 +19,7 @@ type transferManager struct {
 	*replicaState
 	host interface {
 		detectDataLoss(causal.Coverage) bool
-		resumeAfterTransfer()
+		resumeAfterTransfer(hasEnded bool)
 	}
 	collector *tombstoneCollector
 	receiver  *transfer.Receiver
@@ -155,6 +155,9 @@ func (tm *transferManager) install(r *transfer.Range) {
 	}
 	had := tm.store.Applied().At(r.WantSlot).Covers(r.Want)
 	if tm.store.Applied().CoversAll(to) && r.Staged.Len() == 0 && !full {
+		if r.IsLast && !r.IsSingle {
+			tm.host.resumeAfterTransfer(true)
+		}
 		return
 	}
 	position := tm.markDirty()
@@ -176,17 +179,19 @@ func (tm *transferManager) install(r *transfer.Range) {
 	if !full && !r.HasWant && !had && !isEntry && to.At(r.WantSlot).Covers(r.Want) {
 		tm.probe(ProbePullOverwritten)
 	}
-	tm.host.resumeAfterTransfer()
+	tm.host.resumeAfterTransfer(r.IsLast)
 	tm.fetchMissingData()
-	if r.Kind != transfer.Repair {
+	if r.Kind != transfer.Repair && !r.IsLast {
 		tm.mergeInstalledRanges(r)
 	}
 }
 
-// resumeAfterTransfer resumes everything that may have been waiting for a state transfer: this node's progress report
-// to the Raft log, buffered replicated writes, and client requests.
-func (m *Machine) resumeAfterTransfer() {
-	m.raft.nextReport = m.mono
+// resumeAfterTransfer resumes everything that may have been waiting for a range of a state transfer: buffered replicated
+// writes, client requests and, if the transfer has ended, this node's progress report to the Raft log.
+func (m *Machine) resumeAfterTransfer(hasEnded bool) {
+	if hasEnded {
+		m.raft.nextReport = m.mono
+	}
 	m.commands.unblock()
 	m.applyBufferedBatches()
 	for _, list := range m.waiting.missing {

@@ -87,7 +87,7 @@ func (tm *transferManager) mergeThreshold() int { return tm.config.Limits.Pulls/
 // mergeInstalledRanges starts a repair of the ranges that a long transfer has installed, if they have many different
 // applied vectors. Each has the source's vector of another moment, unless the replication streams have evened them out.
 func (tm *transferManager) mergeInstalledRanges(last *transfer.Range) {
-	if len(tm.store.Applied()) > tm.mergeThreshold() && tm.receiver.Running(last.Kind) != nil {
+	if len(tm.store.Applied()) > tm.mergeThreshold() {
 		slot, _ := last.Slots.First()
 		tm.startRepair(causal.Dot{}, slot, last.Source)
 	}

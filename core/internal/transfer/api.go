@@ -71,6 +71,7 @@ type Range struct {
 	Staged   *store.StagedTransfer // the versions, and the applied vector that they establish
 	Whole    shard.Set             // in a full transfer, the slots that the source holds completely
 	HasWant  bool                  // Want itself is among the versions
+	IsLast   bool                  // the transfer has ended
 	IsSingle bool                  // the range is the whole transfer
 }
 

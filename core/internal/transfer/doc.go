@@ -11,7 +11,7 @@
 //	api.go       Config, Request, Range and the other arguments and results
 //	receiver.go  starting and ending transfers; their progress
 //	pull.go      choosing the next ranges; repeating pulls
-//	density.go   estimating how many slots fit into a part
+//	estimates.go how many slots fit into a part, and how large it will be
 //	part.go      handling the responses
 //	window.go    flow control, which the import of a backup also uses
 package transfer

@@ -21,10 +21,11 @@ func (r *Receiver) Receive(now time.Duration, source int, s *wire.State, isRetir
 	if s.First && (!covered.Contains(&f.slots) || !s.Last && (end >= shard.Slots || !f.slots.Has(end))) {
 		return Result{Malformed: true} // omitted slots must not count as transferred
 	}
-	r.count(now, t, f, s)
+	bytes := store.TransferSize(s.Versions)
+	r.count(now, t, f, s, bytes)
 	switch {
 	case s.First && !f.extended:
-		return r.receiveFirst(t, f, s)
+		return r.receiveFirst(t, f, s, bytes)
 	case s.First && s.Boot != f.boot: // the source has restarted, so its parts do not fit together
 		t.todo = t.todo.Union(&f.slots)
 		t.remove(f)
@@ -55,8 +56,8 @@ func (r *Receiver) find(id uint64) (*transfer, *flight) {
 	return nil, nil
 }
 
-// count updates the window and the statistics of t with the part s.
-func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.State) {
+// count updates the window and the statistics of t with the part s, which has the given size.
+func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.State, bytes int) {
 	if f.attempts == 1 {
 		f.link.Acknowledge(f.charge, now-f.sentAt)
 	} else { // it is unknown which attempt has got the response
@@ -66,16 +67,16 @@ func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.Stat
 	if t.ForReshard && !t.density.isKnown() {
 		r.toCopy = r.copied + s.Keys
 	}
-	t.lastBytes = store.TransferSize(s.Versions)
-	t.bytes += uint64(t.lastBytes)
+	t.fill.record(f.size, bytes)
+	t.bytes += uint64(bytes)
 }
 
 // receiveFirst handles the first part for the slots of f. All its versions are from the moment of its vector. If it is
 // not the last, f continues with the slot in which it ends, and the later slots are left to other pulls.
-func (r *Receiver) receiveFirst(t *transfer, f *flight, s *wire.State) (result Result) {
+func (r *Receiver) receiveFirst(t *transfer, f *flight, s *wire.State, bytes int) (result Result) {
 	done, versions := f.slots, s.Versions
 	if s.Last {
-		t.density.recordComplete(done.Len(), t.lastBytes, f.size)
+		t.density.recordComplete(done.Len(), bytes, f.size)
 		t.remove(f)
 	} else {
 		var open shard.Set
@@ -148,7 +149,7 @@ func (r *Receiver) complete(t *transfer, f *flight) *Range {
 		r.copied += uint64(f.staged.Len())
 	}
 	if len(t.flights) == 0 && t.todo.IsEmpty() {
-		r.transfers[t.Kind] = nil
+		r.transfers[t.Kind], done.IsLast = nil, true
 		if t.ForReshard {
 			r.toCopy = r.copied // keys may have been deleted meanwhile
 		}

@@ -95,7 +95,7 @@ func furthestBehind(slots shard.Set, count int, applied causal.Coverage) (chosen
 // request returns the first pull for the next part of f, which is one of parts in its window.
 func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
 	f.size = r.partSize(f.link, in, parts)
-	f.charge = max(f.size, t.lastBytes) // a single version can exceed the size
+	f.charge = t.fill.expectedBytes(f.size)
 	f.link.Add(f.charge)
 	return r.attempt(t, f, in)
 }

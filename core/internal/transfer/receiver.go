@@ -34,8 +34,8 @@ type transfer struct {
 	urgent  shard.Set // the slots that requests are waiting for
 	flights []*flight // oldest first
 
-	density   density
-	lastBytes int // size of the last part
+	density density
+	fill    fill
 
 	began time.Duration
 	done  int    // slots installed

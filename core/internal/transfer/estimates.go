@@ -24,3 +24,21 @@ func (d *density) slotsFor(size, most int) int {
 	}
 	return int(min(max(int64(d.slots)*int64(size)*3/(int64(d.bytes)*4), 1), int64(most)))
 }
+
+// fill estimates the size of a response from the recent ones. They are smaller than requested if their slots have few
+// missing versions, and larger if one version is. The zero value has seen none.
+type fill struct {
+	requested, received int // weighted sums
+}
+
+func (f *fill) record(requested, received int) {
+	f.requested, f.received = f.requested/2+requested, f.received/2+received
+}
+
+// expectedBytes returns what a pull for the given size counts in its window. Even an empty response has a cost.
+func (f *fill) expectedBytes(size int) int {
+	if f.requested == 0 {
+		return size
+	}
+	return max(int(int64(size)*int64(f.received)/int64(f.requested)), size/partsPerWindow, 1)
+}
