@@ -98,7 +98,7 @@ func newReplica(disk []image, seed uint64) *replica {
 	r.records, r.memory, r.detector = maps.Clone(r.records), r.store.clone(), detector{trusting: true}
 	r.hybrid.Observe(r.clock)
 	if r.logs = r.restore(); r.config != nil {
-		r.logs.Adopt(0, r.config, r.life)
+		r.logs.Adopt(r.config, r.life)
 	}
 	return r
 }
