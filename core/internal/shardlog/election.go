@@ -14,6 +14,7 @@ import (
 // voterState is a candidate's or leader's record of one voter in the current term.
 type voterState struct {
 	granted, refused bool
+	isRival          bool   // it has requested this node's vote
 	last             uint64 // id of its last entry when it voted
 
 	match   uint64          // the voter durably holds the log up to this id
@@ -46,6 +47,9 @@ func (l *Log) backOff() {
 	if l.in.Now-l.termBegan > 16*l.config.RetryInterval {
 		l.shortTerms = 0
 	}
+	if l.shortTerms == 0 {
+		l.shortTermsBegan = l.in.Now
+	}
 	if l.termBegan, l.shortTerms = l.in.Now, l.shortTerms+1; l.longestBackOff() > 0 {
 		l.rest = l.in.Now + l.jitter(l.longestBackOff())
 	}
@@ -57,6 +61,24 @@ func (l *Log) longestBackOff() time.Duration {
 		return 0
 	}
 	return l.config.RetryInterval / 4 << min(l.shortTerms-3, 5)
+}
+
+// endObsoleteBackOff ends the back-off if a voter has recovered since the short terms began, and a quorum is now
+// healthy. The next election will then probably succeed.
+func (l *Log) endObsoleteBackOff() {
+	if l.longestBackOff() == 0 {
+		return
+	}
+	hasRecovered := false
+	isHealthy := l.configuration.IsQuorum(l.ShardLog, func(voter int) bool {
+		v := l.replica.Voter(l.Voters[voter])
+		healthy := v.Available && v.Impairment < l.config.Margin
+		hasRecovered = hasRecovered || healthy && v.SteadyFor > 0 && v.SteadyFor < l.in.Now-l.shortTermsBegan
+		return healthy
+	})
+	if isHealthy && hasRecovered {
+		l.shortTerms, l.rest, l.due = 0, 0, 0
+	}
 }
 
 // stepDown makes a leader or candidate a follower. Its entries stay undecided, since the next leader may commit them.
@@ -116,8 +138,9 @@ func (l *Log) campaignIfDue() {
 		l.due, l.wanted = 0, false
 		return
 	}
+	l.endObsoleteBackOff()
 	if isUrgent && l.role == follower || l.due == 0 && l.role == candidate {
-		l.due = max(now, l.rest)
+		l.due = now
 	} else if l.due == 0 {
 		l.due = now + l.config.RetryInterval + l.jitter(l.config.RetryInterval)
 	}
@@ -195,6 +218,9 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 			l.voters[voter].granted, l.voters[voter].refused = v.Granted, !v.Granted
 			l.countVotes()
 		}
+		if l.role == candidate && l.isTermSpent() {
+			l.due = l.in.Now
+		}
 		if l.role != leader && v.Last > l.lastID() { // that voter may be unable to campaign itself
 			slot, _ := l.Slots.First()
 			l.replica.Fetch(causal.Dot{Replica: l.id, Seq: v.Last}, slot, from)
@@ -207,6 +233,12 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 		l.vote, l.leader, l.due = from, cmp.Or(l.leader, from), 0
 		l.persistVote()
 	}
+	if l.role == leader { // or the candidate would depose this node in the next term
+		l.SendLeaderHint(from)
+	}
+	if l.role == candidate {
+		l.voters[voter].isRival = true
+	}
 	if l.role == candidate && cmp.Or(cmp.Compare(l.lastID(), v.Last), cmp.Compare(l.replica.Voter(from).Rank, l.replica.Voter(l.life).Rank)) < 0 {
 		l.yieldToRival()
 	}
@@ -216,6 +248,17 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 		l.rest = 0
 	}
 	l.replica.Send(from, l.replica.Latest(), &wire.LogVote{LogHeader: l.header(), Last: l.lastID(), Time: l.replica.Clock().Highest(), Response: true, Granted: granted})
+}
+
+// isTermSpent reports whether a candidate has nothing to wait for, because the votes of its term went to a campaign
+// that has ended: all voters that are up have responded, and none is a rival or has a longer log.
+func (l *Log) isTermSpent() bool {
+	for voter, v := range l.voters {
+		if v.isRival || v.last > l.lastID() || !v.granted && !v.refused && l.isPeerUp(l.Voters[voter]) {
+			return false
+		}
+	}
+	return slices.ContainsFunc(l.voters, func(v voterState) bool { return v.refused })
 }
 
 // yieldToRival makes a candidate wait until a rival with a better claim has campaigned again. Random delays

@@ -44,10 +44,11 @@ type Log struct {
 	nextLook time.Duration      // this node does not look for a leader again before this time
 	wanted   bool               // a resigning leader, or a candidate with a shorter log, has shown that a leader is needed
 
-	termBegan  time.Duration // when this node entered term
-	shortTerms int           // how many terms it has entered in quick succession
-	returnedAt time.Duration // when it last tried to return the leadership to the preferred region
-	returns    int           // how many such attempts it has made in quick succession
+	termBegan       time.Duration // when this node entered term
+	shortTerms      int           // how many terms it has entered in quick succession
+	shortTermsBegan time.Duration // when it entered the first of them
+	returnedAt      time.Duration // when it last tried to return the leadership to the preferred region
+	returns         int           // how many such attempts it has made in quick succession
 
 	pending []*wire.LogEntry // a follower's received entries that cannot be appended yet, sorted by id
 	commit  uint64           // the highest commit index that a leader has sent

@@ -144,7 +144,9 @@ func (s *Logs) Advance(in Input, r *Ready) bool {
 func (l *Log) wake() stage {
 	switch l.reviewLeadership(); {
 	case l.in.ReadOnly:
-		l.stepDown()
+		if l.role == leader { // a candidate continues later, since the sync of a new term may hang too
+			l.stepDown()
+		}
 		l.pending, l.due, l.repairAt = nil, 0, 0
 	case l.hasWork() || l.wanted || l.transfer.successor != 0 || len(l.pending) > 0 || l.ackDue || l == l.open && l.in.Waiting:
 		l.commitThrough(l.appliedInStore())
