@@ -3,12 +3,13 @@ package oracle
 import (
 	"cmp"
 	"fmt"
-	"math"
+	"math/bits"
 	"slices"
+	"sort"
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/sequitur-kv/sequitur/internal/base/bounded"
+	"github.com/sequitur-kv/sequitur/internal/linearize"
 )
 
 // The sequential model for the serializability check applies only commands, the writes that need a quorum, and strong
@@ -74,63 +75,24 @@ type serialModel struct {
 // order that produces their responses.
 func (a *historyChecker) checkSerializability() *Violation {
 	m, ops := a.newSerialModel()
-	// Writes with an unknown outcome make the search much larger, and are rarely needed to find an order. Leave them
-	// out at first, and add a few at a time that may explain a response. Add all of them before giving up.
-	included := make(map[*event]bool)
-	for {
-		subset := slices.DeleteFunc(slices.Clone(ops), func(o serialOp) bool { return o.knownAt == never && !included[o.event] })
-		if ok, _ := m.searchSerialOrder(subset, never); ok {
-			return nil
-		}
-		culprit := m.firstUnserializableEvent(subset)
-		suspects := slices.DeleteFunc(slices.Clone(ops), func(o serialOp) bool {
-			return o.knownAt != never || included[o.event] || o.invoked > culprit.knownAt ||
-				!slices.ContainsFunc(o.writes, func(w *write) bool { return slices.Contains(a.Calls[culprit.result].AllKeys(), w.Key) })
-		})
-		for _, o := range m.likeliestCauses(culprit, subset, suspects) {
-			included[o.event] = true
-		}
-		if len(suspects) > 0 {
-			continue
-		}
-		if ok, decided := m.searchSerialOrder(ops, culprit.knownAt); !ok && decided {
-			return a.violation(ruleSerializable, culprit.result, "took effect by %.3f s, but no order of the commands and strong reads up to then explains their results", culprit.knownAt.Seconds())
-		}
-		if len(subset) == len(ops) {
-			return &Violation{Rule: ruleSerializable.Name, Call: -1, Undecided: true,
-				Explanation: fmt.Sprintf("the search for an order of the commands up to %s takes more than %d steps", culprit.name, searchBudget)}
-		}
-		for _, o := range ops {
-			included[o.event] = true
-		}
+	result := m.searchSerialOrder(ops, never)
+	if result == porcupine.Ok {
+		return nil
 	}
+	// Even if the whole history is undecided, a prefix may show a violation.
+	culprit := m.firstFailingEvent(ops, func(prefix porcupine.CheckResult) bool { return prefix == porcupine.Illegal || prefix == result })
+	if m.searchSerialOrder(ops, culprit.knownAt) == porcupine.Illegal {
+		return a.violation(ruleSerializable, culprit.result, "took effect by %.3f s, but no order of the commands and strong reads up to then explains their results", culprit.knownAt.Seconds())
+	}
+	return &Violation{Rule: ruleSerializable.Name, Call: -1, Undecided: true,
+		Explanation: fmt.Sprintf("the search for an order of the commands up to %s takes more than %d steps", culprit.name, searchBudget)}
 }
 
-// likeliestCauses returns those of the suspects, which have an unknown outcome, to add to ops so as to explain the
-// response of culprit. That is one which does so by itself, or else those that replace a value, or else all.
-func (m *serialModel) likeliestCauses(culprit *event, ops, suspects []serialOp) []serialOp {
-	for i, suspect := range slices.Backward(suspects) {
-		if ok, _ := m.searchSerialOrder(append(slices.Clip(ops), suspect), culprit.knownAt); ok {
-			return suspects[i : i+1]
-		}
-	}
-	resets := slices.DeleteFunc(slices.Clone(suspects), func(o serialOp) bool { return !slices.ContainsFunc(o.writes, (*write).replacesWholeValue) })
-	if len(resets) > 0 {
-		return resets
-	}
-	return suspects
-}
-
-// firstUnserializableEvent returns the operation that ends the shortest prefix of the history that has no valid serial
-// order. The search must already have failed for the whole of ops.
-func (m *serialModel) firstUnserializableEvent(ops []serialOp) *event {
+// firstFailingEvent returns the operation that ends the shortest prefix of the history for which the search fails. It
+// must already have failed for the whole of ops.
+func (m *serialModel) firstFailingEvent(ops []serialOp, fails func(porcupine.CheckResult) bool) *event {
 	byTime := slices.SortedStableFunc(slices.Values(ops), func(x, y serialOp) int { return cmp.Compare(x.knownAt, y.knownAt) })
-	first, _ := slices.BinarySearchFunc(byTime, 0, func(o serialOp, _ int) int {
-		if ok, _ := m.searchSerialOrder(ops, o.knownAt); ok {
-			return -1
-		}
-		return 0
-	})
+	first := sort.Search(len(byTime), func(i int) bool { return fails(m.searchSerialOrder(ops, byTime[i].knownAt)) })
 	first = min(first, len(byTime)-1)
 	// A write with an unknown outcome becomes known with the response that shows it, and that response is what needs an
 	// explanation.
@@ -197,41 +159,48 @@ func (m *serialModel) toSerialObservedValues(observed []observedValue) (reduced 
 	return reduced
 }
 
-// searchSerialOrder looks for a valid serial order of the operations invoked up to moment, treating those that
-// completed later as still pending. decided is false if the search reached its step limit.
-func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) (ok, decided bool) {
+// searchSerialOrder looks for a valid serial order of the operations invoked up to moment. Those that completed later,
+// those with an unknown outcome, and expiries may be left out.
+func (m *serialModel) searchSerialOrder(ops []serialOp, moment Time) porcupine.CheckResult {
 	var history []porcupine.Operation
 	for i := range ops {
 		for _, o := range append(m.expiriesOf(&ops[i]), ops[i]) {
-			if o.invoked > moment {
-				continue
+			if o.invoked <= moment {
+				history = append(history, porcupine.Operation{ClientId: len(history), Input: &o, Call: int64(o.invoked), Return: int64(o.knownAt)})
 			}
-			end := o.knownAt
-			if end > moment {
-				end = never
-			}
-			history = append(history, porcupine.Operation{Input: &o, Call: int64(o.invoked), Return: int64(end)})
 		}
 	}
-	// Add a final marker operation. Writes with an unknown outcome that did not take effect are ordered after it.
-	// Allowing them to be no-ops at any position would multiply the number of orders to search.
-	history = append(history, porcupine.Operation{Input: (*serialOp)(nil), Call: int64(never - 1), Return: int64(never)})
-	ended := &serialState{}
 	initial := &serialState{keys: slices.Repeat([]keyState{{updates: newBitset(m.total)}}, len(m.keys)), used: newBitset(m.total)}
-	budget := bounded.Budget{Steps: searchBudget, Bytes: math.MaxInt64}
-	ok = budget.CheckLinearizable(porcupine.Model{
+	return linearize.Check(porcupine.Model{
 		Init: func() any { return initial },
 		Step: func(state, input, _ any) (bool, any) {
-			s, o := state.(*serialState), input.(*serialOp)
-			if o == nil || s == ended {
-				return true, ended
-			}
-			next := m.step(s, o)
+			next := m.step(state.(*serialState), input.(*serialOp))
 			return next != nil, next
 		},
 		Equal: func(x, y any) bool { return x.(*serialState).equal(y.(*serialState)) },
-	}, history)
-	return ok, !budget.IsExceeded()
+		Hash:  func(state any) uint64 { return state.(*serialState).hash() },
+	}, history, int64(min(moment, never-1)), searchBudget)
+}
+
+// hash returns a number that is the same for equal states.
+func (s *serialState) hash() (h uint64) {
+	mix := func(words ...uint64) {
+		for _, word := range words {
+			h = bits.RotateLeft64(h^word, 29) * 0x9e3779b97f4a7c15
+		}
+	}
+	mix(s.used...)
+	for i := range s.keys {
+		k := &s.keys[i]
+		mix(k.updates...)
+		mix(k.token)
+		for _, w := range [...]*write{k.base, k.expiry} {
+			if w != nil {
+				mix(uint64(w.id) + 1)
+			}
+		}
+	}
+	return h
 }
 
 func (s *serialState) equal(other *serialState) bool {

@@ -20,3 +20,21 @@ func TestManyUnknownOutcomes(t *testing.T) {
 		t.Errorf("got %+v", v)
 	}
 }
+
+// The read needs two of many deletions with an unknown outcome, and contradicts the others.
+func TestTwoOfManyUnknownOutcomes(t *testing.T) {
+	var calls []call
+	var found []any
+	for i := range 24 {
+		key, value := fmt.Sprint("k", i), fmt.Sprint(put1)
+		if i >= 22 {
+			value = ""
+		}
+		deletion := command(1, Change{Key: key, Action: Delete}).ends(Unknown) // twice, so that the read identifies neither
+		calls = append(calls, command(0, put(key, put1)).creates(), deletion, deletion)
+		found = append(found, key, value)
+	}
+	if v := Check(history(append(calls, read(0, found...).with(strong))...)); v != nil {
+		t.Errorf("got %+v", v)
+	}
+}

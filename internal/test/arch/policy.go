@@ -280,7 +280,7 @@ var table = []packagePolicy{
 	{
 		// This package checks the store's behavior independently of its implementation, so it may not import core.
 		packages: "./internal/kvsim/oracle",
-		allow:    []string{"./checker", "./internal/base/bounded", porcupine},
+		allow:    []string{"./checker", "./internal/linearize", porcupine},
 		never:    append([]string{"./core/..."}, portable...),
 	},
 	{
