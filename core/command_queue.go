@@ -33,6 +33,7 @@ type commandQueue struct {
 	dedup     *forwardDeduplicator
 	evaluator *changeEvaluator
 	transfers *transferManager
+	recoverer *recoverer
 	raft      *configLog
 
 	holds     readHolds
@@ -218,6 +219,9 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		if reason := cmd.strandedLockReason(); reason != "" {
 			q.host.respond(c, c.rejection(wire.StatusNoMajority, reason))
 			return
+		}
+		if cmd.blocker != nil && c.holdsKeys() { // writers wait for as long as it does
+			q.recoverer.hasten(cmd.blocker.Key)
 		}
 		q.awaited.add(c)
 		if c.locked = true; !c.wasLocked {

@@ -152,7 +152,7 @@ func (m *Machine) reset(e nodeEnv) {
 		imports:        backupImporter{journal: journal, pacer: &m.pacer, submit: m.importKey},
 		tasks:          newTaskRunner(env, m.submitInternalCall),
 		changer:        writeCoordinator{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*coordinatedWrite)},
-		recoverer:      recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
+		recoverer:      recoverer{replicaState: state, errands: &m.tasks, open: make(map[string]openRecord), running: make(map[string]bool)},
 		counters:       requestNumberAllocator{journal: journal},
 		dedup:          forwardDeduplicator{journal: journal},
 		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag},
@@ -166,7 +166,7 @@ func (m *Machine) reset(e nodeEnv) {
 	m.commands = commandQueue{
 		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
 		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft, holds: readHolds{nodeEnv: env},
-		awaited: awaitedKeys{},
+		awaited: awaitedKeys{}, recoverer: &m.recoverer,
 	}
 	m.collector.logs = m.logs
 	m.imports.flow = importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)}

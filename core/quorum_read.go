@@ -19,6 +19,9 @@ import (
 // isQuorumRead reports whether c is a read that the leader of its shard serves.
 func (c *call) isQuorumRead() bool { return c.condition.Asked && c.op == wire.OpGet }
 
+// holdsKeys reports whether c is a part of a read that delays the writes of its keys.
+func (c *call) holdsKeys() bool { return c.step != nil && c.step.Query.Hold != 0 }
+
 // isProxiedRead reports whether another replica has passed on the read c, and needs its result only if it has one now.
 func (c *call) isProxiedRead() bool { return c.noWait && !c.op.Writes() && !c.condition.Asked }
 
@@ -29,6 +32,9 @@ func (cmd *command) runRead() {
 		cmd.readKey()
 	case c.step.Query.Epoch != cmd.configuration.Epoch:
 		cmd.reject(callResult{status: wire.StatusBusy, reason: reasonOwnersChanging})
+	case c.step.Query.Renews:
+		cmd.holds.renew(c.step.Query.Hold)
+		cmd.submit(callResult{status: wire.StatusAnswered})
 	case len(c.step.Keys) == 0:
 		cmd.readPosition()
 	default:
@@ -59,7 +65,11 @@ func (cmd *command) readKeys() {
 	for _, key := range keys {
 		locked, unsettled := cmd.pendingWrites(key)
 		if reading.Unsettled = reading.Unsettled || unsettled; locked {
-			cmd.verdict = verdictLocked
+			if q.Hold == 0 { // it could wait forever, since other keys may be locked in the meantime
+				cmd.reject(cmd.call.rejection(wire.StatusBusy, keyLocked))
+			} else {
+				cmd.verdict = verdictLocked
+			}
 			return
 		}
 	}
@@ -152,7 +162,7 @@ func locksForWrite(v *store.Version) bool {
 	return intent.Writes && intent.NeedsQuorum()
 }
 
-// readHolds lets a read of several shards finish although its keys keep changing: the leader briefly delays their
+// readHolds lets a read of several keys finish although its keys keep changing: the leader briefly delays their
 // writes. No guarantee depends on a hold.
 type readHolds struct {
 	*nodeEnv
@@ -169,6 +179,15 @@ type readHold struct {
 func (h *readHolds) begin(id uint64, keys []string) {
 	h.end(id)
 	h.all = append(h.all, readHold{id: id, keys: keys, until: h.mono + h.config.RetryInterval})
+}
+
+// renew prolongs a hold, unless it has ended.
+func (h *readHolds) renew(id uint64) {
+	for i := range h.all {
+		if hold := &h.all[i]; hold.id == id && h.mono < hold.until {
+			hold.until = h.mono + h.config.RetryInterval
+		}
+	}
 }
 
 // end removes a hold and all expired ones, and reports whether there were any.

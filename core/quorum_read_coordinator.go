@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -55,9 +56,10 @@ type quorumRead struct {
 	prefix  string
 	bytes   int
 
-	contended bool         // a key has changed between the rounds of an attempt
+	contended bool         // an attempt has failed, usually because a key was locked or has changed
 	query     hidden.Query // of the current attempt
 	shards    []shardRead  // likewise, in the order in which transactions take their locks
+	renewal   *delayedFunc // the next renewal of its holds, or nil
 }
 
 // shardRead is the part of a quorumRead that one leader serves.
@@ -75,9 +77,10 @@ func (r *quorumRead) attempt() {
 		return
 	}
 	r.query, r.shards = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix}, r.splitByShard()
-	if r.contended && len(r.shards) > 1 {
+	if r.contended {
 		r.query.Hold = r.random.Uint64() | 1
 		r.readInTurn(0)
+		r.renewHoldsUntil(r.mono + r.config.ForwardTimeout) // as long as a transaction may keep its locks
 		return
 	}
 	r.round(r.query, func(s *shardRead) *callResult { return &s.first }, r.confirm)
@@ -130,22 +133,47 @@ func (r *quorumRead) readInTurn(i int) {
 	})
 }
 
+// renewHoldsUntil keeps renewing the holds of the shards that have responded, until end or the end of the first round.
+func (r *quorumRead) renewHoldsUntil(end time.Duration) {
+	r.renewal = r.task.schedule(r.config.RetryInterval/3, func() {
+		if r.task.abandoned || r.mono >= end {
+			return
+		}
+		for i := 0; i < len(r.shards) && r.shards[i].first.status.Succeeded(); i++ {
+			r.send(&r.shards[i], hidden.Query{Epoch: r.query.Epoch, Hold: r.query.Hold, Renews: true}, func(callResult) {})
+		}
+		r.renewHoldsUntil(end)
+	})
+}
+
 // confirm continues after the first round.
 func (r *quorumRead) confirm() {
-	q := r.query
-	q.Bytes = 0
+	r.task.unschedule(r.renewal)
 	if at := slices.IndexFunc(r.shards, func(s shardRead) bool { return !s.first.status.Succeeded() }); at >= 0 {
-		for i := 0; i < at && q.Hold != 0; i++ {
-			r.send(&r.shards[i], q, func(callResult) {})
-		}
+		r.release(r.shards[:at])
 		r.retryOrFail(r.shards[at].first)
 		return
 	}
 	if len(r.keys) == 0 || len(r.shards) == 1 && !hidden.ReadingOf(r.shards[0].first.have).Unsettled {
+		r.release(r.shards)
 		r.finish()
 		return
 	}
-	r.round(q, func(s *shardRead) *callResult { return &s.second }, r.compareRounds)
+	r.round(r.secondQuery(), func(s *shardRead) *callResult { return &s.second }, r.compareRounds)
+}
+
+// secondQuery returns the query of the second round, which also ends a hold.
+func (r *quorumRead) secondQuery() hidden.Query {
+	q := r.query
+	q.Bytes = 0
+	return q
+}
+
+// release ends the holds, if any, of shards that get no second round.
+func (r *quorumRead) release(shards []shardRead) {
+	for i := 0; i < len(shards) && r.query.Hold != 0; i++ {
+		r.send(&shards[i], r.secondQuery(), func(callResult) {})
+	}
 }
 
 func (r *quorumRead) compareRounds() {
@@ -159,19 +187,21 @@ func (r *quorumRead) compareRounds() {
 		first, second := hidden.ReadingOf(s.first.have), hidden.ReadingOf(s.second.have)
 		return !second.Confirms(&first)
 	}
-	switch {
-	case !slices.ContainsFunc(r.shards, hasChanged):
-		r.finish()
-	case !r.contended:
-		r.contended = true
-		r.attempt()
-	default:
+	if slices.ContainsFunc(r.shards, hasChanged) {
 		r.retryOrFail(callResult{status: wire.StatusBusy, reason: "The keys changed too fast to be read at one moment; try again"})
+	} else {
+		r.finish()
 	}
 }
 
 func (r *quorumRead) retryOrFail(failure callResult) {
-	if failure.status != wire.StatusBusy || !r.task.scheduleRetry(r.attempt) {
+	switch {
+	case failure.status != wire.StatusBusy:
+		r.respond(failure)
+	case !r.contended && len(r.keys) > 0:
+		r.contended = true
+		r.attempt()
+	case !r.task.scheduleRetry(r.attempt):
 		r.respond(failure)
 	}
 }

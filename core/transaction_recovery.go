@@ -6,7 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/health"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // The coordinator of a transaction may fail at any time, so every owner recovers the intents and decisions that stay
@@ -18,8 +20,14 @@ type recoverer struct {
 	*replicaState
 	errands *taskRunner
 
-	since   map[string]time.Duration // start of each open key's timeout; adjusted to schedule a retry
+	open    map[string]openRecord // by key
 	running map[string]bool
+}
+
+// openRecord is the state of an intent or decision that may need recovery.
+type openRecord struct {
+	since    time.Duration // start of its timeout; adjusted to schedule a retry
+	wasTried bool
 }
 
 // look starts the recovery of the intents and decisions that have been open for too long.
@@ -27,19 +35,48 @@ func (rc *recoverer) look() {
 	if rc.serving == nil || rc.stopping || rc.store.VersionKindsSeen()&store.TraceIntents == 0 {
 		return
 	}
-	before := rc.since
-	rc.since = make(map[string]time.Duration, len(before))
+	before := rc.open
+	rc.open = make(map[string]openRecord, len(before))
 	for _, v := range rc.store.OpenTransactions(&rc.serving.Slots) {
-		since, known := before[v.Key]
+		record, known := before[v.Key]
 		if !known {
-			since = rc.mono
+			record.since = rc.mono
 		}
-		if rc.mono-since >= rc.patienceWith(v) && !rc.running[v.Key] && len(rc.running) < rc.config.Limits.Recoveries {
-			rc.running[v.Key], since = true, rc.mono-rc.patienceWith(v)+rc.config.RetryInterval
-			rc.errands.enqueue(func() { rc.recover(v) })
+		if rc.open[v.Key] = record; rc.mono-record.since >= rc.patienceWith(v) {
+			rc.start(v)
 		}
-		rc.since[v.Key] = since
 	}
+}
+
+// hasten is called repeatedly for an intent that blocks many requests. If its coordinator is not reliable, the first
+// recovery then starts after a quarter of the usual timeout.
+func (rc *recoverer) hasten(intentKey string) {
+	for _, v := range rc.store.OpenTransactionsInSlot(shard.SlotOf(intentKey)) {
+		if v.Key != intentKey || rc.stopping || rc.isReliable(hidden.IntentOf(v).Life) {
+			continue
+		}
+		if record, known := rc.open[v.Key]; !known {
+			rc.open[v.Key] = openRecord{since: rc.mono}
+		} else if !record.wasTried && rc.mono-record.since >= rc.patienceWith(v)/4 {
+			rc.start(v)
+		}
+	}
+}
+
+// start starts an attempt to recover v, unless one is running, or too many others are.
+func (rc *recoverer) start(v *store.Version) {
+	if rc.running[v.Key] || len(rc.running) >= rc.config.Limits.Recoveries {
+		return
+	}
+	rc.running[v.Key] = true
+	rc.open[v.Key] = openRecord{since: rc.mono - rc.patienceWith(v) + rc.config.RetryInterval, wasTried: true}
+	rc.errands.enqueue(func() { rc.recover(v) })
+}
+
+// isReliable reports whether a coordinator is available, and not clearly more impaired than this node.
+func (rc *recoverer) isReliable(coordinator view.IncarnationID) bool {
+	member := rc.configuration.MemberOf(coordinator)
+	return member >= 0 && (member == rc.self || rc.isPeerAvailable(member) && rc.impairmentOf(member) < rc.impairmentOf(rc.self)+health.Margin)
 }
 
 // patienceWith returns how long the intent or decision v may stay open before it is recovered. The timeout is longer
@@ -52,7 +89,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	} else if d := hidden.DecisionOf(v.Value); d.Final {
 		attempt = d.Attempt
 	}
-	if member := rc.configuration.MemberOf(attempt.Life); member >= 0 && (member == rc.self || rc.isPeerAvailable(member) && rc.impairmentOf(member) < rc.impairmentOf(rc.self)+health.Margin) {
+	if rc.isReliable(attempt.Life) {
 		return rc.config.ForwardTimeout
 	}
 	return rc.config.HeartbeatInterval

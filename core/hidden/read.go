@@ -14,17 +14,19 @@ type Query struct {
 	// Hold, if not zero, identifies a read that delays writes to its keys. The query for its values begins the delay,
 	// and the one without ends it.
 	Hold uint64
+	// Renews marks a query that reads nothing, and only prolongs the delay if it has not ended.
+	Renews bool
 	// Prefix applies to a query without keys, which waits for the transactions that have locked keys with this prefix.
 	Prefix string
 }
 
 func appendQuery(buf []byte, q *Query) []byte {
 	buf = codec.AppendUint(codec.AppendUint(buf, q.Epoch), uint64(q.Bytes))
-	return codec.AppendString(codec.AppendUint(buf, q.Hold), q.Prefix)
+	return codec.AppendString(codec.AppendBool(codec.AppendUint(buf, q.Hold), q.Renews), q.Prefix)
 }
 
 func readQuery(r *codec.Reader) Query {
-	return Query{Epoch: r.Uint(), Bytes: int(r.UintMax(1 << 30)), Hold: r.Uint(), Prefix: r.String()}
+	return Query{Epoch: r.Uint(), Bytes: int(r.UintMax(1 << 30)), Hold: r.Uint(), Renews: r.Bool(), Prefix: r.String()}
 }
 
 // Reading identifies the state in which a leader has found the keys of a Read.
