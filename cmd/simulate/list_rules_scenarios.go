@@ -27,7 +27,8 @@ func newRulesCommand() *cobra.Command {
 		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
 of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
 applies to it. The rules are defined in internal/kvsim/invariants/rules_*.go. The mixed scenarios
-check only the group oracle, which is in internal/kvsim/oracle.
+check only the group oracle, which is in internal/kvsim/oracle, and the volume scenarios only the
+group volume, which is in internal/kvsim/volume.
 
 Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.
 

@@ -1,6 +1,7 @@
 package kvsim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,8 +36,8 @@ func Systems() (all []lab.System) {
 	return all
 }
 
-// Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers, or a
-// mixed scenario, optionally followed by parameters.
+// Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers, a
+// mixed scenario, optionally followed by parameters, or a volume scenario.
 func Find(name string) (lab.System, error) {
 	if isRemovedScenario(name) {
 		return removedScenario(name), nil
@@ -52,7 +53,7 @@ func Find(name string) (lab.System, error) {
 	case strings.Contains(name, "="):
 		return nil, fmt.Errorf("kvsim: nodes, shards and regions can be set only for the mixed scenarios, got %q", parts[0])
 	case parts[0] == invariants.SwarmName:
-		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return pickMixed(seed, 3) })
+		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return cmp.Or(pickVolume(seed), pickMixed(seed, 3)) })
 	}
 	s, err := invariants.ScenarioNamed(name)
 	if err != nil {
@@ -64,7 +65,8 @@ func Find(name string) (lab.System, error) {
 // ParseCapsule parses the capsule of a scenario. docs/simulator/reference.md describes the format.
 func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
 
-// Swarm returns the swarm with no fixed modifiers. A third of its seeds run a mixed scenario.
+// Swarm returns the swarm with no fixed modifiers. A third of its seeds run a mixed scenario, and a few a volume
+// scenario.
 func Swarm() lab.System {
 	system, _ := Find(invariants.SwarmName) // fails only for an invalid name
 	return system

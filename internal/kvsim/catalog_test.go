@@ -22,6 +22,19 @@ func TestExemptionsAreDocumented(t *testing.T) {
 	}
 }
 
+// TestSwarmRunsFewVolumeScenarios checks that the swarm draws each cheap volume scenario, but seldom.
+func TestSwarmRunsFewVolumeScenarios(t *testing.T) {
+	counts, swarm := make(map[string]int), Swarm().(lab.Swarm)
+	for seed := range uint64(6000) {
+		counts[swarm.Of(seed).Name()]++
+	}
+	for _, row := range volumeRows {
+		if n := counts[row.ID]; n > 20 || (n == 0) != row.Production {
+			t.Errorf("%d of 6000 seeds run %s", n, row.ID)
+		}
+	}
+}
+
 // TestSwarmRunsBothHarnesses checks the share of the seeds that run a mixed scenario.
 func TestSwarmRunsBothHarnesses(t *testing.T) {
 	for name, want := range map[string][2]int{"swarm": {75, 125}, "swarm+turns": {0, 0}} {

@@ -20,7 +20,7 @@ func (s scenarioSystem) Review(seeds uint64, t lab.Tally) lab.Review {
 // Review implements lab.SweepReviewer. A swarm with fixed modifiers requires the same pairs as a scenario with those
 // modifiers.
 func (w swarmSystem) Review(seeds uint64, t lab.Tally) lab.Review {
-	seeds -= t.At(mixedRunsCounter, 0) // runs of package mixed have no counters to review
+	seeds -= t.At(mixedRunsCounter, 0) // runs of packages mixed and volume have no counters to review
 	promised := w.requiredPairs()
 	if len(w.always) > 0 {
 		promised = (&Scenario{Modifiers: w.always}).requiredPairs()

@@ -35,15 +35,15 @@ func newDisk(keys *keySpace) disk {
 	return disk{versions: make([]*stored, len(keys.names)), imports: make(map[string]int)}
 }
 
-// apply updates d. If the record is a version of a client's key, it returns that key and the version.
-func (d *disk) apply(record core.Record, keys *keySpace) (key int, s *stored) {
+// apply updates d. If the record is a version of a client's key, it returns that version.
+func (d *disk) apply(record core.Record, keys *keySpace) (s *stored) {
 	if record.Key[0] == importRecord && len(record.Key) > 1 {
 		d.importBytes += len(record.Value) - d.imports[string(record.Key)]
 		d.imports[string(record.Key)] = len(record.Value)
 	}
 	key, known := keys.indexes[string(record.Key[1:])]
 	if record.Key[0] != versionRecord || !known {
-		return 0, nil
+		return nil
 	}
 	if len(record.Value) > 0 {
 		reader := codec.NewReader(record.Value)
@@ -51,5 +51,5 @@ func (d *disk) apply(record core.Record, keys *keySpace) (key int, s *stored) {
 		s.number, s.Value, s.Context = numberOf(s.Value), nil, append([]byte(nil), s.Context...) // the context shares the value's memory
 	}
 	d.versions[key] = s
-	return key, s
+	return s
 }

@@ -22,19 +22,32 @@ type allocation struct {
 	of      reflect.Type
 }
 
-// sizeBeyondStore returns the memory of a machine without that of its keys, which are in its store, and without the
-// output of its last step, which belongs to the shell.
-func sizeBeyondStore(m *core.Machine) int {
-	return sizeOf(m, reflect.TypeFor[store.Store](), reflect.TypeFor[core.Output]())
+// footprint is the memory of a struct.
+type footprint struct {
+	bytes   int
+	largest string // the field that accounts for the most
 }
 
-// sizeOf returns the memory that is reachable from a pointer, without following pointers to the excluded types.
-func sizeOf(pointer any, excluded ...reflect.Type) int {
+// sizeBeyondStore returns the memory of a machine without that of its keys, which are in its store or about to be
+// deleted from the disk, and without the output of its last step, which belongs to the shell.
+func sizeBeyondStore(m *core.Machine) footprint {
+	return sizeOf(m, reflect.TypeFor[store.Store](), reflect.TypeFor[store.DetachedKeys](), reflect.TypeFor[core.Output]())
+}
+
+// sizeOf returns the memory that is reachable from a pointer to a struct, except through structs of the excluded types.
+func sizeOf(pointer any, excluded ...reflect.Type) (f footprint) {
 	v := reflect.ValueOf(pointer)
 	size := v.Type().Elem().Size()
 	w := heapWalk{begin: v.Pointer(), end: v.Pointer() + size, excluded: excluded, seen: make(map[allocation]int), bytes: int(size)}
-	w.follow(v.Elem())
-	return w.bytes
+	most := 0
+	for i := range v.Elem().NumField() {
+		before := w.bytes
+		if w.follow(v.Elem().Field(i)); w.bytes-before > most {
+			most, f.largest = w.bytes-before, v.Type().Elem().Field(i).Name
+		}
+	}
+	f.bytes = w.bytes
+	return f
 }
 
 // add counts length elements at the address of v, and returns how many of them were counted before.
@@ -55,7 +68,7 @@ func (w *heapWalk) follow(v reflect.Value) {
 	case reflect.String:
 		w.bytes += v.Len()
 	case reflect.Pointer:
-		if !v.IsNil() && !slices.Contains(w.excluded, t.Elem()) && w.add(v, 1, t.Elem().Size()) == 0 {
+		if !v.IsNil() && w.add(v, 1, t.Elem().Size()) == 0 {
 			w.follow(v.Elem())
 		}
 	case reflect.Interface:
@@ -63,6 +76,9 @@ func (w *heapWalk) follow(v reflect.Value) {
 			w.follow(v.Elem())
 		}
 	case reflect.Struct:
+		if slices.Contains(w.excluded, t) {
+			return
+		}
 		for i := range v.NumField() {
 			w.follow(v.Field(i))
 		}

@@ -38,6 +38,7 @@ func (r *run) bootNode(b netsim.Boot[shell.Packet]) *node {
 		r.logs.Boot(r.world.Now(), n.id, core.Position(b.Position))
 	}
 	if b.Wiped {
+		r.hasLostDisk = true
 		r.writes.forgetPlainWritesOf(n.id, r.calls)
 	}
 	var records []core.Record
@@ -80,8 +81,8 @@ func (n *node) afterStep() {
 		n.disk = newDisk(&r.keys)
 	}
 	for _, record := range out.Records {
-		if key, s := n.disk.apply(record, &r.keys); s != nil {
-			r.writes.add(key, s, n.id)
+		if s := n.disk.apply(record, &r.keys); s != nil {
+			r.writes.add(s, n.id)
 		}
 	}
 	if received != nil && isPart(received) {

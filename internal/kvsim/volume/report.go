@@ -33,6 +33,7 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 			s.Refused++
 		default:
 			s.AtOnce++
+			result.Answered++
 		}
 	}
 	return s

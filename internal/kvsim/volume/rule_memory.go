@@ -21,6 +21,7 @@ const freeTime = second
 type memoryMeter struct {
 	received int           // bytes, since the machine was last measured
 	machine  int           // the size of the machine then, beyond its data
+	largest  string        // its largest field
 	idleAt   []netsim.Time // by peer: when the link will have sent all messages
 }
 
@@ -36,11 +37,13 @@ func (r *run) memoryBound() int {
 func (n *node) checkMemory(out *core.Output) error {
 	m, bound := &n.memory, n.run.memoryBound()
 	if m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
-		m.received, m.machine = 0, max(0, sizeBeyondStore(n.Machine)-n.disk.importBytes)
+		size := sizeBeyondStore(n.Machine)
+		m.received, m.machine, m.largest = 0, max(0, size.bytes-n.disk.importBytes), size.largest
 	}
 	queued := n.longestQueue(out)
 	if m.machine+queued > bound {
-		return fmt.Errorf("holds %s beyond its data, and has %s waiting for a link, want at most %s in total", kib(m.machine), kib(queued), kib(bound))
+		return fmt.Errorf("holds %s beyond its data (the largest part in Machine.%s), and has %s waiting for a link, want at most %s in total",
+			kib(m.machine), m.largest, kib(queued), kib(bound))
 	}
 	return nil
 }

@@ -12,26 +12,28 @@ var stepRule = Rule{
 		"it copies, imports, expires or gives up.",
 }
 
-// stepBounds returns the most records that one step may write, and the most bytes that it may write or send to one
+// stepBounds returns the most keys that one step may write or delete, and the most bytes that it may write or send to one
 // peer. A step may finish one part and one slot of a transfer, apply the streams that were waiting for it, and do one
 // batch of each kind of background work.
-func (r *run) stepBounds() (records, bytes int) {
+func (r *run) stepBounds() (keys, bytes int) {
 	s, limits := &r.scale, &r.scale.config.Limits
 	background := limits.Expired + limits.Tombstones + limits.Dropped + 2*limits.ImportBatch + 2*r.keys.fullest
-	records = limits.Scanned + r.keys.fullest + (r.Nodes-1)*s.config.MaxBuffered + background
+	keys = limits.Scanned + r.keys.fullest + (r.Nodes-1)*s.config.MaxBuffered + background
 	bytes = limits.PartBytes + (r.keys.fullest+limits.ImportBatch)*s.valueBytes*3/2 + (r.Nodes-1)*s.streamBytes()
-	return records, bytes
+	return keys, bytes
 }
 
 // checkStep returns an error if the output of the latest step exceeds stepBounds.
 func (n *node) checkStep(out *core.Output) error {
-	maxRecords, maxBytes := n.run.stepBounds()
-	written := 0
+	maxKeys, maxBytes := n.run.stepBounds()
+	keys, written := 0, 0
 	for _, record := range out.Records {
-		written += len(record.Key) + len(record.Value)
+		if written += len(record.Key) + len(record.Value); record.Key[0] == versionRecord || record.Key[0] == importRecord {
+			keys++
+		}
 	}
-	if len(out.Records) > maxRecords || written > maxBytes {
-		return fmt.Errorf("wrote %d records with %s in one step, want at most %d records and %s", len(out.Records), kib(written), maxRecords, kib(maxBytes))
+	if keys > maxKeys || written > maxBytes {
+		return fmt.Errorf("wrote or deleted %d keys and %s of records in one step, want at most %d keys and %s", keys, kib(written), maxKeys, kib(maxBytes))
 	}
 	for _, to := range n.Config.View {
 		sent := 0

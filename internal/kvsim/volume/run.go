@@ -59,31 +59,41 @@ type run struct {
 
 // Replay implements lab.Runner.
 func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
-	r := &run{Scenario: s, Case: c, scale: s.scale(netsim.Seed(c.Seed)), names: s.Cast().Names, nodes: make([]*node, s.Nodes), stopAt: c.Settled, writes: storedWrites{}}
-	r.keys = newKeySpace(netsim.Seed(c.Seed), &r.scale)
-	var result lab.Result
-	if err := r.validate(); err != nil {
-		result.Failure = &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}
-	} else {
-		result = lab.RunSimulation(lab.Setup[shell.Packet]{
-			Config: r.config,
-			Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
-			Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
-			Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
-				if result.Details = r.stats(result); o.Tell {
-					result.Story = r.failureTrace(result.Failure)
-				}
-			},
-		}, o)
-	}
+	result := s.newRun(c).simulate(o)
 	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
 	return result
+}
+
+func (s Scenario) newRun(c *lab.Case) *run {
+	r := &run{Scenario: s, Case: c, names: s.Cast().Names, nodes: make([]*node, s.Nodes), stopAt: c.Settled, writes: storedWrites{}}
+	r.scale = s.scale(netsim.Seed(c.Seed))
+	r.keys = newKeySpace(netsim.Seed(c.Seed), &r.scale)
+	return r
+}
+
+func (r *run) simulate(o lab.Options) lab.Result {
+	if err := r.validate(); err != nil {
+		return lab.Result{Failure: &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}}
+	}
+	return lab.RunSimulation(lab.Setup[shell.Packet]{
+		Config: r.config,
+		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
+		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
+		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
+			if result.Details = r.stats(result); o.Tell {
+				result.Story = r.failureTrace(result.Failure)
+			}
+		},
+	}, o)
 }
 
 // validate returns an error if the result of the case would be misleading.
 func (r *run) validate() error {
 	if least := r.scale.timeToSettle(); r.Settled-r.ChaosEnd < least || r.End-r.Settled < drainTime {
 		return fmt.Errorf("settles must be at least %v after heals, and ends at least %v after settles", least, drainTime)
+	}
+	if slices.ContainsFunc(r.Faults, func(f netsim.Fault) bool { return f.Kind == netsim.Kill }) {
+		return errors.New("all nodes must be up at the end, so the fault kill is not allowed")
 	}
 	for _, o := range r.Operations {
 		switch request := o.Request.(request); {
@@ -179,7 +189,7 @@ func (r *run) isHandingOver() bool {
 
 // hasFinalOwners reports whether all nodes serve a shard, and no slots are moving.
 func (r *run) hasFinalOwners() bool {
-	return r.configuration.AllReplicasServing() && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.slots.IsEmpty() })
+	return r.configuration != nil && r.configuration.AllReplicasServing() && !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.slots.IsEmpty() })
 }
 
 // isHealthySince reports whether the nodes have had time to recover from all faults and changes of owners by t.
@@ -212,7 +222,7 @@ func (r *run) sample() {
 		if f.Began != 0 && f.Ended == 0 {
 			r.disturbedAt = now
 		}
-		r.disturbedAt, r.hasLostDisk = max(r.disturbedAt, f.Ended), r.hasLostDisk || f.Effect.Kind == netsim.Wipe
+		r.disturbedAt = max(r.disturbedAt, f.Ended)
 	}
 	for key, s := range r.sampled {
 		if s != nil && newest[key].isOlderThan(s) { // it was lost in a crash, or its tombstone was collected
@@ -258,11 +268,11 @@ func (r *run) check(violation error) *lab.Failure {
 		return v.Failure(r.names)
 	}
 	for _, n := range r.nodes {
-		if n != nil && r.failure == nil {
+		if r.failure == nil {
 			r.fail(Rule{Name: "machine.agrees_with_itself"}, n, n.Machine.Check())
 		}
 	}
-	if r.failure != nil || r.configuration == nil || slices.Contains(r.nodes, nil) {
+	if r.failure != nil {
 		return r.failure
 	}
 	if err := r.checkConvergence(); err != nil {

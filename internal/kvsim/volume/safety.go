@@ -30,16 +30,16 @@ var (
 // storedWrite is the first record of a value.
 type storedWrite struct {
 	*stored
-	key, node int
+	node      int
 	mayBeLost bool // with the disk of that node
 }
 
 // storedWrites holds the values that have reached a disk, by the number of their write.
 type storedWrites map[int]*storedWrite
 
-func (w storedWrites) add(key int, s *stored, node int) {
+func (w storedWrites) add(s *stored, node int) {
 	if s.number != 0 && w[s.number] == nil {
-		w[s.number] = &storedWrite{stored: s, key: key, node: node}
+		w[s.number] = &storedWrite{stored: s, node: node}
 	}
 }
 
@@ -52,15 +52,12 @@ func (w storedWrites) forgetPlainWritesOf(node int, calls []call) {
 
 func (w storedWrites) mayBeLost(number int) bool { return w[number] != nil && w[number].mayBeLost }
 
-// outcomeOf returns whether a call has taken effect.
+// outcomeOf returns whether a call is known to have taken effect. A deletion that finds nothing may write nothing.
 func outcomeOf(c *call, r *shell.Response) checker.Outcome {
-	if r.Status.Succeeded() && !c.isDelete {
+	if r.Status == wire.StatusDeleted || r.Status.Succeeded() && !c.isDelete {
 		return checker.Acknowledged
 	}
-	if r.Status == wire.StatusDeleted {
-		return checker.Acknowledged
-	}
-	return checker.Indeterminate // which a deletion that has found nothing may as well be
+	return checker.Indeterminate
 }
 
 // checkHistory checks the calls with package checker.
@@ -83,7 +80,7 @@ func (r *run) checkHistory() error {
 			if o.Version = ""; number != 0 {
 				o.Version = strconv.Itoa(number)
 			}
-			if !r.writes.mayBeLost(number) && !(c.isDelete && r.hasLostDisk) {
+			if isUnknown := c.isDelete && r.hasLostDisk; !isUnknown && !r.writes.mayBeLost(number) { // a tombstone has no number
 				history.Operations = append(history.Operations, o)
 			}
 		}
@@ -123,7 +120,7 @@ func (n *node) checkApplied(versions []*stored) error {
 // checkConvergence returns an error unless the nodes agree on every key, and have all acknowledged writes.
 func (r *run) checkConvergence() error {
 	if !r.hasFinalOwners() {
-		return fmt.Errorf("the owners are still changing in epoch %d", r.configuration.Epoch)
+		return errors.New("a node serves no shard, or slots are still moving")
 	}
 	newest, mayBeAbsent := r.newestVersions(), r.keysThatMayVanish()
 	for _, n := range r.nodes {
