@@ -138,7 +138,7 @@ func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
 			response.Status = status
 		}
 		if response.Status == wire.StatusRolledBack {
-			response.Reason = ad.describeMembersWithFullDisk()
+			response.Reason = ad.describeMembersOutOfSpace()
 		}
 		if response.Status == wire.StatusUnknown {
 			ad.probe(ProbeAdministrationUnknown)
@@ -310,7 +310,11 @@ func (ad *adminHandler) abortStalledReshard() {
 	}
 	ad.lastProgress.since = ad.mono
 	ad.probe(ProbeReshardGivenUp)
-	ad.log("rolling back the reshard because it is making no progress")
+	cause := ad.describeMembersOutOfSpace()
+	if cause != "" {
+		cause = ". " + cause
+	}
+	ad.log("rolling back the reshard because it is making no progress%s", cause)
 	ad.requests = append(ad.requests, &adminRequest{
 		operation: view.Abort{Started: reshard.Started}, deadline: ad.mono + ad.config.AdministrationWait,
 	})

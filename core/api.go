@@ -52,6 +52,8 @@ type Config struct {
 
 	// KeepTombstones disables the garbage collection of tombstones. Setting it on one node affects the whole cluster.
 	KeepTombstones bool
+	// HoldImports keeps the machine from importing a backup until it gets InputStartImports.
+	HoldImports bool
 
 	// MaxRelease is the highest minimum release that the node supports for its cluster; release.Formats. The replay of
 	// a recording lowers it to act like the release that was recorded.
@@ -69,11 +71,12 @@ type InputKind uint8
 
 // The kinds of input. The zero value is invalid.
 const (
-	InputWake    InputKind = iota + 1 // time has passed or Durable has advanced; also the first input of a boot
-	InputRequest                      // a client's request
-	InputCancel                       // the client of Request.ID is gone: drop the request; a write waiting here is answered and never runs
-	InputMessage                      // a message from a peer
-	InputStop                         // begin a graceful shutdown; the shell exits when Machine.CanExit is true, or after a timeout
+	InputWake         InputKind = iota + 1 // time has passed or Durable has advanced; also the first input of a boot
+	InputRequest                           // a client's request
+	InputCancel                            // the client of Request.ID is gone: drop the request; a write waiting here is answered and never runs
+	InputMessage                           // a message from a peer
+	InputStop                              // begin a graceful shutdown; the shell exits when Machine.CanExit is true, or after a timeout
+	InputStartImports                      // end the effect of Config.HoldImports
 )
 
 // Input is one event for a Machine, such as a client request or a peer's message. The clock readings and the durable

@@ -55,7 +55,7 @@ func (i *backupImporter) remainingCount() uint64 {
 // canStartImports reports whether a backup is being restored, and this node may start writing more of its keys into the
 // cluster now.
 func (i *backupImporter) canStartImports() bool {
-	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping
+	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping && (!i.config.HoldImports || len(i.pending) == 0)
 }
 
 // nextImportTime returns the time from which startImportBatch can start an import. ok is false if that depends on

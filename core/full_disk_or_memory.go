@@ -155,12 +155,15 @@ func (pl *placement) describeOutOfSpace(member int) string {
 	return fmt.Sprintf("The %s of %s %s", what, address, state)
 }
 
-// describeMembersWithFullDisk describes all members with a full disk. It returns "" if there are none.
-func (pl *placement) describeMembersWithFullDisk() string {
+// describeMembersOutOfSpace describes all members with a full disk or full memory. It returns "" if there are none.
+func (pl *placement) describeMembersOutOfSpace() string {
 	var full []string
 	for i := range pl.configuration.Members {
-		if pl.isDiskFull(i) {
+		switch {
+		case pl.isDiskFull(i):
 			full = append(full, pl.describeOutOfSpace(i))
+		case pl.monitor != nil && pl.detector.Up(i) && pl.monitor.IsShortOfMemory(i):
+			full = append(full, fmt.Sprintf("The memory of %s is full: raise its --max-memory, or delete keys", pl.addressOf(i)))
 		}
 	}
 	return strings.Join(full, ". ")

@@ -210,6 +210,8 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.receiveMessage(input.Message)
 	case InputStop:
 		m.stopRequested = true
+	case InputStartImports:
+		m.config.HoldImports = false
 	}
 	if m.stopRequested {
 		m.commands.advance() // the shutdown may be waiting for a commit

@@ -11,7 +11,7 @@ type TransferProgress struct {
 }
 
 // restoreRateWindow is the least time over which the rate of a restore is averaged, once it has run that long.
-const restoreRateWindow = 10 * time.Second
+const restoreRateWindow = 5 * time.Second
 
 // restoreEstimator estimates the time until the end of a restore from its recent rate.
 type restoreEstimator struct {

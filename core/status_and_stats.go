@@ -97,6 +97,19 @@ func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(y
 // LiveKeys returns the number of local keys that are not deleted.
 func (m *Machine) LiveKeys() uint64 { return m.store.LiveKeyCount() }
 
+// SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys.
+func (m *Machine) SlotBytes() [shard.Slots]uint64 { return m.store.SlotBytes() }
+
+// PendingImports calls yield for each key of a backup whose import has not begun, until yield returns false. The caller
+// must not modify or retain the entries.
+func (m *Machine) PendingImports(yield func(*BackupEntry) bool) {
+	for i := range m.imports.pending {
+		if !yield(&m.imports.pending[i].BackupEntry) {
+			return
+		}
+	}
+}
+
 // WaitingRequestCount returns the number of requests waiting for dependencies or for other nodes.
 func (m *Machine) WaitingRequestCount() int { return m.waiting.len() }
 
@@ -158,7 +171,7 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)
-		f.LeadsShard, f.Lag = m.commands.isLeading(), m.lag.lag
+		f.LeadsShard, f.Lag, f.Transfer = m.commands.isLeading(), m.lag.lag, TransferProgress(m.transfers.Progress())
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {

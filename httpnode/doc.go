@@ -24,6 +24,9 @@
 //	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go          detecting a full disk
 //	memory_limit.go       detecting full memory (--max-memory)
+//	memory_report.go            asking the members for their memory limits and the sizes of their slots
+//	memory_plan.go              refusing a reshard or an addition to a shard that does not fit
+//	restore_check.go            holding a restore that does not fit
 //	record_budget.go      the share of it that idempotency records may use
 //	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers
 //	recorder.go           starting and ending recordings (--record, --record-rotate)

@@ -54,6 +54,7 @@ type engine struct {
 	sends         outbox.Queue[core.Position, core.OutgoingMessage]
 	space         diskSpace
 	memory        memoryMonitor
+	restore       restoreCheck
 	snapshots     atomic.Int32 // see pauseTombstoneCollection
 	lagging       atomic.Bool  // see core.Output.Lagging
 

@@ -182,3 +182,5 @@ func heartbeat(n uint64) *wire.Message {
 func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }
 
 func (*fakeMachine) RestoringMember() string { return "" }
+
+func (*fakeMachine) SlotBytes() (bytes [shard.Slots]uint64) { return bytes }

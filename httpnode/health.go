@@ -97,6 +97,9 @@ func (n *Node) restoreProgressMessage(withCounts bool) (text string) {
 			if withCounts {
 				text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", words.Grouped(f.Restored), words.Grouped(f.ToRestore))
 			}
+			if shortage := n.engine.restore.shortage; shortage != "" && withCounts {
+				text += "; " + shortage
+			}
 			if f.RestoreError != "" {
 				text += ". It retries the others: " + f.RestoreError
 			}

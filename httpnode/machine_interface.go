@@ -17,6 +17,7 @@ type stateMachine interface {
 	NotServingReason() string
 	NotReadyReason() string
 	RestoringMember() string
+	SlotBytes() [shard.Slots]uint64
 	CanExit() bool
 	UnreplicatedWarning() string
 	RejoinWarning() string

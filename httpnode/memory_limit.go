@@ -23,6 +23,10 @@ const (
 // memorySettleTime is how long the live heap must stay just below a limit before the state improves.
 const memorySettleTime = 5 * time.Second
 
+// maxIdleGCs is how often a full node measures its heap although no data has changed, at doubling intervals. Requests and
+// transfers release their buffers without a write.
+const maxIdleGCs = 5
+
 // memoryMonitor tracks the live heap of the process and decides when the node must reject new values.
 type memoryMonitor struct {
 	softLimit uint64                      // live bytes above which client values are rejected; 0: no limit
@@ -34,9 +38,10 @@ type memoryMonitor struct {
 	live, cycle uint64
 	added       uint64    // bytes of records written since the last GC; live may include some
 	fresh       uint64    // bytes of records written since the last checkMemory
-	changed     bool      // memory may have been freed since the last forced GC
+	changed     bool      // data was written or dropped since the last forced GC
 	estimated   bool      // state is estimated from record sizes, not measured by a GC
 	nextGC      time.Time // earliest time to force a GC that checks whether deletions freed memory
+	idleGCs     int       // forced GCs since one that followed a change, or that found memory full
 	exceededAt  time.Time // the last check at which the heap was above the limit of state
 
 	records        store.RecordBytes // of the idempotency records at the last check; see record_budget.go
@@ -95,7 +100,7 @@ func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 // runtime started does not prove that: it may have run at a peak, such as while the stored data was being loaded.
 func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.estimated {
-		return m.changed && now.After(m.nextGC)
+		return m.changed && now.After(m.nextGC) || m.idleGCs < maxIdleGCs && now.After(m.nextGC.Add(time.Second<<m.idleGCs))
 	}
 	live := m.countedLive()
 	return m.estimated || live > m.softLimit || live+m.added > m.softLimit && m.added > m.softLimit/10
@@ -150,6 +155,9 @@ func (e *engine) checkMemory() {
 	}
 	m.recordLiveHeap(live, cycle)
 	if m.needsForcedGC(time.Now()) {
+		if m.idleGCs++; m.changed || m.state == core.MemoryFree {
+			m.idleGCs = 0
+		}
 		m.changed = false
 		e.mu.Unlock()
 		begin := time.Now()
@@ -166,7 +174,6 @@ func (e *engine) checkMemory() {
 	}
 	state := m.nextState(before, time.Now())
 	m.state, m.estimated = state, false
-	m.changed = m.changed || state > before // requests and transfers release their buffers without a write
 	if state != before {
 		e.logMemoryState()
 	}

@@ -78,28 +78,28 @@ func TestMemory(t *testing.T) {
 		time.Sleep(checkInterval)
 		expect("with 105 that are alive", core.MemoryShort, 3)
 		time.Sleep(time.Hour)
-		expect("while nothing happens", core.MemoryShort, 4)
+		expect("while nothing happens", core.MemoryShort, 8)
 		process.live.Store(95 * size)
 		write(1)
 		time.Sleep(2 * time.Second)
-		expect("with hardly fewer", core.MemoryShort, 5)
+		expect("with hardly fewer", core.MemoryShort, 9)
 		process.live.Store(130 * size)
 		write(1)
 		time.Sleep(2 * time.Second)
-		expect("when others have added too many", core.MemoryFull, 7)
+		expect("when others have added too many", core.MemoryFull, 10)
 		process.live.Store(80 * size)
 		write(1)
 		time.Sleep(2 * time.Second)
-		expect("when some are deleted", core.MemoryFree, 8)
+		expect("when some are deleted", core.MemoryFree, 11)
 
 		process.live.Store(130 * size)
 		write(130)
 		time.Sleep(2 * time.Second)
-		expect("with too many again", core.MemoryFull, 10)
+		expect("with too many again", core.MemoryFull, 12)
 		process.live.Store(0)
 		e.submitWithMetrics(t.Context(), core.Request{Op: wire.OpDelete}).release()
 		time.Sleep(2 * time.Second)
-		expect("when nothing is left, and nothing was added", core.MemoryFree, 11)
+		expect("when nothing is left, and nothing was added", core.MemoryFree, 13)
 	})
 }
 
@@ -112,7 +112,7 @@ func TestMemoryAfterPeak(t *testing.T) {
 		acceptsNow bool
 	}{
 		{"while loading", 0, true},
-		{"after the start", checkInterval, false},
+		{"after the start", 5 * time.Second, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestMemoryAfterPeak(t *testing.T) {
 				}
 				time.Sleep(test.peakLasts)
 				process.live.Store(96 * size)
-				time.Sleep(memorySettleTime + 2*time.Second)
+				time.Sleep(memorySettleTime + test.peakLasts + time.Second)
 				if e.isMemoryFull() {
 					t.Error("memory is still full at 96% of the limit")
 				}

@@ -36,6 +36,10 @@ type Node struct {
 	denied      [denialReasonCount]atomic.Uint64
 	start       func() error // boots the machine; tests replace it
 
+	lifetime   context.Context // canceled by Close
+	cancel     context.CancelFunc
+	background sync.WaitGroup // goroutines that end with lifetime
+
 	inFlight atomic.Int64 // number of client requests in progress
 	leaving  atomic.Bool  // shutdown has begun; the node reports not ready
 	draining atomic.Bool  // client requests are rejected
@@ -48,15 +52,17 @@ func New(config Config) (*Node, error) {
 		return nil, err
 	}
 	config.setDefaults()
+	config.Machine.HoldImports = true // see restore_check.go
 	n := &Node{config: config, created: time.Now(), logger: config.Logger.With("node", config.Machine.Address)}
 	var err error
 	if n.guard, err = auth.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
+	n.lifetime, n.cancel = context.WithCancel(context.Background())
 	n.connectEngineAndTransport()
 	n.engine.memory = newMemoryMonitor(config.MaxMemory)
 	n.broadcaster = newWatchBroadcaster(n.engine, config.MaxConnections)
-	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests}
+	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
 	n.clients.setLimits(&config)
 	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
 	n.start = n.bootMachine
@@ -103,7 +109,12 @@ func (n *Node) bootMachine() error {
 	if err != nil {
 		return fmt.Errorf("httpnode: cannot start the state machine: %w", err)
 	}
+	restore := newRestoreCheck(machine.PendingImports, time.Now())
+	n.engine.restore = restore
 	n.engine.start(machine, position)
+	if restore.keys > 0 {
+		n.background.Go(func() { n.startImportsOnceTheyFit(n.lifetime) })
+	}
 	if position > 0 {
 		n.logger.Info("loaded stored data", "records", count, "position", position, "seconds", time.Since(begin).Seconds())
 	}
@@ -120,6 +131,8 @@ func (n *Node) NotServingReason() string { return n.engine.notServingReason() }
 // Close stops the machine, tries to deliver queued peer messages, and closes the log.
 func (n *Node) Close() error {
 	defer logbuf.Drain(n.logger)
+	n.cancel()
+	n.background.Wait()
 	n.broadcaster.endStreams()
 	n.guard.Close()
 	n.engine.close()
@@ -136,6 +149,9 @@ func (n *Node) Close() error {
 // the CPU time. The ballast is never touched, so it costs only address space and at most the same amount of extra
 // garbage.
 const heapBallastBytes = 32 << 20
+
+// usesBallast reports whether a memory limit, or 0 for none, is high enough for the ballast.
+func usesBallast(limit uint64) bool { return limit == 0 || limit >= 32*heapBallastBytes }
 
 var ballast struct {
 	sync.Mutex
@@ -171,7 +187,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.logger.Info("node is starting", "listen", listener.Addr().String(), "view", strings.Join(n.config.Machine.View, ","),
 		"shard_count", n.config.Machine.ShardCount, "volatile", n.config.Machine.Volatile)
 	n.guard.LogConfig(n.logger, isLocalListener(listener))
-	if most := n.config.MaxMemory; most == 0 || most >= 32*heapBallastBytes {
+	if usesBallast(n.config.MaxMemory) {
 		defer runtime.KeepAlive(sharedBallast())
 	}
 	guarded := n.newLimitListener(listener)

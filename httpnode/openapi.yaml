@@ -546,7 +546,7 @@ paths:
       operationId: addShardMember
       tags: [shards]
       summary: Assign a member to a shard.
-      description: If the member is down or belongs to another shard, the response is 400.
+      description: If the member is down, belongs to another shard or has too little memory, the response is 400.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
@@ -588,7 +588,9 @@ paths:
       operationId: reshard
       tags: [shards]
       summary: Redistribute all keys and nodes across a number of shards.
-      description: Each shard needs two nodes that are up. The response is sent once the new replicas are serving.
+      description: >-
+        Each shard needs two nodes that are up. The response is sent once the new replicas are serving.
+        It is 400 if the data would not fit into the memory of some node.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/ShardCount"}
       responses:
@@ -1321,8 +1323,8 @@ components:
         kind:
           type: string
           description: >-
-            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands and lag. Later releases
-            may add kinds.
+            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag and
+            restore-too-large. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags."}
         shard-id: {type: string, description: "The shard that has no quorum, or whose commands fail."}
         text: {type: string, description: A description for the operator.}

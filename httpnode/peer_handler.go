@@ -23,8 +23,12 @@ func (n *Node) connectEngineAndTransport() {
 }
 
 // servePeerMessages handles an HTTP request from a peer. It passes the messages in the body to the state machine, and
-// responds with 204 after the last one.
+// responds with 204 after the last one. A query has no messages, and gets a report.
 func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if r.Header.Get(peers.QueryHeader) == "memory" {
+		n.serveMemoryReport(w, r)
+		return
+	}
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {
 	case stopped != nil:

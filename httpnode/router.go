@@ -1,10 +1,12 @@
 package httpnode
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -14,6 +16,8 @@ type clientAPI struct {
 	engine *engine
 	stats  *requestStats
 	memoryBudgets
+
+	shortageOfChange func(context.Context, func(up []string) view.Operation) string // see Node.shortageOfChange
 }
 
 // route is an endpoint and the permission that it requires.

@@ -61,6 +61,9 @@ func (e *engine) snapshotStats() statsSnapshot {
 			recorded: e.recording != nil,
 		}
 		s.probes, s.problems = maps.Clone(s.probes), problemsOf(m)
+		if text := e.restore.shortage; text != "" {
+			s.problems = append(s.problems, ProblemStatus{Kind: problemRestoreTooLarge, Text: text})
+		}
 		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()
 		if configuration == nil {

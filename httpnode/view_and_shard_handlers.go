@@ -73,7 +73,8 @@ func (a *clientAPI) serveAddShardMember(w http.ResponseWriter, r *http.Request, 
 	}
 	request := shardRequest(wire.OpAddMember, params)
 	request.Member = address
-	if a.submitClusterChange(w, r, request) {
+	operation := func([]string) view.Operation { return view.AddMember{Address: address, Shard: request.Shard} }
+	if a.fitsIntoMemory(w, r, operation) && a.submitClusterChange(w, r, request) {
 		writeSuccess(w, "Node added to shard successfully", nil)
 	}
 }
@@ -103,6 +104,7 @@ func (a *clientAPI) serveReshard(w http.ResponseWriter, r *http.Request, _ httpr
 	case reshardOutgrowsCookie(a.engine.currentConfiguration(), count):
 		writeError(w, r, http.StatusConflict, "Earlier reshards still wait for some members, and another one could make tokens too long for a cookie; "+
 			"start or delete any members that are down, and try again")
+	case !a.fitsIntoMemory(w, r, func(up []string) view.Operation { return view.StartReshard{Count: count, Up: up} }):
 	case a.submitClusterChange(w, r, core.Request{Op: wire.OpReshard, Count: count}):
 		writeSuccess(w, "Resharding done successfully", nil)
 	}

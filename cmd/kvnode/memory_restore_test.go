@@ -48,14 +48,18 @@ func TestTooLittleMemory(t *testing.T) {
 	wantAllKeys()
 
 	c.data = t.TempDir()
+	if _, stderr := command(t, exitFailed, "restore", "--data-dir", c.dataDir(0), "--max-memory", "32MiB", path); !strings.Contains(stderr, "the backup takes 33 MiB") {
+		t.Errorf("a restore that the node could not load: %s", stderr)
+	}
 	command(t, exitOK, "restore", "--data-dir", c.dataDir(0), path)
 	restart("MAX_MEMORY=64MiB")
 	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool {
-		return strings.Contains(fmt.Sprint(r.Members["error"]), "The memory of "+c.addresses[0]+" is full")
+		advice = regexp.MustCompile(`does not fit into memory.* --max-memory (\d+MiB)`).FindStringSubmatch(r.Text)
+		return advice != nil
 	})
-	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, " of 100 keys") })
+	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, " 0 of 100 keys") })
 
-	// The stalled restore also stops another node.
+	// The waiting restore also stops another node.
 	other := loopbackAddresses(t, 1)[0]
 	start(t, other, "SOCKET_ADDRESS="+other, "VIEW="+c.addresses[0])
 	for _, path := range []string{"/readyz", "/startupz", keysPath + "0", "/key-value-store-keys", "/sequitur/snapshot"} {

@@ -41,7 +41,8 @@ all of a --cluster backup.
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into
-each of their directories, with --part 1/N to --part N/N.`,
+each of their directories, with --part 1/N to --part N/N. With --max-memory, restore fails if the node could
+not load its part. Before it imports anything, the node checks that the keys fit into the memory of all members.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("restore requires at least one backup file")
@@ -73,7 +74,7 @@ each of their directories, with --part 1/N to --part N/N.`,
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
 	command.Flags().Var(&part, "part", "restore only part `I/N` of the keys; other nodes must restore the other parts")
-	addSettingFlags(command, selectSettings(new(nodeOptions).settings(), dataDir, socketAddress))
+	addSettingFlags(command, selectSettings(new(nodeOptions).settings(), dataDir, socketAddress, maxMemory))
 	return command
 }
 
@@ -113,7 +114,7 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 // restoreToConfiguredDir restores into the data directory that the settings select.
 func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string, part restorePart) (*restoreReport, error) {
 	o := new(nodeOptions)
-	if err := settings.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
+	if err := settings.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory, maxMemory)); err != nil {
 		return nil, err
 	}
 	address := cmp.Or(o.Machine.Address, defaultAddress)
@@ -123,12 +124,12 @@ func restoreToConfiguredDir(ctx context.Context, env environment, settings setti
 	case o.storage.dir == "":
 		return nil, usagef("restore needs a data directory, but IN_MEMORY is set; unset it")
 	}
-	return restoreToDir(ctx, env, files, part, o.storage.dir)
+	return restoreToDir(ctx, env, files, part, o.storage.dir, o.MaxMemory)
 }
 
 // restoreToDir writes the contents of the backup files to the data directory dir. It validates all files before it
-// writes anything.
-func restoreToDir(ctx context.Context, env environment, files []string, part restorePart, dir string) (*restoreReport, error) {
+// writes anything. memory is the limit of the node that will start there, or 0 if that is unknown.
+func restoreToDir(ctx context.Context, env environment, files []string, part restorePart, dir string, memory uint64) (*restoreReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, usageError{err}
@@ -152,7 +153,7 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 	if part.count > 1 {
 		report.Part = part.String()
 	}
-	filling, err := disk.NewRestoreWriter(dir, disk.Options{})
+	filling, err := disk.NewRestoreWriter(dir, disk.Options{MaxMemory: memory})
 	if err != nil {
 		return nil, classifyDiskError(err)
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -34,11 +35,18 @@ func (e *entry) setVersion(v *Version, position uint64) {
 		afterKey = codec.AppendUint(afterKey, uint64(len(v.Notes)))
 	}
 
-	data := make([]byte, 0, len(beforeKey)+len(v.Key)+len(afterKey)+len(v.Notes)+len(v.Context)+len(v.Value))
+	// With Grow, the capacity is the size that the allocator has rounded up to; see memory.
+	data := slices.Grow([]byte(nil), len(beforeKey)+len(v.Key)+len(afterKey)+len(v.Notes)+len(v.Context)+len(v.Value))
 	data = append(append(append(data, beforeKey...), v.Key...), afterKey...)
 	e.data = append(append(append(data, v.Notes...), v.Context...), v.Value...)
 	e.position, e.deleted = position, v.Deleted
 }
+
+// entryOverhead is the least memory of a key besides its data: its entry, and its places in the indexes.
+const entryOverhead = 80
+
+// memory returns the approximate memory of the entry in bytes.
+func (e *entry) memory() uint64 { return uint64(entryOverhead + cap(e.data)) }
 
 // uvarintAt decodes the varint at offset at of data, and returns the offset after it.
 func (e *entry) uvarintAt(at int) (n uint64, next int) {

@@ -12,6 +12,7 @@ import (
 type slotTable struct {
 	entries  hashTable
 	live     int       // number of keys that are not deleted
+	bytes    uint64    // memory of the entries, except for system keys
 	order    []arrival // the current versions in order of arrival, with holes for superseded ones
 	holes    int       // number of holes in order
 	floor    uint64    // nothing in the table is durable before this log position
@@ -94,6 +95,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 		s.system.update(e, v, true, false)
 	} else {
 		s.keyIndex.add(e)
+		s.bytes += e.memory()
 	}
 	s.live += oneIfLive(v.Deleted)
 	s.trackTombstone(e)
@@ -103,11 +105,15 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 
 // replace makes v the current version of the existing entry e, and updates the table's counts and indexes.
 func (s *slotTable) replace(e *entry, v *Version, position uint64) {
-	if shard.IsSystemKey(v.Key) {
+	isSystem, before := shard.IsSystemKey(v.Key), e.memory()
+	if isSystem {
 		s.system.update(e, v, false, !e.deleted)
 	}
 	s.live += oneIfLive(v.Deleted) - oneIfLive(e.deleted)
 	e.setVersion(v, position)
+	if !isSystem {
+		s.bytes += e.memory() - before
+	}
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 }
@@ -201,7 +207,7 @@ func (s *slotTable) all(yield func(*entry) bool) {
 
 // checkInvariants returns an error if the table's counts and indexes are inconsistent with its entries.
 func (s *slotTable) checkInvariants() error {
-	live, holes, listed := 0, 0, 0
+	live, holes, listed, bytes := 0, 0, 0, uint64(0)
 	for i, a := range s.order {
 		e := a.entry
 		switch {
@@ -218,6 +224,9 @@ func (s *slotTable) checkInvariants() error {
 			listed++
 		}
 		live += oneIfLive(e.deleted)
+		if !shard.IsSystemKey(e.key()) {
+			bytes += e.memory()
+		}
 	}
 	for _, e := range s.deleted {
 		if !e.inTombstoneList || e.index < 0 {
@@ -231,6 +240,8 @@ func (s *slotTable) checkInvariants() error {
 		return fmt.Errorf("hash table has %d keys, but the slot's list of entries in arrival order has %d", s.entries.count, keys)
 	case s.live != live:
 		return fmt.Errorf("count of live keys is %d, want %d", s.live, live)
+	case s.bytes != bytes:
+		return fmt.Errorf("count of bytes is %d, want %d", s.bytes, bytes)
 	case 2*s.gone > keys:
 		return fmt.Errorf("a slot's table of %d keys should have been shrunk after %d removals", keys, s.gone)
 	case len(s.deleted) != listed:

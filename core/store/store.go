@@ -117,6 +117,14 @@ func (s *Store) LiveKeyCountIn(slots *shard.Set) (n uint64) {
 	return n
 }
 
+// SlotBytes returns the approximate memory of the keys and tombstones in each slot, without system keys.
+func (s *Store) SlotBytes() (bytes [shard.Slots]uint64) {
+	for slot, st := range s.tables.all {
+		bytes[slot] = st.bytes
+	}
+	return bytes
+}
+
 // Len returns the number of keys, including tombstones and system keys.
 func (s *Store) Len() uint64 { return uint64(s.keys) }
 

@@ -88,6 +88,8 @@ func (s *slotTable) remove(e *entry) {
 	if shard.IsSystemKey(e.key()) {
 		s.system.all--
 		s.system.records.remove(e)
+	} else {
+		s.bytes -= e.memory()
 	}
 	s.entries.remove(e)
 	s.order[e.index].entry = nil

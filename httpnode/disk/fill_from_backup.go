@@ -23,6 +23,7 @@ const fillBatchBytes = 1 << 20
 // concurrent use.
 type RestoreWriter struct {
 	log       *Log
+	limit     loadLimit
 	position  core.Position
 	batch     []core.Record
 	size      int        // bytes of the records in batch
@@ -70,7 +71,7 @@ func NewRestoreWriter(dir string, options Options) (*RestoreWriter, error) {
 	if err := l.open(); err != nil {
 		return nil, err
 	}
-	f := &RestoreWriter{log: l, flushSize: fillBatchBytes, reached: make(chan error, 1)}
+	f := &RestoreWriter{log: l, limit: loadLimit{maxMemory: options.MaxMemory}, flushSize: fillBatchBytes, reached: make(chan error, 1)}
 	if _, _, err := l.Restore(); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -99,6 +100,9 @@ func (l *Log) prepareDirectoryForRestore() error {
 
 // Add adds a record. It may block until earlier records are durable. Each key may be added only once.
 func (f *RestoreWriter) Add(r core.Record) error {
+	if !f.limit.add(r.Value) {
+		return nil // Complete reports the size of all records
+	}
 	f.batch = append(f.batch, r)
 	if f.size += len(r.Key) + len(r.Value); f.size < f.flushSize {
 		return nil
@@ -114,8 +118,12 @@ func (f *RestoreWriter) flush() error {
 	return <-f.reached
 }
 
-// Complete makes all records durable and marks the directory as complete, so that Open accepts it.
+// Complete makes all records durable and marks the directory as complete, so that Open accepts it. It fails if
+// a node with Options.MaxMemory could not load the records.
 func (f *RestoreWriter) Complete() error {
+	if !f.limit.fits() {
+		return f.limit.restoreErr()
+	}
 	if err := f.flush(); err != nil {
 		return err
 	}

@@ -23,10 +23,19 @@ func (l *loadLimit) fits() bool {
 	return l.maxMemory == 0 || l.size <= l.maxMemory-reserved
 }
 
-// err returns the error for a data directory whose records do not fit. The limit that it suggests leaves room for garbage
-// and write buffers, so that the node also accepts values.
+// err returns the error for a data directory whose records do not fit.
 func (l *loadLimit) err(dir string) error {
 	return fmt.Errorf("disk: the data in %s takes %d MiB of memory, too much for the limit of %d MiB; "+
 		"raise --max-memory, or the container's limit, to about %dMiB. The data is intact",
-		dir, l.size>>20, l.maxMemory>>20, 2*(l.size>>20)+64)
+		dir, l.size>>20, l.maxMemory>>20, l.suggestedMiB())
 }
+
+// restoreErr is like err, for the records of a backup.
+func (l *loadLimit) restoreErr() error {
+	return fmt.Errorf("disk: the backup takes %d MiB of memory, too much for the limit of %d MiB; "+
+		"raise --max-memory to about %dMiB, or divide the backup among the nodes of several shards with --part",
+		l.size>>20, l.maxMemory>>20, l.suggestedMiB())
+}
+
+// suggestedMiB returns a limit that leaves room for garbage and write buffers, so that the node also accepts values.
+func (l *loadLimit) suggestedMiB() uint64 { return 2*(l.size>>20) + 64 }

@@ -1,0 +1,47 @@
+package peers
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+)
+
+// QueryHeader marks a request to Path that has no messages, and asks for the memory report of the receiver.
+const QueryHeader = "Sequitur-Query"
+
+// maxQueryResponse limits the body of the response to a Query, in bytes.
+const maxQueryResponse = 1 << 20
+
+// Query requests the memory report of a peer, and returns the body of the response. It uses a connection of its own,
+// which is authenticated like those for messages. Releases before 0.6.0 respond with 204, which is an error.
+func (t *Transport) Query(ctx context.Context, to string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://peer"+Path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Host, request.Close = to, true
+	request.Header = http.Header{FromHeader: {t.self}, ReleaseHeader: {release.Current.String()}, QueryHeader: {"memory"}}
+	conn, err := t.guard.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) { return t.dialerFor(to).DialContext(ctx, "tcp", to) })
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if err := request.Write(conn); err != nil {
+		return nil, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the peer responded with %s", response.Status)
+	}
+	return io.ReadAll(io.LimitReader(response.Body, maxQueryResponse))
+}

@@ -1,0 +1,203 @@
+package httpnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+)
+
+// A change fits into memory if every member that gains data stays below its hard limit while it holds both its old and
+// its new slots, and accepts values afterwards. The estimates err on the low side, and a member without a report is
+// presumed to have enough memory, so that nothing is refused that would have fitted.
+
+// memoryDemand is the memory that a member needs for data, in bytes.
+type memoryDemand struct {
+	address string
+	report  *memoryReport
+	peak    uint64 // during the change; it must not exceed the hard limit
+	final   uint64 // afterwards; it must not exceed the soft limit
+}
+
+// pendingKeyBytes is the memory that each key of a backup takes until the whole restore ends, even once it is imported.
+const pendingKeyBytes = 72
+
+// idleHeapBytes is the least live heap of a node with peers, without its data and write buffers.
+const idleHeapBytes = 3 << 20
+
+// buffers returns the part of the live heap that does not depend on the data, for a given memory limit.
+func (r *memoryReport) buffers(limit uint64) uint64 {
+	bytes := uint64(idleHeapBytes)
+	if usesBallast(limit) {
+		bytes += heapBallastBytes
+	}
+	if !r.Volatile {
+		bytes += min(limit/32, 32<<20) // two memtables
+	}
+	return bytes
+}
+
+// excess returns the live heap that the member needs and the one that limit allows, for the bound that it exceeds. Both
+// are zero if the demand fits.
+func (d *memoryDemand) excess(limit uint64) (needs, has uint64) {
+	switch m, buffers := newMemoryMonitor(limit), d.report.buffers(limit); {
+	case limit == 0:
+	case buffers+d.final > m.softLimit:
+		return buffers + d.final, m.softLimit
+	case buffers+d.peak > m.hardLimit:
+		return buffers + d.peak, m.hardLimit
+	}
+	return 0, 0
+}
+
+// sufficientLimit returns a memory limit at which the demand fits, with a fifth to spare for what the estimate omits.
+func (d *memoryDemand) sufficientLimit() uint64 {
+	const step = 16 << 20
+	padded := memoryDemand{report: d.report, peak: d.peak + d.peak/5, final: d.final + d.final/5}
+	limit := (max(d.report.Limit, d.peak)/step + 1) * step
+	for needs, _ := padded.excess(limit); needs > 0; needs, _ = padded.excess(limit) {
+		limit += step * (1 + limit/step/100)
+	}
+	return limit
+}
+
+// describeShortage describes the demands that do not fit, or returns "" if all do. It names the member that needs the
+// highest limit.
+func describeShortage(demands []memoryDemand) string {
+	demands = slices.DeleteFunc(demands, func(d memoryDemand) bool { needs, _ := d.excess(d.report.Limit); return needs == 0 })
+	if len(demands) == 0 {
+		return ""
+	}
+	d := slices.MaxFunc(demands, func(a, b memoryDemand) int { return cmp.Compare(a.sufficientLimit(), b.sufficientLimit()) })
+	needs, has := d.excess(d.report.Limit)
+	purpose, others, whom := "its data", "", "it"
+	if needs > d.report.buffers(d.report.Limit)+d.final {
+		purpose = "its old and its new data"
+	}
+	if len(demands) > 1 {
+		others, whom = "; memory is also short at "+words.Counted(len(demands)-1, "other node"), "them"
+	}
+	return fmt.Sprintf("%s would need %d MiB for %s, but has room for %d MiB at its limit of %d MiB%s. Restart %s with --max-memory %dMiB",
+		d.address, needs>>20+1, purpose, has>>20, d.report.Limit>>20, others, whom, d.sufficientLimit()>>20)
+}
+
+// memorySurvey holds a configuration, and the reports of its members by address.
+type memorySurvey struct {
+	configuration *view.Configuration
+	reports       map[string]*memoryReport
+}
+
+// dataSizes returns the size of each slot, according to its owners.
+func (s *memorySurvey) dataSizes() *slotSizes {
+	sizes := new(slotSizes)
+	for i := range s.configuration.Shards {
+		home := &s.configuration.Shards[i]
+		for _, member := range home.Serving {
+			report := s.reports[s.configuration.Members[member].Address]
+			for slot := range shard.Slot(shard.Slots) {
+				if report != nil && home.Slots.Has(slot) {
+					sizes[slot] = max(sizes[slot], report.Data[slot])
+				}
+			}
+		}
+	}
+	return sizes
+}
+
+// assignedSlots returns the slots that a member serves or is copying. It is about to drop any others.
+func (s *memorySurvey) assignedSlots(life view.IncarnationID) (slots shard.Set) {
+	for _, a := range s.configuration.AssignmentsOf(life) {
+		if a.Stage != view.Closed {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
+// demandsOfChange returns the demands of the members that have to copy data for the assignments that next adds.
+func (s *memorySurvey) demandsOfChange(next *view.Configuration) (demands []memoryDemand) {
+	sizes := s.dataSizes()
+	for i := range next.Assignments {
+		a := &next.Assignments[i]
+		if a.Replica < s.configuration.NextReplica {
+			continue
+		}
+		address, old := next.Members[next.MemberOf(a.Life)].Address, s.assignedSlots(a.Life)
+		both := old.Union(&a.Slots)
+		d := memoryDemand{address: address, report: s.reports[address], peak: sizes.sum(&both), final: sizes.sum(&a.Slots)}
+		before := sizes.sum(&old)
+		if d.final <= before {
+			d.final = 0 // even a node that remains full is no worse off
+		}
+		if d.report != nil && d.peak > before {
+			demands = append(demands, d)
+		}
+	}
+	return demands
+}
+
+// demandsOfRestore returns the demands of the members that gain data from the backups being restored. The cluster may
+// already have the same keys, so a slot counts with the larger of its two sizes.
+func (s *memorySurvey) demandsOfRestore() (demands []memoryDemand) {
+	before := s.dataSizes()
+	after := *before
+	for _, member := range s.configuration.Members {
+		if report := s.reports[member.Address]; report != nil && report.Backup != nil {
+			after.raise(report.Backup)
+		}
+	}
+	for _, member := range s.configuration.Members {
+		report, slots := s.reports[member.Address], s.assignedSlots(member.Life)
+		if size := after.sum(&slots); report != nil && size > before.sum(&slots) {
+			size += report.BackupKeys * pendingKeyBytes
+			demands = append(demands, memoryDemand{address: member.Address, report: report, peak: size, final: size})
+		}
+	}
+	return demands
+}
+
+// configurationAndUpMembers returns the configuration, which is nil without a cluster, and the addresses of the members
+// that are up.
+func (e *engine) configurationAndUpMembers() (c *view.Configuration, up []string) {
+	e.inspectMachine(func(m stateMachine) {
+		if c = m.Configuration(); c == nil {
+			return
+		}
+		for i, member := range c.Members {
+			if member.Life != 0 && m.Up(i) {
+				up = append(up, member.Address)
+			}
+		}
+	})
+	return c, up
+}
+
+// shortageOfChange describes the members that would run out of memory in a reshard or an addition to a shard. It returns
+// "" if there are none, or if the cluster would decline the change anyway. operation gets the members that are up.
+func (n *Node) shortageOfChange(ctx context.Context, operation func(up []string) view.Operation) string {
+	c, up := n.engine.configurationAndUpMembers()
+	if c == nil || c.MemberAt(n.Address()) < 0 {
+		return ""
+	}
+	self := &c.Members[c.MemberAt(n.Address())]
+	next, outcome := c.Apply(c.Index+1, view.Request{By: self.Life, Number: self.LastRequest + 1, Operation: operation(up)})
+	if outcome.Result != view.Done {
+		return ""
+	}
+	survey := memorySurvey{c, n.collectMemoryReports(ctx, up)}
+	return describeShortage(survey.demandsOfChange(next))
+}
+
+// fitsIntoMemory reports whether the members have enough memory for a change. If not, it writes the error response.
+func (a *clientAPI) fitsIntoMemory(w http.ResponseWriter, r *http.Request, operation func(up []string) view.Operation) bool {
+	shortage := a.shortageOfChange(r.Context(), operation)
+	if shortage != "" {
+		writeError(w, r, http.StatusBadRequest, "Not enough memory, so nothing was changed: "+shortage+", delete keys, or use more shards")
+	}
+	return shortage == ""
+}

@@ -1,0 +1,180 @@
+package httpnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/httpnode/disk"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+)
+
+// limitFor returns the memory limit whose threshold leaves the given number of MiB for data.
+func limitFor(threshold uint64) uint64 { return memoryBase + (idleHeapBytes+threshold<<20)*10/6 }
+
+// largeValue takes a sixteenth of a MiB in a store.
+var largeValue = `"` + strings.Repeat("v", 60_000) + `"`
+
+// limitedCluster returns in-memory nodes with the given limits, which authenticate each other. They share the heap of
+// the test, so they do not measure it.
+func limitedCluster(t *testing.T, shards int, configure func(i int, c *Config), limits ...uint64) (nodes []*Node) {
+	t.Helper()
+	listeners, shared := newListeners(t, len(limits))
+	shared.Machine.ShardCount, shared.Machine.Volatile, shared.Machine.HeartbeatInterval = shards, true, 50*time.Millisecond
+	shared.Stop, shared.Doors = ShutdownConfig{Within: 50 * time.Millisecond}, Security{Secret: auth.NewSecret()}
+	for i, listener := range listeners {
+		config := shared
+		if config.MaxMemory = limits[i]; configure != nil {
+			configure(i, &config)
+		}
+		n := nodeOnListener(t, listener, nil, config)
+		n.engine.memory = newMemoryMonitor(0)
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
+// fill writes the given number of MiB.
+func fill(t *testing.T, n *Node, mebibytes int) {
+	t.Helper()
+	for i := range 16 * mebibytes {
+		if w := do(n.Handler(), "PUT", fmt.Sprintf("%sk%d?w=all", keyPathPrefix, i), `{"value":`+largeValue+`}`); w.Code/100 != 2 {
+			t.Fatalf("%d %s", w.Code, w.Body)
+		}
+	}
+}
+
+func reshard(n *Node, count int) (status int, body string) {
+	w := do(n.Handler(), "PUT", "/key-value-store-shard/reshard", fmt.Sprintf(`{"shard-count":%d}`, count))
+	return w.Code, w.Body.String()
+}
+
+func TestReshardChecksMemory(t *testing.T) {
+	t.Parallel()
+	nodes := limitedCluster(t, 2, nil, 0, limitFor(13), limitFor(10), limitFor(13))
+	run(t, nodes...)
+	fill(t, nodes[0], 12)
+	epoch := nodes[0].Status().Epoch
+	want := nodes[2].Address() + " would need 16 MiB for its data, but has room for 12 MiB at its limit of 45 MiB. Restart it with --max-memory 64MiB"
+	if status, body := reshard(nodes[0], 1); status != http.StatusBadRequest || !strings.Contains(body, want) || nodes[0].Status().Epoch != epoch {
+		t.Errorf("a reshard that does not fit: %d %s", status, body)
+	}
+	for i := range 16 * 3 {
+		do(nodes[0].Handler(), "DELETE", fmt.Sprintf("%sk%d?w=all", keyPathPrefix, i), "")
+	}
+	if status, body := reshard(nodes[0], 1); status != http.StatusOK {
+		t.Errorf("a reshard to 90%% of the threshold: %d %s", status, body)
+	}
+}
+
+func TestAddMemberChecksMemory(t *testing.T) {
+	t.Parallel()
+	nodes := limitedCluster(t, 1, nil, 0, 0)
+	run(t, nodes...)
+	fill(t, nodes[0], 8)
+	for threshold, want := range map[uint64]int{7: http.StatusBadRequest, 9: http.StatusOK} {
+		joining := limitedCluster(t, 0, func(_ int, c *Config) {
+			c.Machine.View, c.Doors = []string{nodes[0].Address()}, nodes[0].config.Doors
+		}, limitFor(threshold))[0]
+		run(t, joining)
+		waitFor(t, "the new member", func() bool {
+			return nodes[0].engine.currentConfiguration().MemberOf(joining.engine.snapshotStats().life) >= 0
+		})
+		w := do(nodes[0].Handler(), "PUT", "/key-value-store-shard/add-member/1", fmt.Sprintf(`{"socket-address":%q}`, joining.Address()))
+		if w.Code != want || want != http.StatusOK && !strings.Contains(w.Body.String(), joining.Address()+" would need 12 MiB") {
+			t.Errorf("with a threshold of %d MiB: %d %s", threshold, w.Code, w.Body)
+		}
+	}
+}
+
+// TestDemandsOfReshard splits two shards of 8 MiB into three, so that some members hold their old shard beside a new one.
+func TestDemandsOfReshard(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		threshold uint64
+		want      string
+	}{
+		"the peak exceeds the threshold by more than a fifth": {7, `would need \d+ MiB for its old and its new data`},
+		"it exceeds it by less":                               {12, `Resharding done`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			limit := limitFor(test.threshold)
+			nodes := limitedCluster(t, 2, nil, limit, limit, limit, limit, limit, limit)
+			run(t, nodes...)
+			fill(t, nodes[0], 16)
+			if _, body := reshard(nodes[0], 3); !regexp.MustCompile(test.want).MatchString(body) {
+				t.Errorf("got %s, want %s", body, test.want)
+			}
+		})
+	}
+}
+
+// restoredLog returns a log that imports the given number of MiB, each key twice.
+func restoredLog(t *testing.T, mebibytes int) Log {
+	t.Helper()
+	options := disk.Options{FS: vfs.NewMem()}
+	w, err := disk.NewRestoreWriter("/data", options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	count := uint64(2 * 16 * mebibytes)
+	records := core.EndOfImportRecords(count)
+	for i := range count {
+		records = append(records, core.ImportRecord(i+1, &core.BackupEntry{Key: fmt.Sprint("k", i/2), Value: []byte(largeValue), Time: hlc.At(1000)}))
+	}
+	for _, r := range records {
+		if err := w.Add(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(w.Complete(), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	log, err := disk.Open("/data", options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return log
+}
+
+// TestRestoreChecksMemory restores a backup that is too large for one member, and then removes that member.
+func TestRestoreChecksMemory(t *testing.T) {
+	t.Parallel()
+	nodes := limitedCluster(t, 1, func(i int, c *Config) {
+		if i == 0 {
+			c.Log, c.Machine.Volatile = restoredLog(t, 8), false
+		}
+	}, 0, limitFor(9), limitFor(7))
+	restoring, small := nodes[0], nodes[2]
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() {
+		if err := restoring.Run(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	run(t, nodes[1:]...)
+	waitFor(t, "the problem", func() bool {
+		return slices.ContainsFunc(restoring.Status().Problems, func(p ProblemStatus) bool {
+			return p.Kind == problemRestoreTooLarge && strings.Contains(p.Text, small.Address()+" would need 12 MiB") && !strings.Contains(p.Text, "other node")
+		})
+	})
+	if s := restoring.Status(); s.Restored > 0 || small.Status().Keys > 0 || !strings.Contains(s.Unready, "does not fit into memory") {
+		t.Errorf("the restore must wait, and say why: %+v", s)
+	}
+	do(restoring.Handler(), "DELETE", "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, small.Address()))
+	waitFor(t, "the restore", func() bool { return restoring.Status().ToRestore == 0 && nodes[1].Status().Keys == 16*8 })
+}

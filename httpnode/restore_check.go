@@ -1,0 +1,110 @@
+package httpnode
+
+import (
+	"context"
+	"hash/maphash"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// A restore that ran out of memory would leave the cluster with a part of the backup, and rejecting all values. So the
+// machine holds its imports until this node has found that they fit.
+
+// problemRestoreTooLarge is the kind of problem of a node that holds its imports for lack of memory.
+const problemRestoreTooLarge core.ProblemKind = "restore-too-large"
+
+// Intervals at which a restoring node checks whether it has joined a cluster, and whether the members have more memory.
+const (
+	restoreJoinInterval  = 20 * time.Millisecond
+	restoreRetryInterval = 2 * time.Second
+)
+
+// restoreCheck is the state of the check.
+type restoreCheck struct {
+	backup   *slotSizes // what the imports that were pending at startup take in a store; immutable
+	keys     uint64     // their number
+	shortage string     // why the imports are held; "" if they are not, or if that is not yet known
+
+	reports map[string]*memoryReport // those that showed the shortage
+}
+
+// The least memory that an imported key takes in a store besides its name and value, in bytes.
+const (
+	versionBytes = 16 // in the same allocation
+	entryBytes   = 80 // in others
+)
+
+// newRestoreCheck measures the pending imports. A key counts once, although the backups of several replicas repeat it.
+func newRestoreCheck(imports iter.Seq[*core.BackupEntry], now time.Time) restoreCheck {
+	c := restoreCheck{backup: new(slotSizes)}
+	seed, seen, rounded := maphash.MakeSeed(), map[uint64]struct{}{}, allocationSizes{}
+	for e := range imports {
+		c.keys++
+		hash := maphash.String(seed, e.Key)
+		if _, repeated := seen[hash]; repeated || e.TTL != 0 && e.Time <= hlc.At(now.UnixMilli()-1000*int64(e.TTL)) {
+			continue
+		}
+		seen[hash] = struct{}{}
+		c.backup[shard.SlotOf(e.Key)] += entryBytes + rounded.of(len(e.Key)+len(e.Value)+versionBytes)
+	}
+	return c
+}
+
+// allocationSizes caches the sizes to which the Go runtime rounds allocations up.
+type allocationSizes map[int]uint64
+
+func (a allocationSizes) of(size int) uint64 {
+	size = (size + 15) &^ 15
+	if a[size] == 0 {
+		a[size] = uint64(cap(slices.Grow([]byte(nil), size)))
+	}
+	return a[size]
+}
+
+// startImportsOnceTheyFit runs until it has started the imports, or ctx is done.
+func (n *Node) startImportsOnceTheyFit(ctx context.Context) {
+	for {
+		pause := restoreJoinInterval
+		if c, up := n.engine.configurationAndUpMembers(); c != nil {
+			survey := memorySurvey{c, n.collectMemoryReports(ctx, up)}
+			if ctx.Err() != nil || n.engine.concludeRestoreCheck(&survey) {
+				return
+			}
+			pause = restoreRetryInterval
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// concludeRestoreCheck starts the imports if they fit, and reports whether it did.
+func (e *engine) concludeRestoreCheck(survey *memorySurvey) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	c := &e.restore
+	for address, report := range c.reports { // a member that is down has not gained memory yet
+		if survey.reports[address] == nil {
+			survey.reports[address] = report
+		}
+	}
+	shortage := describeShortage(survey.demandsOfRestore())
+	if shortage == "" {
+		c.shortage, c.reports = "", nil
+		e.stepAndFlush(core.Input{Kind: core.InputStartImports})
+		return true
+	}
+	shortage = "the restore waits, because it does not fit into memory: " + shortage + ", or use more shards"
+	if c.shortage == "" {
+		e.logger.Error(shortage)
+	}
+	c.shortage, c.reports = shortage, survey.reports
+	return false
+}
