@@ -3,10 +3,12 @@ package core
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/transfer"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -92,6 +94,14 @@ func (m *Machine) serveListing(c *call) {
 		m.forwardIncompleteListing(c)
 		return
 	}
+	if other := m.ownerWithoutBacklog(); other >= 0 {
+		if c.isForwardedByMember() { // the sender tries the next owner
+			m.respond(c, callResult{status: wire.StatusRefused, reason: m.addressOf(m.self) + " is catching up on the writes that it missed"})
+		} else {
+			m.forwardToMember(c, other, false)
+		}
+		return
+	}
 	if slot, missing, waits := m.findMissingDependency(&m.servedShard.Slots, c.context.Vector); waits {
 		c.slot = slot
 		m.parkForDependency(c, missing)
@@ -107,6 +117,22 @@ func (m *Machine) serveListing(c *call) {
 	default:
 		m.lister.respondWithKeys(c, &q)
 	}
+}
+
+// ownerWithoutBacklog returns an owner that should serve listings in place of this node, or -1. While this node works
+// through a long backlog, its newer slots depend on writes that its older ones lack, and a page would be torn.
+func (m *Machine) ownerWithoutBacklog() int {
+	if m.servedShard == nil || m.transfers.receiver.TimeLeft(transfer.Backlog, m.mono) < m.config.HeartbeatInterval {
+		return -1
+	}
+	best := -1
+	for _, member := range m.servedShard.Serving {
+		isEven := slices.ContainsFunc(m.peers[member].have, func(p causal.SlotGroupVector) bool { return p.Slots.Contains(&m.servedShard.Slots) })
+		if isEven && m.canPeerAcceptWrites(member) && (best < 0 || m.transfers.isBetterSource(member, best)) {
+			best = member
+		}
+	}
+	return best
 }
 
 // respondWithKeys responds with one part of the keys in this node's shard.
@@ -184,12 +210,13 @@ func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Versio
 }
 
 // rerouteListings routes the key listings that are waiting for missing writes again, if this node is out of disk space
-// or memory. Such a node drops replicated writes, so the wait would not end.
+// or memory. Such a node drops replicated writes, so the wait would not end. It also does so during a long backlog.
 func (m *Machine) rerouteListings() {
-	if !m.isOutOfSpace() {
+	if m.isOutOfSpace() {
+		m.lister.mayLackKeys = true
+	} else if m.ownerWithoutBacklog() < 0 {
 		return
 	}
-	m.lister.mayLackKeys = true
 	for _, c := range m.waiting.all() {
 		if c.op == wire.OpList && c.state == callParked && c.isWaiting() {
 			m.routeCall(c)

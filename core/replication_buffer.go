@@ -19,6 +19,7 @@ type replicationStream struct {
 	replica  causal.ReplicaID
 	life     view.IncarnationID
 	buffered []*wire.Batch // sorted by From
+	slots    shard.Set     // includes the slots of these batches
 	count    int           // number of buffered writes; an empty batch counts as one
 	size     int           // bytes of their keys and values
 }
@@ -43,7 +44,10 @@ func (s *replicationStream) insert(b *wire.Batch) bool {
 	if at < len(s.buffered) && s.buffered[at].From == b.From && s.buffered[at].To >= b.To && s.buffered[at].Slots.Contains(&b.Slots) {
 		return false
 	}
-	s.buffered = slices.Insert(s.buffered, at, b)
+	if len(s.buffered) == 0 {
+		s.slots = b.Slots
+	}
+	s.buffered, s.slots = slices.Insert(s.buffered, at, b), s.slots.Union(&b.Slots)
 	s.count += max(len(b.Writes), 1)
 	s.size += versionBytes(b.Writes)
 	return true
@@ -51,6 +55,9 @@ func (s *replicationStream) insert(b *wire.Batch) bool {
 
 // next returns the first batch for some of slots that ends after the sequence number have, or nil.
 func (s *replicationStream) next(have uint64, slots *shard.Set) *wire.Batch {
+	if !s.slots.Intersects(slots) {
+		return nil
+	}
 	at := s.search(have)
 	for at > 0 && s.buffered[at-1].To > have {
 		at--

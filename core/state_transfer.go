@@ -155,7 +155,7 @@ func (tm *transferManager) install(r *transfer.Range) {
 	}
 	had := tm.store.Applied().At(r.WantSlot).Covers(r.Want)
 	if tm.store.Applied().CoversAll(to) && r.Staged.Len() == 0 && !full {
-		if r.IsLast && !r.IsSingle {
+		if r.IsLast && r.Kind == transfer.Backlog { // its earlier ranges may have been new
 			tm.host.resumeAfterTransfer(true)
 		}
 		return

@@ -30,7 +30,7 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
 		return
 	}
-	source, _ := tm.chooseRepairSource(missing, slot, preferred)
+	source, hasWrite := tm.chooseRepairSource(missing, slot, preferred)
 	if source == nil {
 		return
 	}
@@ -39,7 +39,8 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 		tm.receiver.Abort(blocking)
 	}
 	if tm.receiver.Running(transfer.Repair) == nil {
-		tm.start(transfer.Request{Kind: transfer.Repair, Source: source.member, Slots: tm.slotsToRepair(missing, slot, source), Want: missing, WantSlot: slot})
+		slots := tm.slotsToRepair(missing, slot, hasWrite)
+		tm.start(transfer.Request{Kind: transfer.Repair, Source: source.member, Slots: slots.Intersect(&source.slots), Want: missing, WantSlot: slot})
 	}
 }
 
@@ -49,9 +50,10 @@ func (tm *transferManager) repairForRequest(missing causal.Dot, slot shard.Slot)
 	tm.receiver.Hurry(slot)
 }
 
-// slotsToRepair returns the slots of a repair: those with the same applied vector as slot, and those with the same
-// writers that also lack the missing write. Other slots have no vector in common with slot that a pull could name.
-func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, source *siblingReplica) (slots shard.Set) {
+// slotsToRepair returns the slots of a repair: those with the same applied vector as slot. If the source is known
+// to have the missing write, it adds the slots that also lack it and have the same writers. Others have no vector in
+// common with slot that a pull could name.
+func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, sourceHasWrite bool) (slots shard.Set) {
 	alike := shard.All()
 	for a := range tm.configuration.Writers {
 		if a.Slots.Has(slot) {
@@ -64,14 +66,13 @@ func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, so
 		switch p := &tm.store.Applied()[i]; {
 		case p.Slots.Has(slot):
 			slots = slots.Union(&p.Slots)
-		case missing == causal.Dot{} || !p.Vector.Covers(missing):
+		case sourceHasWrite && (missing == causal.Dot{} || !p.Vector.Covers(missing)):
 			lacking := p.Slots.Intersect(&alike)
 			slots = slots.Union(&lacking)
 		}
 	}
 	repairable := tm.repairableSlots()
-	slots = slots.Intersect(&repairable)
-	return slots.Intersect(&source.slots)
+	return slots.Intersect(&repairable)
 }
 
 // repairableSlots returns the slots that a new repair may include. A repair omits the writes of retired replica ids,
@@ -199,9 +200,9 @@ func (tm *transferManager) alternativeSource(k transfer.Kind) int {
 
 // updateBackoff counts consecutive repairs that returned no new writes, and delays the next one after each of them.
 func (tm *transferManager) updateBackoff(r *transfer.Range) {
-	if r.Staged.Len() > 0 || !tm.store.Applied().CoversAll(r.Staged.TargetCoverage()) {
+	if !tm.store.Applied().CoversAll(r.Staged.TargetCoverage()) {
 		tm.emptyRepairs, tm.backoffUntil = 0, 0
-	} else if r.IsSingle {
+	} else if r.IsLast {
 		tm.emptyRepairs, tm.backoffUntil = tm.emptyRepairs+1, tm.mono+tm.config.HeartbeatInterval/4
 	}
 }

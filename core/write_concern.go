@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -126,13 +127,24 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 // node's write without having synced it.
 func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.Dot) bool {
 	if member == cf.self {
-		return cf.advertised.have.At(c.slot).Covers(dot)
+		return cf.coversWrite(cf.advertised.have, c, dot)
 	}
 	p := &cf.peers[member]
-	if p.epoch > cf.configuration.Epoch { // it may have received the write after the owners changed, and the log was sealed
-		return p.report != nil && p.report.Have.At(c.slot).Covers(dot)
+	isReported := p.report != nil && cf.coversWrite(p.report.Have, c, dot)
+	// In a later epoch, it may have received the write after the owners changed, and the log was sealed.
+	return isReported || p.epoch <= cf.configuration.Epoch && cf.coversWrite(p.have, c, dot)
+}
+
+// coversWrite reports whether have includes all of the write of c. A step of a transaction can write to several slots,
+// of which a state transfer may have brought only some.
+func (cf *writeConcernTracker) coversWrite(have causal.Coverage, c *call, dot causal.Dot) bool {
+	if !have.At(c.slot).Covers(dot) {
+		return false
 	}
-	return p.hasDurableWrite(c.slot, dot)
+	return c.step == nil || !slices.ContainsFunc(c.step.Keys, func(key string) bool {
+		slot := shard.SlotOf(key)
+		return cf.configuration.Layout.Owner(slot) == cf.configuration.Layout.Owner(c.slot) && !have.At(slot).Covers(dot)
+	})
 }
 
 // pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one

@@ -16,8 +16,8 @@ type SlotGroupVector struct {
 }
 
 // Coverage records which writes a node has applied: it maps each slot that the node holds to a version vector. A slot
-// that is not held is in no part. Slots with the same history share a part, so there is one part in the steady state
-// and a few during a reshard.
+// that is not held is in no part. Slots with the same history share a part, so there is one part in the steady state,
+// a few during a reshard, and dozens during a long state transfer.
 //
 // The parts are disjoint, have distinct vectors, and are sorted by their first slot, so equal coverages are equal
 // slices. The zero value holds no slots. As with Vector, methods that return a Coverage may modify their receiver.

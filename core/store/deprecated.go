@@ -233,3 +233,8 @@ func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
 //
 // Deprecated: use ReadDeletedAndTTL.
 func ReadLifetime(r *codec.Reader) (deleted bool, ttl uint32) { return ReadDeletedAndTTL(r) }
+
+// Restrict limits the transfer to slots. No version of another slot may have been received.
+//
+// Deprecated: stage each range of slots on its own.
+func (c *StagedTransfer) Restrict(slots *shard.Set) { c.to = c.to.RestrictToSlots(slots) }

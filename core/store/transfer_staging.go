@@ -37,9 +37,6 @@ const entryBytes = 256
 // Bytes returns a high estimate of the memory that the received versions use.
 func (c *StagedTransfer) Bytes() int { return c.bytes }
 
-// Restrict limits the transfer to slots. No version of another slot may have been received.
-func (c *StagedTransfer) Restrict(slots *shard.Set) { c.to = c.to.RestrictToSlots(slots) }
-
 // Clock returns the highest timestamp of the received versions, or zero if there are none. The sender's clock has
 // reached that time.
 func (c *StagedTransfer) Clock() hlc.Time { return c.clock }

@@ -222,8 +222,7 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 			l.due = l.in.Now
 		}
 		if l.role != leader && v.Last > l.lastID() { // that voter may be unable to campaign itself
-			slot, _ := l.Slots.First()
-			l.replica.Fetch(causal.Dot{Replica: l.id, Seq: v.Last}, slot, from)
+			l.replica.Fetch(causal.Dot{Replica: l.id, Seq: v.Last}, l.slowestSlot(), from)
 			l.rest = max(l.rest, l.termBegan+l.longestBackOff()) // if it can, it should go first
 		}
 		return

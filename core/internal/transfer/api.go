@@ -67,12 +67,11 @@ type Pull struct {
 // Range is a set of slots whose versions have all arrived. The node must install it before it starts another
 // transfer.
 type Range struct {
-	Request                        // of the transfer, with the source and the slots of this range
-	Staged   *store.StagedTransfer // the versions, and the applied vector that they establish
-	Whole    shard.Set             // in a full transfer, the slots that the source holds completely
-	HasWant  bool                  // Want itself is among the versions
-	IsLast   bool                  // the transfer has ended
-	IsSingle bool                  // the range is the whole transfer
+	Request                       // of the transfer, with the source and the slots of this range
+	Staged  *store.StagedTransfer // the versions, and the applied vector that they establish
+	Whole   shard.Set             // in a full transfer, the slots that the source holds completely
+	HasWant bool                  // Want itself is among the versions
+	IsLast  bool                  // the transfer has ended
 }
 
 // Result is the outcome of Receiver.Receive.

@@ -142,7 +142,7 @@ func (t *transfer) remove(f *flight) {
 
 // complete returns the range that f has staged, and ends the transfer if it was the last one.
 func (r *Receiver) complete(t *transfer, f *flight) *Range {
-	done := &Range{Request: t.Request, Staged: f.staged, Whole: f.whole, HasWant: f.hasWant, IsSingle: f.slots == t.Slots}
+	done := &Range{Request: t.Request, Staged: f.staged, Whole: f.whole, HasWant: f.hasWant}
 	done.Source, done.Slots = f.link.source, f.slots
 	t.done += f.slots.Len()
 	if t.ForReshard {

@@ -169,13 +169,19 @@ func (r *Receiver) Progress(now time.Duration) (p Progress) {
 		if t == nil {
 			continue
 		}
-		slots := t.Slots.Len()
-		p.Slots, p.SlotsDone, p.Bytes = p.Slots+slots, p.SlotsDone+t.done, p.Bytes+t.bytes
-		if t.done > 0 {
-			p.Left = max(p.Left, (now-t.began)/time.Duration(t.done)*time.Duration(slots-t.done))
-		}
+		p.Slots, p.SlotsDone, p.Bytes = p.Slots+t.Slots.Len(), p.SlotsDone+t.done, p.Bytes+t.bytes
+		p.Left = max(p.Left, r.TimeLeft(t.Kind, now))
 	}
 	return p
+}
+
+// TimeLeft estimates how long a transfer will still take. It returns zero if there is none, or it has installed nothing.
+func (r *Receiver) TimeLeft(k Kind, now time.Duration) time.Duration {
+	t := r.transfers[k]
+	if t == nil || t.done == 0 {
+		return 0
+	}
+	return (now - t.began) / time.Duration(t.done) * time.Duration(t.Slots.Len()-t.done)
 }
 
 // ReshardKeys returns the number of keys that the transfers for the current reshard have received, and their total as
