@@ -5,9 +5,9 @@ import "time"
 // maxHalvings limits how often a backlog halves the pause between two rounds of background work.
 const maxHalvings = 6
 
-// backgroundPacer schedules the work that no request waits for: expiring keys and idempotency records, dropping
-// tombstones, deleting the records of dropped slots, and importing a backup. In a round, each of these tasks runs one
-// bounded batch.
+// backgroundPacer schedules the work that is done in many steps: expiring keys and idempotency records, dropping
+// tombstones, deleting the records of dropped slots, importing a backup, and sorting keys for listings. In a round,
+// each of these tasks runs one bounded batch.
 //
 // Rounds are Config.CopyPause apart. Each round that leaves a backlog halves the pause, until it is as short as a round.
 // Removing a key costs less than writing it, so that half of the time is enough to keep up with any writers. A slow disk
@@ -73,16 +73,16 @@ func (p *backgroundPacer) nextRoundTime(ready time.Duration) time.Duration {
 }
 
 // hasBacklog reports whether any task of the pacer has work left. Imports may have to wait for those in flight.
-func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasKeysToRemove() }
+func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasLocalBacklog() }
 
-func (m *Machine) hasKeysToRemove() bool {
-	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords()
+func (m *Machine) hasLocalBacklog() bool {
+	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.lister.hasKeysToSort()
 }
 
 // nextBackgroundTime returns when the machine next needs a Step for the tasks of the pacer.
 func (m *Machine) nextBackgroundTime() time.Duration {
 	ready := m.expirer.nextExpiryTime()
-	if m.hasKeysToRemove() {
+	if m.hasLocalBacklog() {
 		ready = m.mono
 	} else if due, ok := m.imports.nextImportTime(); ok {
 		ready = min(ready, due)

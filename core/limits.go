@@ -46,6 +46,7 @@ type Limits struct {
 
 	Sorted    int           // keys sorted for one part of a listing; 2,048
 	Listed    int           // versions examined for one part of a listing; 256
+	PartScale int           // multiplies Listed, Changes and Config.ChunkBytes for large parts, such as those for another region; 16
 	OrderKept time.Duration // how long the sorted index is kept after a listing; 1 min
 	Lapses    int           // expired keys remembered for watchers; 4,096
 
@@ -96,6 +97,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.BriefWindow, wire.MaxGeneratedIDWindow)
 	setDefault(&l.Sorted, ofStore.Sorted)
 	setDefault(&l.Listed, ofStore.Listed)
+	setDefault(&l.PartScale, 16)
 	setDefault(&l.OrderKept, time.Minute)
 	setDefault(&l.Lapses, ofStore.Lapses)
 	setDefault(&l.Expired, 256)

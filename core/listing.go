@@ -30,6 +30,7 @@ type keyLister struct {
 	clocks    *clockTracker
 
 	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
+	sorting      bool           // a listing is waiting for that index, so it is built in the background
 	changed      uint64         // value of store.ArrivalCount when the watchers were last polled
 	mayLackKeys  bool           // replicated writes were dropped while out of space, and may still be missing
 	missed       causal.Context // writes that other nodes were known to have while out of space
@@ -39,10 +40,29 @@ type keyLister struct {
 // releaseIdleIndex frees the indexes for listings and watches when they have been unused for Limits.OrderKept.
 func (l *keyLister) releaseIdleIndex() {
 	if l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept {
-		l.lastListedAt = 0
+		l.lastListedAt, l.sorting = 0, false
 		l.store.FreeKeyIndexes()
 		l.store.DiscardExpiryLog()
 	}
+}
+
+// hasKeysToSort reports whether sortKeyBatch has work.
+func (l *keyLister) hasKeysToSort() bool { return l.sorting && l.servedShard != nil }
+
+// sortKeyBatch continues to build the index for listings. Otherwise each batch would cost a listing one round trip.
+func (l *keyLister) sortKeyBatch() {
+	if l.hasKeysToSort() && l.pacer.startBatch() {
+		l.sorting = !l.store.SortKeys(&l.servedShard.Slots)
+	}
+}
+
+// scaleForDistance returns how many times larger than usual the parts for c are. Each part costs a round trip, which is
+// long between regions.
+func (l *keyLister) scaleForDistance(c *call) int {
+	if i := l.configuration.MemberOf(c.forwarder); c.isForwardedByMember() && i >= 0 && l.configuration.Members[i].Location.Region != l.config.Location.Region {
+		return l.config.Limits.PartScale
+	}
+	return 1
 }
 
 // checkIdleIndexReleased returns an error if the indexes for listings and watches are kept although they are unused.
@@ -143,13 +163,14 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: append(l.spare[:0], l.collector.watermark.Vector...)}
 	// The buffer stays in memory until the response is sent, so its capacity is only enough for a full page of short
 	// keys.
-	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
+	scale := l.scaleForDistance(c)
+	part := make([]byte, 0, min(scale*l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
 	if len(l.servedShard.Serving) == 1 { // otherwise another replica has confirmed the watermark's writes, so they are durable
 		after = l.collector.watermarkSavedAt
 	}
 	now, expired := max(l.clocks.timeForExpiry(), c.context.Clock), hlc.Time(0)
-	up, last := l.forEachSelectedKey(q, func(v *store.Version, position uint64) bool {
+	up, last := l.forEachSelectedKey(q, scale, func(v *store.Version, position uint64) bool {
 		switch {
 		case v.Deleted || v.ExpiredBy(now):
 			if v.TTL != 0 {
@@ -160,7 +181,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 			if q.Values {
 				value = v.Value
 			}
-			if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > l.config.ChunkBytes) {
+			if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > scale*l.config.ChunkBytes) {
 				return false
 			}
 			part = wire.AppendEntry(part, v.Key, value, v.Expires())
@@ -192,9 +213,9 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 }
 
 // forEachSelectedKey iterates over the keys that q selects.
-func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
+func (l *keyLister) forEachSelectedKey(q *wire.Listing, scale int, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
 	if len(q.Keys) == 0 {
-		return l.store.ListRange(&l.servedShard.Slots, store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse}, yield)
+		return l.forEachKeyInRange(store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse}, scale, yield)
 	}
 	lastKey = q.After
 	for _, key := range q.Keys {
@@ -207,6 +228,23 @@ func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Versio
 		lastKey = key
 	}
 	return lastKey, true
+}
+
+// forEachKeyInRange iterates over the first keys of r, and examines at most scale times Limits.Listed versions.
+func (l *keyLister) forEachKeyInRange(r store.Range, scale int, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
+	cursor := &r.After
+	if r.Reverse {
+		cursor = &r.End
+	}
+	for hasRoom := true; scale > 0 && hasRoom && !last; scale-- {
+		hasRoom, l.sorting = false, true // unless there is a version to examine
+		*cursor, last = l.store.ListRange(&l.servedShard.Slots, r, func(v *store.Version, position uint64) bool {
+			hasRoom, l.sorting = yield(v, position), false
+			return hasRoom
+		})
+	}
+	l.sorting = l.sorting && !last
+	return *cursor, last
 }
 
 // rerouteListings routes the key listings that are waiting for missing writes again, if this node is out of disk space

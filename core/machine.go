@@ -231,7 +231,9 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.rescueInheritedReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()
+	m.recoverer.startOverdue()
 	m.deleteDroppedRecordBatch()
+	m.lister.sortKeyBatch()
 	m.pacer.endStep(m.hasBacklog)
 	m.updateVotingReadiness()
 	if len(m.administration.requests) > 0 && m.CanExit() {

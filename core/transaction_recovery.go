@@ -22,6 +22,7 @@ type recoverer struct {
 
 	open    map[string]openRecord // by key
 	running map[string]bool
+	overdue []string // keys whose recovery waits for others to finish
 }
 
 // openRecord is the state of an intent or decision that may need recovery.
@@ -32,18 +33,36 @@ type openRecord struct {
 
 // look starts the recovery of the intents and decisions that have been open for too long.
 func (rc *recoverer) look() {
-	if rc.serving == nil || rc.stopping || rc.store.VersionKindsSeen()&store.TraceIntents == 0 {
+	if !rc.canRecover() || rc.store.VersionKindsSeen()&store.TraceIntents == 0 {
 		return
 	}
 	before := rc.open
-	rc.open = make(map[string]openRecord, len(before))
+	rc.open, rc.overdue = make(map[string]openRecord, len(before)), nil
 	for _, v := range rc.store.OpenTransactions(&rc.serving.Slots) {
 		record, known := before[v.Key]
 		if !known {
 			record.since = rc.mono
 		}
-		if rc.open[v.Key] = record; rc.mono-record.since >= rc.patienceWith(v) {
-			rc.start(v)
+		if rc.open[v.Key] = record; rc.mono-record.since >= rc.patienceWith(v) && !rc.running[v.Key] {
+			rc.overdue = append(rc.overdue, v.Key)
+		}
+	}
+	rc.startOverdue()
+}
+
+func (rc *recoverer) canRecover() bool {
+	return rc.configuration != nil && rc.serving != nil && !rc.stopping && !rc.readOnly
+}
+
+// startOverdue starts to recover the overdue keys that are still open, as far as Limits.Recoveries allows.
+func (rc *recoverer) startOverdue() {
+	for len(rc.overdue) > 0 && len(rc.running) < rc.config.Limits.Recoveries && rc.canRecover() {
+		key, slot := rc.overdue[0], shard.SlotOf(rc.overdue[0])
+		rc.overdue = rc.overdue[1:]
+		for _, v := range rc.store.OpenTransactionsInSlot(slot) {
+			if v.Key == key && rc.serving.Slots.Has(slot) {
+				rc.start(v)
+			}
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -27,35 +28,15 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
 	// timestamps, so that time must not make them count as expired.
 	now := max(l.clocks.timeForExpiry(), c.context.Clock, min(since.Expired, l.clock.Highest()))
-	scale := max(1, min(q.Limit, l.config.CopyBytes/l.config.ChunkBytes))
-	a := watchResponseBuilder{limit: scale * l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
-	from := uint64(1)
-	retired := func(r causal.ReplicaID) bool { return l.configuration.Retired(r, since.Epoch) }
-	if since.Epoch != 0 && since.Epoch == l.configuration.Epoch {
-		from = l.store.FirstUnseenArrival(since.Vector)
+	scale := l.scaleOfChanges(c, q)
+	a := watchResponseBuilder{
+		limit: scale * l.config.ChunkBytes, q: q, configuration: l.configuration, now: now, context: causal.Context{Vector: l.spare[:0]},
 	}
-	isNew := func(dot causal.Dot) bool {
-		return !since.Vector.Covers(dot) && (since.Epoch == 0 || !retired(dot.Replica))
-	}
-	look := func(v *store.Version) bool { return !v.HasWrite(isNew) || a.addVersion(v) }
 	next, last := cursor, true
-	if a.unlimited = len(q.Keys) > 0; !a.unlimited {
-		next, last = l.store.Changes(cursor, &l.servedShard.Slots, from, scale*l.config.Limits.Changes, look)
+	if len(q.Keys) > 0 {
+		l.addChangesOfKeys(&a)
 	} else {
-		a.context.Clock = l.clock.Highest() // covers the other keys, which are not examined
-	}
-	for _, key := range q.Keys {
-		if v, _ := l.store.Lookup(key); v != nil && l.servedShard.Slots.Has(shard.SlotOf(key)) {
-			look(v)
-		}
-	}
-	if last && since.Epoch != 0 {
-		a.unlimited = true
-		l.store.ForEachExpiredBetween(&l.servedShard.Slots, since.Expired, now, func(v *store.Version) {
-			if since.Vector.Covers(v.Dot) || retired(v.Dot.Replica) {
-				a.addVersion(v) // no size limit: no other part will include them
-			}
-		})
+		next, last = l.addChangesOfShard(&a, cursor, scale)
 	}
 	l.lastListedAt = max(l.mono, 1)
 	if a.count == 0 && last && cursor == 0 && since.Wait && l.suspendUntilChange(c) {
@@ -69,6 +50,62 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
 }
 
+// scaleOfChanges returns the size of a part of changes, as a multiple of Config.ChunkBytes.
+func (l *keyLister) scaleOfChanges(c *call, q *wire.Listing) int {
+	requested := max(1, min(q.Limit, l.config.CopyBytes/l.config.ChunkBytes))
+	return max(requested, min(requested*l.scaleForDistance(c), l.config.Limits.PartBytes/l.config.ChunkBytes))
+}
+
+// addChangesOfKeys adds the changes of the keys that the query names. They all go into one part.
+func (l *keyLister) addChangesOfKeys(a *watchResponseBuilder) {
+	a.unlimited, a.context.Clock = true, l.clock.Highest() // covers the other keys, which are not examined
+	since := a.q.Since
+	for _, key := range a.q.Keys {
+		v, _ := l.store.Lookup(key)
+		if v == nil || !l.servedShard.Slots.Has(shard.SlotOf(key)) {
+			continue
+		}
+		if at := v.Expires(); v.HasWrite(a.isUnseen) || since.Epoch != 0 && at > since.Expired && at <= a.now {
+			a.addVersion(v)
+		}
+	}
+}
+
+// expiriesCursor is the first cursor after those of store.Changes. The cursors from here on add a slot to it.
+const expiriesCursor = 1 << 63
+
+// addChangesOfShard adds the part of the shard's changes that starts at cursor. The unseen writes come first, and then
+// the keys that have expired.
+func (l *keyLister) addChangesOfShard(a *watchResponseBuilder, cursor uint64, scale int) (next uint64, last bool) {
+	since, slots, limits := a.q.Since, &l.servedShard.Slots, &l.config.Limits
+	if cursor < expiriesCursor {
+		from := uint64(1)
+		if since.Epoch == l.configuration.Epoch {
+			from = l.store.FirstUnseenArrival(since.Vector)
+		}
+		next, last = l.store.Changes(cursor, slots, from, min(scale, limits.PartScale)*limits.Changes, func(v *store.Version) bool {
+			return !v.HasWrite(a.isUnseen) || a.addVersion(v)
+		})
+		if !last || since.Epoch == 0 {
+			return next, last
+		}
+		cursor = expiriesCursor
+	}
+	// These parts are large, because the watcher must start over if it has not got them all before their tombstones go.
+	a.unlimited = true
+	from := shard.Slot(min(cursor-expiriesCursor, shard.Slots))
+	slot, last := l.store.ScanExpired(from, slots, since.Expired, a.now, limits.PartScale*limits.Changes, func(v *store.Version) bool {
+		if !a.isUnseen(v.Dot) {
+			a.addVersion(v)
+		}
+		return len(a.part) < limits.PartScale*l.config.ChunkBytes
+	})
+	if last {
+		return next, true
+	}
+	return expiriesCursor + uint64(slot), false
+}
+
 // decodeChangesCursor decodes the position at which the next part of a watch's changes starts. If the cursor is from
 // another node or an earlier boot, it returns the beginning, and valid is false.
 func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool) {
@@ -80,14 +117,21 @@ func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool
 
 // watchResponseBuilder builds one part of the response to a watch query.
 type watchResponseBuilder struct {
-	limit     int // maximum size of part, in bytes
-	q         *wire.Listing
-	now       hlc.Time
-	part      []byte
-	count     int
-	context   causal.Context
-	expired   hlc.Time
-	unlimited bool // the size limit does not apply
+	limit         int // maximum size of part, in bytes
+	q             *wire.Listing
+	configuration *view.Configuration
+	now           hlc.Time
+	part          []byte
+	count         int
+	context       causal.Context
+	expired       hlc.Time
+	unlimited     bool // the size limit does not apply
+}
+
+// isUnseen reports whether the watcher lacks a write.
+func (a *watchResponseBuilder) isUnseen(dot causal.Dot) bool {
+	since := a.q.Since
+	return !since.Vector.Covers(dot) && (since.Epoch == 0 || !a.configuration.Retired(dot.Replica, since.Epoch))
 }
 
 // addVersion appends v to the watch response if the query selects its key. It returns false if the response is full.

@@ -135,7 +135,7 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 // ListRange is like List, for the keys and the order of r. To continue, set r.After to up, or r.End if r.Reverse is
 // true.
 func (s *Store) ListRange(slots *shard.Set, r Range, yield func(*Version, uint64) bool) (up string, last bool) {
-	if !s.sortKeysIncrementally(slots) {
+	if !s.SortKeys(slots) {
 		return *r.cursor(), false
 	}
 	var u slabAllocator
@@ -233,9 +233,9 @@ func siftDown(heads []nextKeyOfTable, i int, reverse bool) {
 	}
 }
 
-// sortKeysIncrementally does a bounded amount of sorting, and reports whether the indexes of all the slots are fully
-// sorted.
-func (s *Store) sortKeysIncrementally(slots *shard.Set) bool {
+// SortKeys does a bounded amount of the sorting that List needs, and reports whether the indexes of all the slots are
+// fully sorted.
+func (s *Store) SortKeys(slots *shard.Set) bool {
 	left := s.limits.Sorted
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {

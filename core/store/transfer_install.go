@@ -85,7 +85,9 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 	}
 	theirs.floor = position
 	s.setTable(slot, theirs)
-	s.DiscardExpiryLog() // the expiry log lacks the keys that expired at the source, so watchers must scan tombstones
+	for _, e := range theirs.deleted { // the expiry log lacks the keys that expired at the source
+		s.expiryLog.omit(new(e.version()).Expires())
+	}
 	if stored != nil {
 		for e := range theirs.all {
 			if e.position == 0 { // the version came with the transfer, and has yet to be persisted

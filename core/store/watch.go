@@ -1,6 +1,8 @@
 package store
 
 import (
+	"math"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -73,62 +75,83 @@ func (l *expiryLog) add(v *Version, limit int) {
 	}
 	l.count++
 	if !l.enabled {
+		l.omit(v.Expires())
 		return
 	}
 	if len(l.keys) >= limit {
 		older := len(l.keys) - limit/2
 		for _, old := range l.keys[:older] {
-			l.from = max(l.from, old.at)
+			l.omit(old.at)
 		}
 		l.keys = append(l.keys[:0], l.keys[older:]...)
 	}
 	l.keys = append(l.keys, expiredKey{v.Key, v.Expires()})
 }
 
+// omit notes that the log lacks the keys that expired at the time at.
+func (l *expiryLog) omit(at hlc.Time) { l.from = max(l.from, at) }
+
 // ForEachExpiredBetween calls yield for the keys in slots that expired in the interval (after, now] and have not been
 // written since.
 func (s *Store) ForEachExpiredBetween(slots *shard.Set, after, now hlc.Time, yield func(*Version)) {
+	s.ScanExpired(0, slots, after, now, math.MaxInt, func(v *Version) bool { yield(v); return true })
+}
+
+// ScanExpired is like ForEachExpiredBetween, but works in parts. It starts at the slot from, and stops after the slot
+// in which yield returns false, or the total of examined keys reaches limit. Unless last is true, the next call should
+// start at next.
+func (s *Store) ScanExpired(from shard.Slot, slots *shard.Set, after, now hlc.Time, limit int, yield func(*Version) bool) (next shard.Slot, last bool) {
 	var u slabAllocator
-	lapsed := func(e *entry) {
+	examine := func(e *entry) {
+		limit--
 		v := e.version()
-		if at := v.Expires(); at > after && at <= now {
-			yield(u.copyVersion(e))
+		if at := v.Expires(); at > after && at <= now && !yield(u.copyVersion(e)) {
+			limit = 0
 		}
 	}
-	if s.due != 0 && s.due <= now {
-		for slot, st := range s.tables.all {
-			if slots.Has(slot) && !st.expiring.isEmpty() {
-				st.expiring.forEachExpired(now, lapsed)
-			}
+	s.expiryLog.enabled = true
+	isLogged, hasBacklog := after >= s.expiryLog.from, s.due != 0 && s.due <= now
+	next = shard.Slots
+	for slot, st := range s.tables.all {
+		if isLogged && !hasBacklog {
+			break
+		}
+		if slot < from || !slots.Has(slot) {
+			continue
+		}
+		if limit <= 0 {
+			next = slot
+			break
+		}
+		st.expiring.forEachExpired(now, examine)
+		for i := 0; i < len(st.deleted) && !isLogged; i++ {
+			examine(st.deleted[i])
 		}
 	}
-	l := &s.expiryLog
-	if !l.enabled || after < l.from {
-		latest := now // keys may have expired at a later time, before the clock was set back
-		for slot, st := range s.tables.all {
-			for _, e := range st.deleted {
-				if v := e.version(); v.Deleted {
-					latest = max(latest, v.Expires())
-				}
-				if slots.Has(slot) {
-					lapsed(e)
-				}
-			}
-		}
-		if !l.enabled {
-			*l = expiryLog{from: latest, enabled: true, count: l.count}
-		}
-		return
+	if isLogged {
+		s.forEachLoggedExpiry(after, func(slot shard.Slot) bool { return slot >= from && slot < next && slots.Has(slot) }, examine)
 	}
-	for _, k := range l.keys {
-		if k.at <= after || !slots.Has(shard.SlotOf(k.key)) {
+	return next, next == shard.Slots
+}
+
+// forEachLoggedExpiry yields the entries of the keys in the expiry log that expired after the given time, in the slots
+// that are selected.
+func (s *Store) forEachLoggedExpiry(after hlc.Time, selected func(shard.Slot) bool, yield func(*entry)) {
+	for _, k := range s.expiryLog.keys {
+		if k.at <= after || !selected(shard.SlotOf(k.key)) {
 			continue
 		}
 		if e, _ := s.find(k.key); e != nil {
-			lapsed(e)
+			yield(e)
 		}
 	}
 }
 
 // DiscardExpiryLog discards the log of expired keys. Call it when there are no more watchers.
-func (s *Store) DiscardExpiryLog() { s.expiryLog = expiryLog{count: s.expiryLog.count} }
+func (s *Store) DiscardExpiryLog() {
+	l := &s.expiryLog
+	for _, k := range l.keys {
+		l.omit(k.at)
+	}
+	l.keys, l.enabled = nil, false
+}

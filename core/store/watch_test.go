@@ -131,7 +131,13 @@ func (f *watchedStore) lapsed(slots *shard.Set, after hlc.Time) {
 		}
 		return true
 	})
-	f.ForEachExpiredBetween(slots, after, f.now, func(v *store.Version) { got[v.Key] = v.Expires() })
+	for from, last := shard.Slot(0), false; !last; {
+		limit, hasRoom := rapid.IntRange(1, 5).Draw(f.t, "limit"), rapid.Bool().Draw(f.t, "has room")
+		from, last = f.ScanExpired(from, slots, after, f.now, limit, func(v *store.Version) bool { got[v.Key] = v.Expires(); return hasRoom })
+		if !last && rapid.IntRange(0, 3).Draw(f.t, "meanwhile") == 0 {
+			f.Expire(f.now, 1, 1, func(*store.Version) { f.lapses++ })
+		}
+	}
 	if !maps.Equal(got, want) {
 		f.t.Fatalf("between %s and %s keys expired at %v, but the watch reports %v", after, f.now, want, got)
 	}
