@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,6 +133,25 @@ func (k *keyspace) sendPipelinedBatch(c *rawClient, first, last, step int, reque
 func (k *keyspace) writeAllKeys(clients []*rawClient) error {
 	put := func(key int) []byte { return k.putRequest(key, 0, nil) }
 	return k.requestEveryKey(clients, put, func(_ int, _ *rawClient, err error) error { return err })
+}
+
+// transactionKeys is the largest number of keys in a transaction.
+const transactionKeys = 128
+
+// writeAllKeysInBatches is a faster writeAllKeys for a cluster of one shard. It uses transactions, and adds the JSON
+// fields that extra returns to each write.
+func (k *keyspace) writeAllKeysInBatches(clients []*rawClient, extra func() string) error {
+	return runConcurrently(len(clients), func(i int) (err error) {
+		for first := i * transactionKeys; first < len(k.writes) && err == nil; first += len(clients) * transactionKeys {
+			var changes []string
+			for key, fields := first, extra(); key < min(first+transactionKeys, len(k.writes)); key++ {
+				changes = append(changes, `{"key":"`+keyName(key)+`","value":`+k.value(key, 0)+fields+"}")
+			}
+			body := `{"changes":[` + strings.Join(changes, ",") + "]}"
+			err = clients[i].roundTripWithTimeout(rawRequest("POST", "/key-value-store-keys?quorum=true", "", body))
+		}
+		return err
+	})
 }
 
 // overwriteAllKeys gives every key a new value.

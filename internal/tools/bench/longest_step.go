@@ -89,11 +89,17 @@ func (s *relayedCluster) longestStepDuring(name string, phase func() error) (flo
 func measureTransferSteps(sys *systemUnderTest) (millis []float64, err error) {
 	const far = 2
 	keys := newKeyspace(sys.scaled(stepKeys))
-	s, clients, err := sys.startPopulatedCluster(keys, true, 0, 0, 1)
+	s, clients, err := sys.startPopulatedCluster(new(keyspace), true, 0, 0, 1)
 	if err != nil {
 		return nil, err
 	}
 	settle := func() error { return s.waitForKeys(len(keys.writes)) }
+	if err := keys.writeAllKeysInBatches(clients, func() string { return "" }); err != nil {
+		return nil, err
+	}
+	if err := settle(); err != nil {
+		return nil, err
+	}
 	for _, phase := range []struct {
 		name         string
 		prepare, run func() error
@@ -149,7 +155,7 @@ func (s *relayedCluster) addUnassignedNode() error {
 }
 
 // expiryLoadTime is the time in which the keys of the row "expiry" are written. They expire in the second after it.
-const expiryLoadTime = 20 * time.Second
+const expiryLoadTime = 30 * time.Second
 
 // measureExpiry returns the longest step in milliseconds while keys expire together and their tombstones are collected,
 // and how many keys are freed per second.
@@ -160,15 +166,12 @@ func measureExpiry(sys *systemUnderTest) ([]float64, error) {
 	}
 	keys := newKeyspace(sys.scaled(stepKeys))
 	deadline := time.Now().Add(time.Duration(sys.scale * float64(expiryLoadTime)))
-	put := func(key int) []byte {
-		ttl := max(0, time.Until(deadline))/time.Second + 1
-		return rawRequest("PUT", keyPath(key), "", fmt.Sprintf(`{"value":%s,"ttl":%d}`, keys.value(key, 0), ttl))
-	}
-	if err := keys.requestEveryKey(clients, put, func(_ int, _ *rawClient, err error) error { return err }); err != nil {
+	ttl := func() string { return fmt.Sprintf(`,"ttl":%d`, max(0, time.Until(deadline))/time.Second+1) }
+	if err := keys.writeAllKeysInBatches(clients, ttl); err != nil {
 		return nil, err
 	}
 	if late := time.Since(deadline); late > 0 && sys.scale >= 1 {
-		fmt.Fprintf(os.Stderr, "the keys do not expire together: the last was written %.1f s late\n", late.Seconds())
+		return nil, fmt.Errorf("the keys cannot expire together: writing them took %.1f s longer than %v", late.Seconds(), expiryLoadTime)
 	}
 	time.Sleep(time.Until(deadline))
 	var freed time.Duration
