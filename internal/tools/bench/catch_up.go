@@ -74,6 +74,8 @@ const smallValueSize = 100
 
 // measureCatchUpMemory returns the live memory of a catch-up beyond the data, in MiB, for two numbers of keys.
 func measureCatchUpMemory(sys *systemUnderTest) (mebibytes []float64, err error) {
+	// A concurrent collection would count everything that is allocated while it runs, which is longer for more keys.
+	sys.env = []string{"GODEBUG=gcstoptheworld=1", "GOGC=100"}
 	for _, keys := range []int{100_000, 1_000_000} {
 		extra, err := measureMemoryOfCatchUp(sys, sys.scaled(keys))
 		if err != nil {
@@ -118,7 +120,7 @@ func measureMemoryOfCatchUp(sys *systemUnderTest, count int) (extra float64, err
 					return err
 				}
 				peak[i] = max(peak[i], live)
-				time.Sleep(time.Since(begin)) // leave processor time for the transfer
+				time.Sleep(3 * time.Since(begin)) // the transfer regains its speed
 			}
 			return nil
 		})
@@ -133,15 +135,15 @@ func measureMemoryOfCatchUp(sys *systemUnderTest, count int) (extra float64, err
 	return max(0, peak[0]-data[0], peak[1]-data[1]), s.checkValues(1, keys)
 }
 
-// markedHeapBytes runs a garbage collection at node i, and returns the bytes that it found live. They include what was
-// allocated during the collection, but unlike the heap size nothing that was allocated afterwards.
+// markedHeapBytes runs a garbage collection at node i, and returns the bytes that it found live. Unlike the heap size,
+// they include nothing that was allocated afterwards.
 func (s *relayedCluster) markedHeapBytes(i int) (float64, error) {
 	_, text, err := s.sendRequest(http.MethodGet, s.profiles[i], "/debug/pprof/heap?gc=1&debug=1", "")
 	if err != nil {
 		return 0, err
 	}
 	goal, err := parseNumberAfterPrefix("# NextGC = ", text)
-	return goal / 2, err // with the default GOGC
+	return goal / 2, err // GOGC is 100
 }
 
 // idleHeapBytes is markedHeapBytes after an additional collection, which empties the pools of buffers.

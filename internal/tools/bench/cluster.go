@@ -28,6 +28,7 @@ const (
 type cluster struct {
 	ctx       context.Context // canceling it kills the processes
 	kvnode    string
+	env       []string // additional environment variables of the nodes
 	data      string   // data directory, or "" for in-memory nodes
 	record    string   // directory for recordings, or ""
 	addresses []string // addresses of the nodes
@@ -45,7 +46,7 @@ func startCluster(o options, nodes, shards int) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &cluster{ctx: o.ctx, kvnode: o.kvnode, data: o.data, record: o.record, security: o.security, addresses: addresses[:nodes]}
+	s := &cluster{ctx: o.ctx, kvnode: o.kvnode, env: o.env, data: o.data, record: o.record, security: o.security, addresses: addresses[:nodes]}
 	s.client.Timeout = time.Minute // some responses wait for a state transfer
 	if o.security.tlsConfig != nil {
 		s.client.Transport = &http.Transport{TLSClientConfig: o.security.tlsConfig}
@@ -121,7 +122,7 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	if i == 0 && s.debug != "" {
 		args = append(args, "--debug-address", s.debug)
 	}
-	return startServerProcess(s.ctx, s.kvnode, args...)
+	return startServerProcess(s.ctx, s.env, s.kvnode, args...)
 }
 
 func (s *cluster) dataDir(i int) string { return filepath.Join(s.data, fmt.Sprint(i)) }
@@ -137,7 +138,7 @@ func (s *cluster) startTrivialHTTPServer() (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if s.ceiling, err = startServerProcess(s.ctx, self, ceilingCommand, addresses[0]); err != nil {
+	if s.ceiling, err = startServerProcess(s.ctx, nil, self, ceilingCommand, addresses[0]); err != nil {
 		return "", err
 	}
 	return addresses[0], s.waitUntilServing(addresses[0])

@@ -22,7 +22,8 @@ type options struct {
 	kvnode  string          // binary to measure; if empty, it is built
 	strict  bool
 	durable bool
-	data    string // data directory of the nodes; if empty, they run in memory
+	data    string   // data directory of the nodes; if empty, they run in memory
+	env     []string // additional environment variables of the nodes
 	profile string
 	heap    bool // the first node serves heap profiles
 

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// startServerProcess starts a server, which is killed when ctx is done.
-func startServerProcess(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
+// startServerProcess starts a server, which is killed when ctx is done. env holds additional environment variables.
+func startServerProcess(ctx context.Context, env []string, program string, args ...string) (*exec.Cmd, error) {
 	p := exec.CommandContext(ctx, program, args...)
-	p.Stderr = os.Stderr
+	p.Env, p.Stderr = append(os.Environ(), env...), os.Stderr
 	return p, p.Start()
 }
 

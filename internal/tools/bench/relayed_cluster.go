@@ -37,7 +37,7 @@ type relayedCluster struct {
 
 // newRelayedCluster returns a cluster with one node at each of the given sites. It does not start them.
 func (sys *systemUnderTest) newRelayedCluster(durable bool, sites ...int) (s *relayedCluster, err error) {
-	s = &relayedCluster{cluster: &cluster{ctx: sys.ctx, kvnode: sys.kvnode}, sys: sys, network: sys.newRelayNetwork()}
+	s = &relayedCluster{cluster: &cluster{ctx: sys.ctx, kvnode: sys.kvnode, env: sys.env}, sys: sys, network: sys.newRelayNetwork()}
 	s.client.Timeout = transferTimeout
 	if durable {
 		if s.data, err = os.MkdirTemp(sys.scratch, "cluster"); err != nil {

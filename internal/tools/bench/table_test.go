@@ -55,7 +55,7 @@ func TestStateTransferRows(t *testing.T) {
 	}
 	o := tiny(t)
 	o.rivals = true
-	o.rows = []string{"replace", "restore", "catch-up-memory", "steps", "expiry"}
+	o.rows = []string{"replace", "return", "restore", "catch-up-memory", "steps", "expiry"}
 	checkRows(t, o)
 }
 
