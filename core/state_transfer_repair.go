@@ -200,7 +200,8 @@ func (tm *transferManager) alternativeSource(k transfer.Kind) int {
 
 // updateBackoff counts consecutive repairs that returned no new writes, and delays the next one after each of them.
 func (tm *transferManager) updateBackoff(r *transfer.Range) {
-	if !tm.store.Applied().CoversAll(r.Staged.TargetCoverage()) {
+	wasOvertaken := r.Staged.Len() > 0 && tm.store.Applied().At(r.WantSlot).Covers(r.Want) // by a stream
+	if wasOvertaken || !tm.store.Applied().CoversAll(r.Staged.TargetCoverage()) {
 		tm.emptyRepairs, tm.backoffUntil = 0, 0
 	} else if r.IsLast {
 		tm.emptyRepairs, tm.backoffUntil = tm.emptyRepairs+1, tm.mono+tm.config.HeartbeatInterval/4

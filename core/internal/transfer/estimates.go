@@ -1,5 +1,9 @@
 package transfer
 
+// decay ages a weighted sum by one response. The sum remembers about a window of them, so that a few empty ones cause no
+// burst of pulls.
+func decay(sum int) int { return sum - (sum+partsPerWindow-1)/partsPerWindow }
+
 // density estimates how many slots fit into a part, from the recent responses. The zero value has seen none.
 type density struct {
 	slots int // weighted sum of the slots that the responses have covered
@@ -11,7 +15,7 @@ func (d *density) isKnown() bool { return d.slots > 0 }
 // recordComplete accounts for a response that had room for all its slots. A version that exceeds the size of a part
 // counts as one part.
 func (d *density) recordComplete(slots, bytes, size int) {
-	d.slots, d.bytes = d.slots/2+slots, d.bytes/2+min(bytes, size)
+	d.slots, d.bytes = decay(d.slots)+slots, decay(d.bytes)+min(bytes, size)
 }
 
 // recordFull accounts for a response of the given size that has completed only some slots. It outweighs all earlier ones.
@@ -32,7 +36,7 @@ type fill struct {
 }
 
 func (f *fill) record(requested, received int) {
-	f.requested, f.received = f.requested/2+requested, f.received/2+received
+	f.requested, f.received = decay(f.requested)+requested, decay(f.received)+received
 }
 
 // expectedBytes returns what a pull for the given size counts in its window. Even an empty response has a cost.
