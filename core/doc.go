@@ -46,7 +46,7 @@
 //	sparse_heartbeats.go failure detection in a large cluster
 //	health.go            relaying around bad links, and announcing this node's health
 //	problems.go          the bad links, slow disks and failing shards that an operator should know of
-//	lag.go               how long this node has lacked writes that other replicas have
+//	lag.go               how far this node is behind the other replicas
 //	progress.go          the progress of state transfers and restores, for the operator
 //	notice.go            the messages that report a node's clock and announce its shutdown
 //	boot_number.go       recognizing messages from an earlier process of a member

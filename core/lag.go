@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A node's lag is how long it has lacked a write that a replica which is up has reported, or how long it has been
+// A node's lag is how long it has been missing a write that a live replica has reported, or how long it has been
 // copying its shard. It is a time, because sequence numbers have gaps, and because a number of writes means little
 // without their rate. Only the slots that the node serves count, so the data that it receives for a reshard does not.
 
@@ -17,15 +17,15 @@ import (
 type lagTracker struct {
 	*replicaState
 
-	reports   []lackedReport // oldest first
-	copying   bool           // this node is copying its shard
+	reports   []peerReport // oldest first
+	copying   bool         // this node is copying its shard
 	copyBegan time.Duration
 	lag       time.Duration
 	lasting   bool // the lag is a Problem
 }
 
-// lackedReport is an applied vector that a replica has reported, and that included a write which this node lacked.
-type lackedReport struct {
+// peerReport is an applied vector from a heartbeat. It included a write that was missing here.
+type peerReport struct {
 	from view.IncarnationID
 	have causal.Coverage // shared with the heartbeat
 	at   time.Duration
@@ -43,7 +43,7 @@ func (t *lagTracker) measure(copying bool) {
 	t.forgetReports()
 	for i := range t.sources {
 		if member := t.sources[i].member; t.isAhead(member) {
-			t.addReport(lackedReport{from: t.incarnationOf(member), have: t.peers[member].have, at: t.mono})
+			t.addReport(peerReport{from: t.incarnationOf(member), have: t.peers[member].have, at: t.mono})
 		}
 	}
 	switch t.lag = 0; {
@@ -58,15 +58,15 @@ func (t *lagTracker) measure(copying bool) {
 
 // forgetReports removes the reports whose writes have arrived, and those of replicas that are no longer ahead.
 func (t *lagTracker) forgetReports() {
-	t.reports = slices.DeleteFunc(t.reports, func(r lackedReport) bool {
+	t.reports = slices.DeleteFunc(t.reports, func(r peerReport) bool {
 		member := t.configuration.MemberOf(r.from)
-		return member < 0 || !t.lacksWriteOf(r.have) || !t.isAhead(member)
+		return member < 0 || !t.isMissingWriteOf(r.have) || !t.isAhead(member)
 	})
 }
 
 // addReport appends a report, and thins out the earlier ones of its replica. Their number then grows only with the
 // logarithm of the lag. Removing a report can make the lag seem shorter, but never longer.
-func (t *lagTracker) addReport(report lackedReport) {
+func (t *lagTracker) addReport(report peerReport) {
 	t.reports = append(t.reports, report)
 	kept, candidate := -1, -1
 	for i := range t.reports {
@@ -82,13 +82,13 @@ func (t *lagTracker) addReport(report lackedReport) {
 	}
 }
 
-// isAhead reports whether a member is up, and its last heartbeat shows a write that this node lacks.
+// isAhead reports whether a member is up, and its last heartbeat shows a write that is missing here.
 func (t *lagTracker) isAhead(member int) bool {
-	return t.detector.Up(member) && t.lacksWriteOf(t.peers[member].have)
+	return t.detector.Up(member) && t.isMissingWriteOf(t.peers[member].have)
 }
 
-// lacksWriteOf reports whether have includes a write that this node lacks, in a slot that it serves.
-func (t *lagTracker) lacksWriteOf(have causal.Coverage) bool {
+// isMissingWriteOf reports whether have includes a write that is missing from a slot that this node serves.
+func (t *lagTracker) isMissingWriteOf(have causal.Coverage) bool {
 	if t.serving == nil {
 		return false
 	}

@@ -13,7 +13,7 @@ func TestLagReportsAreThinnedOut(t *testing.T) {
 	tracker := lagTracker{replicaState: &replicaState{nodeEnv: new(nodeEnv)}}
 	for ; tracker.mono < 24*time.Hour; tracker.mono += interval {
 		for from := range view.IncarnationID(2) {
-			tracker.addReport(lackedReport{from: from, at: tracker.mono})
+			tracker.addReport(peerReport{from: from, at: tracker.mono})
 		}
 	}
 	if len(tracker.reports) > 2*150 {

@@ -14,7 +14,7 @@ import (
 // Problem is a lasting fault that a node observes, and that an operator should look into.
 type Problem struct {
 	Kind   ProblemKind
-	Member string   // for a link: the address of its other end; for a disk or lag: that of its node
+	Member string   // the address of the other end of a link, or of the node with a slow disk or lag
 	Shard  shard.ID // for ProblemNoQuorum and ProblemFailingCommands
 	Text   string   // a description for the operator
 }

@@ -314,9 +314,7 @@ func (e *engine) stepMachine(input core.Input) {
 		e.recordOutput()
 	}
 	e.updatePeers()
-	if out.Lagging != e.lagging.Load() {
-		e.lagging.Store(out.Lagging)
-	}
+	e.setLagging(out.Lagging)
 
 	if out.Position != e.position {
 		e.position = out.Position

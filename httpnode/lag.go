@@ -7,11 +7,18 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// laggingHeader is set on every response of a node with lasting lag, so that clients prefer other nodes. They see it end
-// when they next request the list of nodes.
+// laggingHeader is set on every response of a node with lasting lag, so that clients prefer other nodes. They see it
+// end when they next request the list of nodes.
 const laggingHeader = "Sequitur-Lagging"
 
 var laggingValue = []string{"true"}
+
+// setLagging records whether this node has lasting lag. It runs in every step, so it avoids a needless atomic store.
+func (e *engine) setLagging(lagging bool) {
+	if lagging != e.lagging.Load() {
+		e.lagging.Store(lagging)
+	}
+}
 
 // markIfLagging sets laggingHeader if this node has lasting lag.
 func (e *engine) markIfLagging(w http.ResponseWriter) {
@@ -39,7 +46,7 @@ func transferStatusOf(p core.TransferProgress) *TransferStatus {
 func roundedSeconds(d time.Duration) float64 { return float64(d.Milliseconds()) / 1000 }
 
 func collectLagMetrics(out metricSink, s *core.Stats) {
-	sendGauge(out, "lag_seconds", roundedSeconds(s.Lag), "How long this node has lacked a write that a replica has reported, or has been copying its shard.")
+	sendGauge(out, "lag_seconds", roundedSeconds(s.Lag), "How long this node has been missing a write that a replica has reported, or has been copying its shard.")
 	sendGauge(out, "transfer_slots", s.Transfer.Slots, "Slots of the long state transfers that this node is receiving; 0 if there are none.")
 	sendGauge(out, "transfer_slots_done", s.Transfer.SlotsDone, "Slots that these transfers have completed.")
 	sendGauge(out, "transfer_bytes", s.Transfer.Bytes, "Data that these transfers have received.")

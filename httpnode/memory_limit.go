@@ -23,8 +23,8 @@ const (
 // memorySettleTime is how long the live heap must stay just below a limit before the state improves.
 const memorySettleTime = 5 * time.Second
 
-// maxIdleGCs is how often a full node measures its heap although no data has changed, at doubling intervals. Requests and
-// transfers release their buffers without a write.
+// maxIdleGCs is how often a full node measures its heap although no data has changed, at doubling intervals. Requests
+// and transfers release their buffers without a write.
 const maxIdleGCs = 5
 
 // memoryMonitor tracks the live heap of the process and decides when the node must reject new values.
@@ -96,8 +96,8 @@ func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 	m.fresh = 0
 }
 
-// needsForcedGC reports whether a garbage collection must be forced to find out if memory is full. A collection that the
-// runtime started does not prove that: it may have run at a peak, such as while the stored data was being loaded.
+// needsForcedGC reports whether a garbage collection must be forced to find out if memory is full. A collection that
+// the runtime started does not prove that: it may have run at a peak, such as while the stored data was being loaded.
 func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.estimated {
 		return m.changed && now.After(m.nextGC) || m.idleGCs < maxIdleGCs && now.After(m.nextGC.Add(time.Second<<m.idleGCs))

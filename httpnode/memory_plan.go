@@ -55,7 +55,7 @@ func (d *memoryDemand) excess(limit uint64) (needs, has uint64) {
 	return 0, 0
 }
 
-// sufficientLimit returns a memory limit at which the demand fits, with a fifth to spare for what the estimate omits.
+// sufficientLimit returns a memory limit at which the demand fits, with a margin of 20% for errors of the estimate.
 func (d *memoryDemand) sufficientLimit() uint64 {
 	const step = 16 << 20
 	padded := memoryDemand{report: d.report, peak: d.peak + d.peak/5, final: d.final + d.final/5}
@@ -177,8 +177,9 @@ func (e *engine) configurationAndUpMembers() (c *view.Configuration, up []string
 	return c, up
 }
 
-// shortageOfChange describes the members that would run out of memory in a reshard or an addition to a shard. It returns
-// "" if there are none, or if the cluster would decline the change anyway. operation gets the members that are up.
+// shortageOfChange describes the members that would run out of memory in a reshard or an addition to a shard. It
+// returns "" if there are none, or if the cluster would decline the change anyway. operation gets the members that are
+// up.
 func (n *Node) shortageOfChange(ctx context.Context, operation func(up []string) view.Operation) string {
 	c, up := n.engine.configurationAndUpMembers()
 	if c == nil || c.MemberAt(n.Address()) < 0 {

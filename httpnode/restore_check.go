@@ -26,7 +26,7 @@ const (
 
 // restoreCheck is the state of the check.
 type restoreCheck struct {
-	backup   *slotSizes // what the imports that were pending at startup take in a store; immutable
+	backup   *slotSizes // the stored size of the imports that were pending at startup; immutable
 	keys     uint64     // their number
 	shortage string     // why the imports are held; "" if they are not, or if that is not yet known
 

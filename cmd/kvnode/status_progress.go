@@ -11,7 +11,7 @@ import (
 // lagNotes returns the notes for a node's lag, and for the data that it is receiving.
 func lagNotes(s *httpnode.Status) (notes []string) {
 	if s.Lag >= 1 {
-		notes = append(notes, "lag "+formatSeconds(uint64(s.Lag)))
+		notes = append(notes, "lag "+formatSeconds(uint64(math.Round(s.Lag))))
 	}
 	switch t := s.Transfer; {
 	case t != nil && t.Slots > 0:

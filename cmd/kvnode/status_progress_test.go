@@ -9,7 +9,7 @@ import (
 func TestProgressNotes(t *testing.T) {
 	for want, status := range map[string]httpnode.Status{
 		"":                     {Lag: 0.5},
-		"lag 7 s; catching up": {Lag: 7.5, Copying: true},
+		"lag 7 s; catching up": {Lag: 6.8, Copying: true},
 		"lag 12 s; catching up, 40%, 81 MiB received, about 18 s left": {
 			Lag: 12, Copying: true, Transfer: &httpnode.TransferStatus{Slots: 1024, SlotsDone: 410, Bytes: 81 << 20, Left: 17.2},
 		},

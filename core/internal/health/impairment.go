@@ -113,8 +113,8 @@ func (m *Monitor) HasSlowDisk(member int) bool {
 	return report != nil && (m.peers[member].Neighbor || member == m.self || report.Outranked) && report.SyncLatency >= m.config.latencyOf(Margin)
 }
 
-// IsShortOfMemory reports whether a member, which may be this node, rejects writes for lack of memory. The slowest disks
-// have the same impairment, and are not taken for that.
+// IsShortOfMemory reports whether a member, which may be this node, rejects writes for lack of memory. The slowest
+// disks have the same impairment, and are not taken for that.
 func (m *Monitor) IsShortOfMemory(member int) bool {
 	report := m.Report(member)
 	return report != nil && report.Impairment == shortMemory && report.SyncLatency < m.config.latencyOf(slowestDisk)

@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// QueryHeader marks a request to Path that has no messages, and asks for the memory report of the receiver.
+// QueryHeader marks a request to Path that has no messages. The response is the receiver's memory report.
 const QueryHeader = "Sequitur-Query"
 
 // maxQueryResponse limits the body of the response to a Query, in bytes.
