@@ -134,6 +134,7 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 		// no longer lists these writes.
 		m.advertised.dropSlots(&surplus)
 	}
+	m.transfers.rememberVoidedCopies(old, new(stale.Minus(&ready)), &kept)
 	m.addSlots(&held)
 	if old == nil || len(old.Retirements) != len(m.configuration.Retirements) {
 		m.store.RemoveReplicas(m.isRetired) // also after a restart, since their writes are still on disk

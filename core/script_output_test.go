@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,7 +79,8 @@ func (s *script) describe(m *wire.Message) string {
 	case *wire.Batch:
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
 	case *wire.Pull:
-		text := fmt.Sprintf("pull #%d beyond %s", s.transfer(m.From, b.Transfer), b.Have)
+		have := strings.ReplaceAll(b.Have.String(), causal.Dot{Seq: math.MaxInt64}.String()[1:], ".all")
+		text := fmt.Sprintf("pull #%d beyond %s", s.transfer(m.From, b.Transfer), have)
 		if s.splitsTransfers && b.Slots != shard.All() {
 			first, _ := b.Slots.First()
 			text += fmt.Sprintf(", slots %d+%d", first, b.Slots.Len()-1)

@@ -26,6 +26,7 @@ type transferManager struct {
 	logged    string // the last alarm about ownerless slots
 
 	unsynced []installedRange // oldest first
+	voided   causal.Coverage  // the writes that this node has in slots that it must copy again; it names retired replica ids too
 
 	// emptyRepairs is the number of consecutive repairs that returned no new writes; the replica with the missing write
 	// may be down. Each source is tried once without delay, and then the node backs off.
@@ -111,8 +112,10 @@ func (tm *transferManager) input() transfer.Input {
 func (tm *transferManager) sendPull(p transfer.Pull) {
 	body, after := p.Body, Position(0)
 	switch {
-	case body.Full && body.Cursor == 0:
-		body.Watermark, after = max(tm.collector.watermark.Clock, 1), tm.collector.watermarkSavedAt
+	case body.Full:
+		if body.Have = tm.voided.MinVector(&body.Slots); body.Cursor == 0 {
+			body.Watermark, after = max(tm.collector.watermark.Clock, 1), tm.collector.watermarkSavedAt
+		}
 	case !p.NeedsHave:
 	case slices.ContainsFunc(tm.unsynced, func(r installedRange) bool { return r.slots.Intersects(&body.Slots) }):
 		body.Have, after = tm.store.Applied().MinVector(&body.Slots), tm.latestPosition()
@@ -164,7 +167,7 @@ func (tm *transferManager) install(r *transfer.Range) {
 	tm.unsynced = append(tm.unsynced, installedRange{position: position, slots: r.Slots, bytes: r.Staged.Bytes()})
 	tm.clock.Observe(r.Staged.Clock())
 	if full {
-		tm.complete = tm.complete.Union(&r.Whole)
+		tm.complete, tm.voided = tm.complete.Union(&r.Whole), tm.voided.RemoveSlots(&r.Whole)
 		tm.collector.expiredUpTo = max(tm.collector.expiredUpTo, tm.collector.watermark.Clock) // the source may have dropped their tombstones
 		tm.collector.rescan = tm.collector.rescan || tm.collector.dropBelow != 0               // or it may have sent tombstones that can be dropped
 		gave := &tm.peers[r.Source].transferred

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -59,6 +60,9 @@ func (tm *transferManager) startFullTransfer() {
 		switch {
 		case slots.IsEmpty() || tm.hasBetterOwner(s.member, &slots):
 		case tm.detector.Up(s.member):
+			if uncopied := slots.Minus(new(tm.voided.Slots())); !uncopied.IsEmpty() {
+				slots = uncopied // a pull for both kinds could omit nothing
+			}
 			slots, forReshard := tm.prioritizeTransferSlots(slots)
 			tm.start(transfer.Request{Kind: transfer.Full, Source: s.member, Slots: slots, ForReshard: forReshard})
 			return
@@ -74,6 +78,33 @@ func (tm *transferManager) startFullTransfer() {
 		tm.probe(ProbeStartedEmpty)
 		tm.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains", formatCount(left.Len(), "slot"))
 	}
+}
+
+// rememberVoidedCopies records what this node has in the slots whose copies a new configuration has voided, so that
+// the next transfer brings only the rest. Such a copy has every write of the replica ids that had retired in the
+// configuration old, provided that its slot had an owner. The node forgets the slots that are not in kept.
+func (tm *transferManager) rememberVoidedCopies(old *view.Configuration, stale, kept *shard.Set) {
+	tm.voided = tm.voided.RestrictToSlots(kept)
+	if old == nil || !stale.Intersects(&tm.complete) {
+		return
+	}
+	var owned, learning shard.Set
+	for i := range old.Assignments {
+		if a := &old.Assignments[i]; a.Stage == view.Serving {
+			owned = owned.Union(&a.Slots)
+		} else if a.Stage == view.Learning && a.Life == tm.identity.Life {
+			learning = learning.Union(&a.Slots)
+		}
+	}
+	slots := tm.complete
+	for _, also := range []*shard.Set{stale, kept, &owned, &learning} {
+		slots = slots.Intersect(also)
+	}
+	have := tm.store.Applied().RestrictToSlots(&slots)
+	for _, r := range old.Retirements {
+		have, _ = have.Raise(&slots, 0, causal.Dot{Replica: r.Replica, Seq: math.MaxInt64})
+	}
+	tm.voided = tm.voided.Join(have)
 }
 
 // hasBetterOwner reports whether a member that is up serves some of slots, and is clearly a better source than member.

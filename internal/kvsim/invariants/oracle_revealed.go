@@ -59,7 +59,9 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 			g.recordRevealedContext(b.Writes[i].Context)
 		}
 	case *wire.Pull:
-		g.recordRevealedDots(b.Have)
+		if !b.Full { // the vector of a voided copy stands for all writes of some replica ids
+			g.recordRevealedDots(b.Have)
+		}
 	case *wire.State:
 		claims(b.To)
 		for i := range b.Versions {

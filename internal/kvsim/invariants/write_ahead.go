@@ -57,7 +57,11 @@ func (s *server) checkMessageWaitsForSync(r *run, after core.Position, m *wire.M
 		if b.Boot != 0 {
 			return nil // continues a state transfer from a position that the source supplied
 		}
-		return s.checkWaitsForAppliedVector(after, causal.Coverage{{Slots: b.Slots, Vector: b.Have}})
+		claim := causal.Coverage{{Slots: b.Slots, Vector: b.Have}}
+		if b.Full && s.adopted != nil { // no applied vector names the retired replica ids of a voided copy
+			claim = claim.Clone().RemoveReplicas(func(id causal.ReplicaID) bool { return s.adopted.Assignment(id) == nil })
+		}
+		return s.checkWaitsForAppliedVector(after, claim)
 	case *wire.Batch:
 		if err := s.checkWaitsForVersion(r, after, causal.Dot{Replica: b.Replica, Seq: b.To}); err != nil {
 			return err
