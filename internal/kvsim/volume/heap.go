@@ -9,7 +9,7 @@ import (
 )
 
 // heapWalk adds up the memory that is reachable from a value. Unlike the statistics of the runtime, the sum is
-// deterministic and concerns one node. It omits unused capacity, and whatever only a closure refers to.
+// deterministic and concerns one node. It omits unused capacity, and memory that only a closure refers to.
 type heapWalk struct {
 	begin, end uintptr // of the value itself, whose parts may point to each other
 	excluded   []reflect.Type
@@ -28,8 +28,8 @@ type footprint struct {
 	largest string // the field that accounts for the most
 }
 
-// sizeBeyondStore returns the memory of a machine without that of its keys, which are in its store or about to be
-// deleted from the disk, and without the output of its last step, which belongs to the shell.
+// sizeBeyondStore returns the memory of a machine. It excludes the keys, which are in the store or about to be deleted
+// from the disk, and the output of the last step, which belongs to the shell.
 func sizeBeyondStore(m *core.Machine) footprint {
 	return sizeOf(m, reflect.TypeFor[store.Store](), reflect.TypeFor[store.DetachedKeys](), reflect.TypeFor[core.Output]())
 }

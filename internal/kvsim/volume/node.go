@@ -18,7 +18,7 @@ const (
 	partReceived = "transfer.part_received"
 )
 
-// node is one process of a node, with what the rules know about it. It implements netsim.Node.
+// node is one process of a node, with the state of its rules. It implements netsim.Node.
 type node struct {
 	*shell.Node
 	run    *run

@@ -14,7 +14,7 @@ type kind string
 const (
 	fill    kind = "fill"    // writes count keys once each, beginning with first
 	mix     kind = "mix"     // sends count writes of all kinds per second, and half as many reads
-	reshard kind = "reshard" // asks for count shards
+	reshard kind = "reshard" // requests count shards
 	restore kind = "restore" // gives the node a backup of the first count keys before it starts
 )
 

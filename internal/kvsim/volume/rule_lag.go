@@ -8,8 +8,8 @@ import (
 
 var lagRule = Rule{
 	Name: "volume.lag_shrinks",
-	Description: "While the cluster is healthy, the data that a node lacks or has yet to import shrinks by at least a third of " +
-		"what one link can carry besides the clients' writes. It is gone before the writers stop.",
+	Description: "While the cluster is healthy, the data that a node is missing or has yet to import shrinks by at least a " +
+		"third of one link's capacity minus the clients' writes. It is gone before the writers stop.",
 }
 
 // lagPeriod is the time over which the rule averages.
@@ -38,21 +38,21 @@ func (r *run) newestVersions() []*stored {
 	return newest
 }
 
-// lacks reports whether the node should hold a key, and has neither the version s nor a newer one. A node needs no
-// record for a key that is gone, since it may have collected the tombstone.
-func (n *node) lacks(key int, s *stored) bool {
+// isMissing reports whether the node should hold a key, and has neither the version s nor a newer one. A node needs
+// no record for a key that is gone, since it may have collected the tombstone.
+func (n *node) isMissing(key int, s *stored) bool {
 	if s == nil || !n.holds(key) || !n.disk.versions[key].isOlderThan(s) {
 		return false
 	}
 	return n.disk.versions[key] != nil || !s.Deleted && !s.ExpiredBy(n.run.clockAt(n.run.world.Now()))
 }
 
-// measureLag returns the size of the versions that the node lacks and of the keys that it has yet to import. The
+// measureLag returns the size of the versions that the node is missing and of the keys left to import. The
 // versions must be old enough to have arrived in the normal way.
 func (n *node) measureLag(versions []*stored) int {
 	bytes := n.disk.importBytes
 	for key, s := range versions {
-		if n.lacks(key, s) {
+		if n.isMissing(key, s) {
 			bytes += s.bytes
 		}
 	}

@@ -36,7 +36,7 @@ func (r *run) memoryBound() int {
 // import count as data.
 func (n *node) checkMemory(out *core.Output) error {
 	m, bound := &n.memory, n.run.memoryBound()
-	if m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
+	if m.largest == "" || m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
 		size := sizeBeyondStore(n.Machine)
 		m.received, m.machine, m.largest = 0, max(0, size.bytes-n.disk.importBytes), size.largest
 	}

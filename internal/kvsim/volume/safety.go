@@ -110,7 +110,7 @@ func (r *run) keysThatMayVanish() []bool {
 // checkApplied returns an error if the node's applied vector includes one of the versions, but its disk does not.
 func (n *node) checkApplied(versions []*stored) error {
 	for key, s := range versions {
-		if n.lacks(key, s) && n.Machine.Applied().At(n.run.keys.slots[key]).Covers(s.Dot) {
+		if n.isMissing(key, s) && n.Machine.Applied().At(n.run.keys.slots[key]).Covers(s.Dot) {
 			return fmt.Errorf("has applied write %s of key %s, but has no record of it", s.Dot, s.Key)
 		}
 	}
@@ -125,8 +125,8 @@ func (r *run) checkConvergence() error {
 	newest, mayBeAbsent := r.newestVersions(), r.keysThatMayVanish()
 	for _, n := range r.nodes {
 		for key, s := range newest {
-			if n.lacks(key, s) {
-				return fmt.Errorf("%s lacks write %s of key %s", n.name, s.Dot, s.Key)
+			if n.isMissing(key, s) {
+				return fmt.Errorf("%s is missing write %s of key %s", n.name, s.Dot, s.Key)
 			}
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Event is what gives the nodes of a scenario a lot of work at once.
+// Event is the cause of the bulk work in a scenario.
 type Event uint8
 
 // The events.

@@ -74,7 +74,7 @@ func TestLagRuleNoticesLowLimits(t *testing.T) {
 	}
 }
 
-// TestSafetyRulesNoticeWrongData changes what a correct run has recorded.
+// TestSafetyRulesNoticeWrongData corrupts the records of a correct run.
 func TestSafetyRulesNoticeWrongData(t *testing.T) {
 	c := outage.Draw(1)
 	r := outage.newRun(&c)
