@@ -21,8 +21,12 @@ func (m *serialModel) expiriesOf(o *serialOp) (expiries []serialOp) {
 	return expiries
 }
 
-// matchesExactly reports whether v, which o has observed, is the state k of an exact key.
+// matchesExactly reports whether v, which o has observed, is the state k of an exact key. If o finds the key absent
+// after its earliest expiry time, matchesExactly applies that expiry, so that the search need not place it.
 func (m *serialModel) matchesExactly(k *keyState, o *serialOp, v *serialObservedValue) bool {
+	if k.expiry != nil && !v.present && !v.exists && m.earliestExpiry(k.expiry) <= o.invoked {
+		m.clear(k)
+	}
 	if k.expiry != nil && m.latestExpiry(k.expiry) < o.invoked {
 		return false
 	}

@@ -38,11 +38,16 @@ func streamCases() []testCase {
 func touchCases() []testCase {
 	touch, keeping := windowed(Change{Key: "k", Action: Touch}), put("k", put2)
 	keeping.KeepTTL = true
+	brief := keeping
+	brief.TTL = time.Second / 2
 	created, touched := command(0, windowed(put("k", put1))).creates().at(1, 2), send(1, touch).at(3, 4).until(7)
 	listed := func(keys ...string) func(*Call) { return func(c *Call) { c.Listed = keys } }
 	both := command(0, put("a", put1), put("b", put1)).creates()
 	return []testCase{
 		{name: "a touch extends a key", history: history(created, touched, read(2, "k", put1).at(6, 7).with(strong, quorumUp))},
+		{name: "a PUT without a response keeps a later expiry time than its own", history: history(
+			created, command(0, brief).ends(Unknown).millis(2100, 2200),
+			read(2, "k", put2).millis(2300, 2400).with(strong), read(2, "k", put2).millis(3500, 3600).with(strong, quorumUp))},
 		{name: "a touch is lost", history: history(created, touched, read(2, "k", "").at(5, 6).with(strong)), rule: ruleSerializable},
 		{name: "a touch keeps the expiry time", history: history(created, send(1, touch).at(3, 4).until(4)), rule: ruleExpiry},
 		{name: "a touched key never expires", history: history(created, touched, read(2, "k", put1).at(8, 9).with(quorumUp)), rule: ruleExpiry},

@@ -86,7 +86,8 @@ func (r *valueCheck) valueExpiry(base *write) Time {
 	var latest Time
 	for _, w := range r.writes[r.key] {
 		leavesNoTrace := w.Action == Remove || w.Action == Touch || w.Action == Insert && r.isRemoved(w)
-		if (w.TTL != 0 || w.expires != 0) && (w == base || slices.Contains(r.updates, w) || leavesNoTrace && w.invoked < r.call.Returned) {
+		mayBeKept := base != nil && base.KeepTTL && !base.status.Definite() && w.invoked < base.knownAt // no response shows the time
+		if (w.TTL != 0 || w.expires != 0) && (w == base || mayBeKept || slices.Contains(r.updates, w) || leavesNoTrace && w.invoked < r.call.Returned) {
 			latest = max(latest, r.latestExpiry(w))
 		}
 	}
