@@ -220,7 +220,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 			q.host.respond(c, c.rejection(wire.StatusNoMajority, reason))
 			return
 		}
-		if cmd.blocker != nil && c.holdsKeys() { // writers wait for as long as it does
+		if cmd.blocker != nil && c.blocksOthers() {
 			q.recoverer.hasten(cmd.blocker.Key)
 		}
 		q.awaited.add(c)

@@ -39,6 +39,12 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 	return locked
 }
 
+// blocksOthers reports whether c is a part of a transaction or read that may keep other keys locked or held while it
+// waits.
+func (c *call) blocksOthers() bool {
+	return c.step != nil && (c.step.Kind == hidden.Lock || c.step.Query.Hold != 0)
+}
+
 // waitsFor records that the command waits for an intent, and returns true.
 func (cmd *command) waitsFor(intent store.Version) bool {
 	cmd.blocker = &intent

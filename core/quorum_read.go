@@ -19,9 +19,6 @@ import (
 // isQuorumRead reports whether c is a read that the leader of its shard serves.
 func (c *call) isQuorumRead() bool { return c.condition.Asked && c.op == wire.OpGet }
 
-// holdsKeys reports whether c is a part of a read that delays the writes of its keys.
-func (c *call) holdsKeys() bool { return c.step != nil && c.step.Query.Hold != 0 }
-
 // isProxiedRead reports whether another replica has passed on the read c, and needs its result only if it has one now.
 func (c *call) isProxiedRead() bool { return c.noWait && !c.op.Writes() && !c.condition.Asked }
 
