@@ -12,6 +12,7 @@ type nodeStatus struct {
 	Shard      string            `json:"shard-id"`
 	Have       map[string]uint64 `json:"have"`
 	Keys       uint64            `json:"keys"`
+	Copying    bool              `json:"copying"`
 	Waiting    int               `json:"waiting"`
 	Tombstones uint64            `json:"tombstones"`
 	Epoch      uint64            `json:"epoch"`
@@ -75,7 +76,7 @@ func (s *cluster) hasConverged() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if other, known := have[st.Shard]; known && !maps.Equal(other, st.Have) || st.Waiting > 0 {
+		if other, known := have[st.Shard]; known && !maps.Equal(other, st.Have) || st.Waiting > 0 || st.Copying {
 			return false, nil
 		}
 		have[st.Shard] = st.Have
