@@ -101,9 +101,14 @@ func (tm *transferManager) input() transfer.Input {
 		unsynced += tm.unsynced[i].bytes
 	}
 	return transfer.Input{
-		Now: tm.mono, Applied: tm.store.Applied(), CanSize: tm.configuration.MinRelease >= release.V060,
+		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.MinRelease >= release.V060,
 		Busy: unsynced > tm.config.Limits.WindowBytes, Fragmented: len(tm.store.Applied()) > 2*tm.mergeThreshold(),
 	}
+}
+
+// IsLossy reports whether a member is up, but all ways to it lose messages.
+func (tm *transferManager) IsLossy(member int) bool {
+	return tm.monitor != nil && tm.detector.Up(member) && !tm.monitor.HasGoodPath(member)
 }
 
 // sendPull completes a pull and sends it. It names only the writes that are already durable here, so that it need not

@@ -92,6 +92,9 @@ func (m *Monitor) Cost(member int) int {
 	}
 }
 
+// HasGoodPath reports whether messages to a peer and back are likely to arrive.
+func (m *Monitor) HasGoodPath(member int) bool { return m.peers[member].hasGoodPath() }
+
 // IsCutOff reports whether only lossy links connect this node to a majority of its shard that is well connected itself.
 // This node may then consider some members of that majority down, although they serve.
 func (m *Monitor) IsCutOff() bool { return m.cutOff }

@@ -47,6 +47,7 @@ type Request struct {
 type Input struct {
 	Now     time.Duration
 	Applied causal.Coverage
+	Links   interface{ IsLossy(source int) bool }
 	CanSize bool // all members accept wire.Pull.Bytes
 	// Busy holds back new ranges, because the disk has yet to sync much of what was installed. A transfer still gets
 	// its first pull.

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// maxAttempts is the number of times that a part is requested from one source. A response to any attempt is accepted,
+	// patience is for how many retry intervals a part is requested from one source. A response to any attempt is accepted,
 	// so a transfer makes progress even on a link that is slower than the retry interval.
-	maxAttempts = 4
+	patience = 4
 	// partsPerWindow is the number of parts among which a window is divided, so that the link stays busy while a part is
 	// handled.
 	partsPerWindow = 8
@@ -32,7 +32,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 				send(r.request(t, f, in, min(len(t.flights)+t.todo.Len(), partsPerWindow)))
 			case f.attempts == 0 && i == 0: // the oldest slot continues alone, and frees its memory first
 				send(r.request(t, f, in, 1))
-			case f.attempts > 0 && f.attempts < maxAttempts && in.Now >= f.sentAt+r.config.RetryInterval:
+			case f.attempts > 0 && in.Now >= f.due:
 				f.link.TimedOut()
 				send(r.attempt(t, f, in))
 			}
@@ -94,7 +94,7 @@ func furthestBehind(slots shard.Set, count int, applied causal.Coverage) (chosen
 
 // request returns the first pull for the next part of f, which is one of parts in its window.
 func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
-	f.size = r.partSize(f.link, in, parts)
+	f.size, f.sentAt = r.partSize(f.link, in, parts), in.Now
 	f.charge = t.fill.expectedBytes(f.size)
 	f.link.Add(f.charge)
 	return r.attempt(t, f, in)
@@ -102,7 +102,10 @@ func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
 
 // attempt returns a pull for the next part of f.
 func (r *Receiver) attempt(t *transfer, f *flight, in Input) Pull {
-	f.attempts, f.sentAt = f.attempts+1, in.Now
+	f.attempts, f.due = f.attempts+1, in.Now+r.config.RetryInterval
+	if f.charge <= 2*r.config.ChunkBytes && in.Links.IsLossy(f.link.source) { // a duplicate of a small part costs little
+		f.due = in.Now + r.config.RetryInterval/4
+	}
 	body := &wire.Pull{Transfer: f.id, Full: t.Kind == Full && !f.extended, Slots: f.slots, Boot: f.boot, Cursor: f.cursor}
 	if f.size > r.config.ChunkBytes {
 		body.Bytes = f.size
@@ -118,7 +121,7 @@ func (r *Receiver) attempt(t *transfer, f *flight, in Input) Pull {
 func (r *Receiver) Resend(in Input, source int, send func(Pull)) {
 	for _, t := range r.transfers {
 		for _, f := range t.allFlights() {
-			if f.link.source == source && f.boot == 0 && f.attempts < maxAttempts {
+			if f.link.source == source && f.boot == 0 && f.attempts < patience {
 				send(r.attempt(t, f, in))
 			}
 		}
@@ -132,11 +135,12 @@ func (r *Receiver) IsOverdue(k Kind, now time.Duration) bool {
 	})
 }
 
-// HasFailed reports whether a pull of a transfer has timed out, and will not be repeated: because it was the last
-// attempt, or because shouldLeave returns true for its source. The node must then abort the transfer.
+// HasFailed reports whether a pull of a transfer has timed out, and should not be repeated: because it has been
+// tried for long enough, or because shouldLeave returns true for its source. The node must then abort the transfer.
 func (r *Receiver) HasFailed(k Kind, now time.Duration, shouldLeave func(source int) bool) bool {
 	return slices.ContainsFunc(r.transfers[k].allFlights(), func(f *flight) bool {
-		return f.attempts > 0 && now >= f.sentAt+r.config.RetryInterval && (f.attempts >= maxAttempts || shouldLeave(f.link.source))
+		return f.attempts > 0 && now >= f.due && now >= f.sentAt+r.config.RetryInterval &&
+			(now >= f.sentAt+patience*r.config.RetryInterval || shouldLeave(f.link.source))
 	})
 }
 
@@ -145,7 +149,7 @@ func (r *Receiver) NextWakeTime(latest time.Duration) time.Duration {
 	for _, t := range r.transfers {
 		for _, f := range t.allFlights() {
 			if f.attempts > 0 {
-				latest = min(latest, f.sentAt+r.config.RetryInterval)
+				latest = min(latest, f.due)
 			}
 		}
 	}

@@ -49,7 +49,8 @@ type flight struct {
 	slots shard.Set
 
 	attempts int           // pulls for the next part; zero if it is yet to be requested
-	sentAt   time.Duration // time of the last of them
+	sentAt   time.Duration // time of the first of them
+	due      time.Duration // when the last of them times out
 	size     int           // the size that they ask for
 	charge   int           // what they count in the window
 

@@ -78,13 +78,15 @@ func (p *pair) advance() {
 	if p.receiver.IsIdle() && !p.hasCaughtUp() {
 		p.receiver.Start(p.now, transfer.Request{Kind: transfer.Repair, Slots: shard.All()})
 	}
-	p.receiver.Pulls(transfer.Input{Now: p.now, Applied: p.node.Applied(), CanSize: p.canSize}, func(pull transfer.Pull) {
+	p.receiver.Pulls(transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, CanSize: p.canSize}, func(pull transfer.Pull) {
 		if pull.NeedsHave {
 			pull.Body.Have = p.node.Applied().MinVector(&pull.Body.Slots)
 		}
 		p.pulls = append(p.pulls, pull.Body)
 	})
 }
+
+func (p *pair) IsLossy(int) bool { return false }
 
 func (p *pair) hasCaughtUp() bool { return p.node.Applied().CoversAll(p.source.Applied()) }
 
