@@ -91,7 +91,7 @@ func (l *keyLister) addChangesOfShard(a *watchResponseBuilder, cursor uint64, sc
 		}
 		cursor = expiriesCursor
 	}
-	// These parts are large, because the watcher must start over if it has not got them all before their tombstones go.
+	// These parts are large, because the watcher must start over if the tombstones are dropped before the last part.
 	a.unlimited = true
 	from := shard.Slot(min(cursor-expiriesCursor, shard.Slots))
 	slot, last := l.store.ScanExpired(from, slots, since.Expired, a.now, limits.PartScale*limits.Changes, func(v *store.Version) bool {
