@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -43,7 +44,7 @@ a command, simulate runs 1,000 random seeds of the scenario swarm, which covers 
 "simulate --seed 7" runs one seed of the scenario standard, or of the one that --scenario names.
 A failing run is saved as a capsule, a text file that "simulate replay" reruns and "simulate shrink"
 minimizes.`,
-		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
+		Systems: append(slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
 		SweepScenario: invariants.SwarmName, ParameterScenario: "mixed", Parameters: []command.Parameter{
 			{Name: "nodes", Help: "run a mixed scenario (by default \"mixed\") on `N` nodes"},
 			{Name: "shards", Help: "run a mixed scenario on `N` shards (default: keep the size of its shards)"},

@@ -32,7 +32,7 @@ func findVolume(name string) lab.System {
 }
 
 // swarmVolumeOneIn is the number of the swarm's seeds for each one that runs a volume scenario. Such a run costs about
-// as much as ten others.
+// as much as eight others.
 const swarmVolumeOneIn = 100
 
 // pickVolume returns a volume scenario with low limits for a few seeds, and otherwise nil.
@@ -46,4 +46,10 @@ func pickVolume(seed uint64) lab.System {
 			return row.Scenario
 		}
 	}
+}
+
+// IsHeavy reports whether one run of a system takes seconds and over a gigabyte of memory.
+func IsHeavy(system lab.System) bool {
+	s, ok := system.(volume.Scenario)
+	return ok && s.Production
 }

@@ -1,5 +1,5 @@
-// Package volume defines the scenarios in which the store holds much more data than it moves at a time. Clients write at
-// a steady rate, links have latency and bandwidth, and a node has to catch up, copy a shard, import a backup or free
+// Package volume defines the scenarios in which the store holds much more data than it moves at a time. Clients write
+// at a steady rate, links have latency and bandwidth, and a node has to catch up, copy a shard, import a backup or free
 // many keys meanwhile. Three rules check that this is fast enough, takes bounded memory, and happens in small steps.
 // They measure records, messages and memory, and do not rely on the progress that a node reports.
 //

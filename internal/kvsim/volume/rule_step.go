@@ -12,9 +12,9 @@ var stepRule = Rule{
 		"it copies, imports, expires or gives up.",
 }
 
-// stepBounds returns the most keys that one step may write or delete, and the most bytes that it may write or send to one
-// peer. A step may finish one part and one slot of a transfer, apply the streams that were waiting for it, and do one
-// batch of each kind of background work.
+// stepBounds returns the most keys that one step may write or delete, and the most bytes that it may write or send to
+// one peer. A step may finish one part and one slot of a transfer, apply the streams that were waiting for it, and do
+// one batch of each kind of background work.
 func (r *run) stepBounds() (keys, bytes int) {
 	s, limits := &r.scale, &r.scale.config.Limits
 	background := limits.Expired + limits.Tombstones + limits.Dropped + 2*limits.ImportBatch + 2*r.keys.fullest

@@ -62,7 +62,8 @@ func TestInvalidCapsules(t *testing.T) {
 	}
 }
 
-// TestLagRuleNoticesLowLimits runs nodes that keep too little in flight. Planted bugs test all three rules with faulty code.
+// TestLagRuleNoticesLowLimits runs nodes that keep too little in flight. Planted bugs test all three rules with faulty
+// code.
 func TestLagRuleNoticesLowLimits(t *testing.T) {
 	for _, s := range []Scenario{outage, restoring} {
 		c := s.Draw(1)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -136,7 +137,7 @@ func TestLab(t *testing.T) {
 func TestLabDigests(t *testing.T) {
 	b := launch(t, 800, 600)
 	openLab(t, b)
-	for _, system := range kvsim.Systems() {
+	for _, system := range slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy) {
 		result := system.Runner().Run(1)
 		got := eval[string](b, fmt.Sprintf(`lab.ask({ Do: "draw", System: %q, Seed: "1" }).then((drawn) => lab.ask({ Do: "run", Capsule: drawn.capsule })).then((ran) => ran.digest)`, system.Name()))
 		if want := fmt.Sprintf("%016x", result.Digest); got != want {

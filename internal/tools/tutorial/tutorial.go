@@ -3,6 +3,7 @@ package tutorial
 
 import (
 	"embed"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
@@ -14,7 +15,7 @@ var lessonFiles embed.FS
 
 // Lab returns the content of the page.
 func Lab() tab.Lab {
-	return tab.Lab{Systems: kvsim.Systems(), Find: kvsim.Find, Lessons: loadLessons(), Requests: []string{
+	return tab.Lab{Systems: slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy), Find: kvsim.Find, Lessons: loadLessons(), Requests: []string{
 		"get k0", "get k0 fresh # get k0 without a token", `put k0 "one"`, `put k0 "two"`, `put k0 "three" majority # put k0 "three" on a majority of its replicas`, "delete k0",
 	}}
 }

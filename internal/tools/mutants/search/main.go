@@ -110,6 +110,9 @@ func (p *baselineRun) covers(mutant int) bool { return p.Meets[mutant/8]&(1<<(mu
 func newMutantSearcher(mutants int, file string) (*mutantSearcher, error) {
 	s := &mutantSearcher{}
 	for i, system := range kvsim.Systems() {
+		if kvsim.IsHeavy(system) {
+			continue
+		}
 		s.scenarios = append(s.scenarios, simulationScenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baselineRun, baselineSeeds)})
 	}
 	for seed := uint64(1); seed <= randomScenarios; seed++ {
