@@ -3,7 +3,6 @@ package core
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -147,8 +146,7 @@ func (m *Machine) ownerWithoutBacklog() int {
 	}
 	best := -1
 	for _, member := range m.servedShard.Serving {
-		isEven := slices.ContainsFunc(m.peers[member].have, func(p causal.SlotGroupVector) bool { return p.Slots.Contains(&m.servedShard.Slots) })
-		if isEven && m.canPeerAcceptWrites(member) && (best < 0 || m.transfers.isBetterSource(member, best)) {
+		if m.peers[member].hasOneVectorIn(&m.servedShard.Slots) && m.canPeerAcceptWrites(member) && (best < 0 || m.transfers.isBetterSource(member, best)) {
 			best = member
 		}
 	}

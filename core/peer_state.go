@@ -69,6 +69,12 @@ func (p *peerState) hasDurableWrite(slot shard.Slot, dot causal.Dot) bool {
 	return p.have.At(slot).Covers(dot) || p.report != nil && p.report.Have.At(slot).Covers(dot)
 }
 
+// hasOneVectorIn reports whether the peer's last heartbeat has the same writes in all of slots. That of a peer in the
+// middle of a state transfer does not.
+func (p *peerState) hasOneVectorIn(slots *shard.Set) bool {
+	return slices.ContainsFunc(p.have, func(group causal.SlotGroupVector) bool { return group.Slots.Contains(slots) })
+}
+
 // durableCoverage returns all the writes that the peer has reported as durable, in heartbeats or in its durability
 // report. A slot may appear twice in the result.
 func (p *peerState) durableCoverage() causal.Coverage {

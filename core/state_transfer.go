@@ -144,8 +144,8 @@ func (tm *transferManager) receivePart(from int, epoch uint64, s *wire.State) {
 	case result.Extended:
 		tm.probe(ProbeInstallOvertaken)
 	}
-	tm.redirectToNearest(transfer.Backlog)
-	tm.redirectToNearest(transfer.Full)
+	tm.redirect(transfer.Backlog)
+	tm.redirect(transfer.Full)
 	tm.sendPulls() // first, since the installation may start a repair that holds back the long transfers
 	if r := result.Range; r != nil {
 		if r.Kind != transfer.Full {

@@ -139,19 +139,24 @@ func (tm *transferManager) isBetterSource(member, other int) bool {
 	return tm.isWorseThan(other, member) || tm.affinityTo(member) > tm.affinityTo(other) && !tm.isWorseThan(member, other)
 }
 
-// redirectToNearest makes the transfer k continue at a better source, if that has the data. For a backlog, that means
-// all writes that the present source had a heartbeat ago.
-func (tm *transferManager) redirectToNearest(k transfer.Kind) {
+// redirect makes the transfer k continue at a better source, if that has the data. For a backlog, that means all writes
+// that the present source had a heartbeat ago. A backlog also leaves a source that is catching up itself.
+func (tm *transferManager) redirect(k transfer.Kind) {
 	t := tm.receiver.Running(k)
 	if t == nil {
 		return
 	}
 	for i := range tm.sources {
 		s := &tm.sources[i]
-		if !tm.isPeerAvailable(s.member) || !s.serves.Contains(&t.Slots) || !tm.isBetterSource(s.member, t.Source) {
+		if !tm.isPeerAvailable(s.member) || !s.serves.Contains(&t.Slots) || tm.isWorseThan(s.member, t.Source) {
 			continue
 		}
-		if k == transfer.Full || tm.peers[s.member].have.CoversAll(tm.peers[t.Source].lastHave.RestrictToSlots(&t.Slots)) {
+		isBetter, candidate, present := tm.isBetterSource(s.member, t.Source), &tm.peers[s.member], &tm.peers[t.Source]
+		if k == transfer.Backlog {
+			isBehind := present.have != nil && !present.hasOneVectorIn(&t.Slots)
+			isBetter = candidate.hasOneVectorIn(&t.Slots) && (isBehind || isBetter && candidate.have.CoversAll(present.lastHave.RestrictToSlots(&t.Slots)))
+		}
+		if isBetter {
 			tm.receiver.Redirect(k, s.member)
 		}
 	}

@@ -1,7 +1,6 @@
 package httpnode
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -70,7 +69,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 			return
 		}
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
-		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied())
+		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied(), configuration)
 		for i, member := range configuration.Members {
 			s.members = append(s.members, memberStats{
 				Member: member, state: memberStateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
@@ -81,17 +80,14 @@ func (e *engine) snapshotStats() statsSnapshot {
 	return s
 }
 
-// minAppliedVector returns the element-wise minimum of the version vectors in applied, which has one vector for each
-// slot (partition of the key space). For each replica ID, the result has the lowest sequence number among the vectors
-// that include that ID.
-func minAppliedVector(applied causal.Coverage) (result causal.Vector) {
-	for i := range applied {
-		for _, dot := range applied[i].Vector {
-			at, known := slices.BinarySearchFunc(result, dot.Replica, func(d causal.Dot, r causal.ReplicaID) int { return cmp.Compare(d.Replica, r) })
-			if !known {
-				result = slices.Insert(result, at, dot)
-			}
-			result[at].Seq = min(result[at].Seq, dot.Seq)
+// minAppliedVector returns, for each replica id, the lowest sequence number that is applied in the slots that the id
+// writes to.
+func minAppliedVector(applied causal.Coverage, c *view.Configuration) (result causal.Vector) {
+	held := applied.Slots()
+	for a := range c.Writers {
+		slots := held.Intersect(&a.Slots)
+		if seq := applied.MinVector(&slots).Get(a.Replica); seq != 0 {
+			result = result.Raise(causal.Dot{Replica: a.Replica, Seq: seq})
 		}
 	}
 	return result
