@@ -139,27 +139,37 @@ func (tm *transferManager) isBetterSource(member, other int) bool {
 	return tm.isWorseThan(other, member) || tm.affinityTo(member) > tm.affinityTo(other) && !tm.isWorseThan(member, other)
 }
 
-// redirect makes the transfer k continue at a better source, if that has the data. For a backlog, that means all writes
-// that the present source had a heartbeat ago. A backlog also leaves a source that is catching up itself.
+// redirect makes the transfer k continue at a better source. For a backlog, that source must have most of the missing
+// writes that the present one has. A backlog also moves to any source that has far more of them.
 func (tm *transferManager) redirect(k transfer.Kind) {
 	t := tm.receiver.Running(k)
 	if t == nil {
 		return
 	}
+	pending := tm.receiver.Pending(k)
 	for i := range tm.sources {
 		s := &tm.sources[i]
-		if !tm.isPeerAvailable(s.member) || !s.serves.Contains(&t.Slots) || tm.isWorseThan(s.member, t.Source) {
+		if s.member == t.Source || !tm.isPeerAvailable(s.member) || !s.serves.Contains(&pending) {
 			continue
 		}
-		isBetter, candidate, present := tm.isBetterSource(s.member, t.Source), &tm.peers[s.member], &tm.peers[t.Source]
+		isBetter := tm.isBetterSource(s.member, t.Source)
 		if k == transfer.Backlog {
-			isBehind := present.have != nil && !present.hasOneVectorIn(&t.Slots)
-			isBetter = candidate.hasOneVectorIn(&t.Slots) && (isBehind || isBetter && candidate.have.CoversAll(present.lastHave.RestrictToSlots(&t.Slots)))
+			offered, present := tm.writesOnlyAt(s.member, &pending), tm.writesOnlyAt(t.Source, &pending)
+			isBetter = offered > 2*present || isBetter && offered >= present-present/4
 		}
 		if isBetter {
 			tm.receiver.Redirect(k, s.member)
 		}
 	}
+}
+
+// writesOnlyAt estimates from its last heartbeat how many writes a member has in all of slots that this node lacks.
+func (tm *transferManager) writesOnlyAt(member int, slots *shard.Set) (count uint64) {
+	have := tm.store.Applied().MinVector(slots)
+	for _, dot := range tm.peers[member].have.MinVector(slots) {
+		count += dot.Seq - min(dot.Seq, have.Get(dot.Replica))
+	}
+	return count
 }
 
 // replaceFailedRepair starts the transfer k again, from another source if possible, when its source no longer responds.
