@@ -28,6 +28,7 @@ type node struct {
 	slots  shard.Set // that it should hold, according to the newest configuration of any node
 	probes []string  // to report at the end of the current event
 	lag    lagHistory
+	relay  relayUse
 	memory memoryMeter
 }
 
@@ -84,6 +85,9 @@ func (n *node) afterStep() {
 		if s := n.disk.apply(record, &r.keys); s != nil {
 			r.writes.add(s, n.id)
 		}
+	}
+	if received != nil && received.To == n.Machine.Incarnation() {
+		n.trackRelays(received)
 	}
 	if received != nil && isPart(received) {
 		n.probes = append(n.probes, partReceived)
