@@ -2,6 +2,7 @@ package volume
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -73,16 +74,25 @@ func (n *node) isMissing(key int, s *stored) bool {
 	return n.disk.versions[key] != nil || !s.Deleted && !s.ExpiredBy(n.run.clockAt(n.run.world.Now()))
 }
 
-// measureLag returns the size of the versions that the node is missing and of the keys left to import. The
-// versions must be old enough to have arrived in the normal way.
-func (n *node) measureLag(versions []*stored) int {
-	bytes := n.disk.importBytes
-	for key, s := range versions {
-		if n.isMissing(key, s) {
-			bytes += s.bytes
+// measureLags returns, by node, the size of the versions that it is missing. The versions must be old enough to have
+// arrived in the normal way. For a node that restores a backup, it is the keys left to import plus the largest lag of
+// any node, since imports wait for the slowest replica.
+func (r *run) measureLags(versions []*stored) []int {
+	lags := make([]int, len(r.nodes))
+	for i, n := range r.nodes {
+		for key, s := range versions {
+			if n.isMissing(key, s) {
+				lags[i] += s.bytes
+			}
 		}
 	}
-	return bytes
+	largest := slices.Max(lags)
+	for i, n := range r.nodes {
+		if n.disk.importBytes > 0 {
+			lags[i] = n.disk.importBytes + largest
+		}
+	}
+	return lags
 }
 
 // negligibleLag returns the lag that the rule ignores, because single writes may wait for a lock or a dependency.

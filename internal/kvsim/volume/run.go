@@ -229,22 +229,22 @@ func (r *run) sample() {
 			r.sampled[key] = newest[key]
 		}
 	}
-	lags := ""
+	lags, text := r.measureLags(r.sampled), ""
 	for _, n := range r.nodes {
 		if !r.world.Up(netsim.NodeID(n.id)) {
 			continue
 		}
-		lag := n.measureLag(r.sampled)
+		lag := lags[n.id]
 		if lag > r.negligibleLag() {
-			r.laggedAt, lags = now, fmt.Sprintf("%s, %s lags by %s", lags, n.name, kib(lag))
+			r.laggedAt, text = now, fmt.Sprintf("%s, %s lags by %s", text, n.name, kib(lag))
 		}
 		r.fail(appliedRule, n, n.checkApplied(newest))
 		if r.fail(lagRule, n, n.checkLag(lag)); r.isHealthySince(now - freeTime) {
 			r.fail(memoryRule, n, n.checkFreed())
 		}
 	}
-	if lags != "" {
-		r.trace = append(r.trace, lab.TraceEntry{At: now, Text: lags[2:]})
+	if text != "" {
+		r.trace = append(r.trace, lab.TraceEntry{At: now, Text: text[2:]})
 	}
 	if r.sampledAt, r.sampled = now, newest; now > r.ChaosEnd && r.laggedAt < now-sampleInterval && r.isHealthySince(now) && r.hasFinalOwners() {
 		r.stopAt = min(r.stopAt, now)
