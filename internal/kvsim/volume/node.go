@@ -21,15 +21,15 @@ const (
 // node is one process of a node, with the state of its rules. It implements netsim.Node.
 type node struct {
 	*shell.Node
-	run    *run
-	id     int
-	name   string
-	disk   disk
-	slots  shard.Set // that it should hold, according to the newest configuration of any node
-	probes []string  // to report at the end of the current event
-	lag    lagHistory
-	relay  relayUse
-	memory memoryMeter
+	run       *run
+	id        int
+	name      string
+	disk      disk
+	slots     shard.Set // that it should hold, according to the newest configuration of any node
+	probes    []string  // to report at the end of the current event
+	lag       lagHistory
+	relayedAt netsim.Time // when it last received a message through a relay
+	memory    memoryMeter
 }
 
 // bootNode starts a process of a node.
@@ -86,8 +86,8 @@ func (n *node) afterStep() {
 			r.writes.add(s, n.id)
 		}
 	}
-	if received != nil && received.To == n.Machine.Incarnation() {
-		n.trackRelays(received)
+	if received != nil && received.Route != nil && received.To == n.Machine.Incarnation() {
+		n.relayedAt = r.world.Now()
 	}
 	if received != nil && isPart(received) {
 		n.probes = append(n.probes, partReceived)

@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -24,33 +21,10 @@ type lagSample struct {
 	at      netsim.Time
 	bytes   int
 	written int // by all clients until then
-	shared  int // see relayUse
 }
 
 // lagHistory holds the samples of one process, back to the beginning of the last period.
 type lagHistory []lagSample
-
-// relayUse describes the last relayed message that a node has received. Nodes avoid a link for a while after it has lost
-// heartbeats, and their messages then share the links of the relay with that node's own transfers.
-type relayUse struct {
-	via    view.IncarnationID
-	at     netsim.Time
-	shared int // bytes of the parts that relays have fetched for themselves meanwhile, in total
-}
-
-// trackRelays accounts for a message that has reached its target n.
-func (n *node) trackRelays(m *wire.Message) {
-	r := n.run
-	if m.Route != nil {
-		n.relay.via, n.relay.at = m.Route.Via[len(m.Route.Via)-1], r.world.Now()
-	}
-	state, ok := m.Body.(*wire.State)
-	for _, other := range r.nodes {
-		if ok && other != nil && other.relay.via == m.To && r.world.Now()-other.relay.at < netsim.Time(r.scale.config.RetryInterval) {
-			other.relay.shared += store.TransferSize(state.Versions)
-		}
-	}
-}
 
 // newestVersions returns, by key, the newest version on the disks of the nodes that should hold it.
 func (r *run) newestVersions() []*stored {
@@ -101,7 +75,7 @@ func (r *run) negligibleLag() int { return r.scale.keys * r.scale.valueBytes / 5
 // checkLag records a node's lag, and returns an error if that has shrunk too little in the last period.
 func (n *node) checkLag(bytes int) error {
 	r := n.run
-	now := lagSample{at: r.world.Now(), bytes: bytes, written: r.written, shared: n.relay.shared}
+	now := lagSample{at: r.world.Now(), bytes: bytes, written: r.written}
 	for n.lag = append(n.lag, now); len(n.lag) > 1 && n.lag[1].at <= now.at-lagPeriod; {
 		n.lag = n.lag[1:]
 	}
@@ -112,13 +86,22 @@ func (n *node) checkLag(bytes int) error {
 	if now.at >= r.Settled && r.isHealthySince(r.ChaosEnd+r.scale.recoveryTime()) {
 		return fmt.Errorf("still lags by %s when the writers stop", kib(bytes))
 	}
-	if now.at-then.at < lagPeriod || !r.isHealthySince(then.at) {
+	if now.at-then.at < lagPeriod || !r.isHealthySince(then.at) || n.avoidedLinkSince(then.at) {
 		return nil
 	}
-	spare := int(netsim.Time(r.scale.bandwidth)*(now.at-then.at)/second) - (now.written - then.written) - (now.shared - then.shared)
-	if spare/3 > r.negligibleLag() && then.bytes-bytes < spare/3 {
+	spare := int(netsim.Time(r.scale.bandwidth)*(now.at-then.at)/second) - (now.written - then.written)
+	if spare > 0 && then.bytes-bytes < spare/3 {
 		return fmt.Errorf("lags by %s, and lagged by %s at %v, although a link could have carried %s besides the clients' writes since then",
 			kib(bytes), kib(then.bytes), then.at, kib(spare))
 	}
 	return nil
+}
+
+// lossMemory is for how many heartbeat intervals nodes may avoid a link that has lost heartbeats (SPEC §4).
+const lossMemory = 24
+
+// avoidedLinkSince reports whether the node has received relayed messages since the given time, because of a recent
+// fault. They share the links of the relay with its own traffic, so the capacity of the direct link says nothing.
+func (n *node) avoidedLinkSince(since netsim.Time) bool {
+	return n.relayedAt >= since && !n.run.isHealthySince(n.relayedAt-lossMemory*netsim.Time(n.run.scale.config.HeartbeatInterval))
 }
