@@ -85,10 +85,3 @@ func (f *importFlow) finish(id RequestID, status Status) {
 		s.window.TimedOut()
 	}
 }
-
-// canAllReplicasConfirm reports whether every replica of the key of c serves it, is up, and has disk space.
-func (pl *placement) canAllReplicasConfirm(c *call) bool {
-	s := pl.configuration.Shard(pl.configuration.Layout.Owner(c.slot))
-	return len(s.Serving) == len(s.Members) &&
-		!slices.ContainsFunc(s.Members, func(i int) bool { return i != pl.self && (!pl.isPeerAvailable(i) || pl.isDiskFull(i)) })
-}

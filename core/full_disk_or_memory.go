@@ -21,7 +21,7 @@ func (m *Machine) updateReadOnlyState(full bool) {
 	if full = full || m.diskHangs; full == m.readOnly {
 		return
 	}
-	m.readOnly = full
+	m.readOnly, m.confirmer.recheck = full, true
 	m.nextHeartbeat = m.mono
 	if m.diskHangs {
 		m.probe(ProbeDiskHangs)

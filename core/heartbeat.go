@@ -139,6 +139,7 @@ func (m *Machine) markUp(from int) {
 	if p := &m.peers[from]; m.detector.MarkHeardFrom(from, m.mono) {
 		p.unverified, p.ackedStop = p.stopping && p.boot == 0, false
 		m.probe(ProbePeerReturned)
+		m.confirmer.recheck = true // it may be the only owner that has an import
 		m.log("%s is up again", m.addressOf(from))
 		if !p.clockKnown || p.stopping {
 			m.sendNotice(from, 0, true) // it may have missed the earlier request
@@ -154,6 +155,7 @@ func (m *Machine) detectFailures() {
 	m.expired = m.detector.MarkSilentMembersDown(m.self, m.mono, m.expired[:0])
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
+		m.confirmer.recheck = true // imports no longer wait for it
 		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	if m.isSparse() && slices.ContainsFunc(m.expired, func(member int) bool { return !m.isDistant(member) }) {

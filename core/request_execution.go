@@ -69,8 +69,10 @@ func (m *Machine) handleClientRequest(r *Request) {
 func (m *Machine) importKey(id RequestID, s BackupEntry, isSample bool) *call {
 	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timerIndex: -1, waitIndex: -1}
 	// Imports have no dependencies, so once a restored cluster serves, no request would wait for a missing one.
-	if m.imports.needsAllReplicas || isSample && m.canAllReplicasConfirm(&m.current) {
+	if m.imports.needsAllReplicas {
 		m.current.copies = CopiesAll
+	} else if isSample {
+		m.current.copies = copiesReachable
 	}
 	if s.Deleted {
 		m.current.op = wire.OpDelete

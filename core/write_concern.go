@@ -24,6 +24,8 @@ const (
 	CopiesMajority              // more than half of the replicas: the write survives the loss of all others
 	CopiesAll                   // every replica, including those that are down
 	CopiesLocal                 // more than half of the replicas in the region of the node that receives the request
+
+	copiesReachable // every owner that is up and has disk space; for the flow control of imports
 )
 
 // writeConcernTracker holds responses until their write concern is met.
@@ -84,6 +86,10 @@ func (cf *writeConcernTracker) isCommitQuorumAMajority(c *call, dot causal.Dot) 
 // in this node's region, unless it has none.
 func (cf *writeConcernTracker) countedReplicas(c *call) []int {
 	replicas, members := cf.replicaMembersFor(c), cf.configuration.Members
+	if c.copies == copiesReachable {
+		owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
+		return slices.DeleteFunc(slices.Clone(owners), func(i int) bool { return !cf.detector.Up(i) || cf.isDiskFull(i) })
+	}
 	if c.copies == CopiesLocal {
 		isRemote := func(i int) bool { return members[i].Location.Region != members[cf.self].Location.Region }
 		if local := slices.DeleteFunc(slices.Clone(replicas), isRemote); len(local) > 0 {
