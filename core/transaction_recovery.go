@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // The coordinator of a transaction may fail at any time, so every owner recovers the intents and decisions that stay
@@ -92,6 +93,15 @@ func (rc *recoverer) start(v *store.Version) {
 	rc.errands.enqueue(func() { rc.recover(v) })
 }
 
+// end ends an attempt to recover v. An unknown outcome usually means that a leader has failed, and its successor can
+// respond, so the next attempt starts with the next heartbeat instead of after RetryInterval.
+func (rc *recoverer) end(v *store.Version, status Status) {
+	delete(rc.running, v.Key)
+	if _, isOpen := rc.open[v.Key]; isOpen && status == wire.StatusUnknown {
+		rc.open[v.Key] = openRecord{since: rc.mono - rc.patienceWith(v), wasTried: true}
+	}
+}
+
 // isReliable reports whether a coordinator is available, and not clearly more impaired than this node.
 func (rc *recoverer) isReliable(coordinator view.IncarnationID) bool {
 	member := rc.configuration.MemberOf(coordinator)
@@ -118,7 +128,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 func (rc *recoverer) recover(v *store.Version) {
 	rc.probe(ProbeJointRecovered)
 	e := &internalTask{taskRunner: rc.errands, after: rc.latestPosition()}
-	done := func() { delete(rc.running, v.Key) }
+	done := func(r callResult) { rc.end(v, r.status) }
 	context, isIntent := v.Context.Unpack(), store.SystemKeyKind(v.Key) == store.KindIntent
 	intent, known := hidden.Intent{}, context
 	if isIntent {
@@ -129,20 +139,20 @@ func (rc *recoverer) recover(v *store.Version) {
 	e.decide(&hidden.Decision{Attempt: intent.Attempt}, &hidden.Step{}, known, func(d *hidden.Decision, r callResult) {
 		switch {
 		case d == nil:
-			done()
+			done(r)
 		case isIntent && d.Commits(&intent.Attempt):
 			context = r.context.Unpack()
 			if intent.Arbiter == hidden.ByLog {
 				context = d.Context
 			}
-			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, d.Context.Clock, context, CopiesOne, func(callResult) { done() })
+			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, d.Context.Clock, context, CopiesOne, done)
 		case isIntent:
 			r.context.MergeInto(&context) // the decision may be a commit that has expired
-			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, 0, context, CopiesOne, func(callResult) { done() })
+			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, 0, context, CopiesOne, done)
 		case d.Verdict == hidden.Committed && len(d.Keys) > 0:
-			e.finishCommit(rc.placement, d, d.Keys, r.context.Unpack(), CopiesOne, func(bool) { done() })
+			e.finishCommit(rc.placement, d, d.Keys, r.context.Unpack(), CopiesOne, func(bool) { done(r) })
 		default:
-			done()
+			done(r)
 		}
 	})
 }
