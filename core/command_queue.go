@@ -62,6 +62,9 @@ func (c *call) awaitsLeader() bool {
 	return c != nil && c.state == callAwaitingVotes && c.isWaiting() && !c.decided && c.contest == nil
 }
 
+// isWritingCommand reports whether c is a command other than a read.
+func (c *call) isWritingCommand() bool { return c.condition.Asked && c.op.Writes() }
+
 // made reports whether the leader has put a write for the command c into its log. The entry may not be committed yet.
 func (c *call) made() bool { return c.decided && c.result.isWrite() }
 

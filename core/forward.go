@@ -285,6 +285,14 @@ func (pl *placement) sendWaitingReply(c *call) {
 	}
 }
 
+// extendForwarderTimeout is called when a call that this node has passed on begins another wait. If it is a command that
+// writes, its forwarder must keep waiting too, or it would report an unknown outcome although no node has failed.
+func (pl *placement) extendForwarderTimeout(c *call) {
+	if c.isWritingCommand() && c.isWaiting() {
+		pl.sendWaitingReply(c)
+	}
+}
+
 // receiveReply handles the reply to a request that this node forwarded. The node ids (incarnations) in the message
 // header and the request number in the body identify the request.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
@@ -297,8 +305,11 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusWaiting && c.state == callParked: // the call is also parked here, with its own deadline
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.maxDeadline)
-		m.waiting.reschedule(c, c.deadline)
+		if !c.isWritingCommand() || m.monitor == nil { // a command is still resent, in case its reply is lost
+			m.waiting.reschedule(c, c.deadline)
+		}
 		c.waitsAtOwner = true
+		m.extendForwarderTimeout(c)
 		if m.stopping && c.blocksShutdown() {
 			m.rejectDuringShutdown(c)
 		}
@@ -342,6 +353,7 @@ func (m *Machine) retryAfterMovedReply(c *call, epoch uint64) {
 	switch {
 	case c.op.AppliesToKey():
 		m.routeCall(c)
+		m.extendForwarderTimeout(c)
 	case c.op == wire.OpList:
 		m.respond(c, callResult{status: wire.StatusMoved})
 	default:

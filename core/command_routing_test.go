@@ -1,0 +1,75 @@
+package core_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// newClusterWithTwoHops returns a cluster and a key whose commands travel from n4 through n1 to the leader n2.
+func newClusterWithTwoHops(t *testing.T) (c *cluster, key string) {
+	c = newCluster(t, 6, 2, nil)
+	c.advance(3 * time.Second)
+	slots := &c.nodes["n1"].machine.Configuration().Shards[0].Slots
+	for i := 0; key == "" || !slots.Has(shard.SlotOf(key)); i++ {
+		key = fmt.Sprint("key", i)
+	}
+	c.crash("n1")
+	c.advance(3 * time.Second)
+	c.do("n2", core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: wire.Condition{Asked: true, Not: true}})
+	c.advance(time.Second)
+	c.restart("n1")
+	c.advance(5 * time.Second)
+	c.do("n2", core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: wire.Condition{Asked: true}}) // tells n1 who leads
+	c.advance(time.Second)
+	return c, key
+}
+
+func (c *cluster) startReplacing(key, token string) core.RequestID {
+	return c.do("n4", core.Request{Op: wire.OpPut, Key: key, Value: []byte("3"), Tokens: token, If: wire.Condition{Asked: true}})
+}
+
+// wantReplacedAfterHealing checks that a request is still waiting, and succeeds once all links work.
+func (c *cluster) wantReplacedAfterHealing(id core.RequestID) {
+	c.t.Helper()
+	if got := c.answer(id); got != "waiting" {
+		c.t.Fatalf("got %q while the command was still waiting", got)
+	}
+	clear(c.cut)
+	if c.advance(2 * time.Second); c.replies[id].Status != wire.StatusReplaced {
+		c.t.Errorf("got %q, want replaced", c.answer(id))
+	}
+}
+
+// The first node waits for longer than ForwardTimeout if the leader, two hops away, waits for a dependency.
+func TestForwarderWaitsForDependencyOfLeader(t *testing.T) {
+	c, key := newClusterWithTwoHops(t)
+	c.cut["*->n2 batch"], c.cut["*->n2 state"] = true, true
+	plain := c.put("n1", key, "2", "")
+	c.settle()
+	id := c.startReplacing(key, c.tokens[plain])
+	c.advance(6 * time.Second)
+	c.wantReplacedAfterHealing(id)
+}
+
+// The first node waits for longer than ForwardTimeout if a leader returns the command, which then begins another wait.
+func TestForwarderWaitsForReturnedCommand(t *testing.T) {
+	c, key := newClusterWithTwoHops(t)
+	var last wire.Message
+	c.hooks.sent = func(m *wire.Message) {
+		if f, ok := m.Body.(*wire.Forward); ok && f.Final {
+			last = wire.Message{Cluster: m.Cluster, Epoch: m.Epoch, From: m.To, To: m.From, Body: &wire.Reply{Counter: f.Counter, Status: wire.StatusMoved}}
+		}
+	}
+	c.cut["n1->n2 forward"] = true
+	id := c.startReplacing(key, "")
+	c.advance(3 * time.Second)
+	moved := last
+	c.step("n1", core.Input{Kind: core.InputMessage, Message: &moved})
+	c.advance(3 * time.Second)
+	c.wantReplacedAfterHealing(id)
+}
