@@ -11,8 +11,8 @@ import (
 )
 
 // newClusterWithTwoHops returns a cluster and a key whose commands travel from n4 through n1 to the leader n2.
-func newClusterWithTwoHops(t *testing.T) (c *cluster, key string) {
-	c = newCluster(t, 6, 2, nil)
+func newClusterWithTwoHops(t *testing.T, adapt func(*core.Config)) (c *cluster, key string) {
+	c = newCluster(t, 6, 2, adapt)
 	c.advance(3 * time.Second)
 	slots := &c.nodes["n1"].machine.Configuration().Shards[0].Slots
 	for i := 0; key == "" || !slots.Has(shard.SlotOf(key)); i++ {
@@ -40,6 +40,7 @@ func (c *cluster) wantReplacedAfterHealing(id core.RequestID) {
 		c.t.Fatalf("got %q while the command was still waiting", got)
 	}
 	clear(c.cut)
+	clear(c.held)
 	if c.advance(2 * time.Second); c.replies[id].Status != wire.StatusReplaced {
 		c.t.Errorf("got %q, want replaced", c.answer(id))
 	}
@@ -47,7 +48,7 @@ func (c *cluster) wantReplacedAfterHealing(id core.RequestID) {
 
 // The first node waits for longer than ForwardTimeout if the leader, two hops away, waits for a dependency.
 func TestForwarderWaitsForDependencyOfLeader(t *testing.T) {
-	c, key := newClusterWithTwoHops(t)
+	c, key := newClusterWithTwoHops(t, nil)
 	c.cut["*->n2 batch"], c.cut["*->n2 state"] = true, true
 	plain := c.put("n1", key, "2", "")
 	c.settle()
@@ -58,7 +59,7 @@ func TestForwarderWaitsForDependencyOfLeader(t *testing.T) {
 
 // The first node waits for longer than ForwardTimeout if a leader returns the command, which then begins another wait.
 func TestForwarderWaitsForReturnedCommand(t *testing.T) {
-	c, key := newClusterWithTwoHops(t)
+	c, key := newClusterWithTwoHops(t, func(config *core.Config) { config.RetryInterval = 5 * time.Second }) // no forward is late
 	var last wire.Message
 	c.hooks.sent = func(m *wire.Message) {
 		if f, ok := m.Body.(*wire.Forward); ok && f.Final {
@@ -67,9 +68,12 @@ func TestForwarderWaitsForReturnedCommand(t *testing.T) {
 	}
 	c.cut["n1->n2 forward"] = true
 	id := c.startReplacing(key, "")
-	c.advance(3 * time.Second)
-	moved := last
+	c.advance(4 * time.Second)
+	moved, vote := last, last
+	vote.Body = &wire.LogVote{LogHeader: wire.LogHeader{Log: c.nodes["n1"].machine.Configuration().Logs[0].Replica, Term: 9}}
+	c.held["n1->n2"], c.held["n1->n3"] = true, true
+	c.step("n1", core.Input{Kind: core.InputMessage, Message: &vote}) // n1 forgets the leader, and campaigns
 	c.step("n1", core.Input{Kind: core.InputMessage, Message: &moved})
-	c.advance(3 * time.Second)
+	c.advance(1200 * time.Millisecond)
 	c.wantReplacedAfterHealing(id)
 }
