@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // A change fits into memory if every member that gains data stays below its hard limit while it holds both its old and
@@ -80,7 +80,13 @@ func describeShortage(demands []memoryDemand) string {
 		purpose = "its old and its new data"
 	}
 	if len(demands) > 1 {
-		others, whom = "; memory is also short at "+words.Counted(len(demands)-1, "other node"), "them"
+		var rest []string
+		for i := range demands {
+			if demands[i].address != d.address {
+				rest = append(rest, demands[i].address)
+			}
+		}
+		others, whom = "; memory is also short at "+strings.Join(rest, ", "), "them"
 	}
 	return fmt.Sprintf("%s would need %d MiB for %s, but has room for %d MiB at its limit of %d MiB%s. Restart %s with --max-memory %dMiB",
 		d.address, needs>>20+1, purpose, has>>20, d.report.Limit>>20, others, whom, d.sufficientLimit()>>20)

@@ -149,7 +149,7 @@ func (r *Receiver) complete(t *transfer, f *flight) *Range {
 		r.copied += uint64(f.staged.Len())
 	}
 	if len(t.flights) == 0 && t.todo.IsEmpty() {
-		r.transfers[t.Kind], done.IsLast = nil, true
+		r.transfers[t.Kind], r.aborted[t.Kind], done.IsLast = nil, aborted{}, true
 		if t.ForReshard {
 			r.toCopy = r.copied // keys may have been deleted meanwhile
 		}

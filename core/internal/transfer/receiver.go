@@ -16,8 +16,15 @@ type Receiver struct {
 	lastID    uint64 // of the last pull
 	transfers [kindCount]*transfer
 	links     []*link
+	aborted   [kindCount]aborted
 
 	copied, toCopy uint64 // keys that the transfers for a reshard have installed, and will have at their end
+}
+
+// aborted is what a long transfer and its predecessors had achieved. Progress adds it to that of the successor.
+type aborted struct {
+	done, left int // slots
+	bytes      uint64
 }
 
 // link is the way to one source. The transfers from that source share it.
@@ -82,6 +89,10 @@ func (r *Receiver) Abort(k Kind) {
 		for _, f := range t.flights {
 			f.link.Remove(f.charge)
 		}
+		if k != Repair {
+			p := r.progressOf(t)
+			r.aborted[k] = aborted{done: p.SlotsDone, left: p.Slots - p.SlotsDone, bytes: p.Bytes}
+		}
 	}
 	r.transfers[k] = nil
 }
@@ -89,7 +100,10 @@ func (r *Receiver) Abort(k Kind) {
 // Reset aborts all transfers, and forgets the sources. It reports whether any versions had arrived.
 func (r *Receiver) Reset() (hadVersions bool) {
 	hadVersions = slices.ContainsFunc(r.transfers[:], func(t *transfer) bool { return t != nil && t.bytes > 0 })
-	r.transfers, r.links = [kindCount]*transfer{}, nil
+	for k := range kindCount {
+		r.Abort(k)
+	}
+	r.links = nil
 	return hadVersions
 }
 
@@ -170,8 +184,19 @@ func (r *Receiver) Progress(now time.Duration) (p Progress) {
 		if t == nil {
 			continue
 		}
-		p.Slots, p.SlotsDone, p.Bytes = p.Slots+t.Slots.Len(), p.SlotsDone+t.done, p.Bytes+t.bytes
+		one := r.progressOf(t)
+		p.Slots, p.SlotsDone, p.Bytes = p.Slots+one.Slots, p.SlotsDone+one.SlotsDone, p.Bytes+one.Bytes
 		p.Left = max(p.Left, r.TimeLeft(t.Kind, now))
+	}
+	return p
+}
+
+// progressOf returns the progress of t, without the time. If t continues an aborted transfer, it includes the slots of
+// that one which t does not fetch again.
+func (r *Receiver) progressOf(t *transfer) Progress {
+	p, before := Progress{Slots: t.Slots.Len(), SlotsDone: t.done, Bytes: t.bytes}, r.aborted[t.Kind]
+	if kept := min(before.done, before.done+before.left-p.Slots); kept > 0 {
+		p.Slots, p.SlotsDone, p.Bytes = p.Slots+kept, p.SlotsDone+kept, p.Bytes+before.bytes
 	}
 	return p
 }

@@ -259,3 +259,17 @@ func TestStagedSlotsAreBounded(t *testing.T) {
 		t.Error("the transfer has not ended")
 	}
 }
+
+func TestProgressSurvivesAnAbort(t *testing.T) {
+	p := newPair(smallLimits)
+	size := p.fill(5000, 150, evenly)
+	for p.received < size/2 {
+		p.roundTrip()
+	}
+	before, rest := p.receiver.Progress(p.now), p.receiver.Pending(transfer.Backlog)
+	p.receiver.Reset()
+	p.receiver.Start(p.now, transfer.Request{Kind: transfer.Backlog, Slots: rest})
+	if before.Left = 0; p.receiver.Progress(p.now) != before || before.SlotsDone == 0 {
+		t.Errorf("the progress is %+v, want %+v", p.receiver.Progress(p.now), before)
+	}
+}
