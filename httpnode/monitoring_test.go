@@ -27,8 +27,8 @@ func monitoredNode(t *testing.T, config Config, onStep func(core.Input, *core.Ou
 	m := &fakeMachine{
 		configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), down: 1, onStep: onStep,
 		have: causal.Coverage{
-			{Slots: first, Vector: causal.Vector{{Replica: 1, Seq: 7}, {Replica: 2, Seq: 9}}},
-			{Slots: shard.InitialLayout(2).SlotsOf(2), Vector: causal.Vector{{Replica: 2, Seq: 11}, {Replica: 3, Seq: 4}}},
+			{Slots: first, Vector: causal.Vector{{Replica: 1, Seq: 7}, {Replica: 2, Seq: 9}, {Replica: 3, Seq: 5}}},
+			{Slots: shard.InitialLayout(2).SlotsOf(2), Vector: causal.Vector{{Replica: 1, Seq: 8}, {Replica: 2, Seq: 11}, {Replica: 3, Seq: 4}, {Replica: 4, Seq: 1}}},
 		},
 		figures: core.Stats{
 			Keys: 5, Tombstones: 2, KeptFor: "b:1", KeptWhy: "is down", Waiting: 4, WaitingBytes: 100, Parked: 3, Outstanding: 1, Held: 6, Copying: true, ClockLead: 90 * time.Second,
