@@ -50,6 +50,7 @@ type Workload struct {
 	Operations int         // total over all clients
 	Keys       int         // number of keys; small, so that sessions conflict
 	Names      []string    // key names, the two hottest first; if nil, see Keys
+	Colliding  bool        // adds keys that share slots, so that a state transfer needs several parts for one slot
 	From, To   netsim.Time // interval in which operations are due
 	MinTimeout netsim.Time
 	MaxTimeout netsim.Time
@@ -189,6 +190,9 @@ func (w *Workload) keys() []string {
 	keys := Keys(w.Keys)
 	if w.Variety {
 		copy(keys[min(2, len(keys)):], oddKeys)
+	}
+	if w.Colliding {
+		keys = append(keys, "k585", "k2167", "k2222", "k2283", "k3053", "k3318")
 	}
 	return keys
 }

@@ -141,17 +141,17 @@ var probeDetectors = []probeDetector{
 		return before != s.life && s.areAllKnownPeersDead()
 	}},
 	{probeLongCopy, func(s *server, _ *core.Output) bool {
-		type counted struct{ transfer, parts uint64 }
-		part, ok := receivedBody[*wire.State](s.run)
-		if !ok {
+		type counted struct{ parts int }
+		if _, ok := receivedBody[*wire.State](s.run); !ok {
 			return false
 		}
 		c := processState[counted](s)
-		if c.transfer != part.Transfer || part.First {
-			*c = counted{transfer: part.Transfer}
+		if c.parts++; s.machine.Stats().Copying {
+			return false
 		}
-		c.parts++
-		return part.Last && c.parts > 4
+		parts := c.parts
+		c.parts = 0
+		return parts > 4
 	}},
 	{probeCopyingSource, func(s *server, out *core.Output) bool {
 		pull, ok := receivedBody[*wire.Pull](s.run)

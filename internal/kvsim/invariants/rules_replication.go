@@ -161,7 +161,8 @@ var _ = replicationRules.define(rule{
 			if c.transfer = part.Transfer; part.First && c.pending[attempt] == nil {
 				setMapEntry(&c.pending, attempt, part.To.CopyInto(nil))
 			}
-			if to := c.pending[attempt]; part.Last && !s.have.CoversAll(to) && s.machine.Applied().CoversAll(to) {
+			slots := runState[transferLog](r).slots[transferID{s.life, part.Transfer}] // a part may have left the others to later pulls
+			if to := c.pending[attempt].RestrictToSlots(&slots); part.Last && !s.have.CoversAll(to) && s.machine.Applied().CoversAll(to) {
 				c.completed = to.CopyInto(c.completed)
 			}
 		},

@@ -32,7 +32,7 @@ var rows = []Row{
 			Count: 60, Longest: 5 * second, Strongest: 3 * second,
 			Kinds: kinds{netsim.Crash, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog, netsim.Loss, netsim.Skew, netsim.Jump},
 		}
-		s.Lags, s.SlowDisks, s.Core.ChunkBytes = netsim.Swarm{}, netsim.Ratio{}, 100
+		s.Lags, s.SlowDisks, s.Core.ChunkBytes, s.Workload.Colliding = netsim.Swarm{}, netsim.Ratio{}, 100, true
 		s.RequiredProbes = []core.Probe{
 			probeCrashUnsynced, core.ProbeForwardDuplicate, core.ProbeReplyUnexpected, core.ProbePullRestarted, core.ProbeClockFloor, core.ProbePeerReturned,
 		}
@@ -49,7 +49,7 @@ var rows = []Row{
 	}},
 	{"disks", "standard+disk-faults", 150, "recovery from the disk after a crash", func(s *Scenario) {
 		s.Lags, s.Core.ChunkBytes = netsim.Swarm{}, 100
-		s.RequiredProbes = []core.Probe{probeCrashUnsynced, probeTailKept, core.ProbeForwardDuplicate, core.ProbePullRestarted, core.ProbePeerReturned}
+		s.RequiredProbes = []core.Probe{probeCrashUnsynced, probeTailKept, core.ProbeForwardDuplicate, core.ProbeCopySplit, core.ProbePeerReturned}
 	}},
 	{"lying", "standard+lying-disk", 90, "the guarantees that remain after a disk reports a false sync", func(s *Scenario) {
 		s.Lags.Count, s.RequiredProbes = 2, []core.Probe{probeDiskLied, core.ProbeRollback, core.ProbeStartedOver}
@@ -139,7 +139,7 @@ var rows = []Row{
 	}},
 	{"roomless", "standard+administration+listings", 0, "memory fills up during a state transfer or catch-up, and the dropped writes must be sent again", func(s *Scenario) {
 		s.Workload.Keys, s.Workload.Puts, s.Workload.Listing = 16, ratio(40, 100), ratio(1, 5)
-		s.Core.ChunkBytes, s.Losses.Kills, s.MaxEvents = 60, netsim.Ratio{}, 150_000
+		s.Core.ChunkBytes, s.Workload.Colliding, s.Losses.Kills, s.MaxEvents = 60, true, netsim.Ratio{}, 150_000
 		s.Faults = netsim.Swarm{
 			Count: 20, Longest: 8 * second, Triggered: ratio(2, 3),
 			Kinds: kinds{netsim.FillMemory, netsim.FillMemory, netsim.ShortMemory, netsim.Delay, netsim.Crash},
