@@ -36,7 +36,7 @@ type node struct {
 	avoidUntil   time.Time     // other nodes are preferred until then
 	unresponsive bool          // its last response did not arrive; it is tried last until one does
 	unreachable  bool          // moreover, that request failed, and was not merely slow
-	lagging      bool          // its last response said that it has long lacked writes of other replicas
+	lagging      bool          // its last response said that it has long been missing writes of other replicas
 	clockOffset  time.Duration // how far its clock is ahead at least, from the Date header (whole seconds)
 	clockKnown   bool          // clockOffset is set
 	probed       bool          // it has responded to a status request, so features is set

@@ -139,7 +139,7 @@ func (m *Machine) serveListing(c *call) {
 }
 
 // ownerWithoutBacklog returns an owner that should serve listings in place of this node, or -1. While this node works
-// through a long backlog, its newer slots depend on writes that its older ones lack, and a page would be torn.
+// through a long backlog, its newer slots depend on writes that are missing in its older ones, and a page would be torn.
 func (m *Machine) ownerWithoutBacklog() int {
 	if m.servedShard == nil || m.transfers.receiver.TimeLeft(transfer.Backlog, m.mono) < m.config.HeartbeatInterval {
 		return -1

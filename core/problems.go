@@ -30,7 +30,7 @@ const (
 	ProblemSlowDisk        ProblemKind = "slow-disk"        // the syncs of this node or of a neighbor are slow
 	ProblemNoQuorum        ProblemKind = "no-quorum"        // this node cannot reach a quorum of its shard
 	ProblemFailingCommands ProblemKind = "failing-commands" // all recent commands for a shard have failed at this node
-	ProblemLag             ProblemKind = "lag"              // this node has long lacked writes that another replica has
+	ProblemLag             ProblemKind = "lag"              // this node has long been missing writes that another replica has
 )
 
 // Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.

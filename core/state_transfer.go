@@ -14,7 +14,7 @@ import (
 )
 
 // transferManager connects state transfers (§8) to the node: it chooses their sources, sends their pulls, installs
-// what they bring, and responds to the pulls of other nodes. Package transfer decides what to pull and when.
+// their ranges, and responds to the pulls of other nodes. Package transfer schedules the pulls.
 type transferManager struct {
 	*replicaState
 	host interface {

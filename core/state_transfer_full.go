@@ -80,7 +80,7 @@ func (tm *transferManager) startFullTransfer() {
 	}
 }
 
-// rememberVoidedCopies records what this node has in the slots whose copies a new configuration has voided, so that
+// rememberVoidedCopies records this node's writes in the slots whose copies a new configuration has voided, so that
 // the next transfer brings only the rest. Such a copy has every write of the replica ids that had retired in the
 // configuration old, provided that its slot had an owner. The node forgets the slots that are not in kept.
 func (tm *transferManager) rememberVoidedCopies(old *view.Configuration, stale, kept *shard.Set) {
@@ -129,7 +129,7 @@ func (tm *transferManager) alarmAboutUnreachableData(down []string, slots int) {
 	}
 }
 
-// prioritizeTransferSlots returns those of slots that a full transfer should bring first. Slots that this
+// prioritizeTransferSlots returns the subset of slots that a full transfer should bring first. Slots that this
 // node needs in the current layout, for example after data loss, come first. Slots that it gains only through a reshard
 // come afterwards.
 func (tm *transferManager) prioritizeTransferSlots(slots shard.Set) (urgent shard.Set, forReshard bool) {

@@ -163,7 +163,7 @@ func (tm *transferManager) redirect(k transfer.Kind) {
 	}
 }
 
-// writesOnlyAt estimates from its last heartbeat how many writes a member has in all of slots that this node lacks.
+// writesOnlyAt estimates from its last heartbeat how many writes a member has in all of slots that are missing here.
 func (tm *transferManager) writesOnlyAt(member int, slots *shard.Set) (count uint64) {
 	have := tm.store.Applied().MinVector(slots)
 	for _, dot := range tm.peers[member].have.MinVector(slots) {

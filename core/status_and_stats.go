@@ -140,7 +140,7 @@ type Stats struct {
 	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 
-	Lag         time.Duration    // how long this node has lacked a write that a replica has reported, or has copied its shard
+	Lag         time.Duration    // how long this node has been missing a write that a replica has reported, or has copied its shard
 	Transfer    TransferProgress // progress of the data that it is receiving
 	RestoreLeft time.Duration    // estimated time until its restore ends; zero if unknown
 

@@ -43,7 +43,7 @@ type Status struct {
 
 	Problems []ProblemStatus `json:"problems"` // the faults of links, disks and shards that the node observes
 
-	Lag      float64         `json:"lag-seconds"`        // how long it has lacked a write that a replica has reported
+	Lag      float64         `json:"lag-seconds"`        // how long it has been missing a write that a replica has reported
 	Transfer *TransferStatus `json:"transfer,omitempty"` // nil unless it is receiving a long state transfer
 
 	PlacementRisks []string `json:"placement-risks"` // the shards and quorums that the loss of one zone or region would stop

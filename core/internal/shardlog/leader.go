@@ -181,7 +181,7 @@ func (l *Log) sendToFollowers(barrier uint64, e *wire.LogEntry) {
 	}
 }
 
-// resendLost repeats what single followers have missed during a change of the epoch.
+// resendLost repeats the messages that single followers have missed during a change of the epoch.
 func (l *Log) resendLost() {
 	for voter, id := range l.Voters {
 		v := &l.voters[voter]

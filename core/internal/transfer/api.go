@@ -49,7 +49,7 @@ type Input struct {
 	Applied causal.Coverage
 	Links   interface{ IsLossy(source int) bool }
 	CanSize bool // all members accept wire.Pull.Bytes
-	// Busy holds back new ranges, because the disk has yet to sync much of what was installed. A transfer still gets
+	// Busy holds back new ranges, because the disk has yet to sync much of the installed data. A transfer still gets
 	// its first pull.
 	Busy bool
 	// Fragmented holds back the new ranges of long transfers while a repair runs. That repair brings the ranges that were
@@ -61,7 +61,7 @@ type Input struct {
 type Pull struct {
 	Source int
 	Body   *wire.Pull
-	// NeedsHave tells the node to set Body.Have to its applied vector in Body.Slots.
+	// NeedsHave means that the node must set Body.Have to its applied vector in Body.Slots.
 	NeedsHave bool
 }
 

@@ -39,7 +39,7 @@ func (f *fill) record(requested, received int) {
 	f.requested, f.received = decay(f.requested)+requested, decay(f.received)+received
 }
 
-// expectedBytes returns what a pull for the given size counts in its window. Even an empty response has a cost.
+// expectedBytes returns the cost of a pull for the given size in its window. Even an empty response has a cost.
 func (f *fill) expectedBytes(size int) int {
 	if f.requested == 0 {
 		return size

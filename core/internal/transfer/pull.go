@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// patience is for how many retry intervals a part is requested from one source. A response to any attempt is accepted,
-	// so a transfer makes progress even on a link that is slower than the retry interval.
+	// patience is the number of retry intervals during which a part is requested from one source. A response to any attempt
+	// is accepted, so a transfer makes progress even on a link that is slower than the retry interval.
 	patience = 4
 	// partsPerWindow is the number of parts among which a window is divided, so that the link stays busy while a part is
 	// handled.

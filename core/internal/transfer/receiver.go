@@ -21,7 +21,7 @@ type Receiver struct {
 	copied, toCopy uint64 // keys that the transfers for a reshard have installed, and will have at their end
 }
 
-// aborted is what a long transfer and its predecessors had achieved. Progress adds it to that of the successor.
+// aborted is the progress of an aborted long transfer, which Progress adds to its successor's.
 type aborted struct {
 	done, left int // slots
 	bytes      uint64
@@ -58,8 +58,8 @@ type flight struct {
 	attempts int           // pulls for the next part; zero if it is yet to be requested
 	sentAt   time.Duration // time of the first of them
 	due      time.Duration // when the last of them times out
-	size     int           // the size that they ask for
-	charge   int           // what they count in the window
+	size     int           // the size that they request
+	charge   int           // their cost in the window
 
 	// The state of a slot whose parts are arriving. They must all come from one boot of the source.
 	staged   *store.StagedTransfer
@@ -83,7 +83,7 @@ func (r *Receiver) Start(now time.Duration, request Request) {
 	r.transfers[request.Kind] = &transfer{Request: request, todo: request.Slots, began: now}
 }
 
-// Abort ends a transfer, if there is one, and discards what it has staged.
+// Abort ends a transfer, if there is one, and discards its staged slots.
 func (r *Receiver) Abort(k Kind) {
 	if t := r.transfers[k]; t != nil {
 		for _, f := range t.flights {
