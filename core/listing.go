@@ -159,6 +159,9 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	// A missing key may be a dropped tombstone. The watermark stands in for its dependencies, which the page's earlier
 	// parts may lack.
 	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: append(l.spare[:0], l.collector.watermark.Vector...)}
+	if len(observed.Vector) > 0 { // these writes can be later than the watermark's time, but not than their authors' promises
+		observed.Clock = l.clock.Highest()
+	}
 	// The buffer stays in memory until the response is sent, so its capacity is only enough for a full page of short
 	// keys.
 	scale := l.scaleForDistance(c)

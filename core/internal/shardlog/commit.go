@@ -39,7 +39,7 @@ func (l *Log) applyEntry(e *wire.LogEntry) {
 	}
 	l.applied, l.appliedTime = e.ID, e.Time
 	if l.role == leader && termOf(e.ID) == l.term {
-		l.lastTime = e.Time
+		l.lastTime, l.shortTerms = e.Time, 0 // if a voter with a bad link deposes this leader, it need not back off
 	}
 	l.ready.Committed = append(l.ready.Committed, e.ID)
 }
