@@ -137,14 +137,22 @@ func (s *memorySurvey) demandsOfChange(next *view.Configuration) (demands []memo
 		both := old.Union(&a.Slots)
 		d := memoryDemand{address: address, report: s.reports[address], peak: sizes.sum(&both), final: sizes.sum(&a.Slots)}
 		before := sizes.sum(&old)
-		if d.final <= before {
-			d.final = 0 // even a node that remains full is no worse off
+		if d.final <= before || !a.Target && s.isAsLargeAsAnOwner(d.report, a.Shard) {
+			d.final = 0 // even a node that remains full is no worse off, and a full shard can still replace a replica
 		}
 		if d.report != nil && d.peak > before {
 			demands = append(demands, d)
 		}
 	}
 	return demands
+}
+
+// isAsLargeAsAnOwner reports whether a member has at least the memory limit of one of the owners of a shard.
+func (s *memorySurvey) isAsLargeAsAnOwner(report *memoryReport, id shard.ID) bool {
+	return report != nil && slices.ContainsFunc(s.configuration.Shard(id).Serving, func(member int) bool {
+		owner := s.reports[s.configuration.Members[member].Address]
+		return owner != nil && owner.Limit != 0 && owner.Limit <= report.Limit
+	})
 }
 
 // demandsOfRestore returns the demands of the members that gain data from the backups being restored. The cluster may

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -94,6 +95,24 @@ func TestAddMemberChecksMemory(t *testing.T) {
 		w := do(nodes[0].Handler(), "PUT", "/key-value-store-shard/add-member/1", fmt.Sprintf(`{"socket-address":%q}`, joining.Address()))
 		if w.Code != want || want != http.StatusOK && !strings.Contains(w.Body.String(), joining.Address()+" would need 12 MiB") {
 			t.Errorf("with a threshold of %d MiB: %d %s", threshold, w.Code, w.Body)
+		}
+	}
+}
+
+func TestFullShardAcceptsAReplicaOfTheSameSize(t *testing.T) {
+	c := bootstrapConfig(1, "a:1")
+	c, _ = c.Apply(c.Index+1, view.Enter{Address: "b:1", Life: 77})
+	next, outcome := c.Apply(c.Index+1, view.Request{By: c.Members[0].Life, Number: 1, Operation: view.AddMember{Address: "b:1", Shard: 1}})
+	if outcome.Result != view.Done {
+		t.Fatal(outcome)
+	}
+	data := slotSizes{21 << 20}
+	for threshold, fits := range map[uint64]bool{19: false, 20: true} {
+		survey := memorySurvey{c, map[string]*memoryReport{
+			"a:1": {Limit: limitFor(20), Volatile: true, Data: data}, "b:1": {Limit: limitFor(threshold), Volatile: true},
+		}}
+		if shortage := describeShortage(survey.demandsOfChange(next)); (shortage == "") != fits {
+			t.Errorf("with a threshold of %d MiB, the shortage is %q", threshold, shortage)
 		}
 	}
 }

@@ -75,6 +75,7 @@ not load its part. Before it imports anything, the node checks that the keys fit
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
 	command.Flags().Var(&part, "part", "restore only part `I/N` of the keys; other nodes must restore the other parts")
 	addSettingFlags(command, selectSettings(new(nodeOptions).settings(), dataDir, socketAddress, maxMemory))
+	command.Flags().Lookup(maxMemory).Usage = "fail if a node with a memory limit of `SIZE` could not load the keys [MAX_MEMORY]"
 	return command
 }
 
