@@ -97,8 +97,8 @@ func (tm *transferManager) mergeInstalledRanges(last *transfer.Range) {
 // shouldReplaceRepair reports whether the transfer k is waiting for an impaired source, while a clearly better one has
 // a missing write. The other arguments are those of startRepair.
 func (tm *transferManager) shouldReplaceRepair(k transfer.Kind, missing causal.Dot, slot shard.Slot, preferred int) bool {
-	current := tm.receiver.Running(k).Source
-	if tm.costOfUsing(current) == 0 || !tm.receiver.IsOverdue(k, tm.mono) {
+	current := tm.receiver.OverdueSource(k, tm.mono)
+	if current < 0 || tm.costOfUsing(current) == 0 {
 		return false
 	}
 	source, hasWrite := tm.chooseRepairSource(missing, slot, preferred)
@@ -166,7 +166,9 @@ func (tm *transferManager) redirect(k transfer.Kind) {
 // writesOnlyAt estimates from its last heartbeat how many writes a member has in all of slots that are missing here.
 func (tm *transferManager) writesOnlyAt(member int, slots *shard.Set) (count uint64) {
 	have := tm.store.Applied().MinVector(slots)
+	slot, _ := slots.First()
 	for _, dot := range tm.peers[member].have.MinVector(slots) {
+		dot.Seq = tm.configuration.RequiredSeq(slot, dot) // the writes of an ended incarnation may not all count
 		count += dot.Seq - min(dot.Seq, have.Get(dot.Replica))
 	}
 	return count
@@ -202,7 +204,7 @@ func (tm *transferManager) replaceFailedRepair(k transfer.Kind) {
 // wait until that source counts as down.
 func (tm *transferManager) alternativeSource(k transfer.Kind) int {
 	t := tm.receiver.Running(k)
-	if !tm.peers[t.Source].stopping || !tm.receiver.IsOverdue(k, tm.mono) {
+	if late := tm.receiver.OverdueSource(k, tm.mono); late < 0 || !tm.peers[late].stopping {
 		return -1
 	}
 	for i := range tm.sources {

@@ -128,11 +128,15 @@ func (r *Receiver) Resend(in Input, source int, send func(Pull)) {
 	}
 }
 
-// IsOverdue reports whether a response for a transfer is taking long.
-func (r *Receiver) IsOverdue(k Kind, now time.Duration) bool {
-	return slices.ContainsFunc(r.transfers[k].allFlights(), func(f *flight) bool {
-		return f.attempts > 1 || f.attempts == 1 && now >= f.sentAt+r.config.RetryInterval/4
-	})
+// OverdueSource returns a source whose response for a transfer is taking long, or -1. After Redirect, that need not be
+// the source of the next pulls.
+func (r *Receiver) OverdueSource(k Kind, now time.Duration) int {
+	for _, f := range r.transfers[k].allFlights() {
+		if f.attempts > 1 || f.attempts == 1 && now >= f.sentAt+r.config.RetryInterval/4 {
+			return f.link.source
+		}
+	}
+	return -1
 }
 
 // HasFailed reports whether a pull of a transfer has timed out, and should not be repeated: because it has been

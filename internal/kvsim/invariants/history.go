@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -197,7 +198,7 @@ func (r *run) storedEntries(s *server) []checker.Entry {
 		}
 	}
 	s.machine.Versions(func(v *store.Version) bool {
-		if v.Deleted {
+		if v.Deleted || s.hasJustExpired(v) {
 			list = append(list, r.deletionEntry(v.Key, orderOf(v), v.TTL != 0))
 			return true
 		}
@@ -210,6 +211,12 @@ func (r *run) storedEntries(s *server) []checker.Entry {
 	list = slices.DeleteFunc(list, func(e checker.Entry) bool { return !settled.Has(shard.SlotOf(e.Key)) })
 	slices.SortFunc(list, func(a, b checker.Entry) int { return strings.Compare(a.Key, b.Key) })
 	return list
+}
+
+// hasJustExpired reports whether the value v has expired, and s may not have had a round of background work since.
+func (s *server) hasJustExpired(v *store.Version) bool {
+	now := (netsim.DefaultEpoch + int64(s.run.world.Now())) / int64(netsim.Millisecond)
+	return v.ExpiredBy(hlc.At(now)) && !v.ExpiredBy(hlc.At(now-s.settings.CopyPause.Milliseconds()))
 }
 
 // deletionEntry returns the entry for a key that was deleted or has expired.
