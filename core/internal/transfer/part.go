@@ -33,7 +33,7 @@ func (r *Receiver) Receive(now time.Duration, source int, s *wire.State, isRetir
 	case s.First:
 		f.staged.ExtendTarget(s.To.RestrictToSlots(&f.slots))
 	}
-	f.stage(s.Versions, t.Want)
+	f.add(s.Versions, t.Want)
 	switch f.cursor = s.Cursor; {
 	case s.Last && !s.First && f.staged.HasVersionsBeyondTarget(isRetired):
 		r.extend(f)
@@ -67,7 +67,7 @@ func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.Stat
 	if t.ForReshard && !t.density.isKnown() {
 		r.toCopy = r.copied + s.Keys
 	}
-	t.fill.record(f.size, bytes)
+	t.fills[f.stage()].record(f.size, bytes)
 	t.bytes += uint64(bytes)
 }
 
@@ -119,10 +119,10 @@ func (r *Receiver) makeWay(t *transfer) {
 func (f *flight) begin(slots shard.Set, s *wire.State, versions []store.Version, want causal.Dot) {
 	f.slots, f.boot, f.cursor, f.whole, f.hasWant = slots, s.Boot, s.Cursor, s.Whole.Intersect(&slots), false
 	f.staged = store.NewStagedTransfer(s.To.RestrictToSlots(&slots))
-	f.stage(versions, want)
+	f.add(versions, want)
 }
 
-func (f *flight) stage(versions []store.Version, want causal.Dot) {
+func (f *flight) add(versions []store.Version, want causal.Dot) {
 	f.staged.Add(versions)
 	f.hasWant = f.hasWant || slices.ContainsFunc(versions, func(v store.Version) bool { return v.Dot == want })
 }

@@ -28,7 +28,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 		}
 		for i, f := range t.flights {
 			switch {
-			case f.attempts == 0 && !isFull:
+			case f.attempts == 0 && !isFull && (i == 0 || f.link.HasRoom()):
 				send(r.request(t, f, in, min(len(t.flights)+t.todo.Len(), partsPerWindow)))
 			case f.attempts == 0 && i == 0: // the oldest slot continues alone, and frees its memory first
 				send(r.request(t, f, in, 1))
@@ -95,7 +95,7 @@ func furthestBehind(slots shard.Set, count int, applied causal.Coverage) (chosen
 // request returns the first pull for the next part of f, which is one of parts in its window.
 func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
 	f.size, f.sentAt = r.partSize(f.link, in, parts), in.Now
-	f.charge = t.fill.expectedBytes(f.size)
+	f.charge = t.fills[f.stage()].expectedBytes(f.size)
 	f.link.Add(f.charge)
 	return r.attempt(t, f, in)
 }

@@ -42,7 +42,7 @@ type transfer struct {
 	flights []*flight // oldest first
 
 	density density
-	fill    fill
+	fills   [stageCount]fill
 
 	began time.Duration
 	done  int    // slots installed
@@ -69,6 +69,27 @@ type flight struct {
 	hasWant  bool
 	extended bool          // only the writes that the source has received since the first part are missing
 	base     causal.Vector // if extended, the writes that are staged
+}
+
+// stage is the kind of part that a flight needs next. The kinds differ widely in size.
+type stage uint8
+
+const (
+	firstPart stage = iota
+	furtherPart
+	newerWrites
+
+	stageCount
+)
+
+func (f *flight) stage() stage {
+	switch {
+	case f.staged == nil:
+		return firstPart
+	case f.extended:
+		return newerWrites
+	}
+	return furtherPart
 }
 
 // NewReceiver returns a Receiver whose pulls have ids above lastID. These must differ from the ids of the node's earlier

@@ -10,6 +10,7 @@ type Window struct {
 	queue       time.Duration // the queueing delay to aim for, if the round trip is short
 
 	size, inFlight int
+	hasQueued      bool          // the first doubling has ended
 	smoothed       time.Duration // moving average of the round trips
 	base           time.Duration // the round trip without a queue: the lowest value of smoothed
 }
@@ -41,12 +42,13 @@ func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) {
 	w.Remove(bytes)
 	w.measure(max(roundTrip, 1), bytes)
 	queue := max(w.queue, w.base/2)
-	switch delay := w.smoothed - w.base; {
+	delay := w.smoothed - w.base
+	switch w.hasQueued = w.hasQueued || delay >= queue/2; {
 	case delay <= queue && !isUsed: // a larger size is untested
-	case delay < queue/4:
+	case !w.hasQueued:
 		w.resize(w.size + bytes) // doubles the size in each round trip
-	default: // in one round trip, reaches the size at which the delay would be right
-		w.resize(w.size + max(int(int64(bytes)*int64(queue-delay)/int64(w.smoothed)), -bytes/2))
+	default: // in one round trip, goes half the way to the size at which the delay would be right; more would oscillate
+		w.resize(w.size + min(max(int(int64(bytes)*int64(queue-delay)/int64(2*w.smoothed)), -bytes/2), bytes/2))
 	}
 }
 
@@ -56,7 +58,7 @@ func (w *Window) measure(roundTrip time.Duration, bytes int) {
 		w.smoothed, w.base = roundTrip, roundTrip
 	}
 	w.smoothed += (roundTrip - w.smoothed) / time.Duration(min(max(w.size/max(bytes, 1), 2), 8))
-	if w.smoothed < w.base || w.size == w.least && w.smoothed-w.base > max(w.queue, w.base/2) {
+	if w.smoothed < w.base || w.size == w.least && w.inFlight <= w.least && w.smoothed-w.base > max(w.queue, w.base/2) {
 		w.base = w.smoothed // a delay that remains at the smallest size has another cause
 	}
 }

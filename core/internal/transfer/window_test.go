@@ -13,7 +13,8 @@ type path struct {
 	jitter    time.Duration // the longest random delay of a response, as from a sync
 }
 
-// run keeps w full for the given time. It returns the share of the link that it used, and the last queueing delay.
+// run keeps w full for the given time. It returns the share of the link that it used, and the longest queueing delay
+// in the second half.
 func (p path) run(w *Window, duration time.Duration) (share float64, queued time.Duration) {
 	type request struct {
 		bytes      int
@@ -26,7 +27,9 @@ func (p path) run(w *Window, duration time.Duration) (share float64, queued time
 		for w.HasRoom() {
 			bytes := max(w.Size()/8, 16<<10)
 			w.Add(bytes)
-			queued = max(free-now, 0)
+			if now > duration/2 {
+				queued = max(queued, free-now)
+			}
 			free = max(free, now) + time.Duration(int64(bytes)*int64(time.Second)/p.rate)
 			last = max(last, free+p.roundTrip+time.Duration(random.Int64N(int64(p.jitter)+1)))
 			requests = append(requests, request{bytes, now, last})
