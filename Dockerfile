@@ -5,8 +5,8 @@ WORKDIR /src
 COPY . .
 # There is no "go mod download" step, because it would also fetch the modules of
 # tests and tools. Inlining is disabled in packages whose speed does not matter,
-# and functions get less padding, which keeps the image below 22 MB.
-RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=4" -gcflags=all=-dwarf=false \
+# and functions get no padding, which keeps the image below 22 MB.
+RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=1" -gcflags=all=-dwarf=false \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -gcflags='github.com/prometheus/...=-l' -gcflags='github.com/vbauerster/...=-l' \
 	-gcflags='github.com/getsentry/...=-l' -gcflags='go.etcd.io/...=-l' -gcflags='./client=-l' -gcflags='./cmd/kvnode=-l' \
@@ -18,6 +18,12 @@ RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=4" -gcf
 	-gcflags='github.com/cockroachdb/pebble/v2/objstorage/...=-l' -gcflags='github.com/minio/...=-l' -gcflags='crypto/tls=-l' \
 	-gcflags='crypto/internal/fips140/ecdsa=-l' -gcflags='crypto/elliptic=-l' -gcflags='math/big=-l' -gcflags='compress/...=-l' \
 	-gcflags='vendor/golang.org/x/text/...=-l' -gcflags='vendor/golang.org/x/net/dns/...=-l' -gcflags='mime/...=-l' \
+	-gcflags='./core/forming=-l' -gcflags='./core/page=-l' -gcflags='./httpnode/backup=-l' -gcflags='./internal/recording=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/internal/keyspan/...=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/rangekey...=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/sstable/blob=-l' -gcflags='github.com/cockroachdb/pebble/v2/sstable/valblk=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/sstable=-l' -gcflags='github.com/cockroachdb/pebble/v2/wal=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/vfs/...=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/compact=-l' \
+	-gcflags='./core/view=-l' -gcflags='./httpnode/disk=-l' -gcflags='./core/internal/transfer=-l' \
 	-o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors
 

@@ -89,6 +89,9 @@ func (s *replicationStream) checkBuffer() error {
 	for i, b := range s.buffered {
 		count += max(len(b.Writes), 1)
 		size += versionBytes(b.Writes)
+		if !s.slots.Contains(&b.Slots) {
+			return fmt.Errorf("replication stream of replica id %d omits slots of the batch from sequence number %d", s.replica, b.From)
+		}
 		if i > 0 && b.From < s.buffered[i-1].From {
 			return fmt.Errorf("replication stream of replica id %d is out of order: the batch from sequence number %d is buffered after the batch from %d", s.replica, b.From, s.buffered[i-1].From)
 		}

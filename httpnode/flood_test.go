@@ -374,8 +374,10 @@ func TestFloodAtOwner(t *testing.T) {
 		return count
 	}
 	fits := func(n *Node) bool { return n.engine.snapshotStats().Parked <= holds }
+	parked := 0 // at one owner, unless the senders have found it slow and tried the other
 	floods[0].until("all refused that do not fit", func() bool {
-		return refused() == 2*total-holds || !fits(s.among[0]) || !fits(s.among[1])
+		parked = s.among[0].engine.snapshotStats().Parked + s.among[1].engine.snapshotStats().Parked
+		return refused()+parked == 2*total && parked >= holds || !fits(s.among[0]) || !fits(s.among[1])
 	})
 	for _, owner := range s.among {
 		if !fits(owner) {
@@ -391,7 +393,7 @@ func TestFloodAtOwner(t *testing.T) {
 		f.wantNothingLeft()
 		f.end()
 	}
-	if answers != holds {
-		t.Errorf("%d writes succeeded, want %d", answers, holds)
+	if answers != parked {
+		t.Errorf("%d writes succeeded, want %d", answers, parked)
 	}
 }

@@ -14,7 +14,6 @@ var primaryFields = map[string][]string{
 	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector", "monitor", "serial"},
 	"waitingCalls":      nil,
 	"advertisedVector":  nil,
-	"incomingTransfers": {"lastID", "repair", "installed", "emptyRepairs", "backoffUntil"},
 	"replicationStream": nil,
 	"Store":             {"next", "expected", "listing", "limits", "traces", "intentChanges"},
 	"slotTable":         {"floor", "gone"},
