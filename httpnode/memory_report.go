@@ -10,8 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// memoryQueryTimeout is how long a node waits for the memory reports of the other members.
-const memoryQueryTimeout = 3 * time.Second
+// memoryQueryTimeout is how long a node waits for the memory reports of the other members. It is shorter than the
+// default failure timeout, so that the wait does not change which members count as up.
+const memoryQueryTimeout = time.Second
 
 // memoryReport is the response to a peer's query: a member's memory limit, and the size of its data. Members request
 // it only before a reshard, an addition to a shard, or a restore.

@@ -207,7 +207,7 @@ type transferLog struct {
 }
 
 var _ = replicationRules.define(rule{
-	name: "copy.is_of_one_source", spec: 8, at: atSendTransfer,
+	name: "copy.is_of_one_source", spec: 8, scenario: "restarts", at: atSendTransfer,
 	description: "A state transfer runs between the same two processes, in one epoch, and gains no slots on " +
 		"the way.",
 	check: func(r *run, o *observation) error {
