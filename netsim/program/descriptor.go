@@ -40,6 +40,23 @@ func (e devRandom) read(buf []byte) (int, errno) {
 	return len(buf), ok
 }
 
+// pendingSignals is the descriptor that package os/signal waits on. It yields a byte for each call of Node.Terminate.
+type pendingSignals struct {
+	noopDescriptor
+	count int
+}
+
+func (s *pendingSignals) readable() bool { return s.count > 0 }
+
+func (s *pendingSignals) read(buf []byte) (int, errno) {
+	if s.count == 0 {
+		return 0, eAgain
+	}
+	n := min(s.count, len(buf))
+	s.count -= n
+	return n, ok
+}
+
 // pendingSync is a descriptor that stands for an fsync in progress, so that a goroutine can wait for it by polling. It
 // becomes readable, yielding one byte, when the data is durable.
 type pendingSync struct {

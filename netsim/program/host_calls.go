@@ -230,7 +230,7 @@ var netsimCalls = []hostCall{
 	}},
 	{"ip", "ii", func(p *process, _ api.Memory, a []uint64) errno { return errno(p.socketAddress(a).ip) }},
 	{"port", "ii", func(p *process, _ api.Memory, a []uint64) errno { return errno(p.socketAddress(a).port) }},
-	{"silence", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.addDescriptor(noopDescriptor{})) }},
+	{"silence", "", func(p *process, _ api.Memory, _ []uint64) errno { return errno(p.addDescriptor(&p.signals)) }},
 	{"sync", "i", func(p *process, _ api.Memory, a []uint64) errno {
 		f := p.openFileByFD(a[0])
 		if f == nil {

@@ -82,6 +82,16 @@ func (n *Node) Start(now netsim.Clock, out *netsim.Outbox[Message]) {
 	n.runUntilBlocked()
 }
 
+// Terminate sends SIGTERM to the process. The signal stays pending until the program first calls signal.Notify.
+//
+// It is for a state machine that wraps the Node and acts as its supervisor, and must be called while that handles an
+// event. Once HasExited reports true, Start starts another process, with the Program's current code and options.
+func (n *Node) Terminate(now netsim.Clock, out *netsim.Outbox[Message]) {
+	n.now, n.out = now, out
+	n.process.signals.count++
+	n.runUntilBlocked()
+}
+
 // Receive implements netsim.Node.
 func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, m Message, out *netsim.Outbox[Message]) {
 	n.now, n.out = now, out

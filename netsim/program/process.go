@@ -44,6 +44,7 @@ type process struct {
 	clock         netsim.Time
 	clockReadTime netsim.Time // duration of the last clock read, or callTime
 	descriptors   []descriptor
+	signals       pendingSignals
 	inotifies     []*inotify // the descriptors that are inotify instances
 	renames       uint32     // number of renames so far; the cookie of their inotify events
 	random        *rand.ChaCha8

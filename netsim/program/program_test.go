@@ -212,6 +212,43 @@ func benchmark(b *testing.B, s testWorld) {
 	}
 }
 
+// supervisor terminates its process at each message that it sends to itself, and then starts another.
+type supervisor struct {
+	*Node
+	exits int
+}
+
+func (s *supervisor) Start(now netsim.Clock, out *netsim.Outbox[Message]) {
+	s.Node.Start(now, out)
+	out.Send(0, Message{}, 0)
+}
+
+func (s *supervisor) Receive(now netsim.Clock, _ netsim.NodeID, _ Message, out *netsim.Outbox[Message]) {
+	if s.HasExited() {
+		return
+	}
+	if s.Terminate(now, out); s.HasExited() {
+		if s.exits++; s.exits < 3 {
+			s.Start(now, out)
+		}
+	}
+}
+
+func TestTerminate(t *testing.T) {
+	p, s := built(t, "./testdata/tester").With("signals"), new(supervisor)
+	w, err := netsim.New(netsim.Config[Message]{
+		Names: []string{"one"}, End: 10 * netsim.Second, Network: netsim.Network{Latency: netsim.Range{Min: netsim.Second, Max: netsim.Second}},
+		Boot: func(b netsim.Boot[Message]) netsim.Node[Message] { s.Node = p.Boot(b); return s },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	if err := w.Run(); err != nil || s.exits != 3 || !slices.Equal(s.Output(), []string{"waits", "waits", "waits"}) {
+		t.Errorf("%d processes have exited after SIGTERM, want 3; output %q; %v", s.exits, s.Output(), err)
+	}
+}
+
 func TestProcess(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one signals"}), "one", "waits")
 	wantOutput(t, runTester(t, testWorld{nodes: "one spin", end: 90 * netsim.Second}), "one", "heard after 1s")
