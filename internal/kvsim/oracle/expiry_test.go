@@ -16,7 +16,12 @@ func (c call) until(end Time) call {
 func expiryCases() []testCase {
 	first := send(0, windowed(add("k", add1))).gives(add1).at(1, 2).until(4)
 	second := send(1, windowed(add("k", add2))).gives(add2).at(5, 6).until(8)
+	touch, deletion := windowed(Change{Key: "k", Action: Touch}), Change{Key: "k", Action: Delete}
 	return []testCase{
+		{name: "a touch undoes a plain deletion that it did not see", history: history(
+			send(0, put("k", put1)).creates().at(0, 1), send(0, deletion).at(2, 3), send(1, touch).at(2, 3).until(5), send(0, touch).at(4, 5).until(7))},
+		{name: "a touch undoes a deletion by a command", rule: ruleStale, history: history(
+			send(0, put("k", put1)).creates().at(0, 1), send(0, deletion).id("x").at(2, 3), send(1, touch).at(2, 3).until(5), send(0, touch).at(4, 5).until(7))},
 		{name: "a window ends", history: history(first, second, read(1, "k", add2))},
 		{name: "a window ends early", history: history(first, send(1, windowed(add("k", add2))).gives(add2).with(func(c *Call) {
 			c.Invoked, c.Returned, c.Results[0].Expires = 2100*time.Millisecond, 2200*time.Millisecond, 5100*time.Millisecond

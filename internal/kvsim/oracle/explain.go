@@ -71,7 +71,7 @@ func (r *valueCheck) checkKeyMayExist() *Violation {
 	writes := r.writes[r.key]
 	for _, w := range writes {
 		deletes := func(d *write) bool {
-			return d.Action == Delete && r.whyWriteMustBeVisible(d) != "" && r.isOlder(w, d)
+			return d.Action == Delete && r.whyWriteMustBeVisible(d) != "" && r.isOlder(w, d) && !r.mayBeOverwrittenByUpdate(d)
 		}
 		if w.createsValue() && w.event != r.reader && w.invoked < r.call.Returned && !slices.ContainsFunc(writes, deletes) {
 			return nil
