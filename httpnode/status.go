@@ -171,9 +171,10 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	shards, _ := json.Marshal(multiRegionShards(s.Members)) // strings always encode
 	text = append(append(text, `,"multi-region-shards":`...), shards...)
 	text = append(text, `,"nodes":[`...)
-	separator := ""
+	// A node rejects commands as soon as it misses half of a shard, but reports that as a problem only after a while.
+	separator, margins := "", marginsByShard(s.Members)
 	for i := range s.Members {
-		if m := &s.Members[i]; s.Serving && (m.Up || m.Shard != "" && lacksQuorum(s.Problems)) {
+		if m := &s.Members[i]; s.Serving && (m.Up || m.Shard != "" && (margins[m.Shard] <= 0 || lacksQuorum(s.Problems))) {
 			text = appendJSONString(append(append(text, separator...), `{"address":`...), m.Address)
 			if m.Zone+m.Region != "" {
 				text = appendJSONString(append(text, `,"zone":`...), m.Zone)
@@ -184,6 +185,19 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 		}
 	}
 	writeJSON(w, http.StatusOK, append(text, "]}"...))
+}
+
+// marginsByShard returns how many more replicas of each shard are up than down.
+func marginsByShard(members []MemberStatus) map[string]int {
+	margins := make(map[string]int)
+	for i := range members {
+		if m := &members[i]; m.Up {
+			margins[m.Shard]++
+		} else {
+			margins[m.Shard]--
+		}
+	}
+	return margins
 }
 
 // multiRegionShards returns the shards whose replicas are in more than one region. The result is not nil.
