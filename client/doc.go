@@ -88,7 +88,7 @@
 //	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
 //	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
 //	quorum_search.go                     deciding that no reachable node has a quorum
-//	health_check.go                      detects a node that hangs while requests wait for it
+//	health_check.go                      detects a node that hangs or loses its quorum while requests wait for it
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
 //	idempotency_stream.go                generating idempotency keys
 //	upload_time.go                       the extra time that a large value needs on a slow link

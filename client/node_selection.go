@@ -45,7 +45,7 @@ type node struct {
 
 	noQuorumUntil map[string]time.Time // by shard, or "" for an unknown one: it is assumed to have no quorum until then
 
-	healthCheck atomic.Pointer[healthCheck] // the check in flight, or nil; nodeSet.mu does not guard it
+	healthCheck, quorumCheck atomic.Pointer[healthCheck] // the checks in flight, or nil; nodeSet.mu does not guard them
 }
 
 // nodeFeatures describes the release of a node, according to its status.

@@ -63,15 +63,21 @@ func (c *callState) allReplicasRefused(ctx context.Context) bool {
 
 // isReadyWithQuorum reports whether n passes its readiness probe without the warning that it has no quorum.
 func (s *Store) isReadyWithQuorum(ctx context.Context, n *node) bool {
+	ready, warns := s.checkReadiness(ctx, n)
+	return ready && !warns
+}
+
+// checkReadiness reports whether n passes its readiness probe, and whether it warns that it has no quorum.
+func (s *Store) checkReadiness(ctx context.Context, n *node) (ready, warns bool) {
 	ctx, cancel := context.WithTimeout(ctx, healthCheckTimeout)
 	defer cancel()
 	response, err := s.sendHTTP(ctx, http.MethodGet, n.baseURL+"/readyz", nil, nil)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	return err == nil && response.StatusCode == http.StatusOK && !bytes.Contains(body, []byte(`"warning"`))
+	return err == nil && response.StatusCode == http.StatusOK, bytes.Contains(body, []byte(`"warning"`))
 }
 
 // awaitDiscovery waits until the list of nodes is recent enough to conclude that none of them has a quorum.

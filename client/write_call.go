@@ -115,6 +115,9 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
 	}
 	defer time.AfterFunc(healthCheckAfter+attempt.upload, func() { s.monitorHealth(ctx, n, abort) }).Stop() // a check would queue behind the body
+	if slot := r.slot; r.idSource == callerIdempotencyKey {
+		defer time.AfterFunc(quorumCheckAfter, func() { s.monitorQuorum(ctx, n, slot, abort) }).Stop()
+	}
 	begin := time.Now()
 	o := s.roundTrip(ctx, n, r, attempt.pathWithQuery(r.path, s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
 	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
