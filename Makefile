@@ -6,7 +6,7 @@ GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
 GORELEASER_VERSION := v2.17.0
 GORELEASER := bin/goreleaser-$(GORELEASER_VERSION)
 
-# Selects a part of test-with, test-programs, test-found, test-releases or bench.
+# Selects a part of test-with, test-shell, test-programs, test-found, test-releases or bench.
 WHAT ?=
 FUZZTIME ?= 30s
 BENCH ?= .
@@ -72,8 +72,8 @@ test-releases: ## check compatibility with each release: WHAT=names (Go API, fla
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)
 	$(if $(filter clients,$(WHAT)),./scripts/test-released-clients)
 
-test-shell: ## run the real kvnode with Pebble in the simulator, and crash it at arbitrary writes (NETSIM_FOR=1h for fresh seeds)
-	SHELL_TEST=1 go test -count=1 -vet=off -timeout 0 -v ./internal/test/shell
+test-shell: ## run the real kvnode and Go client in the simulator (needs the git history); WHAT=planted searches for planted bugs instead
+	SHELL_TEST=1 $(if $(filter planted,$(WHAT)),STACK_PLANTED=1) go test -count=1 -vet=off -timeout 0 -v $(if $(filter planted,$(WHAT)),-run StackFindsPlanted) ./internal/test/shell
 
 test-programs: ## run third-party programs in the simulator: WHAT=libraries, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)

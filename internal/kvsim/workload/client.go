@@ -58,9 +58,9 @@ type Client struct {
 
 	session int
 	token   string
-	resume  func()            // restores the session after an operation with Request.Aside
-	seen    map[string]string // the last known value of each key
-	sent    map[string]*task  // writes by the idempotency key that the application chose
+	resume  func() // restores the session after an operation with Request.Aside
+	seen    LastSeen
+	sent    map[string]*task // writes by the idempotency key that the application chose
 	watcher shell.Watcher
 	stream  stream
 
@@ -88,7 +88,7 @@ type task struct {
 
 // NewClient returns the client with the given index, which runs its operations of plan.
 func NewClient(log *Log, plan []lab.Operation, index int) *Client {
-	c := &Client{log: log, plan: plan, seen: make(map[string]string), sent: make(map[string]*task)}
+	c := &Client{log: log, plan: plan, seen: make(LastSeen), sent: make(map[string]*task)}
 	for i := range plan {
 		if plan[i].Client == index {
 			c.todo = append(c.todo, i)
@@ -216,7 +216,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 			slices.Reverse(t.Changes)
 		}
 	case t.Kind == Write:
-		if t.Changes = c.fillFromLastSeen(t.Changes); t.Changes == nil {
+		if t.Changes = c.seen.Fill(t.Changes); t.Changes == nil {
 			return nil
 		}
 		if original != nil {
@@ -253,33 +253,6 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	return t
 }
 
-// fillFromLastSeen fills in what changes take from the last known values. It returns nil if one of them is missing.
-func (c *Client) fillFromLastSeen(planned []oracle.Change) []oracle.Change {
-	changes := slices.Clone(planned)
-	for i := range changes {
-		change := &changes[i]
-		seen := c.seen[change.Key]
-		switch {
-		case change.Action == oracle.Remove:
-			elements := oracle.InsertedElements(seen)
-			if len(elements) == 0 {
-				return nil
-			}
-			change.Value = elements[len(elements)-1]
-		case seen == "" && change.Key[0] == 'l' && change.If != oracle.Always && change.If != oracle.IfAbsent:
-			return nil
-		case change.Action == oracle.Put && change.Value == "":
-			change.Value = seen
-		}
-		if change.If == oracle.IfValue && seen == "" {
-			change.If = oracle.IfAbsent
-		} else if change.If == oracle.IfValue || change.If == oracle.IfLease {
-			change.Expected = seen
-		}
-	}
-	return changes
-}
-
 // finishAttempt ends the current attempt, and decides whether to retry. response is nil after a timeout.
 func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	t, request := c.task, c.pending
@@ -308,7 +281,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	switch {
 	case call.Status.Definite():
 		c.token = string(response.Token)
-		c.rememberValues(call)
+		c.seen.Remember(call)
 		if t.Stream && t.Kind == Write {
 			c.stream.complete(t, call.IsCommand() && c.log.FirstAttempt(call).IsCommand())
 		}
@@ -326,18 +299,6 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
 	if response == nil || c.plan[t.operation].Timeout < LongTimeout { // with the long timeout, it stays with a node that responds
 		t.node = (t.node + 1) % c.log.Nodes
-	}
-}
-
-// rememberValues updates the last known values from a response.
-func (c *Client) rememberValues(call *oracle.Call) {
-	for i, r := range call.Results {
-		switch {
-		case call.Changes == nil || call.Status == oracle.Failed || r.Value != "" || call.Changes[i].Action == oracle.Delete:
-			c.seen[r.Key] = r.Value
-		case call.Changes[i].Action == oracle.Put:
-			c.seen[r.Key] = call.Changes[i].Value
-		}
 	}
 }
 

@@ -8,6 +8,7 @@
 //	rounds.go       bursts of requests that aim at one kind of anomaly
 //	consistency.go  the options of clients with a consistency setting
 //	client.go       sending them, with timeouts and retries
+//	last_seen.go    completing changes from the values that a client has seen
 //	fallback.go     the search for a quorum under the default setting
 //	stream.go       generated idempotency keys that release their predecessors
 //	listing.go      the ranges of listings

@@ -358,8 +358,18 @@ var table = []packagePolicy{
 		// The tests of this package run the production node, including its IO code, in the simulator. Only tests may
 		// combine the two.
 		packages:  "./internal/test/shell",
-		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
+		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest", "./internal/stack"},
 	},
+	{
+		// This package runs the production node and client as programs, and may not look inside them.
+		packages: "./internal/stack",
+		allow: []string{
+			"./client", "./core/release", "./internal/auth", "./internal/impact", "./internal/kvsim/faults", "./internal/kvsim/oracle", "./internal/kvsim/workload",
+			"./internal/stack/remote", "./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile",
+		},
+	},
+	{packages: "./internal/stack/...", allow: []string{"./client", "./httpnode/backup", "./internal/kvsim/oracle", "./internal/stack/remote"}},
+	{packages: "./internal/tools/stack", allow: []string{"./cmd/simulate/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command"}},
 	{
 		packages:  "./internal/test/clients",
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie"},

@@ -64,13 +64,18 @@ func checkHistoryFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
 	return nil
 }
 
-// plan returns a plan with one shard of three nodes, and clients that write and read.
-func plan(t *testing.T, flags ...string) lab.Plan[program.Message] {
+func buildNode(t *testing.T, flags ...string) *program.Program {
 	t.Helper()
 	if os.Getenv("SHELL_TEST") == "" {
 		t.Skip("it compiles kvnode, which takes a minute; run make test-shell")
 	}
-	kvnode := programtest.Build(t, "github.com/sequitur-kv/sequitur/cmd/kvnode", flags...)
+	return programtest.Build(t, "github.com/sequitur-kv/sequitur/cmd/kvnode", flags...)
+}
+
+// plan returns a plan with one shard of three nodes, and clients that write and read.
+func plan(t *testing.T, flags ...string) lab.Plan[program.Message] {
+	t.Helper()
+	kvnode := buildNode(t, flags...)
 	kvnode.Port = 8085
 	boot := func(b netsim.Boot[program.Message]) *program.Node {
 		node := kvnode.With()

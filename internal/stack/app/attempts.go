@@ -1,0 +1,110 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
+)
+
+// attemptLog collects the HTTP requests for keys that one call sends.
+type attemptLog struct {
+	mu        sync.Mutex
+	all       []remote.Attempt
+	torn      bool
+	lastWrite response
+}
+
+// response has those fields of a node's response that the client does not always return.
+type response struct {
+	effect
+	Error, Code         string
+	Torn                bool
+	Replaced, DoesExist bool
+	Results             []effect
+}
+
+// effect is the part of a response that describes one key.
+type effect struct {
+	Key     string
+	Existed bool
+	Removed int
+	Value   json.RawMessage
+	Expires time.Time
+}
+
+type attemptLogKey struct{}
+
+func withAttemptLog(ctx context.Context, log *attemptLog) context.Context {
+	return context.WithValue(ctx, attemptLogKey{}, log)
+}
+
+func (l *attemptLog) attempts() []remote.Attempt {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.all)
+}
+
+// isTorn reports whether a listing has received a torn page, or more than one page.
+func (l *attemptLog) isTorn() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.torn || slices.ContainsFunc(l.all, func(a remote.Attempt) bool { return a.Target != l.all[0].Target })
+}
+
+// loggingTransport records requests in the attemptLog of their context.
+type loggingTransport struct{ *http.Transport }
+
+// newLoggingTransport returns a transport with the settings of the client's built-in one.
+func newLoggingTransport(trusted *tls.Config) loggingTransport {
+	protocols := new(http.Protocols)
+	protocols.SetHTTP1(true)
+	return loggingTransport{&http.Transport{Protocols: protocols, TLSClientConfig: trusted, MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}}
+}
+
+func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	log, _ := r.Context().Value(attemptLogKey{}).(*attemptLog)
+	if log == nil || !strings.HasPrefix(r.URL.Path, "/key-value-store") || r.Header.Get("Accept") == "text/event-stream" {
+		return t.Transport.RoundTrip(r)
+	}
+	target := *r.URL
+	query := target.Query()
+	query.Del("until") // it differs in each attempt, and explains little
+	target.RawQuery = query.Encode()
+	log.mu.Lock()
+	i := len(log.all)
+	log.all = append(log.all, remote.Attempt{Sent: time.Now(), Node: r.URL.Hostname(), Method: r.Method, Target: target.RequestURI(), Error: "no response"})
+	log.mu.Unlock()
+
+	received, err := t.Transport.RoundTrip(r)
+	var body []byte
+	if err == nil {
+		body, err = io.ReadAll(received.Body)
+		received.Body.Close()
+		received.Body = io.NopCloser(bytes.NewReader(body))
+	}
+
+	log.mu.Lock()
+	defer log.mu.Unlock()
+	a := &log.all[i]
+	if err != nil {
+		a.Error = err.Error()
+		return nil, err
+	}
+	var decoded response
+	_ = json.Unmarshal(body, &decoded) // the client handles an invalid response
+	a.Status, a.Code, a.Error = received.StatusCode, decoded.Code, decoded.Error
+	a.Replayed, a.NoQuorum = received.Header.Get("Idempotent-Replayed") != "", received.Header.Get("Sequitur-Quorum") == "none"
+	if log.torn = log.torn || decoded.Torn; r.Method == log.all[0].Method { // others renew a lease, or merge tokens
+		log.lastWrite = decoded
+	}
+	return received, nil
+}

@@ -1,0 +1,121 @@
+// Command app is the application in the runs of package stack. It makes the calls that it receives on port 8080 (see
+// package remote) with the Go client.
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
+)
+
+// app holds the state that outlasts a call.
+type app struct {
+	mu        sync.Mutex
+	stores    map[remote.Store]*store
+	sessions  map[int]context.Context
+	followers map[int]*follower        // by session
+	leases    map[uint64]*client.Lease // by fencing token
+}
+
+// store is a client that makes one call at a time.
+type store struct {
+	*client.Store
+	config    remote.Store
+	transport http.RoundTripper
+	fellBack  bool // in the current call
+}
+
+func main() {
+	panic(http.ListenAndServe(":8080", &app{ //nolint:gosec // it runs only in the simulator
+		stores: map[remote.Store]*store{}, sessions: map[int]context.Context{}, followers: map[int]*follower{}, leases: map[uint64]*client.Lease{},
+	}))
+}
+
+func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var call remote.Call
+	must(json.NewDecoder(r.Body).Decode(&call))
+	must(json.NewEncoder(w).Encode(a.run(&call)))
+}
+
+// must ends the process after an error, which fails the run.
+func must(err error) {
+	if err != nil {
+		println(err.Error()) //nolint:forbidigo // the simulator shows the last output
+		os.Exit(1)
+	}
+}
+
+func (a *app) run(call *remote.Call) *remote.Reply {
+	s, session := a.prepare(call)
+	if call.Store.Name == "" {
+		defer func() { go s.Close() }()
+	}
+	log := new(attemptLog)
+	ctx, cancel := context.WithTimeout(client.WithConsistency(withAttemptLog(session, log), call.Consistency), call.Timeout)
+	defer cancel() // this also stops the renewal of a lease
+	reply := new(remote.Reply)
+	var err error
+	switch call.Method {
+	case remote.Read:
+		err = s.read(ctx, call.Keys, reply)
+	case remote.List:
+		err = s.list(ctx, call.Range, reply)
+		reply.Torn = log.isTorn()
+	case remote.Watch:
+		err = newFollower(ctx, s).next(ctx, reply)
+	case remote.Follow:
+		err = a.followerOf(session, call.Session, s).next(ctx, reply)
+	case remote.Backup:
+		err = s.backup(ctx, reply)
+	case remote.Write:
+		err = a.write(ctx, s, call, log, reply)
+	}
+	if err != nil {
+		reply.Code, reply.Error = client.Unavailable, err.Error()
+		if failure, ok := errors.AsType[*client.Error](err); ok {
+			reply.Code = failure.Code
+		}
+	}
+	reply.Attempts = log.attempts()
+	return reply
+}
+
+// prepare returns the store and the session of a call, and creates them if necessary.
+func (a *app) prepare(call *remote.Call) (*store, context.Context) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.stores[call.Store] == nil || call.Store.Name == "" {
+		a.stores[call.Store] = newStore(call.Store)
+	}
+	if a.sessions[call.Session] == nil {
+		a.sessions[call.Session] = client.WithSession(context.Background())
+	}
+	return a.stores[call.Store], a.sessions[call.Session]
+}
+
+func newStore(config remote.Store) *store {
+	var trusted *tls.Config
+	if config.TLS {
+		ca, err := os.ReadFile(remote.CAFile)
+		must(err)
+		trusted = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
+		trusted.RootCAs.AppendCertsFromPEM(ca)
+	}
+	s := &store{config: config, transport: newLoggingTransport(trusted)}
+	var err error
+	s.Store, err = client.New(client.Config{
+		Nodes: strings.Split(config.Nodes, ","), Secret: config.Secret, TLS: trusted, Transport: s.transport,
+		OnFallback: func(string) { s.fellBack = true },
+	})
+	must(err)
+	return s
+}

@@ -1,0 +1,153 @@
+//go:build !js && !wasip1
+
+package stack
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Draw implements lab.System.
+//
+// Without a procedure, a run has the phases of the mixed scenarios: random faults, then a minority that stays broken
+// for longer than a patient call takes. A procedure would only wait for that minority, so its runs have a longer
+// workload instead, and half of them have no faults of the servers.
+func (s Scenario) Draw(number uint64) lab.Case {
+	seed := netsim.Seed(number)
+	draw := seed.Stream("stack")
+	faultsEnd := workloadStart + 10*second
+	if s.procedure != "" {
+		faultsEnd += 5 * second
+	}
+	probe := faultsEnd + recoveryTime + second/2
+	heals := probe + patience + second
+	schedule, minority := faults.Generate(seed, faults.Shape{
+		Nodes: s.nodes, Unshared: s.nodes, ShardSizes: slices.Repeat([]int{s.nodes / s.shards}, s.shards),
+		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: heals, CutsLinks: draw.Below(8) == 0, SuspectAfter: 2 * second,
+	})
+	shape := workload.Shape{
+		Nodes: s.nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: probe, Heals: probe + 3*roundLength,
+		Failing: minority, Transactional: draw.Below(3) == 0, Consistency: workload.AllSettings,
+	}
+	switch {
+	case s.procedure == "" && draw.Below(3) == 0: // only the minority fails, so most calls have to succeed
+		schedule = slices.DeleteFunc(schedule, func(f netsim.Fault) bool { return f.At+f.For < heals })
+		others := netsim.FirstNodes(s.nodes) &^ minority
+		at := workloadStart + draw.Between(0, 3*second)
+		schedule = append(schedule, netsim.Fault{Kind: netsim.Isolate, Nodes: minority, Peers: others, At: at, For: faultsEnd - at})
+	case s.procedure != "":
+		undisturbed := draw.Below(2) == 0
+		schedule = slices.DeleteFunc(schedule, func(f netsim.Fault) bool {
+			return undisturbed || f.At+f.For >= heals || f.Kind == netsim.Wipe && s.procedure == replace // one lost disk is the limit
+		})
+		heals, shape.Probe, shape.Heals, shape.Failing = faultsEnd, faultsEnd, faultsEnd, 0
+	}
+	if draw.Below(6) == 0 {
+		shape.Consistency = workload.Strong
+	}
+	return lab.Case{
+		Seed: number, Phases: lab.Phases{ChaosEnd: heals, Settled: heals + settleTime, End: heals + overtime},
+		Faults:     append(adaptFaults(&draw, schedule), s.drawExtraFaults(seed, &draw, faultsEnd)...),
+		Operations: s.adaptOperations(&draw, workload.Generate(seed, shape), shape.Probe),
+	}
+}
+
+// adaptFaults removes the faults that a program cannot detect. A real node reports no probes, so faults that wait for
+// one wait for a stage of a disk write instead.
+func adaptFaults(draw *netsim.Stream, schedule netsim.Schedule) netsim.Schedule {
+	const bootRecords, laterRecords = 60, 600 // roughly, for each node
+	stages := netsim.DiskWriteStages()
+	for i := range schedule {
+		if when := &schedule[i].When; when.Probe != "" {
+			when.Probe, when.Skip = stages[draw.Below(uint64(len(stages)))], uint32(6*bootRecords+draw.Below(laterRecords))
+		}
+	}
+	return slices.DeleteFunc(schedule, func(f netsim.Fault) bool {
+		return f.Kind == netsim.ShortMemory || f.Kind == netsim.FillMemory || f.Kind == netsim.FillDisk
+	})
+}
+
+// drawExtraFaults returns faults that the mixed scenarios lack: delayed goroutines, a loss of all quorums that is long
+// enough for the client to fall back, and bad links between the application and a server. Those begin in a burst of
+// operations, so that responses are lost.
+func (s Scenario) drawExtraFaults(seed netsim.Seed, draw *netsim.Stream, end netsim.Time) (schedule netsim.Schedule) {
+	if draw.Below(6) == 0 {
+		interrupts := netsim.Swarm{Targets: netsim.FirstNodes(s.nodes), Kinds: []netsim.FaultKind{netsim.Interrupt}, Begin: workloadStart, End: end - recoveryTime, Longest: second}
+		schedule = interrupts.Draw(seed.Key("interrupts"))
+	}
+	if draw.Below(6) == 0 {
+		all, length := netsim.FirstNodes(s.nodes), draw.Between(3*second, 6*second)
+		schedule = append(schedule, netsim.Fault{Kind: netsim.Block, Nodes: all, Peers: all, At: draw.Between(workloadStart, end-length), For: length})
+	}
+	for range draw.Below(2) * (1 + draw.Below(4)) {
+		server, app := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.nodes)))), netsim.Nodes(s.app())
+		f := []netsim.Fault{
+			{Kind: netsim.Block, Nodes: server, Peers: app}, {Kind: netsim.Clog, Nodes: app, Peers: server}, {Kind: netsim.Isolate, Nodes: server, Peers: app},
+		}[draw.Below(3)]
+		f.At = workloadStart + roundLength*netsim.Time(draw.Below(uint64((end-workloadStart)/roundLength-1))) + draw.Between(0, 30*milli)
+		f.For = min(draw.Between(second/2, 5*second), end-f.At)
+		schedule = append(schedule, f)
+	}
+	return schedule
+}
+
+// adaptOperations expresses the workload's operations with the settings of the Go client, and adds the follower and
+// the procedure.
+func (s Scenario) adaptOperations(draw *netsim.Stream, planned []lab.Operation, probe netsim.Time) (all []lab.Operation) {
+	// A session that has seen a plain write may have to wait for a broken node, so some runs avoid plain writes.
+	onlyCommands := draw.Below(2) == 0
+	var operator []lab.Operation
+	for _, o := range planned {
+		r := request{Request: o.Request.(workload.Request)}
+		switch {
+		case r.Kind == workload.Wait, r.Kind == workload.Resend && r.Stream:
+			continue
+		case r.Quorum && (r.Kind != workload.Write || draw.Below(4) > 0):
+			r.setting, r.Quorum = client.Strong, false
+		case !r.Default && !onlyCommands && r.Kind != workload.Snapshot && r.Kind != workload.Reshard:
+			r.setting = client.Available
+		}
+		if r.Kind == workload.Write && (r.ID == "" && onlyCommands || r.ID != "" && acquisition(r.Changes) != nil) {
+			r.ID = workload.AutoID
+		}
+		r.Default, r.Stream, r.Garbled = false, false, false
+		// The workload gives up early at a broken node, but the Go client has to leave it.
+		failsOver := o.At >= probe && r.Kind != workload.Watch && r.Kind != workload.Snapshot && r.Concern != "all" && !r.Aside
+		if o.Request = r; failsOver || o.Timeout == workload.LongTimeout && !r.Once {
+			o.Timeout = patience
+		}
+		if r.isForOperator() {
+			o.Client, o.Number = operatorClient, len(operator)
+			operator = append(operator, o)
+			continue
+		}
+		all = append(all, o)
+		// Another process repeats some writes, while the procedure has given the nodes different settings or releases.
+		if s.procedure != "" && r.Kind == workload.Write && r.ID != "" && r.ID != workload.AutoID && draw.Below(2) == 0 {
+			o.Number, o.Node = repeatNumber+o.Number, int(draw.Below(uint64(s.nodes)))
+			o.Request = request{Request: workload.Request{Kind: workload.Resend, ID: r.ID}}
+			all = append(all, o)
+		}
+	}
+	if draw.Below(2) == 0 {
+		all = append(all, lab.Operation{Client: followerClient, At: workloadStart, Timeout: second, Request: request{Request: workload.Request{Kind: follow}}})
+	}
+	if s.procedure != "" {
+		operator = append(operator, lab.Operation{
+			Client: operatorClient, At: workloadStart + draw.Between(0, 3*second), Node: int(draw.Below(uint64(s.nodes))), Timeout: patience,
+			Request: request{Request: workload.Request{Kind: s.procedure}},
+		})
+	}
+	return append(all, operator...)
+}
+
+// The numbers of operations that are not from package workload start at these.
+const (
+	repeatNumber = 500
+	finalNumber  = 1000
+)

@@ -1,0 +1,216 @@
+//go:build !js && !wasip1
+
+package stack
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// The oracle gets one call for each call of the client, however many requests that has sent, so the client's retries
+// must not apply a write twice. Further calls, with unknown outcomes, stand only for the client's documented side
+// effects.
+
+// history returns the history for the oracle, and for each of its calls the one that it comes from.
+func (r *run) history() (h *oracle.History, origins []*call) {
+	h = &oracle.History{ClockErrors: faults.ClockErrors(r.faults)}
+	type derived struct {
+		oracle.Call
+		origin *call
+	}
+	var all []derived
+	sessions := r.sessions
+	for _, c := range r.calls {
+		if c.reply == nil { // only the follower can still be waiting
+			continue
+		}
+		main := c.forOracle()
+		if c.Changes == nil && (main.Status != oracle.OK || c.reply.Unchanged && !c.final) {
+			continue
+		}
+		// A step of a watch may be older than the call that takes it, and a watch gets no event for a lost write.
+		main.QuorumUp = c.Method != remote.Follow && r.wasUndisturbed(c.invoked-recoveryTime, c.returned)
+		main.Final = c.final && (c.Method != remote.Follow || len(r.diskLosses()) == 0)
+		main.LostAt = r.lostAt(c).Duration()
+		for i, extra := range c.sideEffects(&main) {
+			// Calls of a session must not overlap, and an earlier invocation only allows more.
+			extra.Invoked, extra.Returned = main.Invoked-time.Duration(2*i+2), main.Invoked-time.Duration(2*i+1)
+			if extra.Session < 0 {
+				extra.Session, sessions = sessions, sessions+1
+			}
+			all = append(all, derived{extra, c})
+		}
+		if acquisition(c.Changes) != nil && main.Status == oracle.Unknown && len(c.Changes) == 1 {
+			main.Session, sessions = sessions, sessions+1 // the client repeats it in a new session
+		}
+		all = append(all, derived{main, c})
+	}
+	slices.SortStableFunc(all, func(a, b derived) int { return cmp.Compare(a.Invoked, b.Invoked) })
+	for i := range all {
+		h.Calls, origins = append(h.Calls, all[i].Call), append(origins, all[i].origin)
+	}
+	return h, origins
+}
+
+// sideEffects returns the writes that the client may have made besides main. Their session is -1 if it is a new one.
+func (c *call) sideEffects(main *oracle.Call) (all []oracle.Call) {
+	if lease := acquisition(c.Changes); lease != nil {
+		// Conditions are compared by holder, so the fencing token does not matter.
+		change := oracle.Change{Key: lease.Key, If: oracle.IfValue, Expected: fmt.Sprintf(`{"number":0,"holder":%s}`, lease.Value)}
+		switch {
+		case c.reply.Code == client.Unknown: // it releases a lease that it may have acquired
+			change.Action = oracle.Delete
+		case c.reply.Code == "" && (c.returned-c.invoked).Duration() > lease.TTL/2: // it renews a lease that arrives late
+			change.Action, change.Value, change.TTL = oracle.Put, change.Expected, lease.TTL
+		default:
+			return nil
+		}
+		return []oracle.Call{{Name: c.name + " (in the background)", Session: -1, Changes: []oracle.Change{change}}}
+	}
+	if len(c.Changes) != 1 || main.IsCommand() || c.Changes[0].Action != oracle.Put && c.Changes[0].Action != oracle.Delete {
+		return nil
+	}
+	// Each attempt of a plain Put or Delete may take effect.
+	for _, a := range c.reply.Attempts {
+		if a.Method != http.MethodGet && a.Code != string(client.Unavailable) {
+			all = append(all, oracle.Call{Name: c.name, Session: c.Session, Changes: c.Changes, LostAt: main.LostAt})
+		}
+	}
+	return all[:max(0, len(all)-1)]
+}
+
+// isCommand reports whether the client has promised that a write is a command, or has reported so.
+func (c *call) isCommand() bool {
+	if c.Consistency == client.Strong || c.NeedQuorum || c.ID != "" || oracle.NeedsQuorum(c.Changes) || c.reply.Committed {
+		return true
+	}
+	isReset := c.Changes[0].Action == oracle.Put || c.Changes[0].Action == oracle.Delete
+	return c.Consistency != client.Available && !c.reply.FellBack && (isReset || !c.WithoutID)
+}
+
+// isPlain reports whether the call is a write that may have been applied without a quorum.
+func (c *call) isPlain() bool {
+	return c.Changes != nil && c.reply != nil && !c.isCommand() && c.reply.Code != client.Unavailable
+}
+
+// lastResponse returns the last attempt that got a response, or the zero value.
+func (c *call) lastResponse() remote.Attempt {
+	for _, a := range slices.Backward(c.reply.Attempts) {
+		if a.Status != 0 && a.Method == c.reply.Attempts[0].Method {
+			return a
+		}
+	}
+	return remote.Attempt{}
+}
+
+// status returns the outcome of a call that has returned.
+func (c *call) status() oracle.Status {
+	switch c.reply.Code {
+	case "":
+		return oracle.OK
+	case client.TookEffect:
+		return oracle.Unconfirmed
+	case client.NotMet:
+		return oracle.Failed
+	case client.Unknown:
+		return oracle.Unknown
+	}
+	if c.ID != "" && c.lastResponse().Status == http.StatusUnprocessableEntity {
+		return oracle.Reused
+	}
+	return oracle.Rejected
+}
+
+// forOracle converts a call that has returned, without the facts about the faults.
+func (c *call) forOracle() oracle.Call {
+	o := oracle.Call{Name: c.name, Session: c.Session, Invoked: c.invoked.Duration(), Returned: c.returned.Duration(), Status: c.status()}
+	if c.Changes == nil {
+		c.convertRead(&o)
+		return o
+	}
+	o.Changes, o.ID, o.Majority, o.RequireQuorum = c.Changes, c.ID, c.Concern != "", c.isCommand()
+	if o.Status == oracle.Unconfirmed && c.reply.Results == nil { // the oracle needs to know whether the key existed
+		o.Status = oracle.Unknown
+	}
+	if !o.Status.Definite() {
+		return o
+	}
+	if o.Replayed, o.Commit = c.lastResponse().Replayed, oracle.NotCommitted; c.reply.Committed {
+		o.Commit = oracle.Committed
+	}
+	for i, got := range c.reply.Results {
+		result := oracle.Result{Key: got.Key, Value: got.Value, Existed: got.Existed, Removed: got.Removed}
+		change := &c.Changes[i]
+		isUpdate := slices.Contains([]oracle.Action{oracle.Add, oracle.Insert, oracle.Remove, oracle.Touch}, change.Action)
+		if (isUpdate || change.KeepTTL) && !got.Expires.IsZero() {
+			result.Expires = sinceStart(got.Expires).Duration()
+		}
+		o.Results = append(o.Results, result)
+	}
+	return o
+}
+
+func sinceStart(t time.Time) netsim.Time { return netsim.Time(t.UnixNano() - netsim.DefaultEpoch) }
+
+func (c *call) convertRead(o *oracle.Call) {
+	strong, entries := c.Consistency == client.Strong, c.reply.Entries
+	o.Strong, o.Torn = strong && c.Method == remote.Read, c.reply.Torn
+	o.Barrier = strong && c.Method == remote.List || c.Method == remote.Backup && !c.reply.Stale
+	if o.Keys = c.Keys; c.Method != remote.Read {
+		o.Keys = slices.DeleteFunc(workload.Keys(), func(key string) bool { return key <= c.Range.After || c.Range.End != "" && key >= c.Range.End })
+	}
+	if c.Range.Reverse {
+		slices.Reverse(o.Keys)
+	}
+	if c.Range.Limit > 0 && len(entries) >= c.Range.Limit { // the page does not cover later keys
+		o.Keys = o.Keys[:slices.Index(o.Keys, entries[c.Range.Limit-1].Key)+1]
+	}
+	values := make(map[string]string)
+	for _, e := range entries {
+		o.Listed, values[e.Key] = append(o.Listed, e.Key), e.Value
+	}
+	for _, key := range o.Keys {
+		o.Results = append(o.Results, oracle.Result{Key: key, Value: values[key], Existed: values[key] != ""})
+	}
+}
+
+// diskLosses returns the times at which a disk was destroyed or switched off permanently.
+func (r *run) diskLosses() (times []netsim.Time) {
+	for i := range r.faults {
+		if f := &r.faults[i]; f.Touched > 0 && f.Effect.Kind == netsim.Wipe {
+			times = append(times, f.Began)
+		}
+	}
+	if dead := r.operator.replaced; dead != nil {
+		times = append(times, dead.from)
+	}
+	slices.Sort(times)
+	return times
+}
+
+// lostAt returns the time from which the guarantees permit losing a write, or zero. Generated runs lose at most one
+// disk, which no command and no write that a majority has acknowledged depends on.
+func (r *run) lostAt(c *call) netsim.Time {
+	for _, at := range r.diskLosses() {
+		if at >= c.invoked && r.mayBeOnOneDisk(c, at) && (c.Concern == "" || c.reply.Code != "") {
+			return at
+		}
+	}
+	return 0
+}
+
+// mayBeOnOneDisk reports whether c is a plain write that may not have been replicated by the given time.
+func (r *run) mayBeOnOneDisk(c *call, at netsim.Time) bool {
+	replicatedAt := c.returned + second
+	return c.isPlain() && (c.reply.Code != "" || at < replicatedAt || !r.wasUndisturbed(c.invoked-recoveryTime, replicatedAt))
+}

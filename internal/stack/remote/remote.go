@@ -1,0 +1,92 @@
+// Package remote defines the messages with which package stack has the program in internal/stack/app call the Go
+// client. A Call is posted as JSON, and the response is a Reply.
+package remote
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+)
+
+// CAFile is where the program finds the certificate of the cluster's CA.
+const CAFile = "certs/ca.crt"
+
+// Method is the kind of a Call.
+type Method string
+
+// The methods.
+const (
+	Read   Method = "read"   // reads Keys
+	List   Method = "list"   // lists Range
+	Write  Method = "write"  // applies Changes
+	Watch  Method = "watch"  // returns the first step of a new watch of all keys
+	Follow Method = "follow" // returns all keys after the next step of the session's lasting watch
+	Backup Method = "backup" // takes a backup of the cluster at the store's first node
+)
+
+// Store identifies a client.Store. Calls with equal values share one.
+type Store struct {
+	Name   string // "" for a store that serves only one call, like a short-lived process
+	Nodes  string // comma-separated addresses
+	Secret string
+	TLS    bool
+}
+
+// Call is one call of the client.
+type Call struct {
+	Method      Method
+	Store       Store
+	Session     int
+	Consistency client.Consistency
+	Timeout     time.Duration
+
+	Keys  []string
+	Range client.Range
+
+	Changes    []oracle.Change
+	ID         string // the caller's idempotency key, or ""
+	WithoutID  bool   // do not generate an idempotency key either
+	Concern    string // "", "majority" or "all"
+	NeedQuorum bool
+}
+
+// Reply is the result of a Call. It holds the client's return values, and the fields of the nodes' responses that the
+// client does not expose.
+type Reply struct {
+	Code  client.Code // "" on success
+	Error string
+
+	Entries   []Entry // after a read: the keys that exist, in the order of the listing
+	Torn      bool    // they come from a torn page, or from several pages
+	Stale     bool    // a backup has found no quorum
+	Unchanged bool    // Follow: there was no step
+
+	Results   []Result // after a write: one for each change, or for the failed one; nil if the response lacks them
+	Committed bool     // see client.Committed
+	FellBack  bool     // see client.Config.OnFallback
+
+	Attempts []Attempt
+}
+
+// Entry is a key with its value.
+type Entry struct{ Key, Value string }
+
+// Result is like oracle.Result, with a wall time.
+type Result struct {
+	Key, Value       string
+	Existed, Removed bool
+	Expires          time.Time
+}
+
+// Attempt is an HTTP request for keys that the client has sent during a call.
+type Attempt struct {
+	Sent           time.Time
+	Node           string
+	Method, Target string
+	Status         int    // zero without a response
+	Code           string // the error code of the response
+	Error          string // its error text, or why there was none
+	Replayed       bool   // the response repeats an earlier one
+	NoQuorum       bool   // the node has served a read without a quorum
+}

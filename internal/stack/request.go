@@ -1,0 +1,110 @@
+//go:build !js && !wasip1
+
+package stack
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// The kinds of requests that package workload does not have.
+const (
+	follow  workload.Kind = "follow"  // keeps a watch open until the final reads, and reads its copy after each step
+	secure  workload.Kind = "secure"  // the manual's "Secure a running cluster"
+	replace workload.Kind = "replace" // switches the operation's node off permanently, and follows "Replace a node"
+	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with the previous release
+)
+
+// request is an operation of the workload, made with a consistency setting. It implements lab.Request.
+//
+// A client has one lasting client.Store that knows all nodes. Some requests (see usesOwnStore) get a new one, which
+// is configured with only the operation's node.
+type request struct {
+	workload.Request
+	setting client.Consistency // "" is client.Default
+}
+
+// settingFlag precedes the setting in a capsule.
+const settingFlag = "setting="
+
+// Text implements lab.Request.
+func (r request) Text() (ask, flags string) {
+	if ask, flags = r.Request.Text(); r.setting != "" {
+		flags = strings.TrimSpace(flags + " " + settingFlag + string(r.setting))
+	}
+	return ask, flags
+}
+
+// Simpler implements lab.Simplifier.
+func (r request) Simpler() []lab.Request {
+	simpler := r.Request.Simpler()
+	for i, less := range simpler {
+		if less != nil {
+			simpler[i] = request{less.(workload.Request), r.setting}
+		}
+	}
+	return simpler
+}
+
+// ParseRequest implements lab.System.
+func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Request, error) {
+	var r request
+	flags = slices.DeleteFunc(slices.Clone(flags), func(flag string) bool {
+		setting, found := strings.CutPrefix(flag, settingFlag)
+		if found {
+			r.setting = client.Consistency(setting)
+		}
+		return found
+	})
+	var err error
+	if r.Kind = workload.Kind(strings.Join(words, " ")); r.Kind == "" || r.Kind != follow && r.Kind != s.procedure {
+		if r.Request, err = workload.Parse(words, flags); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case o.Node >= s.nodes:
+		return nil, fmt.Errorf("an operation must name one of the first %d servers", s.nodes)
+	case r.setting != "" && r.setting != client.Strong && r.setting != client.Available:
+		return nil, fmt.Errorf("the setting must be strong or available, or absent for the default; got %q", r.setting)
+	case r.isForOperator() != (o.Client == operatorClient):
+		return nil, fmt.Errorf("reshards and procedures belong to client %s, which sends nothing else", workload.ClientName(operatorClient))
+	case r.Kind == workload.Wait, r.Default, r.Stream, r.Garbled, r.Concern == "1", r.Concern == "local", r.Quorum && r.Kind != workload.Write:
+		return nil, errors.New("the Go client decides about wait, default, stream, garbled, w=1, w=local and the quorum of a read; use setting=strong or setting=available")
+	case r.ID != "" && r.ID != workload.AutoID && acquisition(r.Changes) != nil:
+		return nil, errors.New("the Go client acquires a lease only with id=auto, or without an id")
+	}
+	return r, nil
+}
+
+func (r *request) isForOperator() bool {
+	return r.Kind == workload.Reshard || r.Kind == secure || r.Kind == replace || r.Kind == upgrade
+}
+
+// usesOwnStore reports whether the request comes from a short-lived process, so that it goes to the operation's node
+// first.
+func (r *request) usesOwnStore() bool {
+	return r.Aside || r.Once || r.Kind == workload.Resend || r.Kind == workload.Snapshot
+}
+
+// needsCurrentRelease reports whether the request fails until an upgrade is complete.
+func (r *request) needsCurrentRelease() bool {
+	isRead := r.Kind == workload.Read || r.Kind == workload.List
+	return isRead && r.setting == client.Strong || r.End != "" || r.Kind == workload.List && r.Reversed ||
+		slices.ContainsFunc(r.Changes, func(c oracle.Change) bool { return c.KeepTTL || c.Action == oracle.Touch })
+}
+
+// acquisition returns the change that acquires a lease, or nil.
+func acquisition(changes []oracle.Change) *oracle.Change {
+	if i := slices.IndexFunc(changes, func(c oracle.Change) bool { return c.Action == oracle.Acquire }); i >= 0 {
+		return &changes[i]
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+//go:build !js && !wasip1
+
+package stack
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/impact"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// The rules that are checked after the oracle. Which nodes were healthy follows from the faults and the operator's steps,
+// never from the nodes' opinions of each other.
+const (
+	// A patient call succeeds if a majority of each shard has been connected, undisturbed and reachable from the
+	// application for recoveryTime.
+	ruleServes = "stack.majority_serves"
+	// Under the same condition, a default write is a command, and a default Get is served by a node with a quorum.
+	ruleUsesQuorum = "stack.default_uses_quorum"
+	// No valid call fails with client.Invalid or client.Denied.
+	ruleAccepted = "stack.valid_call_accepted"
+	// Each procedure ends, and so does each call.
+	ruleEnds = "stack.ends"
+)
+
+// checkService returns the first violation of the rules above, or nil.
+func (r *run) checkService() *lab.Failure {
+	for _, c := range r.calls {
+		switch healthy := fmt.Sprintf("a majority of each shard had been healthy and reachable for %v", recoveryTime); {
+		case c.reply == nil:
+			if c.invoked+netsim.Time(c.Timeout)+second < r.world.Now() {
+				return &lab.Failure{Kind: lab.KindHistory, Name: ruleEnds, Operation: c.operation, Explanation: fmt.Sprintf("%s has not returned, although its timeout was %v", c.name, c.Timeout)}
+			}
+		case (c.reply.Code == client.Invalid || c.reply.Code == client.Denied) && c.status() != oracle.Reused && !c.tooEarly:
+			return r.failure(ruleAccepted, c, fmt.Sprintf("%s failed with the code %q", c.name, c.reply.Code))
+		case c.didWithoutQuorum() && r.mustUseQuorum(c):
+			return r.failure(ruleUsesQuorum, c, fmt.Sprintf("%s did without a quorum, although %s", c.name, healthy))
+		case !c.succeeded() && r.mustSucceed(c):
+			return r.failure(ruleServes, c, fmt.Sprintf("%s did not succeed, although %s", c.name, healthy))
+		}
+	}
+	switch {
+	case !r.operator.isDone():
+		return &lab.Failure{Kind: lab.KindHistory, Name: ruleEnds, Explanation: fmt.Sprintf("%v after the last fault, the operator still repeats %s", r.End-r.ChaosEnd, r.operator.waitsFor)}
+	case !r.isOver():
+		return &lab.Failure{Kind: lab.KindUndecided, Name: ruleEnds, Explanation: "the run ended before the final reads"}
+	}
+	return nil
+}
+
+func (c *call) succeeded() bool {
+	status := c.status()
+	return status == oracle.OK && (!c.final || !c.reply.Stale && !c.reply.Torn) || status == oracle.Failed || status == oracle.Reused
+}
+
+// didWithoutQuorum reports whether a call with the default setting has fallen back.
+func (c *call) didWithoutQuorum() bool {
+	if c.Consistency != "" || len(c.Keys) != 1 || c.reply.Code != "" {
+		return c.reply.FellBack
+	}
+	return !slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool {
+		return (a.Status == http.StatusOK || a.Status == http.StatusNotFound) && !a.NoQuorum
+	})
+}
+
+// mustUseQuorum reports whether a default call had to find a quorum. A read settles for less when its time is up, and
+// if only a node without a quorum has the writes that it depends on.
+func (r *run) mustUseQuorum(c *call) bool {
+	damage := r.damageDuring(c.invoked-recoveryTime, c.returned)
+	mayGiveUp := c.Changes == nil && ((c.returned-c.invoked).Duration() >= c.Timeout || r.mayNeedBrokenNode(c))
+	return !mayGiveUp && r.hadMajorities(c, damage)
+}
+
+// mustSucceed reports whether a call had to succeed.
+func (r *run) mustSucceed(c *call) bool {
+	if c.tooEarly || !c.final && c.Timeout < patience.Duration() {
+		return false
+	}
+	from := c.invoked - recoveryTime
+	if c.final || r.wasUndisturbed(from, c.returned) {
+		return true
+	}
+	// A watch and a backup may wait for any node, and so may w=all. A plain write is not repeated if its node cannot
+	// reach the replicas of its write concern.
+	if c.Method == remote.Watch || c.Method == remote.Backup || c.Concern == "all" || c.Concern != "" && !c.isCommand() {
+		return false
+	}
+	// The manual promises service throughout a rolling restart, if nothing else fails.
+	damage := r.damageDuring(from, c.returned)
+	if r.faultsDuring(from, c.returned).None() && r.operator.replaced == nil && r.operator.reshardedAt == 0 {
+		return c.node < 0
+	}
+	// Without an idempotency key, a write that meets a broken node cannot be repeated.
+	repeatable := c.Changes == nil || !c.WithoutID && (c.Consistency != client.Available || c.isCommand())
+	return repeatable && !r.mayNeedBrokenNode(c) && r.hadMajorities(c, damage) && r.couldDiscover(c, damage)
+}
+
+// mayNeedBrokenNode reports whether a call may depend on a plain write that only one node has, through its session, or
+// through the value of one of several keys.
+func (r *run) mayNeedBrokenNode(c *call) bool {
+	hasOneKey := len(c.Keys)+len(c.Changes) == 1
+	return (c.hasToken || !hasOneKey) && slices.ContainsFunc(r.calls, func(other *call) bool {
+		return other != c && other.invoked < c.returned && r.mayBeOnOneDisk(other, c.invoked-recoveryTime)
+	})
+}
+
+// couldDiscover reports whether the client of a call knew all nodes, or could ask its only one for them. That node may
+// be cut off from the others.
+func (r *run) couldDiscover(c *call, damage *impact.Damage) bool {
+	if dead := r.operator.replaced; c.node < 0 || dead != nil && dead.node == c.node {
+		return c.node < 0
+	}
+	return damage.Tolerable(func(broken netsim.NodeSet) bool { return !broken.Has(netsim.NodeID(c.node)) })
+}
+
+// hadMajorities reports whether the damage during a call has spared a majority of each shard.
+func (r *run) hadMajorities(c *call, damage *impact.Damage) bool {
+	o := r.operator
+	switch {
+	case damage.RandomUntil > c.invoked:
+		return false
+	case o.reshardedAt != 0 && o.reshardedAt < c.returned: // any node may be in a shard of two
+		return damage.None()
+	case r.procedure == upgrade && (o.upgradedAt == 0 || o.upgradedAt > c.invoked-recoveryTime): // 0.5.0 does not work around bad links
+		return damage.None()
+	}
+	size := r.nodes / r.shards
+	return damage.Tolerable(func(broken netsim.NodeSet) bool {
+		for first := 0; first < r.nodes; first += size {
+			members := netsim.FirstNodes(first+size) &^ netsim.FirstNodes(first)
+			if o.replaced != nil && o.replaced.to < c.invoked-recoveryTime {
+				members = members&^netsim.Nodes(netsim.NodeID(o.replaced.node)) | netsim.Nodes(netsim.NodeID(r.nodes))
+			}
+			if 2*(members&^broken).Len() <= size {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// wasUndisturbed reports whether no fault and no procedure has affected a member in a period.
+func (r *run) wasUndisturbed(from, to netsim.Time) bool {
+	o := r.operator
+	return r.damageDuring(from, to).None() && (o.reshardedAt == 0 || o.reshardedAt > to || o.done && o.endedAt < from) &&
+		(o.replaced == nil || o.replaced.from > to)
+}
+
+// faultsDuring returns the damage that faults have done in a period.
+func (r *run) faultsDuring(from, to netsim.Time, outages ...outage) *impact.Damage {
+	reports := slices.Clone(r.faults)
+	for i := range reports {
+		switch f := &reports[i]; {
+		case f.Began < formedBy: // the bootstrap needs all nodes
+			f.Effect = netsim.Fault{Kind: netsim.Pause}
+		case f.Effect.Kind == netsim.Wipe: // other faults can keep the node from joining again
+			f.Ended = r.ChaosEnd
+		}
+	}
+	for _, o := range outages {
+		stop := netsim.Fault{Kind: netsim.Stop, Nodes: netsim.Nodes(netsim.NodeID(o.node))}
+		reports = append(reports, netsim.FaultReport{Effect: stop, Began: o.from, Ended: o.to, Touched: 1})
+	}
+	return impact.DamageDuring(reports, r.servers(), from, to)
+}
+
+// damageDuring returns the damage that faults and procedures have done in a period.
+func (r *run) damageDuring(from, to netsim.Time) *impact.Damage {
+	if dead := r.operator.replaced; dead != nil {
+		return r.faultsDuring(from, to, *dead)
+	}
+	return r.faultsDuring(from, to, r.operator.restarts...)
+}

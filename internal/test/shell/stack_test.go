@@ -1,0 +1,136 @@
+//go:build !js && !wasip1
+
+package shell
+
+import (
+	"context"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/stack"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// builtStack holds the programs of the tests that plant no bug.
+var builtStack = stack.Build(context.Background())
+
+// stackPrograms returns builtStack, with the kvnode of the other tests.
+func stackPrograms(t *testing.T) *stack.Programs {
+	t.Helper()
+	programs, kvnode := *builtStack, buildNode(t)
+	programs.Node = func() (*program.Program, error) { return kvnode, nil }
+	return &programs
+}
+
+func parseStackCapsule(t *testing.T, programs *stack.Programs, text string) lab.Capsule {
+	t.Helper()
+	capsule, err := lab.ParseCapsule(text, func(name string) (lab.System, error) { return stack.Find(programs, name) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return capsule
+}
+
+// TestStack runs one seed of each scenario of package stack, and repeats it from its capsule.
+func TestStack(t *testing.T) {
+	programs := stackPrograms(t)
+	system := stack.Swarm(programs)
+	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 0, Last: uint64(len(stack.Scenarios(programs)) - 1), Each: func(r *lab.Result) {
+		if r.Failure != nil {
+			t.Errorf("go run ./internal/tools/stack run --seed %d: %s", r.Seed, r.Failure.Explanation)
+			return
+		}
+		saved := lab.NewCapsule(system, r)
+		capsule := parseStackCapsule(t, programs, saved.Format())
+		if mismatch := capsule.DescribeMismatch(new(capsule.Run(nil)), false); mismatch != "" {
+			t.Errorf("seed %d does not repeat from its capsule: %s", r.Seed, mismatch)
+		}
+	}})
+	for _, name := range []string{stack.CountRequired, stack.CountUnderFaults, stack.CountRetried, stack.CountSteps, stack.CountProcedures} {
+		if swept.Tally.At(name, 0) == 0 {
+			t.Errorf("the seeds have no %s", name)
+		}
+	}
+}
+
+// TestStackCapsules replays the runs that have shown bugs.
+func TestStackCapsules(t *testing.T) {
+	programs := stackPrograms(t)
+	files, err := filepath.Glob("testdata/stack/*.capsule")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no capsules: %v", err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		capsule := parseStackCapsule(t, programs, string(text))
+		if result := capsule.Run(nil); result.Failure != nil {
+			t.Errorf("%s: %s", file, result.Failure.Explanation)
+		}
+	}
+}
+
+// TestStackDetects wipes all disks at once, to show that the oracle detects a lost write, and how it is explained.
+func TestStackDetects(t *testing.T) {
+	const header = "capsule 1\nscenario stack-basic\nseed 1\nheals 5s\nsettles 13s\nends 60s\n"
+	capsule := parseStackCapsule(t, stackPrograms(t), header+`expect violated oracle.no_stale_value
+faults
+at 4s for 100ms wipe n1,n2,n3
+operations
+at 3s A-0 n1 write n0 put 10000000000000 within 10s id=auto
+`)
+	result := capsule.Run(nil)
+	if mismatch := capsule.DescribeMismatch(&result, true); mismatch != "" {
+		t.Fatal(mismatch)
+	}
+	if text := result.Failure.Explanation; !strings.Contains(text, "the PUT by A-0") || !strings.Contains(text, "GET /key-value-store-keys") {
+		t.Errorf("the explanation names neither the lost write nor the request that misses it:\n%s", text)
+	}
+}
+
+// TestStackFindsPlanted plants bugs of release 0.5.0. Fresh seeds must find each within two minutes on two processors,
+// once the programs are built. Without STACK_PLANTED, it checks only that the edits still apply.
+func TestStackFindsPlanted(t *testing.T) {
+	for name, rule := range map[string]string{
+		"writes-at-isolated-node":     "stack.default_uses_quorum",
+		"reads-at-isolated-node":      "stack.default_uses_quorum",
+		"double-write-while-securing": "oracle.exactly_once",
+	} {
+		t.Run(name, func(t *testing.T) {
+			overlay, err := planted.Overlay("../../..", "testdata/"+name+".txt", t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if os.Getenv("STACK_PLANTED") == "" {
+				return
+			}
+			programs := stack.Build(t.Context(), "-overlay", overlay)
+			programs.Previous = builtStack.Previous
+			for _, build := range []func() (*program.Program, error){programs.Node, programs.Previous, programs.App} {
+				if _, err := build(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			workers, first, begin := min(2, runtime.GOMAXPROCS(0)), rand.Uint64N(1<<40), time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute/time.Duration(workers))
+			defer cancel()
+			swept := lab.Sweep(ctx, stack.Swarm(programs), lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers, FirstFailure: true})
+			if len(swept.Failures) == 0 {
+				t.Fatalf("%d seeds from %d on have not found the bug", swept.Seeds, first)
+			}
+			found := &swept.Failures[0]
+			if t.Logf("seed %d, after %d seeds and %v: %s", found.Seed, swept.Seeds, time.Since(begin).Round(time.Second), found.Failure.Explanation); found.Failure.Rule() != rule {
+				t.Errorf("the violated rule is %s, want %s", found.Failure.Rule(), rule)
+			}
+		})
+	}
+}
