@@ -79,6 +79,7 @@
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
 //	quorum_read.go              evaluating a linearizable read
 //	quorum_read_coordinator.go  reading the keys of several shards at one moment
+//	read_holds.go               delaying the commands that would keep such a read from finishing
 //	contention_queue.go         fairness for the clients of a contended key
 //	lease_queue.go              the clients that wait for a lease, in order of arrival
 //	internal_request.go         requests that a node makes itself

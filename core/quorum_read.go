@@ -3,11 +3,11 @@ package core
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -57,7 +57,7 @@ func (cmd *command) readKeys() {
 	keys, q := cmd.call.step.Keys, &cmd.call.step.Query
 	reading := hidden.Reading{Next: cmd.firstDot().Seq}
 	if q.Hold != 0 && q.Bytes > 0 && !cmd.call.wasLocked {
-		cmd.holds.begin(q.Hold, keys)
+		cmd.holds.begin(q.Hold, keys, nil)
 	}
 	for _, key := range keys {
 		locked, unsettled := cmd.pendingWrites(key)
@@ -71,12 +71,16 @@ func (cmd *command) readKeys() {
 		}
 	}
 	var part []byte
+	var expires hlc.Time
 	size := 0
 	for _, key := range keys {
 		v := cmd.read(key)
 		if reading.Versions = appendVersionID(reading.Versions, v); v == nil {
 			reading.Collected = cmd.collector.watermark.Vector.Get(cmd.firstDot().Replica)
 		} else if !v.Deleted {
+			if at := v.Expires(); at != 0 && (expires == 0 || at < expires) {
+				expires = at
+			}
 			if size += len(key) + len(v.Value); size <= q.Bytes {
 				part = wire.AppendEntry(part, key, v.Value, v.Expires())
 			}
@@ -89,9 +93,13 @@ func (cmd *command) readKeys() {
 		part = nil
 	}
 	if q.Bytes == 0 {
+		if first := cmd.holds.reading(q.Hold); first != nil && cmd.isStillValid(first) {
+			reading = first.Reading
+		}
 		cmd.unlocked = cmd.holds.end(q.Hold)
-	} else if q.Hold != 0 {
-		cmd.holds.begin(q.Hold, keys) // the wait for locks may have used up its time
+	} else if q.Hold != 0 { // the wait for locks may have used up its time
+		first := &heldReading{Reading: reading, log: cmd.firstDot().Replica, applied: cmd.store.Applied().Clone(), expires: expires}
+		cmd.holds.begin(q.Hold, keys, first)
 	}
 	cmd.submit(callResult{
 		status: wire.StatusAnswered, value: wire.AppendPartEnd(part, "", size <= q.Bytes), have: reading.Encode(),
@@ -157,47 +165,4 @@ func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
 func locksForWrite(v *store.Version) bool {
 	intent := hidden.IntentOf(v)
 	return intent.Writes && intent.NeedsQuorum()
-}
-
-// readHolds lets a read of several keys finish although its keys keep changing: the leader briefly delays their
-// writes. No guarantee depends on a hold.
-type readHolds struct {
-	*nodeEnv
-	all []readHold
-}
-
-type readHold struct {
-	id    uint64
-	keys  []string // sorted
-	until time.Duration
-}
-
-// begin starts or renews a hold.
-func (h *readHolds) begin(id uint64, keys []string) {
-	h.end(id)
-	h.all = append(h.all, readHold{id: id, keys: keys, until: h.mono + h.config.RetryInterval})
-}
-
-// renew prolongs a hold, unless it has ended.
-func (h *readHolds) renew(id uint64) {
-	for i := range h.all {
-		if hold := &h.all[i]; hold.id == id && h.mono < hold.until {
-			hold.until = h.mono + h.config.RetryInterval
-		}
-	}
-}
-
-// end removes a hold and all expired ones, and reports whether there were any.
-func (h *readHolds) end(id uint64) bool {
-	before := len(h.all)
-	h.all = slices.DeleteFunc(h.all, func(old readHold) bool { return old.id == id || old.until <= h.mono })
-	return len(h.all) < before
-}
-
-// delays reports whether writes of key must wait.
-func (h *readHolds) delays(key string) bool {
-	return slices.ContainsFunc(h.all, func(hold readHold) bool {
-		_, found := slices.BinarySearch(hold.keys, key)
-		return found && h.mono < hold.until
-	})
 }

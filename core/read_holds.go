@@ -1,0 +1,90 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// readHolds lets a read of several keys finish although its keys keep changing: the leader briefly delays the
+// commands that write them, and remembers what the read has found.
+type readHolds struct {
+	*nodeEnv
+	all []readHold
+}
+
+type readHold struct {
+	id    uint64
+	keys  []string // sorted
+	until time.Duration
+	first *heldReading // nil while the read waits for locks
+}
+
+// begin starts or renews a hold.
+func (h *readHolds) begin(id uint64, keys []string, first *heldReading) {
+	h.end(id)
+	h.all = append(h.all, readHold{id: id, keys: keys, until: h.mono + h.config.RetryInterval, first: first})
+}
+
+// renew prolongs a hold, unless it has ended.
+func (h *readHolds) renew(id uint64) {
+	for i := range h.all {
+		if hold := &h.all[i]; hold.id == id && h.mono < hold.until {
+			hold.until = h.mono + h.config.RetryInterval
+		}
+	}
+}
+
+// end removes a hold and all expired ones, and reports whether there were any.
+func (h *readHolds) end(id uint64) bool {
+	before := len(h.all)
+	h.all = slices.DeleteFunc(h.all, func(old readHold) bool { return old.id == id || old.until <= h.mono })
+	return len(h.all) < before
+}
+
+// delays reports whether writes of key must wait.
+func (h *readHolds) delays(key string) bool {
+	return slices.ContainsFunc(h.all, func(hold readHold) bool {
+		_, found := slices.BinarySearch(hold.keys, key)
+		return found && h.mono < hold.until
+	})
+}
+
+// reading returns the first round of a read whose hold has lasted until now, or nil.
+func (h *readHolds) reading(id uint64) *heldReading {
+	for _, hold := range h.all {
+		if hold.id == id && h.mono < hold.until {
+			return hold.first
+		}
+	}
+	return nil
+}
+
+// heldReading is what the first round of a read has found in the keys that it holds.
+type heldReading struct {
+	hidden.Reading
+	log     causal.ReplicaID
+	applied causal.Coverage // the store's applied vectors
+	expires hlc.Time        // when the first of the values expires, or zero
+}
+
+// isStillValid reports whether the second round of a read may return first, although plain writes have changed its
+// keys. No command has changed them, since this leader has held them in one term. The values of the other shards must
+// not depend on those plain writes.
+func (cmd *command) isStillValid(first *heldReading) bool {
+	next := cmd.firstDot()
+	if first.Unsettled || first.log != next.Replica || first.Next/wire.IDsPerTerm != next.Seq/wire.IDsPerTerm ||
+		first.expires != 0 && first.expires <= max(cmd.time, cmd.context.Clock) {
+		return false
+	}
+	return !slices.ContainsFunc(cmd.call.step.Keys, func(key string) bool {
+		slot := shard.SlotOf(key)
+		_, missing := cmd.configuration.Missing(slot, first.applied.At(slot).Clone().Raise(next), cmd.call.context.Vector)
+		return missing
+	})
+}
