@@ -41,6 +41,7 @@ func touchCases() []testCase {
 	brief := keeping
 	brief.TTL = time.Second / 2
 	created, touched := command(0, windowed(put("k", put1))).creates().at(1, 2), send(1, touch).at(3, 4).until(7)
+	deleted := send(2, Change{Key: "k", Action: Delete}).millis(3000, 3100)
 	listed := func(keys ...string) func(*Call) { return func(c *Call) { c.Listed = keys } }
 	both := command(0, put("a", put1), put("b", put1)).creates()
 	return []testCase{
@@ -52,6 +53,8 @@ func touchCases() []testCase {
 		{name: "a touch keeps the expiry time", history: history(created, send(1, touch).at(3, 4).until(4)), rule: ruleExpiry},
 		{name: "a touched key never expires", history: history(created, touched, read(2, "k", put1).at(8, 9).with(quorumUp)), rule: ruleExpiry},
 		{name: "a touch of a missing key", history: history(send(1, touch).creates(), read(2, "k", "").with(strong))},
+		{name: "a touch undoes a plain deletion that it did not see", history: history(created, deleted, touched, send(2, touch).at(4, 5).until(8))},
+		{name: "a touch undoes its own session's deletion", rule: ruleStale, history: history(created, deleted, send(2, touch).at(4, 5).until(8))},
 		{name: "a touch finds a deleted key", rule: ruleStale, history: history(created, command(0, Change{Key: "k", Action: Delete}), touched.at(4, 5))},
 		{name: "a PUT keeps the expiry time", history: history(created, send(1, keeping).at(3, 4).until(5), read(2, "k", "").at(6, 7).with(strong))},
 		{name: "it removes the expiry time", history: history(created, send(1, keeping).at(3, 4)), rule: ruleSerializable},
