@@ -230,6 +230,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		if c.locked = true; !c.wasLocked {
 			q.probe(ProbeKeyLocked)
 			c.wasLocked = true
+			q.keepTurn(c)
 		}
 	case verdictMissing:
 		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)

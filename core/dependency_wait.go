@@ -2,8 +2,10 @@ package core
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -45,7 +47,7 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 	if again {
 		m.probe(ProbeParkedTwice)
 	}
-	if c = m.suspendCall(c, callParked, m.config.DependencyWait, m.config.RetryInterval); c == nil {
+	if c = m.suspendCall(c, callParked, m.dependencyWaitOf(c), m.config.RetryInterval); c == nil {
 		return
 	}
 	m.waiting.indexByMissingWrite(c, missing)
@@ -66,6 +68,15 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 	if missing != (causal.Dot{}) {
 		m.proxyReadToOtherReplica(c)
 	}
+}
+
+// dependencyWaitOf returns how long c may wait for its dependencies. The first attempt of a transaction may have locked
+// keys in other shards, so it gives up soon, and its coordinator then waits without any lock.
+func (m *Machine) dependencyWaitOf(c *call) time.Duration {
+	if c.takesLocks() && !c.step.Waits && m.configuration.MinRelease >= release.V060 {
+		return min(m.config.HeartbeatInterval/2, m.config.DependencyWait)
+	}
+	return m.config.DependencyWait
 }
 
 // wakeCallsWaitingFor runs the requests that were waiting for writes made by the given replica, if these writes have

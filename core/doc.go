@@ -90,6 +90,7 @@
 //	idempotency_budget.go       rejecting writes whose records would take too much memory
 //	idempotency_streams.go      keeping only the record of a stream's latest call
 //	transaction_coordinator.go  the coordinator of the two-phase commit
+//	transaction_dependencies.go waiting for missing writes without locks
 //	transaction_outcome.go      the response to a transaction, and the resolution of its intents
 //	transaction_log.go          locks, decisions and resolutions as commands
 //	key_locks.go                which commands those locks block

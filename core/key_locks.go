@@ -21,7 +21,7 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 		return false
 	}
 	c, key, slot := cmd.call, change.Key, shard.SlotOf(change.Key)
-	writes, takesLock := change.Action != wire.Check, c.step != nil && c.step.Kind == hidden.Lock
+	writes, takesLock := change.Action != wire.Check, c.takesLocks()
 	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
 	conflicts := func(v store.Version) bool {
 		return isOnKey(&v) && (writes || cmd.blocksReaders(&v) || takesLock && hidden.IntentOf(&v).Nonce == c.step.Attempt.Nonce) && cmd.waitsFor(v)
@@ -39,6 +39,9 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 	return locked
 }
 
+// takesLocks reports whether c is the request of a transaction to lock keys.
+func (c *call) takesLocks() bool { return c.step != nil && c.step.Kind == hidden.Lock }
+
 // blocksOthers reports whether c is a part of a transaction or read that may keep other keys locked or held while it
 // waits.
 func (c *call) blocksOthers() bool {
@@ -54,7 +57,7 @@ func (cmd *command) waitsFor(intent store.Version) bool {
 // strandedLockReason returns why the lock that cmd waits for cannot be released now, or "" if it may be. Its client can
 // then fall back to a plain request. A transaction that takes locks waits regardless.
 func (cmd *command) strandedLockReason() string {
-	if step := cmd.call.step; cmd.blocker == nil || step != nil && step.Kind == hidden.Lock || cmd.configuration.MinRelease < release.V060 {
+	if cmd.blocker == nil || cmd.call.takesLocks() || cmd.configuration.MinRelease < release.V060 {
 		return ""
 	}
 	home := cmd.configuration.Layout.Owner(shard.SlotOf(hidden.IntentOf(cmd.blocker).Decision))
@@ -74,6 +77,15 @@ func (cmd *command) blocksReaders(v *store.Version) bool {
 	}
 	current := cmd.lookup(intent.Next.Key)
 	return current != nil && v.Clock() < current.Expires() && (current.Deleted || current.Expires() <= cmd.time)
+}
+
+// keepTurn lets c, which has just met a lock, wait for as long as its coordinator would retry. Another attempt would
+// start at the end of the queue, and could starve there.
+func (q *commandQueue) keepTurn(c *call) {
+	if c.takesLocks() && q.configuration.MinRelease >= release.V060 {
+		c.deadline = min(c.maxDeadline, q.mono+2*q.config.ForwardTimeout)
+		q.sendWaitingReply(c)
+	}
 }
 
 // awaitedKeys holds the keys that the locked commands want to write, as far as the leader has come in its current pass

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -219,13 +218,15 @@ func (j *joint) judge() {
 	case failure.Effects != nil:
 		j.undo()
 		j.fail(failure)
+	case j.tries == 1 && !j.Alone && slices.ContainsFunc(j.groups, func(g keyGroup) bool { return g.result.status == wire.StatusUnsatisfied }):
+		j.awaitDependencies()
 	case refusal.status != 0:
 		j.giveWay(refusal)
 	case j.gone:
 		j.giveWay(callResult{status: wire.StatusUnsatisfied})
 	case !j.Alone && j.isDependencyMissing():
-		j.follows = j.seen.Clone() // the next attempt waits for it before it takes any lock
-		j.giveWay(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys is missing a write that the transaction depends on" + nothingWritten})
+		j.follows = j.seen.Clone()
+		j.awaitDependencies()
 	default:
 		proposal := newDecision(j.try, &j.whole, outcome)
 		for i := range j.Changes {
@@ -233,24 +234,6 @@ func (j *joint) judge() {
 		}
 		j.propose(&proposal, nil, false)
 	}
-}
-
-// isDependencyMissing reports whether the values that one shard has read depend on a plain write that another shard has
-// not reported. That write may be on a single node, and the keys must not stay locked while that node is down.
-func (j *joint) isDependencyMissing() bool {
-	c := j.changer.configuration
-	if c == nil || len(j.groups) == 1 {
-		return false
-	}
-	plain := slices.DeleteFunc(j.seen.Vector.Clone(), func(dot causal.Dot) bool { return c.Log(dot.Replica) != nil })
-	return slices.ContainsFunc(j.groups, func(g keyGroup) bool {
-		r := codec.NewReader(g.result.have)
-		have := causal.ReadVector(&r, nil).RaiseAll(j.follows.Vector)
-		return slices.ContainsFunc(g.indexes, func(i int) bool {
-			_, missing := c.Missing(shard.SlotOf(j.Changes[i].Key), have, plain)
-			return missing
-		})
-	})
 }
 
 // undo removes the intents of an attempt that will never commit. Owners recover those that are still in flight.
