@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/internal/transfer"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 const (
@@ -78,9 +79,12 @@ func (f *importFlow) finish(id RequestID, status Status) {
 		return
 	}
 	delete(f.samples, id)
-	if status.Succeeded() {
-		s.window.Acknowledge(s.bytes, f.mono-s.started)
-	} else {
+	switch roundTrip := f.mono - s.started; {
+	case status == wire.StatusAnswered: // the key had a newer version, so the import may not have waited for any replica
+		s.window.Acknowledge(s.bytes, max(roundTrip, s.window.BaseRoundTrip()))
+	case status.Succeeded():
+		s.window.Acknowledge(s.bytes, roundTrip)
+	default:
 		s.window.Remove(s.bytes)
 		s.window.TimedOut()
 	}

@@ -146,7 +146,8 @@ func (m *Machine) ownerWithoutBacklog() int {
 	}
 	best := -1
 	for _, member := range m.servedShard.Serving {
-		if m.peers[member].hasOneVectorIn(&m.servedShard.Slots) && m.canPeerAcceptWrites(member) && (best < 0 || m.transfers.isBetterSource(member, best)) {
+		isFit := m.canPeerAcceptWrites(member) && !m.isWorseThan(member, m.self)
+		if isFit && m.peers[member].hasOneVectorIn(&m.servedShard.Slots) && (best < 0 || m.transfers.isBetterSource(member, best)) {
 			best = member
 		}
 	}

@@ -31,6 +31,7 @@ type pair struct {
 	receiver     *transfer.Receiver
 	now          time.Duration
 	canSize      bool
+	isLossy      bool
 
 	pulls    []*wire.Pull
 	parts    []*wire.State
@@ -86,7 +87,7 @@ func (p *pair) advance() {
 	})
 }
 
-func (p *pair) IsLossy(int) bool { return false }
+func (p *pair) IsLossy(int) bool { return p.isLossy }
 
 func (p *pair) hasCaughtUp() bool { return p.node.Applied().CoversAll(p.source.Applied()) }
 
@@ -271,5 +272,24 @@ func TestProgressSurvivesAnAbort(t *testing.T) {
 	p.receiver.Start(p.now, transfer.Request{Kind: transfer.Backlog, Slots: rest})
 	if before.Left = 0; p.receiver.Progress(p.now) != before || before.SlotsDone == 0 {
 		t.Errorf("the progress is %+v, want %+v", p.receiver.Progress(p.now), before)
+	}
+}
+
+func TestPullOnLossyLinkIsRepeatedAfterTwoRoundTrips(t *testing.T) {
+	const roundTrip = 300 * time.Millisecond
+	p := newPair(transfer.Config{ChunkBytes: 1 << 10, PartBytes: 1 << 10, WindowBytes: 8 << 10, Pulls: 8})
+	p.write(keyIn(0, 1), 10)
+	p.advance()
+	p.respond(p.pulls[0])
+	p.pulls, p.now = nil, roundTrip
+	p.deliver(p.parts[0])
+
+	p.isLossy = true
+	p.write(keyIn(0, 2), 10)
+	for trips, want := range []int{1, 1, 2} {
+		if p.advance(); len(p.pulls) != want {
+			t.Fatalf("%d pulls after %d round trips, want %d", len(p.pulls), trips, want)
+		}
+		p.now += roundTrip
 	}
 }

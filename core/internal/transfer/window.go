@@ -27,6 +27,9 @@ func (w *Window) Size() int { return w.size }
 // InFlight returns the bytes that were added and not yet removed.
 func (w *Window) InFlight() int { return w.inFlight }
 
+// BaseRoundTrip returns the round trip without a queue, or zero if none has been measured.
+func (w *Window) BaseRoundTrip() time.Duration { return w.base }
+
 // HasRoom reports whether another request may be sent. That request may exceed the limit.
 func (w *Window) HasRoom() bool { return w.inFlight < w.size }
 
