@@ -65,7 +65,7 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	cf.waiting.dropForwards(c)
 	pollAfter := cf.config.HeartbeatInterval / 4
 	if c.isImport() {
-		pollAfter = min(pollAfter, cf.config.CopyPause)
+		pollAfter = min(pollAfter, cf.importPollInterval())
 	}
 	c = cf.host.suspendCall(c, callAwaitingReplicas, cf.config.ForwardTimeout, pollAfter)
 	c.deadline = cf.mono + cf.config.ForwardTimeout // the full timeout, even if the call has already waited for its owner
@@ -165,12 +165,16 @@ func (cf *writeConcernTracker) pollReplicas(c *call) {
 			continue
 		}
 		again := cf.mono - p.reportRequestedAt
-		overtakes := c.isImport() && c.since > p.reportRequestedAt && again >= cf.config.CopyPause
+		overtakes := c.isImport() && c.since > p.reportRequestedAt && again >= cf.importPollInterval()
 		if overtakes || again >= cf.config.RetryInterval || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
 			cf.collector.requestDurabilityReport(i)
 		}
 	}
 }
+
+// importPollInterval returns the time between the polls for imports. It is well below the queueing delay at which their
+// window stops growing.
+func (cf *writeConcernTracker) importPollInterval() time.Duration { return cf.config.CopyPause / 4 }
 
 // respondToConfirmedWrites responds to the writes whose write concern is met, and keeps polling for the others.
 func (cf *writeConcernTracker) respondToConfirmedWrites() {

@@ -10,7 +10,7 @@ type Window struct {
 	queue       time.Duration // the queueing delay to aim for, if the round trip is short
 
 	size, inFlight int
-	hasQueued      bool          // the first doubling has ended
+	hasQueued      bool          // the doubling has ended; it begins again if the window collapses
 	smoothed       time.Duration // moving average of the round trips
 	base           time.Duration // the round trip without a queue: the lowest value of smoothed
 }
@@ -46,7 +46,7 @@ func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) {
 	w.measure(max(roundTrip, 1), bytes)
 	queue := max(w.queue, w.base/2)
 	delay := w.smoothed - w.base
-	switch w.hasQueued = w.hasQueued || delay >= queue/2; {
+	switch w.hasQueued = w.hasQueued && w.size > 4*w.least || delay >= queue/2; {
 	case delay <= queue && !isUsed: // a larger size is untested
 	case !w.hasQueued:
 		w.resize(w.size + bytes) // doubles the size in each round trip

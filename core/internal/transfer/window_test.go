@@ -63,3 +63,15 @@ func TestWindowRecoversWhenTheRoundTripGrows(t *testing.T) {
 		t.Errorf("used %.2f of the link, want at least 0.8", share)
 	}
 }
+
+func TestWindowDoublesAgainAfterAnOutage(t *testing.T) {
+	w, p := NewWindow(32<<10, 8<<20, 25*time.Millisecond), path{80 * time.Millisecond, 12_500_000, 0}
+	p.run(&w, 5*time.Second)
+	w.Remove(w.InFlight())
+	for range 8 {
+		w.TimedOut()
+	}
+	if share, _ := p.run(&w, 2*time.Second); share < 0.7 {
+		t.Errorf("used %.2f of the link in the first two seconds, want at least 0.7", share)
+	}
+}
