@@ -112,8 +112,14 @@ func (m *Machine) reportSilentNeighbor() {
 
 func (m *Machine) receivePing(from int, ping *wire.Ping) {
 	m.distant.rollCall = m.distant.rollCall || ping.RollCall
-	if p := &m.peers[from]; m.mono >= p.nextPongAt { // delayed pings arrive in a burst
-		p.nextPongAt = m.mono + m.config.HeartbeatInterval/2
+	p := &m.peers[from]
+	if m.mono < p.nextPongAt { // delayed pings arrive in a burst
+		return
+	}
+	p.nextPongAt = m.mono + m.config.HeartbeatInterval/2
+	if m.needsWatching(from) { // regular heartbeats measure the direct link, and more would hide its losses
+		m.sendToMember(from, 0, m.currentHeartbeat())
+	} else {
 		m.sendProbe(from, m.currentHeartbeat())
 	}
 }
