@@ -178,8 +178,8 @@ func (r *run) noteDisksAtCalls() {
 	}
 }
 
-// tokenNeedsBrokenNodes reports whether the token of call i depends on a write in the shard of one of its keys that no
-// node had, except broken ones. With a quorum, all writes of the shard logs are available.
+// tokenNeedsBrokenNodes reports whether the token of call i depends on a write that no node had, except broken ones, in
+// the shard of one of its keys or, for a listing, in any. With a quorum, all writes of the shard logs are available.
 func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool) bool {
 	attempt, l := &r.log.Attempts[i], r.layoutAt(netsim.Time(r.log.Calls[i].Returned))
 	var needed causal.Context
@@ -196,6 +196,9 @@ func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool
 		a := l.Assignment(dot.Replica)
 		if a == nil || a.Life == 0 && hasQuorum { // all owners have the writes of a retired replica id
 			continue
+		}
+		if slot, ok := a.Slots.First(); ok && r.isListing(i) && isMissing(dot, slot) {
+			return true
 		}
 		for _, key := range r.log.Calls[i].AllKeys() {
 			if slot := shard.SlotOf(key); a.Slots.Has(slot) && isMissing(dot, slot) {

@@ -168,10 +168,15 @@ func (r *run) canRetry(i int) bool {
 		call.ID != "" && r.log.FirstAttempt(call).Name == call.Name && (call.IsCommand() || r.log.Attempts[i].Request.Copies == core.CopiesOne)
 }
 
+// isListing reports whether call i requests a page of a range of keys. Any shard may have keys in that range.
+func (r *run) isListing(i int) bool {
+	return r.plan[r.log.Attempts[i].Operation].Request.(workload.Request).Kind == workload.List
+}
+
 // neededKeys returns the keys whose shards call i needs, or nil for all shards. Besides its own keys, those are the
 // smallest key of each transaction that may have locked one of them.
 func (r *run) neededKeys(i int) []string {
-	if r.log.Attempts[i].Request.Op == wire.OpList && !r.log.Calls[i].Strong { // it may visit every shard
+	if r.log.Attempts[i].Request.Op == wire.OpList && !r.log.Calls[i].Strong || r.isListing(i) { // it may visit every shard
 		return nil
 	}
 	own := r.log.Calls[i].AllKeys()
