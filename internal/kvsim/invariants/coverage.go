@@ -50,6 +50,21 @@ func equalOnSharedSlots(a, b causal.Coverage) bool {
 	return true
 }
 
+// withoutLaterSeals returns applied without the entries that follow the finals of the shard logs in c. These are empty,
+// and no replica needs to fetch them (SPEC §22).
+func withoutLaterSeals(c *view.Configuration, applied causal.Coverage) causal.Coverage {
+	applied = applied.Clone()
+	for i := range applied {
+		slot, _ := applied[i].Slots.First()
+		for dot := range pointersTo(applied[i].Vector) {
+			if c != nil && c.Log(dot.Replica) != nil {
+				dot.Seq = c.RequiredSeq(slot, *dot)
+			}
+		}
+	}
+	return applied
+}
+
 // holdsSlotAtStage reports whether, in configuration c, an incarnation holds a slot and has reached at least the given
 // stage.
 func holdsSlotAtStage(c *view.Configuration, incarnation view.IncarnationID, slot shard.Slot, from view.AssignmentStage) bool {

@@ -262,11 +262,12 @@ var _ = replicationRules.define(rule{
 
 var _ = replicationRules.define(rule{
 	name: "settled.vectors_are_equal", spec: 2, at: atSettled,
-	description: "In a settled cluster, all replicas of a slot have the same applied vector for it.",
+	description: "In a settled cluster, all replicas of a slot have the same applied vector for it, " +
+		"apart from the seals that follow the final of a shard log.",
 	check: func(r *run, _ *observation) error {
 		settled := func(s *server) causal.Coverage {
 			slots := r.settledSlotsOf(s)
-			return s.machine.Applied().RestrictToSlots(&slots)
+			return withoutLaterSeals(r.oracle.newest, s.machine.Applied().RestrictToSlots(&slots))
 		}
 		for i, s := range r.servers {
 			for j, other := range r.servers[:i] {
