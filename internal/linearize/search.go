@@ -223,7 +223,9 @@ func (r *round) visit(t task, cost int) {
 		if after := r.states.step(p.state, o); after != nil {
 			longer := &prefix{parent: p, last: o, position: r.advance(p.position, o), used: p.used, state: after}
 			r.push(cost+extra, task{kind: visit, prefix: longer})
-			extra = reorderCost
+			if isPostponed := p.position.depth-o.depth > 1; !isPostponed { // a long operation may belong much later
+				extra = reorderCost
+			}
 		}
 	}
 }
