@@ -3,7 +3,9 @@
 package impact
 
 import (
+	"cmp"
 	"math/bits"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -25,6 +27,7 @@ type Damage struct {
 	// any number of retries.
 	RandomUntil netsim.Time
 
+	periods [][2]netsim.Time // of the faults, by their start
 	servers netsim.NodeSet
 	nodes   netsim.NodeSet                  // that were damaged, or whose links to clients were
 	links   [netsim.MaxNodes]netsim.NodeSet // by node: the peers with a damaged link to it or from it
@@ -44,13 +47,26 @@ func DamageDuring(reports []netsim.FaultReport, nodes int, from, to netsim.Time)
 		harmless := f.Effect.Kind == netsim.Duplicate || f.Effect.Kind == netsim.Echo || isSmallDelay(&f.Effect) && delays <= 2*harmlessDelay
 		if Overlaps(f, from, to) && !harmless {
 			d.add(&f.Effect)
+			d.periods = append(d.periods, [2]netsim.Time{f.Began, f.Ended})
 			surprising := f.Began > from || !isEvident(&f.Effect)
 			if d.Surprising = d.Surprising || surprising; surprising && f.Effect.Kind == netsim.Loss {
 				d.RandomUntil = max(d.RandomUntil, f.Ended)
 			}
 		}
 	}
+	slices.SortFunc(d.periods, func(a, b [2]netsim.Time) int { return cmp.Compare(a[0], b[0]) })
 	return d
+}
+
+// Undetected returns for how much of the time between from and to some fault was younger than timeout. A failure
+// detector with that timeout cannot tell such a fault from a delay.
+func (d *Damage) Undetected(from, to, timeout netsim.Time) (total netsim.Time) {
+	for _, p := range d.periods {
+		if begin, end := max(from, p[0]), min(to, p[1], p[0]+timeout); begin < end {
+			total, from = total+end-begin, end
+		}
+	}
+	return total
 }
 
 // Overlaps reports whether a fault had an effect that may have lasted into a period.

@@ -27,3 +27,13 @@ func TestTolerable(t *testing.T) {
 		}
 	}
 }
+
+func TestUndetected(t *testing.T) {
+	var reports []netsim.FaultReport
+	for _, p := range [][2]netsim.Time{{95, 200}, {0, 100}, {30, 33}, {50, 100}, {55, 100}} {
+		reports = append(reports, netsim.FaultReport{Effect: netsim.Fault{Kind: netsim.Pause, Nodes: 1}, Began: p[0], Ended: p[1], Touched: 1})
+	}
+	if got, want := DamageDuring(reports, 3, 0, 100).Undetected(4, 100, 10), netsim.Time(6+3+15+5); got != want {
+		t.Errorf("got %d, want %d", got, want)
+	}
+}

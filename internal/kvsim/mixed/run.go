@@ -30,6 +30,8 @@ type run struct {
 	world   *netsim.World[shell.Packet]
 	faults  []netsim.FaultReport // set when the run is over
 
+	suspectAfter netsim.Time // of all nodes
+
 	layouts     []timedConfiguration // in time order
 	voters      [][]timedVoters      // by node, in time order
 	disks       []diskSummary        // by node
@@ -160,6 +162,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 		config.Limits.Changes = max(config.Limits.Changes, r.minChanges(network))
 	}
 	hasZones := r.Nodes > 6 && c.Seed%2 == 0
+	r.suspectAfter = netsim.Time(config.SuspectAfter)
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
 	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), BriefWindow: netsim.Time(config.Limits.BriefWindow), Phases: c.Phases, Securing: r.Securing, Cluster: r}
 	return netsim.Config[shell.Packet]{
