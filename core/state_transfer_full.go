@@ -85,6 +85,11 @@ func (tm *transferManager) startFullTransfer() {
 // configuration old, provided that its slot had an owner. The node forgets the slots that are not in kept.
 func (tm *transferManager) rememberVoidedCopies(old *view.Configuration, stale, kept *shard.Set) {
 	tm.voided = tm.voided.RestrictToSlots(kept)
+	isRevoked := func(r view.Retirement) bool { return !tm.configuration.Retired(r.Replica, math.MaxUint64) }
+	if old != nil && slices.ContainsFunc(old.Retirements, isRevoked) {
+		tm.voided = nil // a disk has lost the entries that old rests on, and the replica id may write again
+		return
+	}
 	if old == nil || !stale.Intersects(&tm.complete) {
 		return
 	}
