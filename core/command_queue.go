@@ -187,7 +187,7 @@ func (q *commandQueue) evaluateWaiting() {
 		}
 		q.unblocked = false
 		clear(q.awaited)
-		for _, c := range q.waiting.all() {
+		for _, c := range q.inTurn() {
 			if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
 				continue
 			}
@@ -230,7 +230,6 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		if c.locked = true; !c.wasLocked {
 			q.probe(ProbeKeyLocked)
 			c.wasLocked = true
-			q.keepTurn(c)
 		}
 	case verdictMissing:
 		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)

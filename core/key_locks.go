@@ -12,7 +12,7 @@ import (
 
 // An intent locks its key: exclusively if it writes the key, and otherwise together with other checks (§24). A check
 // takes no lock while an earlier command waits to write the key, so overlapping checks cannot starve a writer. That
-// adds no deadlock, since a command yields only to commands that arrived before it at the same leader.
+// adds no deadlock, since a command yields only to commands that are ahead of it at the same leader.
 
 // isLocked reports whether a transaction's intent blocks a change. The call then keeps waiting, unless it is the first
 // attempt of another transaction, which is rejected so that it releases its own locks.
@@ -79,13 +79,16 @@ func (cmd *command) blocksReaders(v *store.Version) bool {
 	return current != nil && v.Clock() < current.Expires() && (current.Deleted || current.Expires() <= cmd.time)
 }
 
-// keepTurn lets c, which has just met a lock, wait for as long as its coordinator would retry. Another attempt would
-// start at the end of the queue, and could starve there.
-func (q *commandQueue) keepTurn(c *call) {
-	if c.takesLocks() && q.configuration.MinRelease >= release.V060 {
-		c.deadline = min(c.maxDeadline, q.mono+2*q.config.ForwardTimeout)
-		q.sendWaitingReply(c)
+// inTurn returns the waiting commands in the order of their evaluation: that of their arrival, except that transactions
+// which have already waited in vain come first. They would otherwise lose their place with each attempt.
+func (q *commandQueue) inTurn() []*call {
+	isSenior := func(c *call) bool { return c.takesLocks() && c.step.Senior }
+	calls := q.waiting.all()
+	if !slices.ContainsFunc(calls, isSenior) {
+		return calls
 	}
+	seniors := slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return !isSenior(c) })
+	return append(seniors, slices.DeleteFunc(calls, isSenior)...)
 }
 
 // awaitedKeys holds the keys that the locked commands want to write, as far as the leader has come in its current pass

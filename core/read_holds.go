@@ -75,7 +75,8 @@ type heldReading struct {
 
 // isStillValid reports whether the second round of a read may return first, although plain writes have changed its
 // keys. No command has changed them, since this leader has held them in one term. The values of the other shards must
-// not depend on those plain writes.
+// not depend on those plain writes. No context names a deletion whose tombstone is gone, so the watermark stands in for
+// these.
 func (cmd *command) isStillValid(first *heldReading) bool {
 	next := cmd.firstDot()
 	if first.Unsettled || first.log != next.Replica || first.Next/wire.IDsPerTerm != next.Seq/wire.IDsPerTerm ||
@@ -84,7 +85,9 @@ func (cmd *command) isStillValid(first *heldReading) bool {
 	}
 	return !slices.ContainsFunc(cmd.call.step.Keys, func(key string) bool {
 		slot := shard.SlotOf(key)
-		_, missing := cmd.configuration.Missing(slot, first.applied.At(slot).Clone().Raise(next), cmd.call.context.Vector)
-		return missing
+		had := first.applied.At(slot).Clone().Raise(next)
+		_, missing := cmd.configuration.Missing(slot, had, cmd.call.context.Vector)
+		_, collected := cmd.configuration.Missing(slot, had, cmd.collector.watermark.Vector)
+		return missing || collected
 	})
 }

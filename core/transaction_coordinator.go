@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -163,7 +164,7 @@ func (j *joint) transact(home string) {
 func (j *joint) prepare(g *keyGroup, waits bool, then func()) {
 	context := j.follows
 	context.Clock = max(context.Clock, j.try.Time)
-	step := &hidden.Step{Kind: hidden.Lock, Attempt: j.try, Waits: waits}
+	step := &hidden.Step{Kind: hidden.Lock, Attempt: j.try, Waits: waits, Senior: waits && j.tries > 2 && j.changer.isAtLeast(release.V060)}
 	if j.Alone { // an owner has to know the arbiter
 		context.Epoch = max(context.Epoch, j.changer.epoch())
 		step.Kind, step.Change = hidden.Prepare, j.Changes[g.indexes[0]]
@@ -183,6 +184,11 @@ func (pl *placement) epoch() uint64 {
 		return 0
 	}
 	return pl.configuration.Epoch
+}
+
+// isAtLeast reports whether the cluster's minimum release is r or later.
+func (pl *placement) isAtLeast(r release.Number) bool {
+	return pl.configuration != nil && pl.configuration.MinRelease >= r
 }
 
 func (j *joint) prepareInTurn(i int) {
@@ -218,7 +224,7 @@ func (j *joint) judge() {
 	case failure.Effects != nil:
 		j.undo()
 		j.fail(failure)
-	case j.tries == 1 && !j.Alone && slices.ContainsFunc(j.groups, func(g keyGroup) bool { return g.result.status == wire.StatusUnsatisfied }):
+	case j.hasStoppedWaiting():
 		j.awaitDependencies()
 	case refusal.status != 0:
 		j.giveWay(refusal)

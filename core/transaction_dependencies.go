@@ -5,8 +5,9 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -31,6 +32,12 @@ func (j *joint) isDependencyMissing() bool {
 	})
 }
 
+// hasStoppedWaiting reports whether a shard has given up its short wait for the dependencies of a lock.
+func (j *joint) hasStoppedWaiting() bool {
+	isUnsatisfied := func(g keyGroup) bool { return g.result.status == wire.StatusUnsatisfied }
+	return !j.Alone && j.changer.isAtLeast(release.V060) && slices.ContainsFunc(j.groups, isUnsatisfied)
+}
+
 // awaitDependencies releases the locks of the current attempt, and makes another one when a replica of each shard has
 // all writes that the transaction depends on.
 func (j *joint) awaitDependencies() {
@@ -44,10 +51,12 @@ func (j *joint) awaitDependencies() {
 	reader.seen = causal.Context{}
 	left, failure := len(groups), callResult{}
 	for _, g := range groups {
-		key := store.TransactionTableKey(shard.SlotOf(j.Changes[g.indexes[0]].Key))
+		key := hidden.ReceiptKey(shard.SlotOf(j.Changes[g.indexes[0]].Key), hidden.ID{}) // it never has a value
 		reader.sendRequest(internalRequest{key: key, context: j.follows}, func(r callResult) {
-			if !r.status.RevealsState() {
-				failure = callResult{status: wire.StatusUnsatisfied}
+			if r.status == wire.StatusNoAnswer {
+				failure = callResult{status: wire.StatusBusy, reason: reasonNoResponse}
+			} else if !r.status.RevealsState() {
+				failure = r
 			}
 			switch left--; {
 			case left > 0:

@@ -48,6 +48,7 @@ type Step struct {
 
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
+	Senior  bool     // Lock, with Waits: go ahead of other commands; needs the minimum release 0.6.0
 	At      hlc.Time // Settle, Resolve: the commit timestamp; zero if the attempt aborted
 	Here    bool     // used only by release 0.4.0
 
@@ -92,7 +93,7 @@ func (s *Step) Encode() []byte {
 		buf = codec.AppendBool(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Here)
 	case Finish:
 	case Transact, Lock:
-		buf = codec.AppendUint(codec.AppendBool(appendAttempt(buf, &s.Attempt), s.Waits), uint64(len(s.Changes)))
+		buf = codec.AppendUint(codec.AppendUint(appendAttempt(buf, &s.Attempt), s.patience()), uint64(len(s.Changes)))
 		for i := range s.Changes {
 			buf = wire.AppendChangeOfKey(buf, &s.Changes[i])
 		}
@@ -140,7 +141,9 @@ func ReadStep(data []byte) (*Step, error) {
 		s.Attempt, s.At, s.Here = readAttempt(&r), hlc.Time(r.Uint()), r.Bool()
 	case Finish:
 	case Transact, Lock:
-		s.Attempt, s.Waits, s.Changes = readAttempt(&r), r.Bool(), make([]wire.Change, r.UintMax(wire.MaxChanges))
+		s.Attempt = readAttempt(&r)
+		patience := r.UintMax(2)
+		s.Waits, s.Senior, s.Changes = patience > 0, patience > 1, make([]wire.Change, r.UintMax(wire.MaxChanges))
 		for i := range s.Changes {
 			s.Changes[i] = wire.ReadChangeOfKey(&r)
 		}
@@ -156,4 +159,15 @@ func ReadStep(data []byte) (*Step, error) {
 		r.Fail()
 	}
 	return s, r.Close()
+}
+
+// patience returns the encoding of Waits and Senior.
+func (s *Step) patience() uint64 {
+	switch {
+	case !s.Waits:
+		return 0
+	case !s.Senior:
+		return 1
+	}
+	return 2
 }

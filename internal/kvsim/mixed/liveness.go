@@ -34,7 +34,7 @@ func Exemptions() []oracle.Rule {
 		Name: "needs-a-broken-node",
 		Description: "while a node is broken, a watch need not succeed unless that node is simply out and the watch has no token; nor a request whose write concern requires that node, or that depends on a write which only that node has; " +
 			"nor a write that cannot be retried, if the fault is less than 5 s old or hard to detect, and no request if that fault loses messages at random, " +
-			"or if several new faults in a row use up more than half of its timeout before the nodes can suspect them",
+			"or if three or more new faults in a row use up more than half of its timeout before the nodes can suspect them",
 	}, oracle.Rule{
 		Name:        "waits-for-distant-locks",
 		Description: "in a cluster with regions, a transaction without an idempotency key may time out after 2 s while others compete for its keys",
@@ -93,7 +93,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
 		return false
 	}
-	if timeout := r.plan[first.Operation].Timeout; damage.Undetected(first.At, first.At+timeout, r.suspectAfter) > timeout/2 {
+	if timeout := r.plan[first.Operation].Timeout; damage.Undetected(first.At, first.At+timeout, r.suspectAfter) > max(timeout/2, 2*r.suspectAfter) {
 		return false
 	}
 	if _, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to); r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch &&
