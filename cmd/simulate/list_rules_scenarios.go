@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -26,9 +27,9 @@ func newRulesCommand() *cobra.Command {
 		Short: "List the rules that are checked in every run",
 		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
 of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
-applies to it. The rules are defined in internal/kvsim/invariants/rules_*.go. The mixed scenarios
-check only the group oracle, which is in internal/kvsim/oracle, and the volume scenarios only the
-group volume, which is in internal/kvsim/volume.
+applies to it. The rules are defined in internal/kvsim: those in noderules and writerules apply to
+the mixed scenarios too, and the group oracle takes the place of those in invariants. The volume
+scenarios check only the group volume.
 
 Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.
 
@@ -89,7 +90,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 // listExemptions prints the exemptions, the conditions under which the simulator does not enforce a rule. It prints
 // only those whose text contains all of the wanted words.
 func listExemptions(c *cobra.Command, wanted []string) error {
-	found := slices.DeleteFunc(kvsim.Exemptions(), func(e invariants.Exemption) bool {
+	found := slices.DeleteFunc(kvsim.Exemptions(), func(e harness.ExemptionInfo) bool {
 		text := strings.ToLower(e.Name + " " + e.Description + " " + formatExemptionConditions(&e) + " " + strings.Join(e.Faults, " "))
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
@@ -102,18 +103,18 @@ func listExemptions(c *cobra.Command, wanted []string) error {
 			printWithHangingIndent(w, fmt.Sprintf("%25s", "requires:"), formatExemptionConditions(&found[i]))
 		}
 		fmt.Fprintln(w)
-		printWithHangingIndent(w, "Disruptions:", strings.Join(invariants.Disruptions(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
+		printWithHangingIndent(w, "Disruptions:", strings.Join(harness.Disruptions(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
 	})
 }
 
-func formatExemptionConditions(e *invariants.Exemption) string {
+func formatExemptionConditions(e *harness.ExemptionInfo) string {
 	causes := e.Conditions
 	if len(e.Faults) > 0 {
 		when := "a recent"
 		if e.Permanent {
 			when = "an earlier"
 		}
-		kinds, disruptions := e.Faults, invariants.Disruptions()
+		kinds, disruptions := e.Faults, harness.Disruptions()
 		if rest := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(disruptions, k) }); len(kinds)-len(rest) == len(disruptions) {
 			kinds = append([]string{"any disruption"}, rest...)
 		}

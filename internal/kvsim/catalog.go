@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/volume"
@@ -37,10 +38,11 @@ func Systems() (all []lab.System) {
 }
 
 // Find returns the system with the given name: a scenario or the swarm, optionally followed by modifiers, a
-// mixed scenario, optionally followed by parameters, or a volume scenario.
+// mixed scenario, optionally followed by parameters and modifiers, or a volume scenario.
 func Find(name string) (lab.System, error) {
-	if isRemovedScenario(name) {
-		return removedScenario(name), nil
+	if invariants.IsRemovedScenario(name) {
+		s, err := invariants.RemovedScenario(name)
+		return removedScenario{s.System()}, err
 	}
 	parts := strings.Split(name, "+")
 	switch system := findMixed(parts[0]); {
@@ -86,10 +88,10 @@ func Rules() []invariants.Rule {
 }
 
 // Exemptions describes all exemptions: those of the invariants, and then those of the oracle.
-func Exemptions() []invariants.Exemption {
-	all := invariants.Exemptions()
+func Exemptions() []harness.ExemptionInfo {
+	all := harness.Exemptions()
 	for _, e := range mixed.Exemptions() {
-		all = append(all, invariants.Exemption{
+		all = append(all, harness.ExemptionInfo{
 			Name: e.Name, Description: e.Description, Faults: []string{},
 			Conditions: []string{"the oracle of the mixed scenarios; it covers single writes or responses"},
 		})

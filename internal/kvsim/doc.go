@@ -1,15 +1,16 @@
 // Package kvsim lists the scenarios that run the store's core in the netsim simulator. A run is a pure function of its
 // scenario and seed.
 //
-// There are two main harnesses. Package mixed tests the store as a black box: it runs the clients of package workload
-// under the faults of package faults, and package oracle checks what they observe. Package invariants also inspects the
-// nodes after each step. Package shell has the parts that both use, and both check the shard logs with package
-// protocol. Package volume runs the nodes with much data and steady writers, and checks their lag, memory and work per
-// step. Package availability measures how soon service resumes when links or nodes fail in part.
+// Package harness runs a cluster under faults, and checks the rules of packages noderules, writerules and protocol
+// after each step. It has two workloads. Package invariants sends plain requests, and has its own rules for them.
+// Package mixed runs the clients of package workload under the faults of package faults, and package oracle checks what
+// they observe. Package volume runs the nodes with much data and steady writers, and checks their lag, memory and work
+// per step. Package availability measures how soon service resumes when links or nodes fail in part. Package shell has
+// the IO that all of them share.
 //
 // # Reading order
 //
-//	catalog.go            the scenarios, rules and exemptions of all harnesses
+//	catalog.go            the scenarios, rules and exemptions of all packages
 //	mixed.go              the table of the mixed scenarios
 //	volume.go             the table of the volume scenarios
 //	removed_scenarios.go  the names of former scenarios, which now run those

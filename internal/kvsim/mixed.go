@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// The scenarios of package mixed have their own workload and checks, so they take no modifiers.
+// The scenarios of package mixed take only the modifiers that do not change the workload.
 var mixedRows = []struct {
 	mixed.Scenario
 	seeds   int

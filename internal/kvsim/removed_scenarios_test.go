@@ -1,9 +1,11 @@
 package kvsim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -26,19 +28,35 @@ func TestRemovedScenarioRunsMixed(t *testing.T) {
 	}
 }
 
-// TestCapsuleOfRemovedScenario checks that such a capsule loads, and does not pass.
+// TestCapsuleOfRemovedScenario checks that such a capsule sends its requests, and reports the omitted checks.
 func TestCapsuleOfRemovedScenario(t *testing.T) {
-	const operation = "at 1.1s V-2001 n9 swap xm5,xm4 2+0x1 within 3s id"
-	capsule, err := ParseCapsule("capsule 1\nscenario transfers\nseed 1\nexpect violated transfer.keeps_the_sum\n" +
-		"faults\nat 1s for 1s partition n4 | n5\noperations\n" + operation)
+	const operations = `at 2s A-0 n1 transfer xa1,xa2 4+0x1 within 3s id bounded
+at 2s A-1 n2 repeat unanswered within 3s
+at 2s A-2 n2 transfer xa1,xa2 4+0x2 within 3s bounded
+at 2s A-3 n3 read xa1,xa2 within 3s
+at 2s A-4 n3 swap xa2,xa1 -1+0x4 within 3s id majority
+at 2s A-5 n4 acquire xl0 "A" within 3s id
+at 2s A-6 n5 fence xl0,xl1 1+0x1 within 3s
+at 2s A-7 n6 release xl0 within 3s id
+at 2s A-8 n6 renew xl0 within 3s id
+`
+	capsule, err := ParseCapsule("capsule 1\nscenario transfers\nseed 1\nexpect holds\nfaults\noperations\n" + operations)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := capsule.Format(); !strings.Contains(text, operation) {
-		t.Errorf("the operation is missing from:\n%s", text)
+	if text := capsule.Format(); !strings.HasSuffix(text, operations) {
+		t.Errorf("the operations differ in:\n%s", text)
 	}
 	result := capsule.Run(nil)
-	if differs := capsule.DescribeMismatch(&result, true); result.Verdict != lab.Undecided || !strings.Contains(differs, "has been removed") {
-		t.Errorf("got %v and %q, want an undecided run and a removed rule", result.Verdict, differs)
+	if result.Verdict != lab.Holds || !strings.Contains(strings.Join(result.Excused, "\n"), "only the node rules and the write rules") {
+		t.Errorf("got %v %+v with the exemptions %q", result.Verdict, result.Failure, result.Excused)
+	}
+	var succeeded []bool
+	for _, entry := range result.Story {
+		succeeded = append(succeeded, !strings.HasSuffix(entry.Text, wire.StatusUnmet.String()) && !strings.HasSuffix(entry.Text, wire.StatusUnfit.String()))
+	}
+	// The repetition is skipped, the second transfer would overdraw xa1, and the released lease cannot be renewed.
+	if !slices.Equal(succeeded, []bool{true, false, true, true, true, true, true, false}) {
+		t.Errorf("unexpected outcomes in %+v", result.Story)
 	}
 }

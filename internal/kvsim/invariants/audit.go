@@ -2,13 +2,13 @@ package invariants
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -22,9 +22,6 @@ const auditTimeout = 2 * netsim.Second
 // auditWriteGap is the delay between the clients' audit writes. Because some disks are slow, these writes time out only
 // auditWriteGap before the end of the run.
 const auditWriteGap = 50 * netsim.Millisecond
-
-// longSync is the sync time above which an election and a commit may outlast the timeout of a conditional write.
-const longSync = 200 * netsim.Millisecond
 
 // auditGap is the delay between the starts of successive clients' audits.
 const auditGap = second
@@ -41,12 +38,12 @@ func (r *run) planAudit(plan []Operation) []Operation {
 			plan = append(plan, o)
 		}
 		for number := range s.Audits {
-			draw := r.seed.Stream("audit", uint64(client), uint64(number))
+			draw := r.Seed.Stream("audit", uint64(client), uint64(number))
 			node := int(draw.Below(uint64(s.Servers)))
-			ask(Operation{Node: node, Op: wire.OpGet, Key: r.keys[draw.Below(uint64(len(r.keys)))]})
+			ask(Operation{Node: node, Op: wire.OpGet, Key: r.Keys[draw.Below(uint64(len(r.Keys)))]})
 		}
 		if s.Workload.Listing.Num > 0 {
-			ask(Operation{Node: client % s.Servers, Op: wire.OpList, Key: "k", Count: len(r.keys)})
+			ask(Operation{Node: client % s.Servers, Op: wire.OpList, Key: "k", Count: len(r.Keys)})
 		}
 		for node := client; node < s.Servers; node += s.Workload.Clients {
 			ask(Operation{Node: node, Op: wire.OpView})
@@ -66,20 +63,20 @@ func (r *run) planAudit(plan []Operation) []Operation {
 // auditWrite returns a client's last operation. It checks that a healed cluster accepts every kind of write at any
 // node.
 func (r *run) auditWrite(client int) Operation {
-	s, draw := r.scenario, r.seed.Stream("audit write", uint64(client))
+	s, draw := r.scenario, r.Seed.Stream("audit write", uint64(client))
 	o := Operation{
 		Client: client, Number: 1000, At: s.Settled + netsim.Time(s.Workload.Clients)*auditGap + netsim.Time(client)*auditWriteGap,
-		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.keys[draw.Below(uint64(len(r.keys)))], Value: `"` + clientName(client) + `-last"`,
+		Node: int(draw.Below(uint64(s.Servers))), Op: wire.OpPut, Key: r.Keys[draw.Below(uint64(len(r.Keys)))], Value: `"` + clientName(client) + `-last"`,
 		Copies: core.WriteConcern(draw.Below(3)),
 	}
 	o.Timeout = s.End - o.At - auditWriteGap
 	if s.Workload.isConditional(o.Key) {
-		o.If = s.Workload.chooseCondition(r.seed, client, o.Number)
+		o.If = s.Workload.chooseCondition(r.Seed, client, o.Number)
 	}
 	return o
 }
 
-func (r *run) isAudit(opIndex int32) bool { return opIndex >= r.audits && !r.isImport(opIndex) }
+func (r *run) isAudit(opIndex int32) bool { return opIndex >= r.audits }
 
 // auditTokenSource picks the operation whose token an audit read sends, or returns -1.
 func (r *run) auditTokenSource(opIndex int32) int32 {
@@ -87,7 +84,7 @@ func (r *run) auditTokenSource(opIndex int32) int32 {
 		return -1
 	}
 	audit := &r.plan[opIndex]
-	key := netsim.Seed(r.seed.Draw("audited", uint64(audit.Client), uint64(audit.Number)))
+	key := netsim.Seed(r.Seed.Draw("audited", uint64(audit.Client), uint64(audit.Number)))
 	// The highest score wins, so that removing an operation affects only the reads that used its token.
 	best, score := int32(-1), uint64(0)
 	for _, candidate := range r.withTokens {
@@ -99,34 +96,19 @@ func (r *run) auditTokenSource(opIndex int32) int32 {
 	return best
 }
 
-// beginAudit runs the rules that inspect the nodes once the cluster has had time to settle. Only the first call has an
-// effect.
-func (r *run) beginAudit() {
-	if r.settled {
-		return
-	}
-	r.settled = true
-	r.findings.nonFatal = false // a run that has already failed stops here
-	if r.cannotBootstrap() {
-		return
-	}
-	r.accountForLosses()
-	r.checkRules(atSettled, observation{})
-}
-
 // mayAuditWriteFail reports whether an audit write may end with the given status although all faults have ended.
 func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 	switch status {
 	case wire.StatusUnmet:
 		return o.If != unconditional
 	case wire.StatusUnconfirmed, wire.StatusOverloaded:
-		return status == wire.StatusUnconfirmed && r.hasLostQuorum() || (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.exempt(lowLimits, o.At)
+		return status == wire.StatusUnconfirmed && r.HasLostQuorum() || (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.Exempt(harness.LowLimits, o.At)
 	case wire.StatusUnknown, wire.StatusNoMajority:
-		if status == wire.StatusUnknown && r.mayHaveIgnoredForward(o.At) {
+		if status == wire.StatusUnknown && r.MayHaveIgnoredForward(o.At) {
 			return true
 		}
-		return o.If != unconditional && (r.hasLostQuorum() || status == wire.StatusNoMajority && r.isConfigChangeStuck() ||
-			r.scenario.chooseDiskModel(r.seed).Sync.Max > longSync && r.exempt(slowDisk, o.At))
+		return o.If != unconditional && (r.HasLostQuorum() || status == wire.StatusNoMajority && r.IsConfigChangeStuck() ||
+			r.scenario.ChooseDiskModel(r.Seed).Sync.Max > harness.LongSync && r.Exempt(harness.SlowDisk, o.At))
 	default:
 		return false
 	}
@@ -136,8 +118,8 @@ func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 // has ended before the node's timeout could cause that rejection.
 func (r *run) endedBeforeRejection(number int32) bool {
 	plan, f := &r.plan[number], &r.opStates[number]
-	return plan.Op.Writes() && f.process != nil && f.invoked+netsim.Time(f.process.settings.ForwardTimeout) > r.scenario.End &&
-		r.isConfigChangeStuck() && r.mayAuditWriteFail(plan, wire.StatusNoMajority)
+	return plan.Op.Writes() && f.Process != nil && f.Invoked+netsim.Time(f.Process.Settings.ForwardTimeout) > r.scenario.End &&
+		r.IsConfigChangeStuck() && r.mayAuditWriteFail(plan, wire.StatusNoMajority)
 }
 
 // forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's
@@ -146,28 +128,21 @@ const forwardSyncs = 4
 
 // timedOutOnSlowSyncs reports whether a forwarded request timed out because the disks are so slow that its syncs alone
 // could exceed the forwarding timeout. A read waits for syncs too, since nodes reveal only what is durable.
-func (r *run) timedOutOnSlowSyncs(o *observation) bool {
-	f := &r.opStates[o.number]
-	if o.status() != wire.StatusUnknown && o.status() != wire.StatusNoAnswer || !f.forwarded {
+func (r *run) timedOutOnSlowSyncs(o *harness.Observation) bool {
+	f := &r.opStates[o.Number]
+	if o.Status() != wire.StatusUnknown && o.Status() != wire.StatusNoAnswer || !f.Forwarded {
 		return false
 	}
-	timeout := netsim.Time(f.process.settings.ForwardTimeout)
-	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.exempt(slowDisk, f.invoked)
-}
-
-// isAwaitingVoterStatus reports whether a member is unready only because it is not yet a Raft voter, while a
-// configuration log with low limits and slow disks is still replacing lost voters.
-func (r *run) isAwaitingVoterStatus(notReadyReason string) bool {
-	return strings.HasPrefix(notReadyReason, "This node has no vote yet") && r.impact.destructive && r.scenario.VariesSettings &&
-		r.impact.votersChanged >= r.world.Now()-r.recoveryPeriod() && r.exempt(slowDisk, r.world.Now()) && r.exempt(lowLimits, 0)
+	timeout := netsim.Time(f.Process.Settings.ForwardTimeout)
+	return r.World.Now()-f.Invoked >= timeout && forwardSyncs*r.Disk.Sync.Max > timeout && r.Exempt(harness.SlowDisk, f.Invoked)
 }
 
 // normalizeEarlyExpiries replaces the values that some replica expired early with the tombstones they will become.
 func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
-	for _, e := range r.impact.early {
-		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
-		if w := r.oracle.lookupWrite(e.dot); at >= 0 && w != nil && r.exemptAt(clockShiftsExpiry, 0, netsim.Nodes(e.server)) {
-			list[at] = r.deletionEntry(e.key, w.order, true)
+	for _, e := range r.Impact.Early {
+		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.Key && held.Version == e.Dot.String() })
+		if w := r.Known.LookupWrite(e.Dot); at >= 0 && w != nil && r.ExemptAt(harness.ClockShiftsExpiry, 0, netsim.Nodes(e.Server)) {
+			list[at] = r.deletionEntry(e.Key, w.Order, true)
 		}
 	}
 	return list
@@ -176,11 +151,11 @@ func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
 // mayOverloadNode reports whether more than MaxWaiting audit writes may queue at a node that handles the given write.
 // All conditional writes go to the leader of the shard's log, which can be any owner.
 func (r *run) mayOverloadNode(last *Operation) bool {
-	together, owner := 0, r.oracle.newest.Layout.Owner(shard.SlotOf(last.Key))
+	together, owner := 0, r.Known.Newest.Layout.Owner(shard.SlotOf(last.Key))
 	mayDecide := func(node int) bool {
-		return last.If != unconditional && r.isMember(node) && r.servers[node].machine.Shard() == owner
+		return last.If != unconditional && r.IsMember(node) && r.Servers[node].Machine.Shard() == owner
 	}
-	for number := r.audits; number < r.backups.first; number++ {
+	for number := r.audits; number < int32(len(r.plan)); number++ {
 		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != unconditional || mayDecide(o.Node)) {
 			together++
 		}
@@ -196,18 +171,18 @@ type keyCounts struct {
 
 // countKeys counts the keys in each shard of the settled cluster.
 func (r *run) countKeys() keyCounts {
-	size := len(r.oracle.newest.Shards) + 1
+	size := len(r.Known.Newest.Shards) + 1
 	c := keyCounts{make([]uint64, size), make([]uint64, size)}
-	for _, key := range r.keys {
-		id := r.oracle.newest.Layout.Owner(shard.SlotOf(key))
+	for _, key := range r.Keys {
+		id := r.Known.Newest.Layout.Owner(shard.SlotOf(key))
 		var v *store.Version
-		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {
-			v = r.servers[at].machine.Lookup(key)
+		if at := slices.IndexFunc(r.Servers, func(s *harness.Server) bool { return r.IsMember(s.Index) && s.Machine.Shard() == id }); at >= 0 {
+			v = r.Servers[at].Machine.Lookup(key)
 		}
-		early := slices.ContainsFunc(r.impact.early, func(e earlyExpiry) bool {
-			return e.key == key && e.due > r.rightTime() && (v == nil || v.Dot == e.dot)
+		early := slices.ContainsFunc(r.Impact.Early, func(e harness.EarlyExpiry) bool {
+			return e.Key == key && e.Due > r.RightTime() && (v == nil || v.Dot == e.Dot)
 		})
-		if disputed := early || r.mayReplicasDisagree(key); disputed || v != nil && !v.Deleted {
+		if disputed := early || r.MayReplicasDisagree(key); disputed || v != nil && !v.Deleted {
 			c.live[id]++
 			if disputed || v.TTL != 0 {
 				c.transient[id]++
@@ -219,8 +194,8 @@ func (r *run) countKeys() keyCounts {
 
 // maxKeysAddedByAudit returns the maximum number of keys that the audit writes can have added.
 func (r *run) maxKeysAddedByAudit() (n uint64) {
-	for number := r.audits; number < r.backups.first; number++ {
-		if r.plan[number].Op.Writes() && r.opStates[number].sent {
+	for number := r.audits; number < int32(len(r.plan)); number++ {
+		if r.plan[number].Op.Writes() && r.opStates[number].Sent {
 			n++
 		}
 	}

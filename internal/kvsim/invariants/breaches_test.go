@@ -9,6 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -52,10 +54,10 @@ func undoAll(undos ...func()) func() {
 
 // corruptAssignment returns an injector that corrupts an assignment which exists both before and after a log entry.
 func corruptAssignment(corrupt func(was, a *view.Assignment) func()) injector {
-	return func(_ *run, o *observation) func() {
-		for i := range o.after.Assignments {
-			a := &o.after.Assignments[i]
-			if was := assignmentOf(o.before, a.Replica); was != nil {
+	return func(_ *run, o *harness.Observation) func() {
+		for i := range o.After.Assignments {
+			a := &o.After.Assignments[i]
+			if was := noderules.AssignmentOf(o.Before, a.Replica); was != nil {
 				if undo := corrupt(was, a); undo != nil {
 					return undo
 				}
@@ -66,15 +68,15 @@ func corruptAssignment(corrupt func(was, a *view.Assignment) func()) injector {
 }
 
 // retiredAssignmentIndex returns the index of an assignment that the log entry retired, or -1.
-func retiredAssignmentIndex(o *observation) int {
-	return slices.IndexFunc(o.before.Assignments, func(a view.Assignment) bool { return assignmentOf(o.after, a.Replica) == nil })
+func retiredAssignmentIndex(o *harness.Observation) int {
+	return slices.IndexFunc(o.Before.Assignments, func(a view.Assignment) bool { return noderules.AssignmentOf(o.After, a.Replica) == nil })
 }
 
 // keyOwnedBy returns a key in the server's shard.
 func keyOwnedBy(r *run, server int) string {
-	layout := r.servers[server].machine.Configuration().Layout
-	for _, key := range r.keys {
-		if layout.Owner(shard.SlotOf(key)) == r.servers[server].machine.Shard() {
+	layout := r.Servers[server].Machine.Configuration().Layout
+	for _, key := range r.Keys {
+		if layout.Owner(shard.SlotOf(key)) == r.Servers[server].Machine.Shard() {
 			return key
 		}
 	}
@@ -85,10 +87,10 @@ func keyOwnedBy(r *run, server int) string {
 // notice that it was paused.
 func sendDirectRequest(r *run, server int, request core.Request) {
 	const after = 1 << 40
-	s := r.servers[server]
-	s.machine.Step(core.Input{Kind: core.InputWake, Mono: after, Durable: s.durable}, &r.output)
-	awake := after + s.settings.HeartbeatInterval/4
-	s.machine.Step(core.Input{Kind: core.InputRequest, Mono: awake, Durable: s.durable, Request: request}, &r.output)
+	s := r.Servers[server]
+	s.Machine.Step(core.Input{Kind: core.InputWake, Mono: after, Durable: s.Durable}, &r.Output)
+	awake := after + s.Settings.HeartbeatInterval/4
+	s.Machine.Step(core.Input{Kind: core.InputRequest, Mono: awake, Durable: s.Durable, Request: request}, &r.Output)
 }
 
 // addUnreplicatedWrite makes a server accept a write that is never replicated.
@@ -117,10 +119,10 @@ func withNextWrite(v causal.Vector, replica causal.ReplicaID) causal.Vector {
 }
 
 // newlyAppliedDot returns a dot that the current step newly covers.
-func newlyAppliedDot(r *run, o *observation) (causal.Dot, bool) {
-	for _, p := range o.server.machine.Applied() {
+func newlyAppliedDot(r *run, o *harness.Observation) (causal.Dot, bool) {
+	for _, p := range o.Server.Machine.Applied() {
 		for _, dot := range p.Vector {
-			if w := r.oracle.lookupWrite(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
+			if w := r.Known.LookupWrite(dot); w != nil && p.Slots.Has(w.Slot) && !o.Server.Have.At(w.Slot).Covers(dot) {
 				return dot, true
 			}
 		}
@@ -130,9 +132,9 @@ func newlyAppliedDot(r *run, o *observation) (causal.Dot, bool) {
 
 // findSend returns a message of the current step that has body type B and waits for a position beyond durable, or nil.
 func findSend[B wire.Body](r *run, durable int) *core.OutgoingMessage {
-	for i := range r.output.Sends {
-		if _, ok := r.output.Sends[i].Message.Body.(B); ok && int(r.output.Sends[i].After) > durable {
-			return &r.output.Sends[i]
+	for i := range r.Output.Sends {
+		if _, ok := r.Output.Sends[i].Message.Body.(B); ok && int(r.Output.Sends[i].After) > durable {
+			return &r.Output.Sends[i]
 		}
 	}
 	return nil
@@ -140,10 +142,10 @@ func findSend[B wire.Body](r *run, durable int) *core.OutgoingMessage {
 
 // inflatedAppliedVector returns the machine's applied vector, extended by one write of a replica that is assigned some
 // of its slots.
-func inflatedAppliedVector(o *observation) causal.Coverage {
-	c := o.server.machine.Applied().Clone()
+func inflatedAppliedVector(o *harness.Observation) causal.Coverage {
+	c := o.Server.Machine.Applied().Clone()
 	for i := range c {
-		for _, shard := range o.server.machine.Configuration().Shards {
+		for _, shard := range o.Server.Machine.Configuration().Shards {
 			if shard.Slots.Intersects(&c[i].Slots) {
 				c[i].Vector = withNextWrite(c[i].Vector, shard.Replicas[0])
 			}
@@ -153,14 +155,14 @@ func inflatedAppliedVector(o *observation) causal.Coverage {
 }
 
 // clearCoveringVector clears the vector that covers one of the machine's versions.
-func clearCoveringVector(r *run, o *observation) func() {
-	s := o.server
-	for _, key := range r.keys {
-		v := s.machine.Lookup(key)
-		if v == nil || s.adopted == nil || s.adopted.Assignment(v.Dot.Replica) == nil {
+func clearCoveringVector(r *run, o *harness.Observation) func() {
+	s := o.Server
+	for _, key := range r.Keys {
+		v := s.Machine.Lookup(key)
+		if v == nil || s.Adopted == nil || s.Adopted.Assignment(v.Dot.Replica) == nil {
 			continue
 		}
-		for p := range pointersTo(s.machine.Applied()) {
+		for p := range harness.PointersTo(s.Machine.Applied()) {
 			if p.Slots.Has(shard.SlotOf(key)) && p.Vector.Covers(v.Dot) {
 				return replace(&p.Vector, nil)
 			}
@@ -171,8 +173,8 @@ func clearCoveringVector(r *run, o *observation) func() {
 
 // keepIfDetected returns undo if the named rule detects the injected violation. Otherwise it undoes the violation and
 // returns nil.
-func keepIfDetected(name string, r *run, o *observation, undo func()) func() {
-	if ruleNamed(name).check(r, o) == nil {
+func keepIfDetected(name string, r *run, o *harness.Observation, undo func()) func() {
+	if ruleNamed(name).Check(r.Run, o) == nil {
 		undo()
 		return nil
 	}
@@ -181,13 +183,15 @@ func keepIfDetected(name string, r *run, o *observation, undo func()) func() {
 
 // replaceStatus returns an injector that changes the status of a response.
 func replaceStatus(status wire.Status) injector {
-	return func(_ *run, o *observation) func() { return replace(&o.response, &core.Response{Status: status}) }
+	return func(_ *run, o *harness.Observation) func() {
+		return replace(&o.Response, &core.Response{Status: status})
+	}
 }
 
 // corruptAuditResponse returns an injector that corrupts successful responses to the given operation.
 func corruptAuditResponse(op core.Op, corrupt injector) injector {
-	return func(r *run, o *observation) func() {
-		if r.plan[o.number].Op != op || !o.status().Succeeded() {
+	return func(r *run, o *harness.Observation) func() {
+		if r.plan[o.Number].Op != op || !o.Status().Succeeded() {
 			return nil
 		}
 		return corrupt(r, o)
@@ -197,7 +201,7 @@ func corruptAuditResponse(op core.Op, corrupt injector) injector {
 // injectWhereDetected registers injectors that are tried at every check, and count only when their rule detects them.
 func injectWhereDetected(name string, tries ...injector) bool {
 	for _, try := range tries {
-		injectDuringRun(name, func(r *run, o *observation) func() {
+		injectDuringRun(name, func(r *run, o *harness.Observation) func() {
 			if undo := try(r, o); undo != nil {
 				return keepIfDetected(name, r, o, undo)
 			}

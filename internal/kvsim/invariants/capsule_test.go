@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/test/seeded"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -215,4 +216,6 @@ func FuzzCapsule(f *testing.F) {
 }
 
 // sameFaultGenerator compares functions by address. By default cmp treats non-nil functions as unequal.
-var sameFaultGenerator = cmp.Comparer(func(a, b faultGenerator) bool { return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() })
+var sameFaultGenerator = cmp.Comparer(func(a, b harness.FaultGenerator) bool {
+	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+})

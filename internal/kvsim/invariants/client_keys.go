@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
@@ -31,19 +32,6 @@ func (c *client) recordValue(opIndex int32, response *core.Response) {
 	c.seen[plan.Key] = f.observed
 }
 
-// equivalentReadStatus returns the status of the read that is equivalent to a response. A write with an unmet condition
-// reveals the key's value, like a read.
-func equivalentReadStatus(status wire.Status, value []byte) wire.Status {
-	switch {
-	case status != wire.StatusUnmet:
-		return status
-	case len(value) > 0:
-		return wire.StatusFound
-	default:
-		return wire.StatusNotFound
-	}
-}
-
 // listCursor is a client's position in a listing.
 type listCursor struct {
 	prefix, up string // the prefix, and the end of the last page
@@ -63,7 +51,7 @@ func (c *client) fillListRequest(opIndex int32) {
 		q.Prefix, q.Limit = "", len(q.Keys)
 	}
 	if r.scenario.VariesSettings {
-		q.Rounds = 1 + int(r.seed.Draw("rounds of a page", uint64(r.opStates[opIndex].target))%maxPageRounds)
+		q.Rounds = 1 + int(r.Seed.Draw("rounds of a page", uint64(r.opStates[opIndex].Target))%maxPageRounds)
 	}
 	switch o.Kind {
 	case listKeys:
@@ -72,7 +60,7 @@ func (c *client) fillListRequest(opIndex int32) {
 			clear(c.watchers)
 		}
 		if c.watchers[watchTopicOf(o)] == nil {
-			setMapEntry(&c.watchers, watchTopicOf(o), new(shell.Watcher))
+			harness.SetMapEntry(&c.watchers, watchTopicOf(o), new(shell.Watcher))
 		}
 		r.requests[opIndex].Watch = c.watchers[watchTopicOf(o)].Next(o.Waits)
 	case listRange:
@@ -113,7 +101,7 @@ func watchTopicOf(o *Operation) watchTopic { return watchTopic{o.Key, o.Named, o
 // pageEntry is one entry of a page.
 type pageEntry struct {
 	key string
-	w   *writeRecord // nil if no such write exists
+	w   *harness.Write // nil if no such write exists
 }
 
 // pageEntries returns the entries of an operation's page, with the write behind each.
@@ -126,15 +114,14 @@ func (r *run) pageEntries(opIndex int32) (list []pageEntry) {
 
 // findWriteOfValue returns the newest write of the given value and expiry time to a key, or nil. If keysOnly is true,
 // any value matches.
-func (r *run) findWriteOfValue(key, value string, expires hlc.Time, keysOnly bool) (found *writeRecord) {
-	at := slices.Index(r.keys, key)
+func (r *run) findWriteOfValue(key, value string, expires hlc.Time, keysOnly bool) (found *harness.Write) {
+	at := slices.Index(r.Keys, key)
 	if at < 0 || keysOnly && value != "" {
 		return nil
 	}
-	for _, dot := range r.oracle.byKey[at] {
-		w := r.oracle.lookupWrite(dot)
-		written := &r.plan[w.operation]
-		if written.Op == wire.OpPut && (keysOnly || written.Value == value) && r.expiryTime(w) == expires && (found == nil || found.order.compare(w.order) < 0) {
+	for _, dot := range r.Known.ByKey[at] {
+		w := r.Known.LookupWrite(dot)
+		if !w.Deleted && (keysOnly || w.Value == value) && w.Expires() == expires && (found == nil || found.Order.Compare(w.Order) < 0) {
 			found = w
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -35,11 +36,11 @@ func MeasureRules(ctx context.Context, of lab.System, first, last uint64, now fu
 	return measureRuleCosts(ctx, of, rules, first, last, now)
 }
 
-func measureRuleCosts(ctx context.Context, of lab.System, all []*rule, first, last uint64, now func() time.Duration) Costs {
+func measureRuleCosts(ctx context.Context, of lab.System, all []*harness.Rule, first, last uint64, now func() time.Duration) Costs {
 	costs := Costs{Scenario: of.Name(), Rules: make([]Cost, len(all))}
-	meters, metered := make([]ruleTimer, len(all)), make([]*rule, len(all))
+	meters, metered := make([]ruleTimer, len(all)), make([]*harness.Rule, len(all))
 	for i, rule := range all {
-		costs.Rules[i].Name, metered[i] = rule.name, meters[i].wrapRule(rule, now)
+		costs.Rules[i].Name, metered[i] = rule.Name, meters[i].wrapRule(rule, now)
 	}
 	for seed := first; ; seed++ {
 		scenario := scenarioOf(of, seed)
@@ -61,7 +62,7 @@ func measureRuleCosts(ctx context.Context, of lab.System, all []*rule, first, la
 		}
 	}
 	costs.Rules = slices.DeleteFunc(costs.Rules, func(c Cost) bool { return c.Calls == 0 })
-	for c := range pointersTo(costs.Rules) {
+	for c := range harness.PointersTo(costs.Rules) {
 		c.Time = max(0, c.Time) // a rule may cost less than the measurement error
 	}
 	slices.SortStableFunc(costs.Rules, func(a, b Cost) int { return cmp.Compare(b.Time, a.Time) })
@@ -90,9 +91,9 @@ func scenarioOf(of lab.System, seed uint64) Scenario {
 }
 
 // newRunnerWithRules returns a runner that checks only the given rules.
-func newRunnerWithRules(s Scenario, all []*rule) *Runner {
+func newRunnerWithRules(s Scenario, all []*harness.Rule) *Runner {
 	r := NewRunner(s)
-	r.run.ruleSet = newRuleSet(&r.scenario, all)
+	r.run.setRules(all)
 	return r
 }
 
@@ -104,22 +105,22 @@ type ruleTimer struct {
 }
 
 // wrapRule returns a copy of a rule whose calls are timed by m.
-func (m *ruleTimer) wrapRule(original *rule, now func() time.Duration) *rule {
+func (m *ruleTimer) wrapRule(original *harness.Rule, now func() time.Duration) *harness.Rule {
 	count := func(begin, end, again time.Duration) {
 		m.calls++
 		m.gross += end - begin
 		m.overhead += again - end
 	}
 	timed := *original
-	timed.check = func(r *run, o *observation) error {
+	timed.Check = func(r *harness.Run, o *harness.Observation) error {
 		begin := now()
-		err := original.check(r, o)
+		err := original.Check(r, o)
 		count(begin, now(), now())
 		return err
 	}
-	timed.updates = stateUpdates{}
-	for when, update := range original.updates {
-		timed.updates[when] = func(r *run, o *observation) {
+	timed.Updates = harness.StateUpdates{}
+	for when, update := range original.Updates {
+		timed.Updates[when] = func(r *harness.Run, o *harness.Observation) {
 			begin := now()
 			update(r, o)
 			count(begin, now(), now())

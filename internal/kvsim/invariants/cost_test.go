@@ -6,21 +6,23 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
 
 // TestCosts uses a clock that only the rules and its own readings advance, so every cost is exact.
 func TestCosts(t *testing.T) {
 	var clock time.Duration
 	now := func() time.Duration { clock += 25; return clock }
-	takes := func(long time.Duration, err error) func(*run, *observation) error {
-		return func(*run, *observation) error { clock += long; return err }
+	takes := func(long time.Duration, err error) func(*harness.Run, *harness.Observation) error {
+		return func(*harness.Run, *harness.Observation) error { clock += long; return err }
 	}
 	noted := 0
-	all := []*rule{
-		{name: "free", at: atHeal, check: takes(0, nil)},
-		{name: "idle", at: atOverrun, check: takes(1000, nil)},
-		{name: "broken", at: atSettled, severity: severityMinor, check: takes(7, errors.New("it is broken"))},
-		{name: "noting", at: atHeal, check: takes(10, nil), updates: stateUpdates{atSettled: func(*run, *observation) {
+	all := []*harness.Rule{
+		{Name: "free", At: harness.AtHeal, Check: takes(0, nil)},
+		{Name: "idle", At: harness.AtOverrun, Check: takes(1000, nil)},
+		{Name: "broken", At: harness.AtSettled, Severity: harness.SeverityMinor, Check: takes(7, errors.New("it is broken"))},
+		{Name: "noting", At: harness.AtHeal, Check: takes(10, nil), Updates: harness.StateUpdates{harness.AtSettled: func(*harness.Run, *harness.Observation) {
 			if clock += 100; noted < 2 { // simulate interference in the first round
 				clock += time.Second
 			}

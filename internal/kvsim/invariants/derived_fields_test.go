@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
 
 // primaryFields lists, by type, the fields of a machine that cannot be derived from other fields, because they record
@@ -84,11 +85,11 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 // TestDerivedFieldsAreChecked corrupts every derived field of real machines and expects Machine.Check to detect it.
 func TestDerivedFieldsAreChecked(t *testing.T) {
 	open, types := map[string]bool{}, map[string]reflect.Type{}
-	look := func(_ *run, o *observation) error {
-		if !o.server.isSampledForSelfCheck() {
+	look := func(_ *harness.Run, o *harness.Observation) error {
+		if !o.Server.IsSampledForSelfCheck() {
 			return nil
 		}
-		m := o.server.machine
+		m := o.Server.Machine
 		partsOf(reflect.ValueOf(m).Elem(), func(part reflect.Value) {
 			types[part.Type().Name()] = part.Type()
 			for i := range part.NumField() {
@@ -104,7 +105,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 	}
 	for _, scenario := range []Scenario{scenarioNamed("membership"), scenarioNamed("expiring"), scenarioNamed("confirming"), scenarioNamed("listing")} {
 		runner := NewRunner(scenario)
-		runner.run.ruleSet = newRuleSet(&runner.scenario, []*rule{{name: "disturbs", at: atStep, check: look}})
+		runner.run.setRules([]*harness.Rule{{Name: "disturbs", At: harness.AtStep, Check: look}})
 		for seed := range uint64(4) {
 			if result := runner.Run(seed); result.Failure != nil {
 				t.Fatalf("%s, seed %d: %s", scenario.Name, seed, result.Failure.Headline())

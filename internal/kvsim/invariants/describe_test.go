@@ -6,6 +6,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -22,7 +24,7 @@ func plainWords(t *testing.T, text string) {
 // TestDescribeUnsettledState checks the descriptions of what keeps a cluster from settling.
 func TestDescribeUnsettledState(t *testing.T) {
 	r := finished(t)
-	c := r.oracle.newest
+	c := r.Known.Newest
 	a, m := c.Assignments[0], c.Members[0]
 	says := func(what, text, want string) {
 		t.Helper()
@@ -43,22 +45,22 @@ func TestDescribeUnsettledState(t *testing.T) {
 		{view.Closed, false, true, "has stopped writing and its last sequence number is decided, but it has not retired"},
 	} {
 		a.Stage, a.Target, a.Fixed = test.stage, test.target, test.fixed
-		says("assignment", r.describeAssignment(&a), "n1, as replica 1 of shard 1, "+test.want)
+		says("assignment", noderules.DescribeAssignment(r.Run, &a), "n1, as replica 1 of shard 1, "+test.want)
 	}
 	m.Leaving = true
-	says("leaving", r.describeStaleMember(&m), "n1 is still a member, although it was removed")
+	says("leaving", noderules.DescribeStaleMember(r.Run, &m), "n1 is still a member, although it was removed")
 	m.Life++
-	says("amnesiac", r.describeStaleMember(&m), "n1 is still a member, under the incarnation that lost its data instead of its new one")
+	says("amnesiac", noderules.DescribeStaleMember(r.Run, &m), "n1 is still a member, under the incarnation that lost its data instead of its new one")
 	m.Life = 0
-	says("invited", r.describeStaleMember(&m), "n1 is still a member, although it has not contacted the cluster since it was added to the view")
+	says("invited", noderules.DescribeStaleMember(r.Run, &m), "n1 is still a member, although it has not contacted the cluster since it was added to the view")
 
 	coverage := causal.Coverage{{Vector: causal.Vector{{Replica: 1, Seq: 4}, {Replica: 2, Seq: 1}}}}
-	says("coverage", formatCoverage(coverage), "1.4 and 2.1")
-	says("no coverage", formatCoverage(nil), "nothing")
-	says("parts", formatCoverage(append(coverage, causal.SlotGroupVector{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
+	says("coverage", harness.FormatCoverage(coverage), "1.4 and 2.1")
+	says("no coverage", harness.FormatCoverage(nil), "nothing")
+	says("parts", harness.FormatCoverage(append(coverage, causal.SlotGroupVector{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
 
 	killed := NewRunner(Standard())
 	runWithFaults(t, killed, 1, "at 40s kill n1..n3")
-	says("dead", killed.run.describeStaleMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, although it is permanently down")
-	says("quiet", formatSeconds(1500*netsim.Millisecond), "1.5 s")
+	says("dead", noderules.DescribeStaleMember(killed.run.Run, &killed.run.Known.Newest.Members[0]), "n1 is still a member, although it is permanently down")
+	says("quiet", harness.FormatSeconds(1500*netsim.Millisecond), "1.5 s")
 }

@@ -3,6 +3,7 @@ package invariants
 import (
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -32,7 +33,7 @@ func TestDiskFaultsAreEffective(t *testing.T) {
 			}
 		}
 		for _, p := range result.Probes {
-			if p.Name == probeTailKept {
+			if p.Name == harness.ProbeTailKept {
 				more += p.Count
 			}
 		}

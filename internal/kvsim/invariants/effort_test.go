@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -49,16 +50,16 @@ func measured(t *testing.T, system lab.System, seeds uint64) string {
 	text, figures := "\nscenario "+system.Name()+"\n", metricsOf(swept.Tally)
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
 		samples := float64(sampleCountOf(swept.Tally, name))
-		mean, squares, with := float64(swept.Tally.At(effortPrefix+name, 0))/samples, 0.0, 0
+		mean, squares, with := float64(swept.Tally.At(harness.EffortPrefix+name, 0))/samples, 0.0, 0
 		for _, run := range runs {
-			off := float64(run.At(effortPrefix+name, 0)) - mean*float64(sampleCountOf(run, name))
-			if squares += off * off; run.At(effortPrefix+name, 0) > 0 {
+			off := float64(run.At(harness.EffortPrefix+name, 0)) - mean*float64(sampleCountOf(run, name))
+			if squares += off * off; run.At(harness.EffortPrefix+name, 0) > 0 {
 				with++
 			}
 		}
 		doubling := mean
 		if strings.HasPrefix(name, timePrefix) {
-			doubling = logUnit
+			doubling = harness.LogUnit
 		}
 		needed := float64(seeds) * 64 * squares / (samples * samples * doubling * doubling)
 		if with >= 30 && needed <= 5*float64(seeds) {
@@ -94,11 +95,11 @@ func TestDoubledMetricFails(t *testing.T) {
 		"messages per operation: Batch": func(row []uint64) uint64 { return 2 * row[0] },
 		"messages per operation: Enter": func([]uint64) uint64 { return 20_000 }, // rare in the baseline
 		"tries per forwarded operation": func(row []uint64) uint64 { return 2 * row[0] },
-		"time of a request that waits":  func(row []uint64) uint64 { return row[1] * logUnit * 8 / 5 },
+		"time of a request that waits":  func(row []uint64) uint64 { return row[1] * harness.LogUnit * 8 / 5 },
 	} {
 		var tally lab.Tally
 		tally.Add(swept.Tally)
-		tally.Count(effortPrefix+figure, more(tally[effortPrefix+figure]))
+		tally.Count(harness.EffortPrefix+figure, more(tally[harness.EffortPrefix+figure]))
 		costly := lab.SweepResult{Progress: swept.Progress, Review: lab.ReviewOf(system, 1000, tally)}
 		if broken := costly.Review[2].Broken; costly.Verdict() != lab.Violated || len(broken) != 1 || !strings.HasPrefix(broken[0], figure) {
 			t.Errorf("%s: %v, %q", figure, costly.Verdict(), broken)

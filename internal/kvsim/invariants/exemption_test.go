@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -15,24 +16,24 @@ func TestExemptionNeedsItsCause(t *testing.T) {
 	const anywhere = ^netsim.NodeSet(0)
 	for _, test := range []struct {
 		faults    string
-		exemption *exemption
+		exemption *harness.Exemption
 		since     netsim.Time
 		at        netsim.NodeSet
 		want      bool
 	}{
-		{"at 4s for 1s crash n1", removedWithoutHandover, 6 * second, anywhere, true},
-		{"at 4s for 1s crash n1", removedWithoutHandover, 11 * second, anywhere, false},
-		{"at 4s for 1s crash n1", stopDisturbed, 7 * second, anywhere, false},
-		{"at 4s for 1s crash n1", lostForGood, 0, anywhere, false},
-		{"at 4s for 1s wipe n1", lostForGood, 50 * second, netsim.Nodes(0), true},
-		{"at 4s for 1s wipe n1", lostForGood, 0, netsim.Nodes(1), false},
-		{"at 4s for 3s delay 900ms all", stopDisturbed, 0, anywhere, true},
-		{"at 4s for 3s delay 5ms all", stopDisturbed, 0, anywhere, false},
-		{"at 4s for 1ns block n1 -> n2", stopDisturbed, 0, anywhere, false},
+		{"at 4s for 1s crash n1", harness.RemovedWithoutHandover, 6 * second, anywhere, true},
+		{"at 4s for 1s crash n1", harness.RemovedWithoutHandover, 11 * second, anywhere, false},
+		{"at 4s for 1s crash n1", harness.StopDisturbed, 7 * second, anywhere, false},
+		{"at 4s for 1s crash n1", harness.LostForGood, 0, anywhere, false},
+		{"at 4s for 1s wipe n1", harness.LostForGood, 50 * second, netsim.Nodes(0), true},
+		{"at 4s for 1s wipe n1", harness.LostForGood, 0, netsim.Nodes(1), false},
+		{"at 4s for 3s delay 900ms all", harness.StopDisturbed, 0, anywhere, true},
+		{"at 4s for 3s delay 5ms all", harness.StopDisturbed, 0, anywhere, false},
+		{"at 4s for 1ns block n1 -> n2", harness.StopDisturbed, 0, anywhere, false},
 	} {
 		r, _ := runWritesWithFaults(t, test.faults)
-		if got := r.exemptAt(test.exemption, test.since, test.at); got != test.want {
-			t.Errorf("%s, %s since %v: got %t", test.faults, test.exemption.name, test.since, got)
+		if got := r.ExemptAt(test.exemption, test.since, test.at); got != test.want {
+			t.Errorf("%s, %s since %v: got %t", test.faults, test.exemption.Name, test.since, got)
 		}
 	}
 }
@@ -54,8 +55,8 @@ func TestRunListsItsExemptions(t *testing.T) {
 // TestCapsuleOfRemovedRule checks that such a capsule loads and runs, and is not reported as fixed.
 func TestCapsuleOfRemovedRule(t *testing.T) {
 	for _, r := range rules {
-		if IsRemovedRule(r.name) {
-			t.Errorf("the rule %s is listed as removed", r.name)
+		if IsRemovedRule(r.Name) {
+			t.Errorf("the rule %s is listed as removed", r.Name)
 		}
 	}
 	text := regexp.MustCompile(`(?m)^expect .*`).ReplaceAllString(read(t, "../testdata/holds/expired-for-one-token.capsule"), "expect violated answer.is_prompt")

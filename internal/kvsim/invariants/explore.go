@@ -2,11 +2,12 @@ package invariants
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -38,7 +39,7 @@ func (x reshardExploration) Name() string { return x.kind }
 
 // Situations implements lab.Explorable. The probes are in the order in which a reshard reaches them.
 func (x reshardExploration) Situations() []string {
-	return []string{probeReshardStarted, probeReshardSwitched, probeRetired}
+	return []string{harness.ProbeReshardStarted, harness.ProbeReshardSwitched, harness.ProbeRetired}
 }
 
 // exploredSeed determines all choices that are not explored.
@@ -55,11 +56,11 @@ func (x reshardExploration) Explore(from string, depth, departures int) lab.Expl
 	s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ChunkBytes = 0, 0, 0
 	s.Core.AdministrationWait, s.Core.ReshardPatience = 5*time.Second, 6*time.Second
 	s.Workload = Workload{Clients: 1, Keys: 2}
-	s.Administration = AdminWorkload{Clients: 1, MostShards: 2}
+	s.Administration = harness.AdminWorkload{Clients: 1, MostShards: 2}
 	s.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond, Max: 2 * netsim.Millisecond}}
 	s.Disk = netsim.DiskModel{Sync: netsim.Range{Min: netsim.Millisecond, Max: netsim.Millisecond}}
 	s.SlowDisks, s.StartWithin = netsim.Ratio{}, 0
-	s.Faults, s.Lags, s.Losses, s.RequiredProbes = netsim.Swarm{}, netsim.Swarm{}, Losses{}, nil
+	s.Faults, s.Lags, s.Losses, s.RequiredProbes = netsim.Swarm{}, netsim.Swarm{}, harness.Losses{}, nil
 	s.Phases = lab.Phases{ChaosEnd: 10 * netsim.Second, Settled: 24 * netsim.Second, End: 28 * netsim.Second}
 	x.Scenario, x.from = s, from
 	orders := lab.Exploration{
@@ -112,7 +113,7 @@ func (x *reshardExploration) operationsStartingAt(begins netsim.Time) []Operatio
 func (x *reshardExploration) sharedOperations() []Operation {
 	begins := x.Scenario.ChaosEnd
 	r := NewRunner(x.Scenario)
-	r.RunWith(exploredSeed, Options{Plan: x.operationsStartingAt(begins), Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
+	r.RunWith(exploredSeed, Options{Plan: x.operationsStartingAt(begins), Schedule: netsim.Schedule{}, walk: func(w *netsim.World[shell.Packet]) bool {
 		x.advanceToStartProbe(w)
 		if w.ProbeHits(x.from) > 0 {
 			begins = w.Now()
@@ -124,32 +125,17 @@ func (x *reshardExploration) sharedOperations() []Operation {
 }
 
 // advanceToStartProbe advances the simulation to the probe at which the exploration starts.
-func (x *reshardExploration) advanceToStartProbe(w *netsim.World[Packet]) {
+func (x *reshardExploration) advanceToStartProbe(w *netsim.World[shell.Packet]) {
 	for w.ProbeHits(x.from) == 0 && w.Step() {
 	}
 }
 
 func (x *reshardExploration) runPath(r *Runner, e *explore.Explorer, plan []Operation, path explore.Path, o lab.Options) (done lab.PathResult) {
-	done.Result = r.RunWith(exploredSeed, Options{Options: o, Plan: plan, Schedule: netsim.Schedule{}, walk: func(w *netsim.World[Packet]) bool {
+	done.Result = r.RunWith(exploredSeed, Options{Options: o, Plan: plan, Schedule: netsim.Schedule{}, walk: func(w *netsim.World[shell.Packet]) bool {
 		x.advanceToStartProbe(w)
 		done.Trail = explore.Walk(w, e, path)
 		return done.Trail.Joined
 	}})
-	done.Met = *runState[probesDuringOutage](r.run)
+	done.Met = *harness.RunState[harness.ProbesDuringOutage](r.run.Run)
 	return done
-}
-
-// probesDuringOutage lists the configuration probes that were reached while a node was down.
-type probesDuringOutage []string
-
-// recordProbeDuringOutage records a probe once for each node that is down.
-func (r *run) recordProbeDuringOutage(probe string) {
-	for i := range r.servers {
-		if r.world.Up(netsim.NodeID(i)) {
-			continue
-		}
-		if met, name := runState[probesDuringOutage](r), probe+" while "+r.names[i]+" is down"; !slices.Contains(*met, name) {
-			*met = append(*met, name)
-		}
-	}
 }

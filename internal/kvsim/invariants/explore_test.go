@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -27,19 +28,19 @@ func TestReshardInEveryOrder(t *testing.T) {
 		reached           []string
 	}{
 		{
-			name: "one crash at any place", kind: mergeReshard, from: probeReshardStarted, depth: 125, states: 15_000,
+			name: "one crash at any place", kind: mergeReshard, from: harness.ProbeReshardStarted, depth: 125, states: 15_000,
 			reached: []string{
-				probeReshardSwitched, probeReshardAborted, probeRetired, probeKilled, probeCrashUnsynced,
-				probeReshardSwitched + " while n2 is down",
+				harness.ProbeReshardSwitched, harness.ProbeReshardAborted, harness.ProbeRetired, harness.ProbeKilled, harness.ProbeCrashUnsynced,
+				harness.ProbeReshardSwitched + " while n2 is down",
 			},
 		},
 		{
-			name: "one message late", kind: splitReshard, from: probeReshardStarted, depth: 60, departures: 1, calm: true, states: 5_000,
-			reached: []string{probeReshardSwitched, "write.after_switch_by_unaware_owner"},
+			name: "one message late", kind: splitReshard, from: harness.ProbeReshardStarted, depth: 60, departures: 1, calm: true, states: 5_000,
+			reached: []string{harness.ProbeReshardSwitched, "write.after_switch_by_unaware_owner"},
 		},
 		{
-			name: "every order of the next", kind: mergeReshard, from: probeReshardSwitched, depth: 2, departures: 2, states: 150,
-			reached: []string{probeReshardSwitched, probeRetired},
+			name: "every order of the next", kind: mergeReshard, from: harness.ProbeReshardSwitched, depth: 2, departures: 2, states: 150,
+			reached: []string{harness.ProbeReshardSwitched, harness.ProbeRetired},
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -73,7 +74,7 @@ func TestReshardInEveryOrder(t *testing.T) {
 // TestExplorationRepeats checks that the result is independent of the number of workers, and that a path is
 // reproducible.
 func TestExplorationRepeats(t *testing.T) {
-	x := reshard(mergeReshard, probeReshardSwitched, 15, 0)
+	x := reshard(mergeReshard, harness.ProbeReshardSwitched, 15, 0)
 	one := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 1, Budget: 100})
 	three := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 3, Budget: 100})
 	if !reflect.DeepEqual(one, three) {
@@ -95,7 +96,7 @@ func TestExplorationRepeats(t *testing.T) {
 
 // TestUnfinishedExplorations checks that an incomplete exploration is undecided.
 func TestUnfinishedExplorations(t *testing.T) {
-	x := reshard(mergeReshard, probeReshardStarted, 30, 0)
+	x := reshard(mergeReshard, harness.ProbeReshardStarted, 30, 0)
 	short := lab.Explore(context.Background(), x, lab.ExploreOptions{Budget: 10})
 	if short.Verdict() != lab.Undecided || short.Walked != 10 || short.Left == 0 {
 		t.Errorf("after its budget it is %s with %+v", short.Verdict(), short.Progress)
@@ -105,7 +106,7 @@ func TestUnfinishedExplorations(t *testing.T) {
 	if nothing := lab.Explore(ended, x, lab.ExploreOptions{}); nothing.Verdict() != lab.Undecided {
 		t.Errorf("of nothing the verdict is %s", nothing.Verdict())
 	}
-	x.From = probeFinalLowered
+	x.From = harness.ProbeFinalLowered
 	if never := lab.Explore(context.Background(), x, lab.ExploreOptions{}); never.Verdict() != lab.Undecided {
 		t.Errorf("of what never begins the verdict is %s", never.Verdict())
 	}

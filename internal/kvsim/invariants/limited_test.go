@@ -12,11 +12,11 @@ import (
 // at least one initial member has the shard count set.
 func TestNodesDiffer(t *testing.T) {
 	s := scenarioNamed("limited")
-	names := s.nodeNames()[:s.numInitialMembers()]
+	names := s.nodeNames()[:s.NumInitialMembers()]
 	settings := func(seed netsim.Seed, node int) core.Config {
 		c := s.Core
 		c.Address, c.View, c.ShardCount = names[node], names, s.Shards
-		s.varyNodeSettings(seed, node, &c)
+		s.VaryNodeSettings(seed, node, &c)
 		return c
 	}
 	silent := 0

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // Modifier is a scenario modifier: a feature or a class of faults that can be added to any scenario.
@@ -23,80 +23,42 @@ type Modifier struct {
 
 // modifiers are applied in this order, regardless of the order in which they are named.
 var modifiers = []Modifier{
-	{"administration", "two operators add and remove nodes, and reshard; a node joins late; nodes lose their disks or fail permanently", false, 3, func(s *Scenario) {
-		s.Servers, s.Founders, s.Late = 7, 6, timeRange(4*second, 30*second)
-		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
-		s.Core.Limits.AdminRequests = 2 // low enough to be reached
-		s.Administration = AdminWorkload{
-			Clients: 2, Operations: 28, From: 4 * second, To: 58 * second, MinTimeout: second, MaxTimeout: 20 * second,
-			InStep: ratio(1, 3), MostShards: 3, LeastMembers: 5,
-		}
-		s.setFaults(netsim.Swarm{Count: 12, Kinds: standardFaultKinds(), Situations: configurationTriggers(), Triggered: ratio(1, 2)})
-		s.Lags.Count = 2
-		s.Losses = Losses{Wipes: 2, Share: ratio(3, 5), Kills: ratio(1, 2), Alone: ratio(2, 3)}
-		s.Phases, s.MaxEvents = phasesEndingAt(60, 105, 120), 150_000
-		if slices.Contains(s.Modifiers, "haste") {
-			s.shortenPhases()
-		}
-		s.RequiredProbes = []core.Probe{
-			probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeReshardPending, probeMemberJoined, probeMemberLeft,
-			probeLearns, probeServes, probeRetired, probeKilled, probeKilledSealed, probeRoundComplete, probeFinalBelow,
-			core.ProbeTokenNewer, core.ProbeForwardMoved, core.ProbeSlotsDropped, core.ProbeStreamEnded, core.ProbeConfigurationHanded,
-			core.ProbeJoined, core.ProbeExcluded, core.ProbeStartedOver, core.ProbeNoMajority, core.ProbeAdministrationUnknown,
-			core.ProbeReshardGivenUp,
-		}
-	}},
-	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly during a write or sync", false, 2, func(s *Scenario) {
-		s.setFaults(netsim.Swarm{
-			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskWriteStages(), Triggered: ratio(2, 3),
-			Kinds: kinds{
-				netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.FillDisk, netsim.SlowSync, netsim.Pause,
-				netsim.Duplicate, netsim.Delay, netsim.Isolate, netsim.Jump,
-			},
-		})
-		s.Disk.Write, s.SlowDisk.Write = timeRange(0, 2*milli), timeRange(0, 50*milli)
-		s.requireProbes(probeCrashUnsynced, probeTailKept)
-	}},
+	clusterModifier("administration", 3),
+	clusterModifier("disk-faults", 2),
 	{"deletions", "clients delete more keys, and nodes collect tombstones, which they otherwise keep forever", true, 4, func(s *Scenario) {
 		s.Core.KeepTombstones = false
 		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // forces state transfers to be split
 		s.Workload.Puts = ratio(28, 100)
-		s.requireProbes(core.ProbeCollected)
+		s.RequireProbes(core.ProbeCollected)
 	}},
 	{"conditions", "half of the keys, including the hottest, get only conditional writes; half of those are locks with a TTL", true, 4, func(s *Scenario) {
 		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, ratio(40, 100)
 		s.MaxEvents *= 2
-		s.requireProbes(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeMandateLost)
+		s.RequireProbes(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeMandateLost)
 	}},
 	{"quorums", "half of the writes wait for a majority of the replicas, or for all", true, 4, func(s *Scenario) {
 		s.Workload.Confirmed = ratio(1, 2)
-		s.requireProbes(core.ProbeConfirming, core.ProbeUnconfirmed)
+		s.RequireProbes(core.ProbeConfirming, core.ProbeUnconfirmed)
 	}},
 	{"expiry", "most values have a TTL of a few seconds", true, 4, func(s *Scenario) {
 		s.Workload.Puts, s.Workload.Expiring = ratio(45, 100), ratio(3, 5)
-		s.requireProbes(core.ProbeExpired)
+		s.RequireProbes(core.ProbeExpired)
 	}},
 	{"listings", "half of the time, clients list keys page by page, read a snapshot of several keys, or watch", true, 3, func(s *Scenario) {
 		s.Workload.Listing = ratio(1, 2)
 		s.MaxEvents *= 2
-		s.requireProbes(probeNextPage)
+		s.RequireProbes(harness.ProbeNextPage)
 	}},
 	{"watches", "half of the time, clients watch keys, and may block until the next event", true, 3, func(s *Scenario) {
 		s.Workload.Watches = s.Workload.Listing.Num == 0 // with listings, only a quarter are watches
 		s.Workload.Listing, s.Workload.Waiting = ratio(1, 2), ratio(1, 2)
 		s.MaxEvents *= 2
-		s.requireProbes(probePageCloses, probeWaitsForChange)
+		s.RequireProbes(harness.ProbePageCloses, harness.ProbeWaitsForChange)
 	}},
-	{"backups", "a third of the nodes start with a backup to import, and faults target the import", false, 3, func(s *Scenario) {
-		s.Restores, s.ExtraFaults = ratio(1, 3), append(s.ExtraFaults, restoreFaults)
-		s.requireProbes(probeRestores, core.ProbeImportSuperseded)
-	}},
-	{"limits", "each node has its own timeouts and very low limits, and its shell reuses buffers and merges messages", false, 2, func(s *Scenario) {
-		s.VariesSettings, s.MaxEvents = true, 2*s.MaxEvents
-		s.requireProbes(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
-	}},
+	clusterModifier("backups", 3),
+	clusterModifier("limits", 2),
 	{"haste", "runs are less than half as long: 70 faults of less than a second, and a failure detection timeout of 300 ms", false, 2, func(s *Scenario) {
-		s.shortenPhases()
+		s.ShortenPhases()
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
@@ -104,51 +66,34 @@ var modifiers = []Modifier{
 			s.Core.DependencyWait = 2 * time.Second
 		}
 		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
-		s.setFaults(netsim.Swarm{
+		s.SetFaults(netsim.Swarm{
 			Count: 70, Longest: second, Strongest: 500 * milli,
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
 		})
 	}},
-	{"lying-disk", "the disk of one node reports syncs that it has not performed, and the node crashes", false, 1, func(s *Scenario) {
-		s.FalseSyncs = netsim.Swarm{
-			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskWriteStages(), Triggered: ratio(1, 4),
-		}
-		s.requireProbes(probeDiskLied, core.ProbeRollback, core.ProbeStartedOver)
-	}},
-	{"wrong-clock", "the clock of one node is off by minutes or hours", false, 2, func(s *Scenario) {
-		s.ExtraFaults = append(s.ExtraFaults, wrongClockFaults)
-		s.requireProbes(core.ProbeClockFloor)
-	}},
-	{"echoes", "messages are delivered again, up to 8 s later", false, 2, func(s *Scenario) { s.ExtraFaults = append(s.ExtraFaults, redeliveryFaults) }},
-	{"turns", "a quarter of the seeds perform a rolling restart, with slowdowns as the only other faults", false, 4, func(s *Scenario) {
-		s.RollingRestarts = ratio(1, 4)
-		s.requireProbes(probeLeft)
-	}},
+	clusterModifier("lying-disk", 1),
+	clusterModifier("wrong-clock", 2),
+	clusterModifier("echoes", 2),
+	clusterModifier("turns", 4),
 	{"variety", "clients send every form of request that the HTTP API accepts: unusual keys, values, tokens, conditions and listings, and cluster queries", true, 4, func(s *Scenario) {
 		s.Workload.Variety, s.Workload.Listing = true, cmp.Or(s.Workload.Listing, ratio(1, 6))
 		s.MaxEvents *= 2
-		s.requireProbes(core.ProbeBadMAC)
+		s.RequireProbes(core.ProbeBadMAC)
 	}},
-	{"stops", "nodes shut down gracefully, at any time and during other faults; one may get an empty disk", false, 3, func(s *Scenario) {
-		s.ExtraFaults = append(s.ExtraFaults, shutdownFaults)
-	}},
-	{"losses", "a node loses its disk, or fails permanently", false, 2, func(s *Scenario) {
-		s.Losses = Losses{Wipes: max(1, s.Losses.Wipes), Share: ratio(2, 3), Kills: ratio(1, 1), Alone: ratio(2, 3)}
-	}},
-	{"memory", "nodes run low on memory, or out of it", false, 2, func(s *Scenario) { s.ExtraFaults = append(s.ExtraFaults, memoryFaults) }},
-	{"stalls", "nodes are paused for longer than the clients' timeout, or their disks hang", false, 1, func(s *Scenario) { s.ExtraFaults = append(s.ExtraFaults, stallFaults) }},
-	{"mishaps", "eight extra faults of the standard kinds, even in a scenario with its own fault schedule", false, 2, func(s *Scenario) {
-		s.ExtraFaults = append(s.ExtraFaults, func(s *Scenario, seed netsim.Seed) netsim.Schedule {
-			return s.generateFaults(netsim.Swarm{Count: 8, Kinds: standardFaultKinds()}, netsim.Seed(seed.Draw("mishaps")), netsim.FirstNodes(s.Servers))
-		})
-	}},
-	{"ambushes", "targeted faults: each waits for one of the scenario's required coverage probes, and hits the node that reaches it", false, 4, func(s *Scenario) {
-		s.ExtraFaults = append(s.ExtraFaults, targetedFaults)
-	}},
-	{"few-faults", "half of the seeds have no faults and the others at most two, so few exemptions apply", false, 3, func(s *Scenario) { s.FewFaults = true }},
-	{"snapshot", "if no disks are lost, the cluster starts from a snapshot, and serves no keys until it has imported it", false, 1, func(s *Scenario) {
-		s.Restores, s.RestoresSnapshot = ratio(1, 3), true
-	}},
+	clusterModifier("stops", 3),
+	clusterModifier("losses", 2),
+	clusterModifier("memory", 2),
+	clusterModifier("stalls", 1),
+	clusterModifier("mishaps", 2),
+	clusterModifier("ambushes", 4),
+	clusterModifier("few-faults", 3),
+	clusterModifier("snapshot", 1),
+}
+
+// clusterModifier returns the modifier of package harness with the given name.
+func clusterModifier(name string, frequency uint32) Modifier {
+	m := harness.Modifiers[slices.IndexFunc(harness.Modifiers, func(m harness.Modifier) bool { return m.Name == name })]
+	return Modifier{name, m.Description, false, frequency, func(s *Scenario) { m.Apply(&s.Cluster) }}
 }
 
 // Shorthands for the scenario tables.
@@ -162,40 +107,6 @@ type kinds = []netsim.FaultKind
 func ratio(num, den uint32) netsim.Ratio { return netsim.Ratio{Num: num, Den: den} }
 
 func timeRange(least, most netsim.Time) netsim.Range { return netsim.Range{Min: least, Max: most} }
-
-// phasesEndingAt returns the phases that end at the given times, in seconds.
-func phasesEndingAt(heals, settles, ends netsim.Time) lab.Phases {
-	return lab.Phases{ChaosEnd: heals * second, Settled: settles * second, End: ends * second}
-}
-
-// shortenPhases gives s the short phases of the modifier "haste", and fits operator requests and late starts into them.
-func (s *Scenario) shortenPhases() {
-	s.Phases, s.MaxEvents = phasesEndingAt(20, 34, 42), max(s.MaxEvents, 200_000)
-	a := &s.Administration
-	a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
-}
-
-// setFaults replaces the standard faults. If s has non-standard faults, they are merged with the new ones, and their
-// count, length and strength are kept if they are shorter faults.
-func (s *Scenario) setFaults(with netsim.Swarm) {
-	if old := s.Faults; old.Count > 0 && !slices.Equal(old.Kinds, standardFaultKinds()) {
-		with.Kinds, with.Situations = slices.Concat(with.Kinds, old.Kinds), slices.Concat(with.Situations, old.Situations)
-		with.Triggered = cmp.Or(with.Triggered, old.Triggered)
-		if old.Longest != 0 && (with.Longest == 0 || old.Longest < with.Longest) {
-			with.Count, with.Longest, with.Strongest = old.Count, old.Longest, old.Strongest
-		}
-	}
-	s.Faults = with
-}
-
-// requireProbes adds coverage probes that a sweep must reach.
-func (s *Scenario) requireProbes(probes ...core.Probe) {
-	for _, probe := range probes {
-		if !slices.Contains(s.RequiredProbes, probe) {
-			s.RequiredProbes = append(s.RequiredProbes, probe)
-		}
-	}
-}
 
 // applyModifiers applies the named modifiers and appends their names to the scenario's name.
 func (s *Scenario) applyModifiers(names []string) error {
@@ -247,8 +158,8 @@ func (s *Scenario) UncheckedRules() (names []string) {
 	name, _, _ := strings.Cut(s.Name, "+")
 	row, err := ScenarioNamed(name)
 	for _, r := range rules {
-		if err == nil && r.only != nil && r.only(&row) && !r.only(s) {
-			names = append(names, r.name)
+		if err == nil && row.checks(r) && !s.checks(r) {
+			names = append(names, r.Name)
 		}
 	}
 	if row.Linearizable && !s.Linearizable {

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -30,7 +30,7 @@ type Operation struct {
 	Reverse    bool              // range listing: descending order
 	Bytes      int               // range listing: size limit for keys and values; 0 for none
 	Shard      shard.ID          // OpKeyCount, OpShardMembers, OpAddMember
-	Member     int               // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode
+	Member     int               // OpInvite, OpRemove, OpAddMember: index of the affected server; see harness.AdminRequest
 	Count      int               // OpReshard: number of shards; OpList: keys per page
 	Value      string            // OpPut: JSON text, unique in the run
 	Timeout    netsim.Time       // how long the client waits
@@ -40,8 +40,8 @@ type Operation struct {
 	Copies     core.WriteConcern // OpPut, OpDelete: replicas required before the response
 	TTL        uint32            // OpPut: time to live in seconds; 0 for no expiry
 	If         writeCondition    // OpPut, OpDelete: precondition
+	Change     changeRequest     // OpChange
 	Tags       tagList           // tags sent with ifSeen and ifOther
-	Time       hlc.Time          // timestamp of an imported write; zero for client requests
 }
 
 // Workload configures how the operations of a scenario are generated.
@@ -168,9 +168,6 @@ func (w *Workload) chooseKey(seed netsim.Seed, client, number int, keys []string
 
 // name returns the display name of an operation, made of its client and number.
 func (o *Operation) name() string {
-	if o.Time != 0 {
-		return fmt.Sprintf("import %d of n%d", o.Number, o.Node+1)
-	}
 	return fmt.Sprintf("%s-%d", clientName(o.Client), o.Number)
 }
 
@@ -310,4 +307,22 @@ func (o *Operation) selectsKey(key string) bool {
 		return slices.Contains(named, key)
 	}
 	return strings.HasPrefix(key, o.Key)
+}
+
+// appendAdminOperations appends the operators' requests to a plan.
+func appendAdminOperations(plan []Operation, operations []harness.AdminOperation) []Operation {
+	for _, o := range operations {
+		plan = append(plan, Operation{
+			Client: o.Client, Number: o.Number, At: o.At, Node: o.Node, Timeout: o.Timeout, Op: o.Op, Member: o.Member, Shard: o.Shard, Count: o.Count,
+		})
+	}
+	return plan
+}
+
+// adminOperation converts an admin request for package harness.
+func (o *Operation) adminOperation() harness.AdminOperation {
+	return harness.AdminOperation{
+		Client: o.Client, Number: o.Number, At: o.At, Node: o.Node, Timeout: o.Timeout,
+		AdminRequest: harness.AdminRequest{Op: o.Op, Member: o.Member, Shard: o.Shard, Count: o.Count},
+	}
 }

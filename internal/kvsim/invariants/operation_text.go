@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -47,32 +47,29 @@ var queryNames = []string{
 // Text implements lab.Request.
 func (r capsuleRequest) Text() (ask, flags string) {
 	key := (*Operation)(&r).formatKeys()
+	var words []string
 	switch r.Op {
+	case wire.OpChange:
+		ask, words = r.changeText()
 	case wire.OpGet:
 		ask = "get " + key
 	case wire.OpPut:
 		ask = fmt.Sprintf("put %s %s", key, shell.CompressPadding(r.Value))
 	case wire.OpDelete:
 		ask = "delete " + key
-	case wire.OpInvite:
-		ask = fmt.Sprintf("invite n%d", r.Member+1)
-	case wire.OpRemove:
-		ask = fmt.Sprintf("remove n%d", r.Member+1)
-	case wire.OpAddMember:
-		ask = fmt.Sprintf("add-member n%d %d", r.Member+1, r.Shard)
-	case wire.OpReshard:
-		ask = fmt.Sprintf("reshard %d", r.Count)
+	case wire.OpInvite, wire.OpRemove, wire.OpAddMember, wire.OpReshard:
+		ask, _ = (*Operation)(&r).adminOperation().Text()
 	case wire.OpList:
 		ask = [...]string{fmt.Sprintf("list %s %d", key, r.Count), "read " + key, "watch" + shell.WordIf(r.Named, "-keys") + " " + key}[r.Kind]
 	default:
 		ask = "ask " + queryNames[r.Op] + shell.WordIf(isShardQuery(r.Op), fmt.Sprintf(" %d", r.Shard))
 	}
-	words := []string{
+	words = append(words,
 		shell.WordIf(r.Fresh, "fresh"), shell.WordIf(r.Waits, "waiting"), shell.WordIf(r.Both, "both"), tokenModeNames[r.Sends],
 		conditionNames()[r.If], r.Tags.format(), copiesNames()[r.Copies], formatTTL(r.TTL),
 		shell.WordIf(r.OmitValues, "bare"), shell.WordIf(r.After != "", "after="+escapeKey(r.After)), shell.WordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
 		shell.WordIf(r.End != "", "end="+escapeKey(r.End)), shell.WordIf(r.Reverse, "reverse"),
-	}
+	)
 	return ask, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
@@ -105,13 +102,15 @@ func (s scenarioSystem) ParseRequest(o *lab.Operation, words, flags []string) (l
 		return nil, fmt.Errorf("incomplete operation %q; example: get k1", strings.Join(words, " "))
 	}
 	read := s.parseWorkloadRequest
-	switch words[0] {
-	case "invite", "remove", "add-member", "reshard":
+	if harness.IsAdminVerb(words[0]) {
 		if o.Client < s.Workload.Clients {
 			return nil, fmt.Errorf("client %s cannot send admin requests; only the clients after %s can",
 				clientName(o.Client), clientName(s.Workload.Clients-1))
 		}
 		read = s.parseAdminRequest
+	}
+	if _, ok := changeVerbs[words[0]]; ok && s.SendsChanges {
+		read = (*capsuleRequest).parseChange
 	}
 	rest, err := read(&r, words[0], words[1:])
 	if err != nil {
@@ -121,7 +120,7 @@ func (s scenarioSystem) ParseRequest(o *lab.Operation, words, flags []string) (l
 		if word == "waiting" && r.Kind != listChanges {
 			return nil, errors.New("the flag waiting applies only to a watch; example: watch k waiting")
 		}
-		if !r.parseWriteFlag(word) && !r.parseListFlag(word) && !r.parseTokenFlag(word) {
+		if !r.parseChangeFlag(word) && !r.parseWriteFlag(word) && !r.parseListFlag(word) && !r.parseTokenFlag(word) {
 			return nil, fmt.Errorf("unexpected %q: not a valid flag for this operation", word)
 		}
 	}
@@ -249,47 +248,17 @@ func (r *capsuleRequest) parseClusterQuery(words []string) (rest []string, err e
 		return nil, fmt.Errorf("unknown query %q (known: view, shards, shard, members, count, progress)", words[0])
 	}
 	if r.Op = core.Op(at); isShardQuery(r.Op) {
-		return r.parseShardID(words[1:], "missing shard id; example: ask "+words[0]+" 2")
-	}
-	return words[1:], nil
-}
-
-// parseShardID parses a shard ID. Zero represents a request with a malformed ID.
-func (r *capsuleRequest) parseShardID(words []string, missingMessage string) (rest []string, err error) {
-	if len(words) == 0 {
-		return nil, errors.New(missingMessage)
-	}
-	var ok bool
-	if r.Shard, ok = shard.ParseID(words[0]); !ok && words[0] != "0" {
-		return nil, fmt.Errorf("invalid shard id %q", words[0])
+		r.Shard, rest, err = harness.ParseShardID(words[1:], "missing shard id; example: ask "+words[0]+" 2")
+		return rest, err
 	}
 	return words[1:], nil
 }
 
 // parseAdminRequest parses an admin request.
-func (s scenarioSystem) parseAdminRequest(r *capsuleRequest, word string, words []string) (rest []string, err error) {
-	servers := s.nodeNames()[:s.Servers]
-	rest = words[1:]
-	if word == "reshard" {
-		r.Op = wire.OpReshard
-		if r.Count, err = strconv.Atoi(words[0]); err != nil || r.Count < 1 {
-			return nil, fmt.Errorf("the number of shards must be a positive integer, got %q", words[0])
-		}
-		return rest, nil
-	}
-	if r.Member = slices.Index(servers, words[0]); r.Member < 0 {
-		return nil, fmt.Errorf("unknown node %q (known: %s)", words[0], strings.Join(servers, ", "))
-	}
-	switch word {
-	case "invite":
-		r.Op = wire.OpInvite
-	case "remove":
-		r.Op = wire.OpRemove
-	default:
-		r.Op = wire.OpAddMember
-		return r.parseShardID(rest, "missing shard id; example: add-member "+words[0]+" 2")
-	}
-	return rest, nil
+func (s scenarioSystem) parseAdminRequest(r *capsuleRequest, verb string, words []string) (rest []string, err error) {
+	parsed, rest, err := s.ParseAdminRequest(verb, words)
+	r.Op, r.Member, r.Shard, r.Count = parsed.Op, parsed.Member, parsed.Shard, parsed.Count
+	return rest, err
 }
 
 // copiesNames returns the capsule names of the core.WriteConcern values.

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -19,7 +20,7 @@ import (
 // It is not enough that the scenario enables both.
 
 // coverageFactor is a feature or a fault kind whose overlap with others is measured. Exactly one of the fields
-// operation, configuration, hook, importing, probes and fault is set, and determines when the factor is active.
+// operation, configuration, hook, probes and fault is set, and determines when the factor is active.
 type coverageFactor struct {
 	name     string
 	modifier string // the modifier that enables it; "" if standard has it
@@ -27,16 +28,16 @@ type coverageFactor struct {
 
 	operation     func(o *Operation, f *opState) bool // active while a matching operation is in flight
 	configuration func(c *view.Configuration) bool    // active while the newest configuration matches
-	hook          hook                                // active in a step that fires this hook
-	importing     func(s *server) bool                // active in a matching step of a run with backups
+	hook          harness.Hook                        // active in a step that fires this hook
+	matches       func(s *harness.Server) bool        // if not nil, restricts hook to matching steps
 	probes        []core.Probe                        // active when a node reaches one of these probes
 	fault         func(r *run, kind netsim.FaultKind) bool
 }
 
 var features = []coverageFactor{
-	{name: "forwarding", says: "a node has forwarded a request to an owner", operation: func(_ *Operation, f *opState) bool { return f.forwarded }},
-	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *opState) bool { return f.waited }},
-	{name: "copy", says: "a node receives part of a state transfer", hook: atReceiveState},
+	{name: "forwarding", says: "a node has forwarded a request to an owner", operation: func(_ *Operation, f *opState) bool { return f.Forwarded }},
+	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *opState) bool { return f.Waited }},
+	{name: "copy", says: "a node receives part of a state transfer", hook: harness.AtReceiveState},
 	{name: "condition", modifier: "conditions", says: "a conditional write is in flight", operation: func(o *Operation, _ *opState) bool { return o.If != unconditional }},
 	{name: "quorum", modifier: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *opState) bool { return o.Copies != core.CopiesOne }},
 	{name: "listing", modifier: "listings", says: "a listing or a multi-key read is in flight", operation: func(o *Operation, _ *opState) bool {
@@ -51,7 +52,7 @@ var features = []coverageFactor{
 	{name: "limit", modifier: "limits", says: "a queue, a buffer, a deduplication window or a state transfer part is full", probes: []core.Probe{
 		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld, core.ProbeCopySplit,
 	}},
-	{name: "restore", modifier: "backups", says: "a member has keys of a backup left to import", importing: (*server).isRestoring},
+	{name: "restore", modifier: "backups", says: "a member has keys of a backup left to import", hook: harness.AtStep, matches: (*harness.Server).IsRestoring},
 	{name: "reshard", modifier: "administration", says: "the new owners receive their state transfers", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
 	{name: "joining", modifier: "administration", says: "an added member or a new incarnation receives the state of its shard", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
@@ -63,7 +64,7 @@ var features = []coverageFactor{
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Dead })
 	}},
 	{name: "turn", modifier: "turns", says: "a node is restarted in a rolling restart", fault: func(r *run, kind netsim.FaultKind) bool {
-		return r.rolling.awaitsReady && (kind == netsim.Stop || kind == netsim.Replace)
+		return r.Rolling.AwaitsReady && (kind == netsim.Stop || kind == netsim.Replace)
 	}},
 }
 
@@ -75,7 +76,7 @@ var factors = func() []coverageFactor {
 		by string
 		kinds
 	}{
-		{"", standardFaultKinds()},
+		{"", harness.StandardFaultKinds()},
 		{"disk-faults", kinds{netsim.Tear, netsim.FailDisk, netsim.FillDisk}},
 		{"lying-disk", kinds{netsim.FalseSync}},
 		{"memory", kinds{netsim.ShortMemory, netsim.FillMemory}},
@@ -144,55 +145,50 @@ func (r *run) markActive(factorIndex int, from, to netsim.Time) {
 	}
 }
 
-// stepFactors and probeFactors index the features that are detected in steps, so that a step need not test all
-// features. stepFactorHooks is the union of their hooks.
-var stepFactors, stepFactorHooks, probeFactors = func() (steps []int, hooks hook, probes map[core.Probe]int) {
-	probes = make(map[core.Probe]int)
+// featureUpdates mark the features that steps and configurations show. They are indexed by hook, so that a step need
+// not test all features.
+var featureUpdates = func() stateUpdatesOf {
+	updates := stateUpdatesOf{harness.AtNewestConfig: func(r *run, o *harness.Observation) { r.markFeaturesOfConfig(o.Before) }}
+	probes := make(map[core.Probe]int)
 	for i := range features {
-		if features[i].hook != 0 || features[i].importing != nil {
-			steps, hooks = append(steps, i), hooks|features[i].hook
+		if f := &features[i]; f.hook != 0 {
+			updates[f.hook] = func(r *run, o *harness.Observation) {
+				if f.matches == nil || f.matches(o.Server) {
+					r.markActive(i, r.World.Now(), r.World.Now())
+				}
+			}
 		}
 		for _, probe := range features[i].probes {
 			probes[probe] = i
 		}
 	}
-	return steps, hooks, probes
-}()
-
-// markFeaturesOfStep marks the features that are active in a server's latest step.
-func (r *run) markFeaturesOfStep(s *server, when hook) {
-	now := r.world.Now()
-	if when&stepFactorHooks != 0 || len(r.backups.of) > 0 {
-		for _, i := range stepFactors {
-			if f := &features[i]; when&f.hook != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
-				r.markActive(i, now, now)
+	updates[harness.AtProbe] = func(r *run, _ *harness.Observation) {
+		for _, probe := range r.Output.Probes {
+			if i, ok := probes[probe]; ok {
+				r.markActive(i, r.World.Now(), r.World.Now())
 			}
 		}
 	}
-	for _, probe := range r.output.Probes {
-		if i, ok := probeFactors[probe]; ok {
-			r.markActive(i, now, now)
-		}
-	}
-}
+	return updates
+}()
 
 // markFeaturesOfConfig marks the features of c, which was the newest configuration until now.
 func (r *run) markFeaturesOfConfig(c *view.Configuration) {
 	for i := range features {
 		if is := features[i].configuration; is != nil && c != nil && is(c) {
-			r.markActive(i, r.activity.since, r.world.Now())
+			r.markActive(i, r.activity.since, r.World.Now())
 		}
 	}
-	r.activity.since = r.world.Now()
+	r.activity.since = r.World.Now()
 }
 
 // tallyPairs counts the pairs of factors that were active at the same time in a finished run.
 func (r *run) tallyPairs(result *lab.Result) {
-	r.markFeaturesOfConfig(r.oracle.newest)
-	for f := range pointersTo(result.Faults) {
+	r.markFeaturesOfConfig(r.Known.Newest)
+	for f := range harness.PointersTo(result.Faults) {
 		for i := range factors {
 			if factors[i].fault != nil && f.Touched > 0 && factors[i].fault(r, f.Effect.Kind) {
-				r.markActive(i, f.Began, max(f.Began, r.faultEndTime(f)))
+				r.markActive(i, f.Began, max(f.Began, r.FaultEndTime(f)))
 			}
 		}
 	}
@@ -200,15 +196,15 @@ func (r *run) tallyPairs(result *lab.Result) {
 	var endings windowSet
 	for number := range r.opStates[:r.repairs] {
 		f := &r.opStates[number]
-		if !f.delivered || f.outcome == pending || r.plan[number].Op.IsAdministrative() {
+		if !f.Delivered || f.Outcome == harness.Pending || r.plan[number].Op.IsAdministrative() {
 			continue
 		}
-		w := r.timeWindowOf(f.returned)
+		w := r.timeWindowOf(f.Returned)
 		endings[w/64] |= 1 << (w % 64)
-		ended[w][[...]int{succeeded: columnSucceeded, refused: columnRejected, unknown: columnUnknown, timedOut: columnUnknown}[f.outcome]]++
+		ended[w][[...]int{harness.Succeeded: columnSucceeded, harness.Refused: columnRejected, harness.Unknown: columnUnknown, harness.TimedOut: columnUnknown}[f.Outcome]]++
 		for i := range features {
 			if is := features[i].operation; is != nil && is(&r.plan[number], f) {
-				r.markActive(i, f.invoked, f.returned)
+				r.markActive(i, f.Invoked, f.Returned)
 			}
 		}
 	}
@@ -233,15 +229,6 @@ func (r *run) tallyPairs(result *lab.Result) {
 			result.Tally.Count(p.row, row[:]...)
 		}
 	}
-}
-
-// faultEndTime returns when a fault ended. For a fault that did not end, it returns the end of the chaos phase or of
-// the run.
-func (r *run) faultEndTime(f *netsim.FaultReport) netsim.Time {
-	if f.Ended == 0 {
-		return min(r.world.Now(), r.scenario.ChaosEnd)
-	}
-	return f.Ended
 }
 
 // A sweep of at least this many seeds is undecided if the factors of a required pair were never active together.

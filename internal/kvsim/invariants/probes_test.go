@@ -13,7 +13,7 @@ var named = regexp.MustCompile("`([^`]+)`")
 
 // TestEveryProbeIsDocumented compares the simulator's own coverage probes with their table in docs/simulator/reference.md.
 func TestEveryProbeIsDocumented(t *testing.T) {
-	files, err := filepath.Glob("*.go")
+	files, err := filepath.Glob("../harness/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}

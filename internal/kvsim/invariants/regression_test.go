@@ -37,14 +37,14 @@ func replayed(t *testing.T, name string, s Scenario) *Runner {
 func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	r := replayed(t, "expired-for-one-token", scenarioNamed("standard+expiry+wrong-clock")).run
 	read := slices.IndexFunc(r.plan, func(o Operation) bool { return o.name() == "A-1" })
-	at := r.expiryTime(r.oracle.lookupWrite(r.opStates[read].dot))
-	if !r.expiresTooFarAhead(r.servers[0], at) {
+	at := r.Known.LookupWrite(r.opStates[read].dot).Expires()
+	if !r.expiresTooFarAhead(r.Servers[0], at) {
 		t.Error("a plain read is no excuse")
 	}
 	for number := range r.plan { // the audit reads that key, too
 		r.plan[number].If = ifSeen
 	}
-	if r.expiresTooFarAhead(r.servers[0], at) {
+	if r.expiresTooFarAhead(r.Servers[0], at) {
 		t.Error("a conditional request is an excuse")
 	}
 }
@@ -52,8 +52,8 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 // TestDisputedKeysAreFew checks that replicas may differ only in the keys of two writes with the same dot.
 func TestDisputedKeysAreFew(t *testing.T) {
 	disputed := func(r *run) (keys []string) {
-		for _, key := range r.keys {
-			if r.mayReplicasDisagree(key) {
+		for _, key := range r.Keys {
+			if r.MayReplicasDisagree(key) {
 				keys = append(keys, key)
 			}
 		}

@@ -11,11 +11,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
 
 // injector injects a violation into a real run, at a moment when the rule holds. It returns a function that undoes the
 // change, or nil if the moment is unsuitable.
-type injector func(r *run, o *observation) (undo func())
+type injector func(r *run, o *harness.Observation) (undo func())
 
 // finalInjector permanently injects a violation into a finished run.
 type finalInjector func(t *testing.T, r *run)
@@ -39,8 +41,8 @@ func injectAfterRun(name string, inject finalInjector) bool {
 	return true
 }
 
-func ruleNamed(name string) *rule {
-	return rules[slices.IndexFunc(rules, func(r *rule) bool { return r.name == name })]
+func ruleNamed(name string) *harness.Rule {
+	return rules[slices.IndexFunc(rules, func(r *harness.Rule) bool { return r.Name == name })]
 }
 
 // scenarioNamed returns the named scenario or mix, and panics if there is none.
@@ -57,20 +59,20 @@ func scenarioNamed(name string) Scenario {
 func TestRulesAreComplete(t *testing.T) {
 	spec, names, covered := read(t, "../../../SPEC.md"), map[string]bool{}, map[string]bool{}
 	for _, r := range rules {
-		s, err := ScenarioNamed(cmp.Or(r.scenario, "standard"))
+		s, err := ScenarioNamed(cmp.Or(r.Scenario, "standard"))
 		switch {
-		case names[r.name]:
-			t.Errorf("two rules are named %s", r.name)
-		case !strings.Contains(spec, fmt.Sprintf("\n## %d. ", r.spec)):
-			t.Errorf("%s: SPEC.md has no section %d", r.name, r.spec)
-		case !strings.HasSuffix(r.description, ".") || r.at == 0 || r.check == nil:
-			t.Errorf("%s lacks a description, hooks or a check function", r.name)
-		case err != nil || r.only != nil && !r.only(&s):
-			t.Errorf("%s is not checked in its own scenario: %v", r.name, err)
-		case len(injectorsOf[r.name]) == 0 && finalInjectorOf[r.name] == nil:
-			t.Errorf("%s has no injector that shows that it can fail: add one to the tests of the group %s", r.name, r.group)
+		case names[r.Name]:
+			t.Errorf("two rules are named %s", r.Name)
+		case !strings.Contains(spec, fmt.Sprintf("\n## %d. ", r.Spec)):
+			t.Errorf("%s: SPEC.md has no section %d", r.Name, r.Spec)
+		case !strings.HasSuffix(r.Description, ".") || r.At == 0 || r.Check == nil:
+			t.Errorf("%s lacks a description, hooks or a check function", r.Name)
+		case err != nil || !s.checks(r):
+			t.Errorf("%s is not checked in its own scenario: %v", r.Name, err)
+		case len(injectorsOf[r.Name]) == 0 && finalInjectorOf[r.Name] == nil:
+			t.Errorf("%s has no injector that shows that it can fail: add one to the tests of the group %s", r.Name, r.Group)
 		}
-		names[r.name], covered[strconv.Itoa(r.spec)] = true, true
+		names[r.Name], covered[strconv.Itoa(r.Spec)] = true, true
 	}
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(injectorsOf)), slices.Collect(maps.Keys(finalInjectorOf))) {
 		if !names[name] {
@@ -102,18 +104,18 @@ func TestEveryRuleCanFail(t *testing.T) {
 	skipIfShort(t)
 	scenarios := map[string]bool{}
 	for _, r := range rules {
-		scenarios[cmp.Or(r.scenario, "standard")] = true
+		scenarios[cmp.Or(r.Scenario, "standard")] = true
 	}
 	for name := range scenarios {
 		pending, planted := map[string][]injector{}, slices.Clone(rules)
 		for i, r := range rules {
-			if cmp.Or(r.scenario, "standard") == name && len(injectorsOf[r.name]) > 0 {
-				pending[r.name] = injectorsOf[r.name]
+			if cmp.Or(r.Scenario, "standard") == name && len(injectorsOf[r.Name]) > 0 {
+				pending[r.Name] = injectorsOf[r.Name]
 				planted[i] = withInjectors(t, r, pending)
 			}
 		}
 		runner := NewRunner(scenarioNamed(name))
-		runner.run.ruleSet = newRuleSet(&runner.scenario, planted)
+		runner.run.setRules(planted)
 		for seed := uint64(0); seed < 200 && len(pending) > 0; seed++ {
 			if result := runner.Run(seed); result.Failure != nil {
 				t.Fatalf("%s, seed %d: %s\n%s", name, seed, result.Failure.Headline(), result.Failure.Explanation)
@@ -126,12 +128,12 @@ func TestEveryRuleCanFail(t *testing.T) {
 }
 
 // withInjectors wraps a rule so that every check also tries the rule's remaining injectors.
-func withInjectors(t *testing.T, original *rule, pending map[string][]injector) *rule {
+func withInjectors(t *testing.T, original *harness.Rule, pending map[string][]injector) *harness.Rule {
 	hooked := *original
-	hooked.check = func(r *run, o *observation) error {
-		err := original.check(r, o)
+	hooked.Check = func(h *harness.Run, o *harness.Observation) error {
+		r, err := h.Workload.(*run), original.Check(h, o)
 		var left []injector
-		for _, inject := range pending[hooked.name] {
+		for _, inject := range pending[hooked.Name] {
 			undo := inject(r, o)
 			if undo == nil {
 				left = append(left, inject)
@@ -139,22 +141,22 @@ func withInjectors(t *testing.T, original *rule, pending map[string][]injector) 
 			}
 			mustFail(t, original, r, o)
 			undo()
-			if again := original.check(r, o); again != nil {
-				t.Errorf("%s still fails after the violation was undone: %v", hooked.name, again)
+			if again := original.Check(r.Run, o); again != nil {
+				t.Errorf("%s still fails after the violation was undone: %v", hooked.Name, again)
 			}
 		}
-		if pending[hooked.name] = left; len(left) == 0 {
-			delete(pending, hooked.name)
+		if pending[hooked.Name] = left; len(left) == 0 {
+			delete(pending, hooked.Name)
 		}
 		return err
 	}
 	return &hooked
 }
 
-func mustFail(t *testing.T, rule *rule, r *run, o *observation) {
+func mustFail(t *testing.T, rule *harness.Rule, r *run, o *harness.Observation) {
 	t.Helper()
-	if err := rule.check(r, o); err == nil {
-		t.Errorf("%s does not detect an injected violation", rule.name)
+	if err := rule.Check(r.Run, o); err == nil {
+		t.Errorf("%s does not detect an injected violation", rule.Name)
 	} else {
 		plainWords(t, err.Error())
 	}
@@ -165,11 +167,11 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 	for name, inject := range finalInjectorOf {
 		t.Run(name, func(t *testing.T) {
 			rule := ruleNamed(name)
-			s := scenarioNamed(cmp.Or(rule.scenario, "standard"))
+			s := scenarioNamed(cmp.Or(rule.Scenario, "standard"))
 			s.Audits = 0 // check the state as it was when the cluster settled
 			r := finishedRunOf(t, s)
-			o := &observation{hook: rule.at, server: r.servers[0]}
-			if err := rule.check(r, o); err != nil {
+			o := &harness.Observation{Hook: rule.At, Server: r.Servers[0]}
+			if err := rule.Check(r.Run, o); err != nil {
 				t.Fatalf("the rule fails in a healthy run: %v", err)
 			}
 			inject(t, r)
@@ -180,40 +182,40 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 
 // TestEveryHookFires checks that every hook fires, since a rule whose hook never fires cannot fail.
 func TestEveryHookFires(t *testing.T) {
-	var fired hook
-	listeners := []*rule{{updates: stateUpdates{1<<numHooks - 1: func(_ *run, o *observation) { fired |= o.hook }}}}
+	var fired harness.Hook
+	listeners := []*harness.Rule{{Updates: harness.StateUpdates{1<<harness.NumHooks - 1: func(_ *harness.Run, o *harness.Observation) { fired |= o.Hook }}}}
 	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "conditional"} {
 		runner := NewRunner(scenarioNamed(name))
-		runner.run.ruleSet = newRuleSet(&runner.scenario, listeners)
+		runner.run.setRules(listeners)
 		for seed := range uint64(4) {
 			runner.Run(seed)
 		}
 	}
-	if missed := (1<<numHooks - 1) &^ fired &^ atOverrun; missed != 0 { // see TestMessageStormIsDetected
+	if missed := (1<<harness.NumHooks - 1) &^ fired &^ harness.AtOverrun; missed != 0 { // see TestMessageStormIsDetected
 		t.Errorf("the hooks %b never fire", missed)
 	}
 }
 
 // TestSeverities checks, for each severity, whether a violation stops the run and which violation is reported.
 func TestSeverities(t *testing.T) {
-	fails := func(name string, w severity, at hook) *rule {
-		return &rule{name: name, severity: w, at: at, check: func(*run, *observation) error { return errors.New("the rule is violated") }}
+	fails := func(name string, w harness.Severity, at harness.Hook) *harness.Rule {
+		return &harness.Rule{Name: name, Severity: w, At: at, Check: func(*harness.Run, *harness.Observation) error { return errors.New("the rule is violated") }}
 	}
 	for _, test := range []struct {
-		rules   []*rule
+		rules   []*harness.Rule
 		named   string
 		settles bool
 	}{
-		{[]*rule{fails("a", severityFatal, atStep), fails("b", severityGuard, atStep)}, "b", false},
-		{[]*rule{fails("a", severityNonFatal, atStep), fails("b", severityFatal, atNewWrite)}, "a", true},
-		{[]*rule{fails("a", severityMinor, atStep), fails("b", severityFatal, atNewWrite)}, "b", false},
-		{[]*rule{fails("a", severityMinor, atStep)}, "a", true},
-		{[]*rule{fails("a", severityMinor, atHeal)}, "a", true}, // atHeal has no server
+		{[]*harness.Rule{fails("a", harness.SeverityFatal, harness.AtStep), fails("b", harness.SeverityGuard, harness.AtStep)}, "b", false},
+		{[]*harness.Rule{fails("a", harness.SeverityNonFatal, harness.AtStep), fails("b", harness.SeverityFatal, harness.AtNewWrite)}, "a", true},
+		{[]*harness.Rule{fails("a", harness.SeverityMinor, harness.AtStep), fails("b", harness.SeverityFatal, harness.AtNewWrite)}, "b", false},
+		{[]*harness.Rule{fails("a", harness.SeverityMinor, harness.AtStep)}, "a", true},
+		{[]*harness.Rule{fails("a", harness.SeverityMinor, harness.AtHeal)}, "a", true}, // AtHeal has no server
 	} {
 		runner := NewRunner(brief())
-		runner.run.ruleSet = newRuleSet(&runner.scenario, test.rules)
+		runner.run.setRules(test.rules)
 		result := runner.Run(1)
-		if settled := runner.run.world.Now() >= runner.scenario.Settled; result.Failure == nil || result.Failure.Name != test.named || settled != test.settles {
+		if settled := runner.run.World.Now() >= runner.scenario.Settled; result.Failure == nil || result.Failure.Name != test.named || settled != test.settles {
 			t.Errorf("want rule %s and settled = %t; got %v and %t", test.named, test.settles, result.Failure, settled)
 		}
 	}
@@ -222,10 +224,10 @@ func TestSeverities(t *testing.T) {
 // TestRuleThatPanics checks that the failure identifies the rule that panicked.
 func TestRuleThatPanics(t *testing.T) {
 	misplaced := *ruleNamed("reply.answers_an_open_request")
-	misplaced.at = atStep // atStep has no response
+	misplaced.At = harness.AtStep // AtStep has no response
 	runner := NewRunner(brief())
-	runner.run.ruleSet = newRuleSet(&runner.scenario, []*rule{&misplaced})
-	if f := runner.Run(1).Failure; f == nil || !strings.HasPrefix(f.Explanation, "the rule at rules_requests.go:") {
+	runner.run.setRules([]*harness.Rule{&misplaced})
+	if f := runner.Run(1).Failure; f == nil || !strings.HasPrefix(f.Explanation, "the rule reply.answers_an_open_request panicked") {
 		t.Errorf("%+v", f)
 	}
 }

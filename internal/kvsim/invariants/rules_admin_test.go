@@ -7,52 +7,54 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 var _ = injectDuringRun("admin.decision_is_valid",
 	keepConfiguration(view.Invite{}), keepConfiguration(view.Remove{}), keepConfiguration(view.AddMember{}), keepConfiguration(view.StartReshard{}),
-	func(_ *run, o *observation) func() { // a declined request has an effect
-		if d, ok := decisionOf(o); !ok || d.Result == view.Done {
+	func(_ *run, o *harness.Observation) func() { // a declined request has an effect
+		if d, ok := harness.DecisionOf(o); !ok || d.Result == view.Done {
 			return nil
 		}
-		return replace(&o.after.Epoch, o.after.Epoch+1)
+		return replace(&o.After.Epoch, o.After.Epoch+1)
 	},
-	func(_ *run, o *observation) func() { // a member leaves without a request
-		if _, ok := o.entry.(view.Report); !ok || o.before == o.after || !isStaying(o.before, o.after.Members[0].Address) {
+	func(_ *run, o *harness.Observation) func() { // a member leaves without a request
+		if _, ok := o.Entry.(view.Report); !ok || o.Before == o.After || !noderules.IsStaying(o.Before, o.After.Members[0].Address) {
 			return nil
 		}
-		return replace(&o.after.Members[0].Leaving, true)
+		return replace(&o.After.Members[0].Leaving, true)
 	})
 
 // keepConfiguration returns an injector that undoes the effect of a granted request of the same type as kind.
 func keepConfiguration(kind view.Operation) injector {
-	return func(_ *run, o *observation) func() {
-		d, ok := decisionOf(o)
-		if !ok || d.Result != view.Done || d.Epoch == o.before.Epoch || reflect.TypeOf(d.Operation) != reflect.TypeOf(kind) {
+	return func(_ *run, o *harness.Observation) func() {
+		d, ok := harness.DecisionOf(o)
+		if !ok || d.Result != view.Done || d.Epoch == o.Before.Epoch || reflect.TypeOf(d.Operation) != reflect.TypeOf(kind) {
 			return nil
 		}
-		unchanged := *o.before
-		unchanged.Index = o.after.Index
-		return replace(&o.after, &unchanged)
+		unchanged := *o.Before
+		unchanged.Index = o.After.Index
+		return replace(&o.After, &unchanged)
 	}
 }
 
 var _ = injectDuringRun("administration",
-	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.status, f.result = wire.StatusAnswered, view.Done }),
-	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.status = wire.StatusAnswered }),
-	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.member = "another" }),
-	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.since = f.index }),
-	corruptAdminResponse(wire.OpRemove, wire.StatusAnswered, func(f *opState) { f.unfinished = true }),
-	corruptAdminResponse(wire.OpReshard, wire.StatusAnswered, func(f *opState) { f.status = wire.StatusRolledBack }),
-	corruptAdminResponse(wire.OpReshard, wire.StatusRolledBack, func(f *opState) { f.status = wire.StatusAnswered }),
-	corruptAdminResponse(wire.OpReshard, wire.StatusAnswered, func(f *opState) { f.status, f.outcome, f.index = wire.StatusNoMajority, refused, 0 }))
+	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.Status, f.Result = wire.StatusAnswered, view.Done }),
+	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.Status = wire.StatusAnswered }),
+	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.Member = "another" }),
+	corruptAdminResponse(wire.OpInvite, wire.StatusDeclined, func(f *opState) { f.Since = f.Index }),
+	corruptAdminResponse(wire.OpRemove, wire.StatusAnswered, func(f *opState) { f.Unfinished = true }),
+	corruptAdminResponse(wire.OpReshard, wire.StatusAnswered, func(f *opState) { f.Status = wire.StatusRolledBack }),
+	corruptAdminResponse(wire.OpReshard, wire.StatusRolledBack, func(f *opState) { f.Status = wire.StatusAnswered }),
+	corruptAdminResponse(wire.OpReshard, wire.StatusAnswered, func(f *opState) { f.Status, f.Outcome, f.Index = wire.StatusNoMajority, harness.Refused, 0 }))
 
 // corruptAdminResponse returns an injector that changes the first response with a status to a kind of admin request.
 func corruptAdminResponse(op core.Op, status wire.Status, corrupt func(f *opState)) injector {
-	return func(r *run, _ *observation) func() {
+	return func(r *run, _ *harness.Observation) func() {
 		for number := range r.plan {
-			if f := &r.opStates[number]; r.plan[number].Op == op && f.status == status && f.index != 0 {
+			if f := &r.opStates[number]; r.plan[number].Op == op && f.Status == status && f.Index != 0 {
 				undo := replace(f, *f)
 				corrupt(f)
 				return undo

@@ -8,55 +8,57 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/writerules"
 )
 
-var _ = injectDuringRun("restore.starts_whole", func(r *run, o *observation) func() {
-	if len(r.restoredRecords(o.server.index)) == 0 {
+var _ = injectDuringRun("restore.starts_whole", func(r *run, o *harness.Observation) func() {
+	if len(r.RestoredRecords(o.Server.Index)) == 0 {
 		return nil
 	}
-	return replace(&o.server.settings.Address, "") // core.New then fails with a different error
+	return replace(&o.Server.Settings.Address, "") // core.New then fails with a different error
 })
 
-var _ = injectDuringRun("import.beats_nothing_newer", func(r *run, o *observation) func() {
-	plan := &r.plan[o.accepted.Request-1]
-	if !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(plan.Key)], func(dot causal.Dot) bool {
-		return dot.Replica == o.accepted.Dot.Replica && !r.oracle.isWriteLost(dot)
+var _ = injectDuringRun("import.beats_nothing_newer", func(r *run, o *harness.Observation) func() {
+	imported := o.NewWrite.Imported
+	if !slices.ContainsFunc(r.Known.ByKey[r.KeyIndex(imported.Key)], func(dot causal.Dot) bool {
+		return dot.Replica == o.Accepted.Dot.Replica && !r.Known.IsWriteLost(dot)
 	}) {
 		return nil
 	}
-	return replace(&plan.Time, 1)
+	return replace(&imported.Time, 1)
 })
 
-var _ = injectDuringRun("restore.precedes_service", func(r *run, o *observation) func() {
-	if f := o.server.machine.Stats(); f.Restored == f.ToRestore || !r.plan[o.response.ID-1].Op.AppliesToKey() {
+var _ = injectDuringRun("restore.precedes_service", func(r *run, o *harness.Observation) func() {
+	if f := o.Server.Machine.Stats(); f.Restored == f.ToRestore || !r.plan[o.Response.ID-1].Op.AppliesToKey() {
 		return nil
 	}
-	return replace(&o.response.Status, wire.StatusNotFound)
+	return replace(&o.Response.Status, wire.StatusNotFound)
 })
 
 var _ = injectAfterRun("restore.ends", leaveImportPending)
 
 // leaveImportPending replaces a member with one that has not finished importing its backup.
 func leaveImportPending(t *testing.T, r *run) {
-	config := core.Config{Address: r.names[0], View: r.names[:1], ShardCount: 1}
-	saved := core.BackupEntry{Key: r.keys[0], Deleted: true, Time: 1}
+	config := core.Config{Address: r.Names[0], View: r.Names[:1], ShardCount: 1}
+	saved := core.BackupEntry{Key: r.Keys[0], Deleted: true, Time: 1}
 	machine, err := core.New(config, append([]core.Record{core.ImportRecord(1, &saved)}, core.EndOfImportRecords(1)...), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	newest := *r.oracle.newest
+	newest := *r.Known.Newest
 	newest.Members = append([]view.Member(nil), newest.Members...)
-	newest.Members[newest.MemberAt(r.names[0])].Life = machine.Incarnation()
-	r.oracle.newest, r.servers[0].machine = &newest, machine
+	newest.Members[newest.MemberAt(r.Names[0])].Life = machine.Incarnation()
+	r.Known.Newest, r.Servers[0].Machine = &newest, machine
 }
 
 var _ = injectAfterRun("restore.brings_everything", postdateImport)
 
 // postdateImport makes an import newer than every version in the cluster.
 func postdateImport(t *testing.T, r *run) {
-	for i := range r.servers {
-		if from, to := r.importRange(i); from < to && r.hasRestored(i) {
-			r.plan[from].Time = 1 << 62
+	for i := range r.Servers {
+		if len(r.BackupOf(i)) > 0 && writerules.HasRestored(r.Run, i) {
+			r.Backups[i][0].Time = 1 << 62
 			return
 		}
 	}

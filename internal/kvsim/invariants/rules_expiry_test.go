@@ -4,35 +4,37 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = injectDuringRun("key.expires_on_time", func(r *run, o *observation) func() {
-	if o.response.Status != wire.StatusNotFound || !r.isExpiredResponse(o.response) {
+var _ = injectDuringRun("key.expires_on_time", func(r *run, o *harness.Observation) func() {
+	if o.Response.Status != wire.StatusNotFound || !r.IsExpiredResponse(o.Response) {
 		return nil
 	}
-	return replace(&r.oracle.clock, r.expiryTime(r.oracle.lookupWrite(o.response.Dot)).Millis()-1)
+	return replace(&r.Known.Clock, r.Known.LookupWrite(o.Response.Dot).Expires().Millis()-1)
 })
 
 var _ = injectDuringRun("key.stays_expired", advanceTokenToExpiry)
 
 // advanceTokenToExpiry moves a request's token to the expiry time of the value that it read.
-func advanceTokenToExpiry(r *run, o *observation) func() {
-	w := r.oracle.lookupWrite(o.response.Dot)
-	if w == nil || o.response.Status != wire.StatusFound || r.expiryTime(w) == 0 {
+func advanceTokenToExpiry(r *run, o *harness.Observation) func() {
+	w := r.Known.LookupWrite(o.Response.Dot)
+	if w == nil || o.Response.Status != wire.StatusFound || w.Expires() == 0 {
 		return nil
 	}
-	return replace(&r.opStates[o.number].need.Clock, r.expiryTime(w))
+	return replace(&r.opStates[o.Number].Need.Clock, w.Expires())
 }
 
 var _ = injectDuringRun("key.says_when_it_expires", misreportExpiry)
 
 // misreportExpiry makes a response report the wrong expiry time.
-func misreportExpiry(r *run, o *observation) func() {
-	if r.oracle.lookupWrite(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
+func misreportExpiry(r *run, o *harness.Observation) func() {
+	if r.Known.LookupWrite(o.Response.Dot) == nil || o.Response.Status != wire.StatusFound {
 		return nil
 	}
-	return replace(&o.response.Expires, o.response.Expires+1)
+	return replace(&o.Response.Expires, o.Response.Expires+1)
 }
 
 var _ = injectDuringRun("key.lives_its_time", shiftWriteTime(wire.StatusFound, -3*3600*netsim.Second), shiftWriteTime(wire.StatusNotFound, 3600*netsim.Second))
@@ -40,22 +42,22 @@ var _ = injectDuringRun("key.lives_its_time", shiftWriteTime(wire.StatusFound, -
 // shiftWriteTime returns an injector that moves the creation time of a value to an offset from now, if the response
 // about it has the given status.
 func shiftWriteTime(status wire.Status, in netsim.Time) injector {
-	return func(r *run, o *observation) func() {
-		w := r.oracle.lookupWrite(o.response.Dot)
-		if w == nil || o.response.Status != status || r.plan[w.operation].TTL == 0 {
+	return func(r *run, o *harness.Observation) func() {
+		w := r.Known.LookupWrite(o.Response.Dot)
+		if w == nil || o.Response.Status != status || w.TTL == 0 {
 			return nil
 		}
-		return undoAll(replace(&r.scenario.ExpiryTolerance, netsim.Second), replace(&runState[unreliableTimestamps](r).writes, nil), replace(&w.made, r.world.Now()+in))
+		return undoAll(replace(&r.scenario.ExpiryTolerance, netsim.Second), replace(&harness.RunState[unreliableTimestamps](r.Run).writes, nil), replace(&w.Made, r.World.Now()+in))
 	}
 }
 
-var _ = injectDuringRun("write.waits_for_the_time", func(r *run, o *observation) func() {
-	s := o.server
-	if s.adopted == nil || !s.machine.IsMemberUp((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
+var _ = injectDuringRun("write.waits_for_the_time", func(r *run, o *harness.Observation) func() {
+	s := o.Server
+	if s.Adopted == nil || !s.Machine.IsMemberUp((s.Adopted.MemberOf(s.Life)+1)%len(s.Adopted.Members)) {
 		return nil
 	}
-	back := replace(&s.hot.receivedPeerClock, false)
-	undo := replace(&s.times.entered, r.world.Now())
+	back := replace(&harness.ProcessState[noderules.PeerClock](s).Received, false)
+	undo := replace(&s.Times.Entered, r.World.Now())
 	return func() {
 		undo()
 		back()
@@ -65,14 +67,14 @@ var _ = injectDuringRun("write.waits_for_the_time", func(r *run, o *observation)
 var _ = injectDuringRun("tombstone.did_its_work", addUnappliedOlderWrite)
 
 // addUnappliedOlderWrite adds an older write of a key, which no node has applied when the key's tombstone is collected.
-func addUnappliedOlderWrite(r *run, o *observation) func() {
-	owner := o.server.machine.Replica()
-	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.newWrite.slot) {
+func addUnappliedOlderWrite(r *run, o *harness.Observation) func() {
+	owner := o.Server.Machine.Replica()
+	if a := o.Server.Machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.NewWrite.Slot) {
 		return nil
 	}
-	key, dot := r.keyIndex(o.newWrite.key), causal.Dot{Replica: owner, Seq: r.oracle.lastSeqOf(owner) + 1}
-	forget := replace(&r.oracle.writes[owner], append(r.oracle.writes[owner], writeRecord{key: o.newWrite.key, slot: o.newWrite.slot, order: writeOrder{clock: 1, dot: dot}}))
-	unlist := replace(&r.oracle.byKey[key], append(r.oracle.byKey[key], dot))
+	key, dot := r.KeyIndex(o.NewWrite.Key), causal.Dot{Replica: owner, Seq: r.Known.LastSeqOf(owner) + 1}
+	forget := replace(&r.Known.Writes[owner], append(r.Known.Writes[owner], harness.Write{Key: o.NewWrite.Key, Slot: o.NewWrite.Slot, Order: harness.WriteOrder{Clock: 1, Dot: dot}}))
+	unlist := replace(&r.Known.ByKey[key], append(r.Known.ByKey[key], dot))
 	return func() {
 		unlist()
 		forget()
@@ -82,16 +84,16 @@ func addUnappliedOlderWrite(r *run, o *observation) func() {
 var _ = injectDuringRun("copy.begins_at_the_watermark", pullBeforeWatermark)
 
 // pullBeforeWatermark makes a node request a full state transfer before it knows the source's watermark.
-func pullBeforeWatermark(r *run, o *observation) func() {
-	if o.server.machine.TombstoneWatermark().Clock == 0 {
+func pullBeforeWatermark(r *run, o *harness.Observation) func() {
+	if o.Server.Machine.TombstoneWatermark().Clock == 0 {
 		return nil
 	}
-	for _, s := range r.servers {
-		if s == nil || s.machine.TombstoneWatermark().Clock >= o.server.machine.TombstoneWatermark().Clock {
+	for _, s := range r.Servers {
+		if s == nil || s.Machine.TombstoneWatermark().Clock >= o.Server.Machine.TombstoneWatermark().Clock {
 			continue
 		}
-		undo := replace(&r.output.Sends, []core.OutgoingMessage{{Message: &wire.Message{To: s.life, Body: &wire.State{}}}})
-		back := replace(&r.received, &wire.Message{From: s.life, Body: &wire.Pull{Full: true}})
+		undo := replace(&r.Output.Sends, []core.OutgoingMessage{{Message: &wire.Message{To: s.Life, Body: &wire.State{}}}})
+		back := replace(&r.Received, &wire.Message{From: s.Life, Body: &wire.Pull{Full: true}})
 		return func() {
 			undo()
 			back()

@@ -10,11 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
-
-// queriesRules check that a node's responses to cluster queries match its configuration, even during faults, and that
-// it rejects tokens that the cluster did not issue.
-const queriesRules ruleGroup = "questions"
 
 func hasVariety(s *Scenario) bool { return s.Workload.Variety }
 
@@ -29,29 +26,29 @@ func isNotServing(status wire.Status) bool {
 	return status == wire.StatusForming || status == wire.StatusRefused
 }
 
-var _ = queriesRules.define(rule{
-	name: "token.of_nobody_has_no_effect", spec: 6, scenario: "standard+variety", at: atClientResponse | atLateResponse, only: hasVariety,
+var _ = define(harness.QueriesRules, workloadRule{
+	name: "token.of_nobody_has_no_effect", spec: 6, scenario: "standard+variety", at: harness.AtClientResponse | harness.AtLateResponse, only: hasVariety,
 	description: "A request with a corrupt or foreign token is rejected, regardless of that token's position among " +
 		"the others. The response has no token.",
-	check: func(r *run, o *observation) error {
-		plan, status := &r.plan[o.number], o.response.Status
-		if plan.Sends.isInvalid() && (status != wire.StatusBadToken && !isNotServing(status) || len(o.response.Token) > 0) {
+	check: func(r *run, o *harness.Observation) error {
+		plan, status := &r.plan[o.Number], o.Response.Status
+		if plan.Sends.isInvalid() && (status != wire.StatusBadToken && !isNotServing(status) || len(o.Response.Token) > 0) {
 			return fmt.Errorf("%s has a %s token, but its response is \"%s\" or carries a token", plan.name(), tokenModeNames[plan.Sends], status)
 		}
 		return nil
 	},
 })
 
-var _ = queriesRules.define(rule{
-	name: "question.is_answered_by_the_configuration", spec: 10, scenario: "membership+variety", at: atReply, only: hasVariety,
+var _ = define(harness.QueriesRules, workloadRule{
+	name: "question.is_answered_by_the_configuration", spec: 10, scenario: "membership+variety", at: harness.AtReply, only: hasVariety,
 	description: "A node reports the shards, their members, its own shard and the phase of a reshard according to " +
 		"its configuration. It knows which shards do not exist.",
-	check: func(r *run, o *observation) error {
-		s, plan, got := o.server, &r.plan[o.number], o.response
-		if !isClusterQuery(plan.Op) || s.adopted == nil || s.adopted != s.former || isNotServing(got.Status) || r.opStates[o.number].forwarded {
+	check: func(r *run, o *harness.Observation) error {
+		s, plan, got := o.Server, &r.plan[o.Number], o.Response
+		if !isClusterQuery(plan.Op) || s.Adopted == nil || s.Adopted != s.Former || isNotServing(got.Status) || r.opStates[o.Number].Forwarded {
 			return nil
 		}
-		want := expectedQueryResponse(s.adopted, s.life, plan)
+		want := expectedQueryResponse(s.Adopted, s.Life, plan)
 		switch {
 		case plan.Op == wire.OpKeyCount && want.Status == wire.StatusAnswered && got.Status != wire.StatusNoShard:
 			return nil // the count may have to come from an owner
@@ -60,7 +57,7 @@ var _ = queriesRules.define(rule{
 		}
 		if got.Status != want.Status || got.Shard != want.Shard || !slices.Equal(got.Members, want.Members) ||
 			got.Progress.Phase != want.Progress.Phase || got.Progress.Moved > got.Progress.ToMove {
-			return fmt.Errorf("%s responded to a query for %s with %s, but its configuration implies %s", r.names[s.index], describeQuery(plan),
+			return fmt.Errorf("%s responded to a query for %s with %s, but its configuration implies %s", r.Names[s.Index], describeQuery(plan),
 				describeQueryResponse(got), describeQueryResponse(&want))
 		}
 		return nil
@@ -72,7 +69,7 @@ var _ = queriesRules.define(rule{
 func expectedQueryResponse(c *view.Configuration, self view.IncarnationID, query *Operation) core.Response {
 	want, shards := core.Response{Status: wire.StatusAnswered}, len(c.Layout.Shards())
 	shardOf, closed := map[view.IncarnationID]shard.ID{}, false
-	for a := range pointersTo(c.Assignments) {
+	for a := range harness.PointersTo(c.Assignments) {
 		if closed = closed || a.Stage == view.Closed; a.Stage != view.Closed && !a.Target {
 			shardOf[a.Life] = a.Shard
 		}
@@ -87,7 +84,7 @@ func expectedQueryResponse(c *view.Configuration, self view.IncarnationID, query
 			want.Members = append(want.Members, strconv.Itoa(id+1))
 		}
 	case op == wire.OpShardMembers:
-		for m := range pointersTo(c.Members) {
+		for m := range harness.PointersTo(c.Members) {
 			if shardOf[m.Life] == query.Shard {
 				want.Members = append(want.Members, m.Address)
 			}

@@ -3,25 +3,26 @@ package invariants
 import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
 
-var _ = injectDuringRun("token.of_nobody_has_no_effect", func(r *run, o *observation) func() {
-	if !r.plan[o.number].Sends.isInvalid() {
+var _ = injectDuringRun("token.of_nobody_has_no_effect", func(r *run, o *harness.Observation) func() {
+	if !r.plan[o.Number].Sends.isInvalid() {
 		return nil
 	}
-	return replace(&o.response.Status, wire.StatusNotFound)
+	return replace(&o.Response.Status, wire.StatusNotFound)
 })
 
 // corruptQueryResponse returns an injector that changes the response to a cluster query which a node serves locally, in
 // a step without a configuration change.
 func corruptQueryResponse(op core.Op, status wire.Status, corrupt func(*core.Response)) injector {
-	return func(r *run, o *observation) func() {
-		if r.plan[o.number].Op != op || o.response.Status != status || o.server.adopted != o.server.former || r.opStates[o.number].forwarded {
+	return func(r *run, o *harness.Observation) func() {
+		if r.plan[o.Number].Op != op || o.Response.Status != status || o.Server.Adopted != o.Server.Former || r.opStates[o.Number].Forwarded {
 			return nil
 		}
-		wrong := *o.response
+		wrong := *o.Response
 		corrupt(&wrong)
-		return replace(&o.response, &wrong)
+		return replace(&o.Response, &wrong)
 	}
 }
 

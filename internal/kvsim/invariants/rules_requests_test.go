@@ -9,24 +9,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-var _ = injectDuringRun("reply.answers_an_open_request", func(r *run, o *observation) func() {
-	return replace(&r.opStates[o.number].replies, 1)
-}, func(r *run, o *observation) func() {
-	return replace(&r.opStates[o.number].server, o.server.index+1)
-}, func(_ *run, o *observation) func() {
-	return replace(&o.response.ID, 1<<40)
+var _ = injectDuringRun("reply.answers_an_open_request", func(r *run, o *harness.Observation) func() {
+	return replace(&r.opStates[o.Number].Replies, 1)
+}, func(r *run, o *harness.Observation) func() {
+	return replace(&r.opStates[o.Number].Server, o.Server.Index+1)
+}, func(_ *run, o *harness.Observation) func() {
+	return replace(&o.Response.ID, 1<<40)
 })
 
 var _ = injectDuringRun("answer.needs_nobody_else", clearDependencies)
 
 // clearDependencies removes the dependencies for which a request waits at an owner.
-func clearDependencies(r *run, o *observation) func() {
-	slot, need := shard.SlotOf(r.plan[o.number].Key), &r.opStates[o.number].need
-	c := o.server.machine.Configuration()
-	if c == nil || r.plan[o.number].Op != wire.OpGet || need.Epoch > c.Epoch || o.server.machine.Shard() != c.Layout.Owner(slot) {
+func clearDependencies(r *run, o *harness.Observation) func() {
+	slot, need := shard.SlotOf(r.plan[o.Number].Key), &r.opStates[o.Number].Need
+	c := o.Server.Machine.Configuration()
+	if c == nil || r.plan[o.Number].Op != wire.OpGet || need.Epoch > c.Epoch || o.Server.Machine.Shard() != c.Layout.Owner(slot) {
 		return nil
 	}
 	return replace(&need.Vector, nil)
@@ -35,47 +37,57 @@ func clearDependencies(r *run, o *observation) func() {
 var _ = injectDuringRun("wait.ends_in_time", backdateWait, delayWakeUp)
 
 // delayWakeUp sets the node's timer to long after a request's timeout.
-func delayWakeUp(r *run, o *observation) func() {
-	open := o.server.waits.open
-	if len(open) == 0 || r.plan[open[0].number].Op == wire.OpReshard {
+func delayWakeUp(_ *run, o *harness.Observation) func() {
+	open := o.Server.Waits.Open
+	if len(open) == 0 || !open[0].Call.Request.Op.AppliesToKey() {
 		return nil
 	}
-	return replace(&o.server.waits.wake, time.Hour)
+	return replace(&o.Server.Waits.Wake, time.Hour)
 }
 
 // backdateWait makes a request appear to have waited an hour longer.
-func backdateWait(r *run, o *observation) func() {
-	open := o.server.waits.open
-	if len(open) == 0 || r.plan[open[0].number].Op == wire.OpReshard {
+func backdateWait(_ *run, o *harness.Observation) func() {
+	open := o.Server.Waits.Open
+	if len(open) == 0 || !open[0].Call.Request.Op.AppliesToKey() {
 		return nil
 	}
-	return replace(&open[0].since, open[0].since-time.Hour)
+	return replace(&open[0].Since, open[0].Since-time.Hour)
 }
 
-var _ = injectDuringRun("forward.runs_once", func(r *run, o *observation) func() {
-	return replace(&r.oracle.dotOf[o.newWrite.operation], causal.Dot{Replica: 1, Seq: 1})
+var _ = injectDuringRun("forward.runs_once", func(r *run, o *harness.Observation) func() {
+	return replace(&o.NewWrite.Call.Write, causal.Dot{Replica: 1, Seq: 1})
 })
 
-var _ = injectDuringRun("forward.stays_marked", func(r *run, o *observation) func() {
-	at := slices.IndexFunc(r.output.Records, func(record core.Record) bool { return record.Key[0] == recordExecuted })
+var _ = injectDuringRun("forward.stays_marked", func(r *run, o *harness.Observation) func() {
+	at := slices.IndexFunc(r.Output.Records, func(record core.Record) bool { return record.Key[0] == harness.RecordExecuted })
 	if at < 0 {
 		return nil
 	}
-	key := string(r.output.Records[at].Key)
-	before := (*processState[executedForwards](o.server))[key]
-	(*processState[executedForwards](o.server))[key] = before + 1
-	return func() { (*processState[executedForwards](o.server))[key] = before }
+	key := string(r.Output.Records[at].Key)
+	before := (*harness.ProcessState[noderules.ExecutedForwards](o.Server))[key]
+	(*harness.ProcessState[noderules.ExecutedForwards](o.Server))[key] = before + 1
+	return func() { (*harness.ProcessState[noderules.ExecutedForwards](o.Server))[key] = before }
 })
 
 var _ = injectDuringRun("write.comes_in_time", abandonBeforeWrite)
 
 // abandonBeforeWrite makes the client give up a second before its write, and lowers the limit to half a second.
-func abandonBeforeWrite(r *run, o *observation) func() {
-	f := &r.opStates[o.newWrite.operation]
-	return undoAll(replace(&r.scenario.MaxLateWriteDelay, netsim.Second/2), replace(&f.outcome, timedOut), replace(&f.returned, r.world.Now()-netsim.Second))
+func abandonBeforeWrite(r *run, o *harness.Observation) func() {
+	f := o.NewWrite.Call
+	return undoAll(replace(&r.scenario.MaxLateWriteDelay, netsim.Second/2), replace(&f.Outcome, harness.TimedOut), replace(&f.Returned, r.World.Now()-netsim.Second))
 }
 
 var _ = injectDuringRun("audit.every_question_is_answered", corruptAuditResponse(wire.OpGet, replaceStatus(wire.StatusUnsatisfied)),
-	corruptAuditResponse(wire.OpKeyCount, func(_ *run, o *observation) func() { return replace(&o.response, nil) }))
+	corruptAuditResponse(wire.OpKeyCount, func(_ *run, o *harness.Observation) func() { return replace(&o.Response, nil) }))
 
 var _ = injectAfterRun("audit.is_finished", func(_ *testing.T, r *run) { r.clients[2].next-- })
+
+// A page whose shards keep responding must end too.
+var _ = injectDuringRun("wait.ends_in_time", func(r *run, o *harness.Observation) func() {
+	for request := range harness.PointersTo(o.Server.Waits.Open) {
+		if queries, _ := o.Server.Pages.Progress(request.Call.ID); queries > 0 {
+			return keepIfDetected("wait.ends_in_time", r, o, replace(&request.Since, request.Since-time.Hour))
+		}
+	}
+	return nil
+})

@@ -6,61 +6,63 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 var _ = injectAfterRun("stop.loses_nothing", func(_ *testing.T, r *run) {
-	r.rolling.orderly = true
+	r.Rolling.Orderly = true
 	loseSeenWrite(r)
 })
 
 // loseSeenWrite makes a write that a client has seen newer than the versions on all nodes, so that it appears lost.
 func loseSeenWrite(r *run) {
-	for _, w := range r.oracle.allWrites {
-		if w.told {
-			w.order.clock = 1 << 62
+	for _, w := range r.Known.AllWrites {
+		if w.Told {
+			w.Order.Clock = 1 << 62
 			return
 		}
 	}
 }
 
-var _ = injectAfterRun("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
+var _ = injectAfterRun("stop.is_heard", func(_ *testing.T, r *run) { r.Servers[0].Stopping.Since = r.World.Now() })
 
 // failDuringRestart returns an injector that changes the outcome of a read at a ready node during a rolling restart.
-func failDuringRestart(outcome opOutcome, inject injector) injector {
-	return func(r *run, o *observation) func() {
-		if o.hook != atOperationEnd || !r.rolling.orderly || !runState[restartObligations](r).mustServe[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
+func failDuringRestart(outcome harness.Outcome, inject injector) injector {
+	return func(r *run, o *harness.Observation) func() {
+		if o.Hook != harness.AtOperationEnd || !r.Rolling.Orderly || !harness.RunState[restartObligations](r.Run).mustServe[o.Number] || o.Server.Stopping.Asked || r.plan[o.Number].Op != wire.OpGet {
 			return nil
 		}
-		return undoAll(replace(&r.opStates[o.number].outcome, outcome), inject(r, o))
+		return undoAll(replace(&r.opStates[o.Number].Outcome, outcome), inject(r, o))
 	}
 }
 
 var _ = injectAfterRun("stop.leaves_nothing_behind", func(_ *testing.T, r *run) { loseSeenWrite(r) })
 
-var _ = injectDuringRun("stop.disturbs_nobody", failDuringRestart(unknown, replaceStatus(wire.StatusUnknown)), failDuringRestart(refused, replaceStatus(wire.StatusShardDown)),
-	failDuringRestart(timedOut, func(r *run, o *observation) func() {
-		f := &r.opStates[o.number]
-		return replace(&f.returned, f.invoked+6*netsim.Second)
+var _ = injectDuringRun("stop.disturbs_nobody", failDuringRestart(harness.Unknown, replaceStatus(wire.StatusUnknown)), failDuringRestart(harness.Refused, replaceStatus(wire.StatusShardDown)),
+	failDuringRestart(harness.TimedOut, func(r *run, o *harness.Observation) func() {
+		f := &r.opStates[o.Number]
+		return replace(&f.Returned, f.Invoked+6*netsim.Second)
 	}))
 
 var _ = injectDuringRun("ready.has_what_it_missed", addMissedWrite)
 
 // addMissedWrite makes a ready server appear to have missed a write that a peer had.
-func addMissedWrite(r *run, o *observation) func() {
-	s := o.server
-	if s.machine.Configuration() == nil || s.machine.NotReadyReason() != "" {
+func addMissedWrite(r *run, o *harness.Observation) func() {
+	s := o.Server
+	if s.Machine.Configuration() == nil || s.Machine.NotReadyReason() != "" {
 		return nil
 	}
-	for _, other := range r.servers {
-		if other == nil || other == s || other.machine.Shard() != s.machine.Shard() || !s.machine.IsMemberUp(s.machine.Configuration().MemberOf(other.life)) {
+	for _, other := range r.Servers {
+		if other == nil || other == s || other.Machine.Shard() != s.Machine.Shard() || !s.Machine.IsMemberUp(s.Machine.Configuration().MemberOf(other.Life)) {
 			continue
 		}
-		have := other.machine.Applied().Clone()
+		have := other.Machine.Applied().Clone()
 		for i := range have {
-			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.machine.Replica(), Seq: 1 << 40})
+			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.Machine.Replica(), Seq: 1 << 40})
 		}
-		return undoAll(replace(&s.hot.catchUp.missed, []peerSnapshot{{peer: other, have: have}}), replace(&r.rolling.orderly, true), replace(&s.times.peerChanged, 0))
+		return undoAll(replace(&harness.ProcessState[noderules.CatchUp](s).Missed, []noderules.PeerSnapshot{{Peer: other, Have: have}}), replace(&r.Rolling.Orderly, true), replace(&s.Times.PeerChanged, 0))
 	}
 	return nil
 }
@@ -68,11 +70,11 @@ func addMissedWrite(r *run, o *observation) func() {
 var _ = injectDuringRun("ready.counts_on_votes", removeAllMembers)
 
 // removeAllMembers empties a ready node's configuration, so that none of its voters is a member.
-func removeAllMembers(_ *run, o *observation) func() {
-	if o.server.adopted == nil || o.server.machine.NotReadyReason() != "" {
+func removeAllMembers(_ *run, o *harness.Observation) func() {
+	if o.Server.Adopted == nil || o.Server.Machine.NotReadyReason() != "" {
 		return nil
 	}
-	return replace(&o.server.adopted, &view.Configuration{})
+	return replace(&o.Server.Adopted, &view.Configuration{})
 }
 
 var _ = injectAfterRun("settled.nodes_say_what_is_so", addUnreplicatedWrite)
@@ -93,12 +95,18 @@ func TestOrder(t *testing.T) {
 		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // the node misses the shutdown request and is killed
 		"at 20s for 1s replace n1\nat 19s for 5s slow-sync 5s n1\nat 19s for 500ms skew +1ms n1": true,
 	} {
-		if r, result := runWritesWithFaults(t, faults); r.rolling.orderly != orderly {
-			t.Errorf("%q: orderly is %t: %v", faults, r.rolling.orderly, result.Failure)
+		if r, result := runWritesWithFaults(t, faults); r.Rolling.Orderly != orderly {
+			t.Errorf("%q: orderly is %t: %v", faults, r.Rolling.Orderly, result.Failure)
 		}
 	}
 }
 
 var _ = injectAfterRun("stop.ends_in_time", func(_ *testing.T, r *run) {
-	r.servers[0].stopping = shutdownState{asked: true, since: r.world.Now() - maxShutdownTime, endedAt: r.world.Now()}
+	r.Servers[0].Stopping = harness.ShutdownState{Asked: true, Since: r.World.Now() - noderules.MaxShutdownTime, EndedAt: r.World.Now()}
+})
+
+var _ = injectAfterRun("settled.voters_are_complete", func(_ *testing.T, r *run) {
+	for _, s := range r.Servers {
+		s.Log.Voters = s.Log.Voters[:min(2, len(s.Log.Voters))]
+	}
 })

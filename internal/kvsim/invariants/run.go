@@ -1,161 +1,117 @@
 package invariants
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// run is the state of one run, apart from its nodes. It is reset and reused for the next seed. State that only one
-// rule needs belongs in runState.
+// run is the state of one run of this package's workload. It is reset and reused for the next seed.
 type run struct {
-	scenario   *Scenario
-	names      []string // names of all simulated nodes
-	keys       []string
-	world      *netsim.World[Packet]
-	seed       netsim.Seed
-	sampleSeed netsim.Seed // seed for sampling the occasional checks
-	disk       netsim.DiskModel
+	*harness.Run
+	scenario *Scenario
+	names    []string // of all simulated nodes, including the operator that a run may need for repairs
 
-	plan       []Operation // workload, repairs, audit and imports, in that order
-	repairs    int32       // plan index of the first repair
-	audits     int32       // plan index of the first audit request
-	backups    importState
-	opStates   []opState        // by plan index
-	requests   []shell.Request  // by plan index
-	responses  []shell.Response // by plan index
-	servers    []*server        // the current processes
+	plan       []Operation     // workload, repairs and audit, in that order
+	repairs    int32           // plan index of the first repair
+	audits     int32           // plan index of the first audit request
+	opStates   []opState       // by plan index
+	requests   []shell.Request // by plan index
 	clients    []client
-	removing   []bool  // by server: its removal was requested and not declined
 	withTokens []int32 // operations whose tokens the audit may use
-	settled    bool    // the audit has begun
 
-	oracle   oracle
-	forwards map[forwardID]forwardedRequest
-	entries  entryCopies
 	history  sessionHistory
-	impact   faultImpact
-	rolling  rollingRestart
 	trace    traceState
-
-	ruleSet  ruleSet
-	memory   ruleStates
-	findings ruleViolations
 	activity factorActivity
-	effort   effortCounters
 
-	received *wire.Message // message received by the current step, or nil
-	output   core.Output   // output of the current step
-	buffers  scratchBuffers
-}
-
-// scratchBuffers holds scratch memory that is reused across seeds.
-type scratchBuffers struct {
-	arena      arena
-	scratch    []byte
-	encoder    wire.Encoder
-	decoders   []wire.Decoder // by sending server
-	records    []core.Record
-	logRecords []logRecord // those that the current step has written
-	vector     causal.Vector
-	write      writeRecord
+	scratch []byte
+	vector  causal.Vector
 }
 
 // newRun allocates the state that all seeds of a scenario share.
 func newRun(s *Scenario) *run {
-	return &run{
-		scenario: s, names: append(s.nodeNames(), "repairer"), keys: s.Workload.keys(), ruleSet: newRuleSet(s, rules),
-		servers: make([]*server, s.Servers), removing: make([]bool, s.Servers),
-		clients:  make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
-		forwards: make(map[forwardID]forwardedRequest), buffers: scratchBuffers{decoders: make([]wire.Decoder, s.Servers)},
-	}
+	r := &run{scenario: s, names: append(s.nodeNames(), "repairer"), clients: make([]client, s.Workload.Clients+max(1, s.Administration.Clients))}
+	r.Run = harness.NewRun(&s.Cluster, r, nil)
+	r.setRules(rules)
+	return r
 }
 
-// reset prepares r for a seed and a fault schedule. If plan is nil, it is generated from the seed.
-func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule) {
-	r.seed, r.sampleSeed, r.world = seed, seed.Key("inside"), nil
-	r.impact, r.rolling = newFaultImpact(r.scenario, schedule), newRollingRestart(schedule)
-	r.disk = r.diskModel()
+// setRules makes r check those of the given rules that apply to its scenario.
+func (r *run) setRules(all []*harness.Rule) {
+	all = slices.DeleteFunc(slices.Clone(all), func(rule *harness.Rule) bool { return !r.scenario.checks(rule) })
+	r.SetRules(append(all, observer(featureUpdates), observer(stateUpdatesOf{harness.AtHistory: func(r *run, _ *harness.Observation) { r.closeHistory() }}), observer(traceUpdates)))
+}
+
+// reset prepares r for a seed, and returns the configuration of its simulation.
+func (r *run) reset(seed netsim.Seed, o *Options) netsim.Config[shell.Packet] {
+	s, w := r.scenario, &r.scenario.Workload
+	c := harness.Case{
+		Seed: seed, Branches: o.Branches, Schedule: o.Schedule, Names: r.names, Operator: w.Clients, Keys: w.keys(),
+		Begins: w.From, NeedsFastDisks: w.Conditional > 0 || w.Listing.Num > 0, OrdersCancels: s.MaxLateWriteDelay > 0, Explored: o.walk != nil,
+	}
+	if c.Schedule == nil {
+		c.Schedule = s.Schedule(seed)
+	}
+	if !s.NeedsRepairs(c.Schedule) || s.Administration.Clients > 0 {
+		c.Names = r.names[:len(r.names)-1]
+	}
+	if w.Variety {
+		c.LongKeyBytes = maxKeyLength
+	}
+	if keys := c.Keys[w.Conditional:]; s.Restores.Num > 0 { // imports are unconditional
+		c.Backups = s.DrawBackups(seed, keys)
+	}
+	config := r.Reset(c)
+	r.resetPlan(o.Plan)
+	r.history.reset(w.Clients)
+	r.withTokens, r.trace, r.activity = r.withTokens[:0], traceState{wanted: o.Tell}, factorActivity{at: make([]windowSet, len(factors))}
+	return config
+}
+
+// resetPlan gives the clients their operations. If plan is nil, it is generated from the seed.
+func (r *run) resetPlan(plan []Operation) {
 	if plan == nil {
-		r.plan = r.scenario.Plan(seed, r.plan[:0])
+		r.plan = r.scenario.Plan(r.Seed, r.plan[:0])
 	} else {
 		r.plan = append(r.plan[:0], plan...)
 	}
 	r.repairs = int32(len(r.plan))
-	r.plan = r.planRepairs(r.plan)
+	r.plan = appendAdminOperations(r.plan, r.PlannedRepairs)
 	r.audits = int32(len(r.plan))
-	r.plan = r.planImports(r.planAudit(r.plan))
-	r.opStates, r.requests, r.responses = resize(r.opStates, len(r.plan)), resize(r.requests, len(r.plan)), resize(r.responses, len(r.plan))
-	for f := range pointersTo(r.opStates) {
-		*f = opState{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
-	}
-	clear(r.servers)
-	clear(r.removing)
-	clear(r.forwards)
-	clear(r.entries)
+	r.plan = r.planAudit(r.plan)
+	r.opStates, r.requests = harness.Resize(r.opStates, len(r.plan)), harness.Resize(r.requests, len(r.plan))
 	for i := range r.clients {
 		r.clients[i] = client{run: r, index: i, operations: r.clients[i].operations[:0], session: i, last: -1, before: -1}
 	}
-	for number := range r.plan[:r.backups.first] {
-		c := &r.clients[r.plan[number].Client]
+	for number := range r.plan {
+		f, c := &r.opStates[number], &r.clients[r.plan[number].Client]
+		*f = opState{
+			Call: harness.Call{ID: core.RequestID(number + 1), Operation: number + 1, Need: causal.Context{Vector: f.Need.Vector[:0]}},
+			got:  causal.Context{Vector: f.got.Vector[:0]},
+		}
+		r.Track(&f.Call)
 		c.operations = append(c.operations, int32(number))
 	}
-	r.oracle.reset(r.scenario.Servers, len(r.keys), len(r.plan))
-	r.history.reset(r.scenario.Workload.Clients)
-	r.withTokens, r.settled = r.withTokens[:0], false
-	r.trace, r.memory, r.findings = traceState{}, nil, ruleViolations{}
-	r.activity, r.effort = factorActivity{at: make([]windowSet, len(factors))}, effortCounters{}
-	r.buffers.arena.release()
 }
 
-// boot creates the process of a simulated node.
-func (r *run) boot(boot netsim.Boot[Packet]) netsim.Node[Packet] {
-	if int(boot.ID) < r.scenario.Servers {
-		return r.bootServer(boot)
-	}
-	return &r.clients[int(boot.ID)-r.scenario.Servers]
-}
+// Client implements harness.Workload.
+func (r *run) Client(index int) netsim.Node[shell.Packet] { return &r.clients[index] }
 
-// nodeNames returns the names of the simulated nodes. They include the repair client if the faults call for repairs
-// and the scenario has no admin clients.
-func (r *run) nodeNames() []string {
-	if count := len(r.names) - 1; !r.impact.repaired || r.scenario.Administration.Clients > 0 {
-		return r.names[:count]
-	}
-	return r.names
-}
+// RequestName implements harness.Workload.
+func (r *run) RequestName(id core.RequestID) string { return r.plan[id-1].name() }
 
 func (r *run) clientNode(client int) netsim.NodeID {
 	return netsim.NodeID(r.scenario.Servers + client)
 }
 
-func (r *run) serverAt(address string) netsim.NodeID {
-	if len(address) == 2 && address[0] == 'n' && int(address[1]-'1') < min(9, len(r.servers)) { // the common case
-		return netsim.NodeID(address[1] - '1')
+// indexOfCall returns the plan index of a request, or -1 if c is nil.
+func indexOfCall(c *harness.Call) int32 {
+	if c == nil {
+		return -1
 	}
-	if i := slices.Index(r.names[:len(r.servers)], address); i >= 0 {
-		return netsim.NodeID(i)
-	}
-	panic(fmt.Errorf("a message is addressed to %q, which is no node", address))
-}
-
-func (r *run) keyIndex(key string) int {
-	if i := slices.Index(r.keys, key); i >= 0 {
-		return i
-	}
-	panic(fmt.Errorf("key %q is not one of the scenario's", key))
-}
-
-// isDead reports whether a node is permanently dead.
-func (r *run) isDead(server int) bool { return r.world.Killed().Has(netsim.NodeID(server)) }
-
-// isMember reports whether a server's current incarnation is a member of the cluster.
-func (r *run) isMember(server int) bool {
-	s := r.servers[server]
-	return s != nil && !r.isDead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Incarnation()) >= 0
+	return int32(c.ID) - 1
 }

@@ -3,8 +3,8 @@ package invariants
 import (
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/test/seeded"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -25,12 +25,12 @@ func TestAuditReachesNodes(t *testing.T) {
 	reads, tokens := 0, 0
 	for number := r.audits; int(number) < len(r.plan); number++ {
 		f := &r.opStates[number]
-		if f.outcome != succeeded {
-			t.Errorf("question %d ended as %d", number, f.outcome)
+		if f.Outcome != harness.Succeeded {
+			t.Errorf("question %d ended as %d", number, f.Outcome)
 		}
 		if r.plan[number].Op == wire.OpGet {
 			reads++
-			if len(f.need.Vector) > 0 {
+			if len(f.Need.Vector) > 0 {
 				tokens++
 			}
 		}
@@ -38,29 +38,8 @@ func TestAuditReachesNodes(t *testing.T) {
 	if want := r.scenario.Audits * r.scenario.Workload.Clients; reads != want || tokens < want*9/10 {
 		t.Errorf("%d reads, %d of them with a token; want %d", reads, tokens, want)
 	}
-	if live := runState[keyCounts](r).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
+	if live := harness.RunState[keyCounts](r.Run).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
 		t.Errorf("live keys by shard: %v", live)
-	}
-}
-
-func TestOracleRejectsDots(t *testing.T) {
-	var g oracle
-	g.reset(6, 2, 10)
-	for seq := uint64(1); seq <= 3; seq++ {
-		g.addWrite(causal.Dot{Replica: 2, Seq: seq}, writeRecord{operation: int32(seq)}, 0)
-	}
-	for _, dot := range []causal.Dot{{Replica: 2, Seq: 3}, {Replica: 2, Seq: 5}, {Replica: 0, Seq: 1}, {Replica: 2, Seq: 0}} {
-		if g.checkNextDot(dot) == nil {
-			t.Errorf("dot %s is accepted", dot)
-		}
-	}
-	g.dotOf[3] = causal.Dot{Replica: 2, Seq: 3}
-	g.dropWritesAfter(2, 2)
-	if g.lookupWrite(causal.Dot{Replica: 2, Seq: 3}) != nil || g.dotOf[3] != (causal.Dot{}) || len(g.byKey[0]) != 2 {
-		t.Error("what a crash took is remembered")
-	}
-	if err := g.checkNextDot(causal.Dot{Replica: 2, Seq: 3}); err != nil {
-		t.Errorf("a dot that nobody saw cannot be used again: %v", err)
 	}
 }
 
@@ -69,7 +48,7 @@ func TestNothingToFind(t *testing.T) {
 	abandoned := scenarioNamed("abandoned")
 	abandoned.MaxLateWriteDelay = 30 * netsim.Second // longer than any pause
 	rolling := scenarioNamed("rolling")
-	rolling.ExtraFaults = []faultGenerator{stopsNobody} // clients are checked as in a rolling restart
+	rolling.ExtraFaults = []harness.FaultGenerator{stopsNobody} // clients are checked as in a rolling restart
 	scenarios := []Scenario{abandoned, rolling}
 	for _, s := range []Scenario{scenarioNamed("abandoned"), scenarioNamed("clocks"), scenarioNamed("hanging")} {
 		s.ExtraFaults = nil
@@ -86,6 +65,6 @@ func TestNothingToFind(t *testing.T) {
 }
 
 // stopsNobody returns a fault whose trigger never fires.
-func stopsNobody(*Scenario, netsim.Seed) netsim.Schedule {
+func stopsNobody(*harness.Cluster, netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{{Kind: netsim.Replace, When: netsim.Trigger{Probe: "never"}, Nodes: netsim.Nodes(0), For: netsim.Second}}
 }

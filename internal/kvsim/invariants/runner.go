@@ -32,7 +32,7 @@ type Options struct {
 	Branches []netsim.Branch // points from which random choices use another seed
 
 	// walk, if not nil, drives the start of the run. It returns true if the rest of the run can be skipped.
-	walk func(w *netsim.World[Packet]) bool
+	walk func(w *netsim.World[shell.Packet]) bool
 }
 
 // Run implements lab.Runner.
@@ -51,32 +51,19 @@ func (r *Runner) Replay(c *lab.Case, o lab.Options) lab.Result {
 func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 	s, run := &r.scenario, r.run
 	s.Phases = r.phases // the previous run may have replaced them
-	s.Phases = cmp.Or(options.Phases, s.choosePhases(netsim.Seed(seed)))
-	result := lab.RunSimulation(lab.Setup[Packet]{
-		Config: func() netsim.Config[Packet] {
-			schedule := options.Schedule
-			if schedule == nil {
-				schedule = s.Schedule(netsim.Seed(seed))
+	s.Phases = cmp.Or(options.Phases, s.ChoosePhases(netsim.Seed(seed)))
+	result := lab.RunSimulation(lab.Setup[shell.Packet]{
+		Config: func() netsim.Config[shell.Packet] { return run.reset(netsim.Seed(seed), &options) },
+		Begin:  func(w *netsim.World[shell.Packet]) { run.World = w },
+		Walk: func(w *netsim.World[shell.Packet]) bool {
+			return options.walk != nil && options.walk(w) && w.Violation() == nil && !run.HasFailed()
+		},
+		Judge: func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return run.FinalFailure(violation) },
+		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
+			result.Ruin, result.Details, result.Recovery = run.DescribeUnrecoverableDamage(), run.computeStats(result.Faults), run.recoveryTime()
+			if run.addSweepCounters(result); s.SendsChanges {
+				result.Excused = append(result.Excused, uncheckedHistory)
 			}
-			run.reset(netsim.Seed(seed), options.Plan, schedule)
-			run.trace.wanted, run.impact.explored = options.Tell, options.walk != nil
-			return netsim.Config[Packet]{
-				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.nodeNames(), Boot: run.boot,
-				Network: s.Network, Disk: run.disk, Schedule: schedule,
-				StartWithin: s.StartWithin, StartAt: s.chooseStartTimes(netsim.Seed(seed)), Stored: run.initialDisks(), ChaosEnd: s.ChaosEnd, End: s.End,
-				Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: run.afterEvent,
-			}
-		},
-		Begin: func(w *netsim.World[Packet]) { run.world = w },
-		Walk: func(w *netsim.World[Packet]) bool {
-			return options.walk != nil && options.walk(w) && w.Violation() == nil && run.findings.failure == nil
-		},
-		Judge: func(_ *netsim.World[Packet], violation error) *lab.Failure {
-			return printableFailure(run.finalFailure(violation))
-		},
-		Tell: func(_ *netsim.World[Packet], result *lab.Result) {
-			result.Ruin, result.Details, result.Recovery = run.describeUnrecoverableDamage(), run.computeStats(result.Faults), run.recoveryTime()
-			run.addSweepCounters(result)
 			if options.Tell {
 				result.Story = run.failureTrace(result)
 			}

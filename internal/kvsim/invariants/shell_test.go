@@ -16,7 +16,7 @@ func TestEveryLimitIsLowered(t *testing.T) {
 		s := scenarioNamed(name)
 		for node := range s.Servers {
 			c := s.Core
-			s.varyNodeSettings(1, node, &c)
+			s.VaryNodeSettings(1, node, &c)
 			limits := reflect.ValueOf(c.Limits.WithDefaults())
 			for i := range lowered {
 				lowered[i] = lowered[i] || limits.Field(i).Int() <= max(1, defaults.Field(i).Int()/4)

@@ -1,7 +1,7 @@
 package invariants
 
 import (
-	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -13,35 +13,35 @@ func (r *run) computeStats(faults []netsim.FaultReport) shell.Stats {
 	for number := range r.opStates[:r.audits] {
 		f := &r.opStates[number]
 		if r.plan[number].Op.IsAdministrative() {
-			countAdminRequest(&s, f)
+			harness.CountAdminRequest(&s, &f.Call)
 		}
-		if !f.sent || !r.plan[number].Op.IsCausallyConsistent() {
+		if !f.Sent || !r.plan[number].Op.IsCausallyConsistent() {
 			continue
 		}
 		s.Operations++
 		switch {
-		case f.outcome == refused:
+		case f.Outcome == harness.Refused:
 			s.Refused++
-		case f.outcome == unknown:
+		case f.Outcome == harness.Unknown:
 			s.Unknown++
-		case f.outcome != succeeded:
+		case f.Outcome != harness.Succeeded:
 			s.Unanswered++
-		case f.proxied:
+		case f.Proxied:
 			s.Proxied++
-		case f.waited:
+		case f.Waited:
 			s.Waited++
 		default:
 			s.AtOnce++
 		}
-		if f.forwarded {
+		if f.Forwarded {
 			s.Forwarded++
 		}
 		if overlapsFault(f, faults) {
 			s.Overlapping++
 		}
 	}
-	for dot := range r.oracle.allWrites {
-		if s.Writes++; r.oracle.isWriteLost(dot) {
+	for dot := range r.Known.AllWrites {
+		if s.Writes++; r.Known.IsWriteLost(dot) {
 			s.Lost++
 		}
 	}
@@ -49,29 +49,11 @@ func (r *run) computeStats(faults []netsim.FaultReport) shell.Stats {
 	return s
 }
 
-func countAdminRequest(s *shell.Stats, state *opState) {
-	if state.sent {
-		s.Admin++
-	}
-	switch {
-	case !state.sent:
-		s.AdminWithheld++
-	case state.outcome == succeeded:
-		s.AdminDone++
-	case state.status == wire.StatusDeclined:
-		s.AdminDeclined++
-	case state.outcome == refused && state.status != wire.StatusRolledBack:
-		s.AdminRefused++
-	default:
-		s.AdminUnknown++
-	}
-}
-
 // overlapsFault reports whether an operation was in flight during a fault that had an effect.
 func overlapsFault(state *opState, faults []netsim.FaultReport) bool {
-	for fault := range pointersTo(faults) {
-		ended := state.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // a kill never ends
-		if fault.Touched > 0 && fault.Began <= state.returned && ended {
+	for fault := range harness.PointersTo(faults) {
+		ended := state.Invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // a kill never ends
+		if fault.Touched > 0 && fault.Began <= state.Returned && ended {
 			return true
 		}
 	}
@@ -82,8 +64,8 @@ func overlapsFault(state *opState, faults []netsim.FaultReport) bool {
 // before then.
 func (r *run) recoveryTime() (longest netsim.Time) {
 	for number := range r.opStates[:r.repairs] {
-		if f := &r.opStates[number]; f.sent && f.outcome == succeeded && f.invoked < r.scenario.ChaosEnd {
-			longest = max(longest, f.returned-r.scenario.ChaosEnd)
+		if f := &r.opStates[number]; f.Sent && f.Outcome == harness.Succeeded && f.Invoked < r.scenario.ChaosEnd {
+			longest = max(longest, f.Returned-r.scenario.ChaosEnd)
 		}
 	}
 	return longest

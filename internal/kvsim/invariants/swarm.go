@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -91,7 +92,7 @@ func (w swarmSystem) Of(seed uint64) lab.System {
 func (w swarmSystem) Toward(t lab.Tally) lab.System {
 	promised := w.requiredPairs()
 	// Break ties at random, so that a pair which no mix produces does not take all the time.
-	draw := netsim.Seed(t.At(effortPrefix+stepsMetric, 0)).Stream("toward")
+	draw := netsim.Seed(t.At(harness.EffortPrefix+harness.StepsMetric, 0)).Stream("toward")
 	first := int(draw.Below(uint64(len(promised))))
 	rarest := slices.MinFunc(slices.Concat(promised[first:], promised[:first]), func(a, b *factorPair) int {
 		return int(t.At(a.row, columnRuns)) - int(t.At(b.row, columnRuns))

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -123,7 +124,7 @@ func TestOverlap(t *testing.T) {
 		if !test.ended {
 			r.Ended = 0
 		}
-		f := opState{invoked: test.from * netsim.Second, returned: test.to * netsim.Second}
+		f := opState{Call: harness.Call{Invoked: test.from * netsim.Second, Returned: test.to * netsim.Second}}
 		if got := overlapsFault(&f, []netsim.FaultReport{r}); got != test.overlap {
 			t.Errorf("%+v: overlaps %t", test, got)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -16,8 +17,7 @@ type scenarioSystem struct {
 // System returns s as a lab.System, which can be swept, recorded, shrunk and replayed.
 func (s Scenario) System() lab.System { return scenarioSystem{s} }
 
-// ChecksInvariants reports whether a system checks the rules of this package, and not only those of
-// the oracle.
+// ChecksInvariants reports whether a system runs the workload of this package.
 func ChecksInvariants(system lab.System) bool {
 	switch system.(type) {
 	case scenarioSystem, swarmSystem:
@@ -42,7 +42,7 @@ func (s scenarioSystem) String() string {
 // Cast implements lab.System.
 func (s scenarioSystem) Cast() lab.Cast {
 	c := lab.Cast{
-		Names: s.nodeNames(), Nodes: s.Servers, Sometimes: probeNames(s.RequiredProbes...),
+		Names: s.nodeNames(), Nodes: s.Servers, Sometimes: harness.ProbeNames(s.RequiredProbes...),
 		Again: `run it with "simulate replay FILE", or minimize it with "simulate shrink FILE"`,
 	}
 	for i := range s.Workload.Clients + s.Administration.Clients {
@@ -53,7 +53,7 @@ func (s scenarioSystem) Cast() lab.Cast {
 
 // Draw implements lab.System.
 func (s scenarioSystem) Draw(seed uint64) lab.Case {
-	c := lab.Case{Seed: seed, Phases: s.choosePhases(netsim.Seed(seed)), Faults: s.Schedule(netsim.Seed(seed))}
+	c := lab.Case{Seed: seed, Phases: s.ChoosePhases(netsim.Seed(seed)), Faults: s.Schedule(netsim.Seed(seed))}
 	for _, o := range s.Plan(netsim.Seed(seed), nil) {
 		c.Operations = append(c.Operations, o.toLabOperation())
 	}

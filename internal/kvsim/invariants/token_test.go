@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -89,17 +90,17 @@ func TestTokensDoNotGrow(t *testing.T) {
 		}
 		return result.Probes[i].Count
 	}
-	if n := probes(probeReshardSwitched); n != churnReshards {
+	if n := probes(harness.ProbeReshardSwitched); n != churnReshards {
 		t.Errorf("%d reshards came into force, want %d", n, churnReshards)
 	}
-	if n := len(r.oracle.newest.Ended); n != churnWipes {
+	if n := len(r.Known.Newest.Ended); n != churnWipes {
 		t.Errorf("%d lives have ended, want %d", n, churnWipes)
 	}
 	longest := func(numbers []int32) (characters, dots int) {
 		for _, number := range numbers {
 			f := &r.opStates[number]
-			if f.outcome != succeeded {
-				t.Fatalf("operation %d ended as %d, %s", number+1, f.outcome, f.status)
+			if f.Outcome != harness.Succeeded {
+				t.Fatalf("operation %d ended as %d, %s", number+1, f.Outcome, f.Status)
 			}
 			characters, dots = max(characters, len(f.token)), max(dots, len(f.got.Vector))
 		}
@@ -108,7 +109,7 @@ func TestTokensDoNotGrow(t *testing.T) {
 	first, firstDots := longest(before)
 	last, lastDots := longest(after)
 	t.Logf("tokens have %d characters and %d dots at first, %d and %d after %d replica ids; %d tokens were collected",
-		first, firstDots, last, lastDots, r.oracle.newest.NextReplica-1, len(r.withTokens))
+		first, firstDots, last, lastDots, r.Known.Newest.NextReplica-1, len(r.withTokens))
 	if firstDots != s.Servers || lastDots > s.Servers {
 		t.Errorf("the last token names %d of %d nodes at first, %d replica ids in the end", firstDots, s.Servers, lastDots)
 	}
@@ -117,8 +118,8 @@ func TestTokensDoNotGrow(t *testing.T) {
 	}
 	for _, number := range after {
 		for _, dot := range r.opStates[number].got.Vector {
-			if r.oracle.newest.Assignment(dot.Replica) == nil {
-				t.Errorf("the token of %s names replica id %d, which has retired", r.names[r.plan[number].Node], dot.Replica)
+			if r.Known.Newest.Assignment(dot.Replica) == nil {
+				t.Errorf("the token of %s names replica id %d, which has retired", r.Names[r.plan[number].Node], dot.Replica)
 			}
 		}
 	}

@@ -36,10 +36,10 @@ func (c *client) tokensFor(opIndex int32) string {
 	send := func(of int32) {
 		if of >= 0 {
 			tokens = append(tokens, r.opStates[of].token)
-			f.need.Merge(r.opStates[of].got)
+			f.Need.Merge(r.opStates[of].got)
 		}
 	}
-	f.need.Vector = f.need.Vector[:0]
+	f.Need.Vector = f.Need.Vector[:0]
 	if plan.Sends == oldToken {
 		if old := c.chooseEarlierTokenSource(plan, 0); old >= 0 {
 			c.newSession()
@@ -61,8 +61,8 @@ func (c *client) tokensFor(opIndex int32) string {
 	case borrowedToken:
 		send(c.latestTokenSourceOfOthers())
 	case damagedToken, foreignToken:
-		draw := r.seed.Stream("wrong token", uint64(plan.Client), uint64(plan.Number))
-		tokens = append(tokens, r.forgeInvalidToken(&draw, plan.Sends, f.need))
+		draw := r.Seed.Stream("wrong token", uint64(plan.Client), uint64(plan.Number))
+		tokens = append(tokens, r.forgeInvalidToken(&draw, plan.Sends, f.Need))
 		at, last := draw.Below(uint64(len(tokens))), len(tokens)-1
 		tokens[at], tokens[last] = tokens[last], tokens[at]
 	case lastToken, oldToken:
@@ -74,7 +74,7 @@ func (c *client) tokensFor(opIndex int32) string {
 // score wins, so that removing an operation affects only the requests that used its token.
 func (c *client) chooseEarlierTokenSource(op *Operation, nth uint64) int32 {
 	r, best, score := c.run, int32(-1), uint64(0)
-	key := netsim.Seed(r.seed.Draw("earlier token", uint64(op.Client), uint64(op.Number)))
+	key := netsim.Seed(r.Seed.Draw("earlier token", uint64(op.Client), uint64(op.Number)))
 	for _, candidate := range r.withTokens {
 		if o := &r.plan[candidate]; o.Client == c.index && key.At(nth, uint64(o.Number)) >= score {
 			best, score = candidate, key.At(nth, uint64(o.Number))
@@ -96,11 +96,11 @@ func (c *client) latestTokenSourceOfOthers() int32 {
 // forgeInvalidToken forges a token. It names nonexistent writes and a time far in the future, so a node that accepts it
 // violates other rules too.
 func (r *run) forgeInvalidToken(draw *netsim.Stream, how tokenMode, seen causal.Context) string {
-	claim := causal.Context{Epoch: max(1, seen.Epoch), Clock: hlc.At(r.oracle.clock + 86_400_000)}
+	claim := causal.Context{Epoch: max(1, seen.Epoch), Clock: hlc.At(r.Known.Clock + 86_400_000)}
 	claim.Vector = seen.Vector.Clone().Raise(causal.Dot{Replica: 1, Seq: 1 << 20})
-	codec := r.oracle.tokens
-	if how == foreignToken || !r.oracle.founded {
-		codec = token.NewCodec(r.oracle.cluster+token.ClusterID(draw.Below(2)), token.Secret{1})
+	codec := r.Known.Tokens
+	if how == foreignToken || !r.Known.Founded {
+		codec = token.NewCodec(r.Known.Cluster+token.ClusterID(draw.Below(2)), token.Secret{1})
 	}
 	text, _ := codec.Append(nil, nil, claim)
 	if how == foreignToken {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -23,6 +23,27 @@ type traceReason struct {
 	text   string
 }
 
+// traceUpdates record the facts for the failure trace.
+var traceUpdates = stateUpdatesOf{
+	harness.AtRequest: func(r *run, o *harness.Observation) { r.explainToken(o.Number) },
+	harness.AtWait: func(r *run, o *harness.Observation) {
+		if r.shouldExplain(o.Number) && o.Call.Waited {
+			r.explainWait(o.Server, o.Number)
+		}
+	},
+	harness.AtReply: func(r *run, o *harness.Observation) {
+		r.explainResponse(o.Server, o.Number, o.Response.Status, o.Response.Reason)
+	},
+	harness.AtSend: func(r *run, o *harness.Observation) {
+		for i := 0; r.trace.wanted && i < len(r.Output.Sends); i++ {
+			r.explainSend(o.Server, r.Output.Sends[i].To, r.Output.Sends[i].Message)
+		}
+	},
+	harness.AtAppliedChange: func(r *run, o *harness.Observation) {
+		r.recordWriteArrivals(o.Server.Index, o.Server.Have, o.Server.Machine.Applied())
+	},
+}
+
 // shouldExplain reports whether an explanation is wanted for an operation.
 func (r *run) shouldExplain(opIndex int32) bool {
 	return r.trace.wanted && opIndex >= 0 && opIndex < r.repairs && r.plan[opIndex].Op.AppliesToKey()
@@ -32,7 +53,8 @@ func (r *run) shouldExplain(opIndex int32) bool {
 func (r *run) addReason(opIndex int32, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if !slices.ContainsFunc(r.trace.reasons, func(other traceReason) bool { return other.number == opIndex && other.text == text }) {
-		r.trace.reasons = append(r.trace.reasons, traceReason{opIndex, r.world.Now(), text})
+		r.trace.reasons = append(r.trace.reasons, traceReason{opIndex, r.World.Now(), text})
+		r.Outbox.ReportActivity(text)
 	}
 }
 
@@ -50,21 +72,14 @@ func (r *run) reasonsFor(opIndex int32) *[]lab.TraceEntry {
 	return &all
 }
 
-// emitReasons writes the reasons recorded during the current step to the node's outbox.
-func (r *run) emitReasons(outbox *netsim.Outbox[Packet]) {
-	for ; r.trace.emitted < len(r.trace.reasons); r.trace.emitted++ {
-		outbox.ReportActivity(r.trace.reasons[r.trace.emitted].text)
-	}
-}
-
 // explainToken records what a request's token implies about its key.
 func (r *run) explainToken(opIndex int32) {
 	if !r.shouldExplain(opIndex) {
 		return
 	}
-	plan, need := &r.plan[opIndex], r.opStates[opIndex].need.Vector
+	plan, need := &r.plan[opIndex], r.opStates[opIndex].Need.Vector
 	who := clientName(plan.Client)
-	seen := r.oracle.latestCoveredWrite(r.keyIndex(plan.Key), need)
+	seen := r.Known.LatestCoveredWrite(r.KeyIndex(plan.Key), need)
 	switch {
 	case plan.Op.Writes():
 	case len(need) == 0:
@@ -77,53 +92,41 @@ func (r *run) explainToken(opIndex int32) {
 }
 
 // describeEffect describes the effect of a write on its key.
-func (r *run) describeEffect(w *writeRecord) string {
-	if plan := &r.plan[w.operation]; plan.Op == wire.OpPut {
-		return plan.Key + " = " + plan.Value
+func (r *run) describeEffect(w *harness.Write) string {
+	if !w.Deleted {
+		return w.Key + " = " + w.Value
 	}
-	return w.key + " deleted"
-}
-
-// describeKey describes the value that a server holds for a key.
-func (s *server) describeKey(key string) string {
-	switch v := s.machine.Lookup(key); {
-	case v == nil:
-		return "no value for " + key
-	case v.Deleted:
-		return key + " deleted"
-	default:
-		return key + " = " + string(v.Value)
-	}
+	return w.Key + " deleted"
 }
 
 // explainWait records, once, why a server makes an operation wait.
-func (s *server) explainWait(opIndex int32) {
-	r, name := s.run, s.run.names[s.index]
+func (r *run) explainWait(s *harness.Server, opIndex int32) {
+	name := r.Names[s.Index]
 	plan, f := &r.plan[opIndex], &r.opStates[opIndex]
 	if f.waitExplained {
 		return
 	}
 	f.waitExplained = true
-	switch seen := r.oracle.latestCoveredWrite(r.keyIndex(plan.Key), f.need.Vector); {
+	switch seen := r.Known.LatestCoveredWrite(r.KeyIndex(plan.Key), f.Need.Vector); {
 	case plan.Op.Writes():
-		r.addReason(opIndex, "%s delays the write: %s", name, s.machine.WaitsFor(core.RequestID(opIndex+1)).Why)
-	case seen == nil || r.hasWriteOrNewer(s, seen):
-		r.addReason(opIndex, "%s has %s, but %s has seen another write that has not arrived, so the read waits for it", name, s.describeKey(plan.Key), clientName(plan.Client))
+		r.addReason(opIndex, "%s delays the write: %s", name, s.Machine.WaitsFor(core.RequestID(opIndex+1)).Why)
+	case seen == nil || r.HasWriteOrNewer(s, seen):
+		r.addReason(opIndex, "%s has %s, but %s has seen another write that has not arrived, so the read waits for it", name, s.DescribeKey(plan.Key), clientName(plan.Client))
 	default:
-		r.addReason(opIndex, "%s has %s, but %s has seen a newer version, so the read waits for %s", name, s.describeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
+		r.addReason(opIndex, "%s has %s, but %s has seen a newer version, so the read waits for %s", name, s.DescribeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
 	}
 }
 
 // explainSend records why a server forwards an operation or replies to a forwarded one.
-func (s *server) explainSend(to string, m *wire.Message) {
-	r, name := s.run, s.run.names[s.index]
+func (r *run) explainSend(s *harness.Server, to string, m *wire.Message) {
+	name := r.Names[s.Index]
 	switch b := m.Body.(type) {
 	case *wire.Forward:
-		number := int32(r.planNumberOfRequest(m.From, b.Request)) - 1
+		number := indexOfCall(r.CallOf(core.RequestID(b.Request)))
 		switch {
 		case !r.shouldExplain(number):
 		case b.Final:
-			s.explainWait(number)
+			r.explainWait(s, number)
 			r.addReason(number, "%s also forwards the request to %s, which may have that write", name, to)
 		case r.plan[number].If != unconditional:
 			r.addReason(number, "%s does not lead the shard of %s, so it forwards the request to %s", name, b.Key, to)
@@ -131,33 +134,32 @@ func (s *server) explainSend(to string, m *wire.Message) {
 			r.addReason(number, "%s does not own %s, so it forwards the request to %s", name, b.Key, to)
 		}
 	case *wire.Reply:
-		number := int32(r.forwards[forwardID{m.To, b.Counter}].request) - 1
+		number := indexOfCall(r.Forwards[harness.ForwardID{Life: m.To, Counter: b.Counter}].Call)
 		if b.Status != wire.StatusWaiting {
-			s.explainResponse(number, b.Status, "")
+			r.explainResponse(s, number, b.Status, "")
 		} else if r.shouldExplain(number) {
-			s.explainWait(number)
+			r.explainWait(s, number)
 		}
 	default:
 	}
 }
 
 // explainResponse records how a server responds to an operation.
-func (s *server) explainResponse(opIndex int32, status wire.Status, why string) {
-	r := s.run
+func (r *run) explainResponse(s *harness.Server, opIndex int32, status wire.Status, why string) {
 	if !r.shouldExplain(opIndex) {
 		return
 	}
-	name, plan := r.names[s.index], &r.plan[opIndex]
-	_, passed := receivedBody[*wire.Reply](r)
+	name, plan := r.Names[s.Index], &r.plan[opIndex]
+	_, passed := harness.ReceivedBody[*wire.Reply](r.Run)
 	switch {
 	case passed:
 		r.addReason(opIndex, "%s relays the response", name)
 	case !status.Succeeded():
 		r.addReason(opIndex, "%s responds: %s", name, cmp.Or(why, status.String()))
 	case !plan.Op.Writes():
-		r.addReason(opIndex, "%s has %s and returns it", name, s.describeKey(plan.Key))
+		r.addReason(opIndex, "%s has %s and returns it", name, s.DescribeKey(plan.Key))
 	case status == wire.StatusNotFound:
-		r.addReason(opIndex, "%s has %s, so it writes nothing and responds: not found", name, s.describeKey(plan.Key))
+		r.addReason(opIndex, "%s has %s, so it writes nothing and responds: not found", name, s.DescribeKey(plan.Key))
 	case status == wire.StatusUnmet:
 		r.addReason(opIndex, "%s finds that the condition fails, so it writes nothing", name)
 	case plan.If != unconditional:
@@ -169,51 +171,21 @@ func (s *server) explainResponse(opIndex int32, status wire.Status, why string) 
 	}
 }
 
-// String describes the server's keys and values, for visualizations.
-func (s *server) String() string {
-	var has []string
-	for _, key := range s.run.keys {
-		if v := s.machine.Lookup(key); v != nil && !v.Deleted {
-			has = append(has, s.describeKey(key))
-		}
-	}
-	return strings.Join(has, ", ")
-}
-
 // String describes what the client has seen according to its token, for visualizations.
 func (c *client) String() string {
 	if c.last < 0 {
 		return ""
 	}
 	var seen []string
-	for key := range c.run.keys {
-		if w := c.run.oracle.latestCoveredWrite(key, c.run.opStates[c.last].got.Vector); w != nil {
+	for key := range c.run.Keys {
+		if w := c.run.Known.LatestCoveredWrite(key, c.run.opStates[c.last].got.Vector); w != nil {
 			seen = append(seen, c.run.describeEffect(w))
 		}
 	}
 	return strings.Join(seen, ", ")
 }
 
-var (
-	_ lab.Inspectable = (*server)(nil)
-	_ lab.Inspectable = (*client)(nil)
-)
-
-// Inside implements lab.Inspectable.
-func (s *server) Inside() []string {
-	m := s.machine
-	all := shell.DescribeMachine(m)
-	for _, key := range s.run.keys {
-		if v := m.Lookup(key); v != nil {
-			value := string(v.Value)
-			if value == "" {
-				value = "deleted"
-			}
-			all = append(all, fmt.Sprintf("%s = %s, write %s", key, value, v.Dot))
-		}
-	}
-	return all
-}
+var _ lab.Inspectable = (*client)(nil)
 
 // Inside implements lab.Inspectable.
 func (c *client) Inside() []string {
@@ -221,5 +193,5 @@ func (c *client) Inside() []string {
 		return nil
 	}
 	number := c.operations[c.next]
-	return []string{fmt.Sprintf("waiting since %.6f s: %s", c.run.opStates[number].invoked.Duration().Seconds(), c.run.describeOperation(number))}
+	return []string{fmt.Sprintf("waiting since %.6f s: %s", c.run.opStates[number].Invoked.Duration().Seconds(), c.run.describeOperation(number))}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -79,10 +80,10 @@ func TestUnrecoverableFalseAlarms(t *testing.T) {
 func TestTheDeadAreDeleted(t *testing.T) {
 	r := NewRunner(Standard())
 	runWithFaults(t, r, 1, "at 40s kill n2")
-	if c := r.run.oracle.newest; c.MemberAt("n2") >= 0 || len(c.Members) != 5 {
+	if c := r.run.Known.Newest; c.MemberAt("n2") >= 0 || len(c.Members) != 5 {
 		t.Errorf("left are %v", r.run.expectedView())
 	}
-	if plain := r.Run(1); shell.StatsOf(&plain).Admin+shell.StatsOf(&plain).AdminWithheld != 0 || r.run.world.Len() != 12 {
+	if plain := r.Run(1); shell.StatsOf(&plain).Admin+shell.StatsOf(&plain).AdminWithheld != 0 || r.run.World.Len() != 12 {
 		t.Errorf("somebody administers a store that nothing happens to: %+v", shell.StatsOf(&plain))
 	}
 }
@@ -91,14 +92,14 @@ func TestTheDeadAreDeleted(t *testing.T) {
 // nodes are lost.
 func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 	for _, rule := range rules {
-		if rule.at != atSettled {
+		if rule.At != harness.AtSettled {
 			continue
 		}
-		switch rule.name { // see TestEveryWreckIsNoticed
+		switch rule.Name { // see TestEveryWreckIsNoticed
 		case "settled.all_formed":
 			continue // a node without its data cannot rejoin such a cluster
-		case "settled.nodes_say_what_is_so":
-			continue // nodes correctly report that peers are down
+		case "settled.nodes_say_what_is_so", "settled.voters_are_complete":
+			continue // peers are down, and cannot be removed
 		case "loss.has_a_cause":
 			continue // the kills are a cause
 		case "restore.ends", "restore.brings_everything":
@@ -110,15 +111,15 @@ func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 		if result := runWithFaults(t, r, 1, "at 40s kill n4..n6"); result.Verdict != lab.Holds || result.Ruin == "" {
 			t.Fatalf("%v, %q", result.Failure, result.Ruin)
 		}
-		if r.run.isConfigChangeStuck() {
+		if r.run.IsConfigChangeStuck() {
 			t.Fatal("a change is under way, so that less is judged")
 		}
-		if err := rule.check(r.run, nil); err != nil {
-			t.Fatalf("%s fails: %v", rule.name, err)
+		if err := rule.Check(r.run.Run, nil); err != nil {
+			t.Fatalf("%s fails: %v", rule.Name, err)
 		}
-		finalInjectorOf[rule.name](t, r.run)
-		if rule.check(r.run, nil) == nil {
-			t.Errorf("%s does not detect an injected violation", rule.name)
+		finalInjectorOf[rule.Name](t, r.run)
+		if rule.Check(r.run.Run, nil) == nil {
+			t.Errorf("%s does not detect an injected violation", rule.Name)
 		}
 	}
 }
@@ -133,8 +134,8 @@ func TestAuditExemptions(t *testing.T) {
 		switch {
 		case x.needsLostState(number, 0):
 			excused++
-		case x.opStates[number].outcome != succeeded:
-			t.Errorf("question %d (%s) ended as %d and is not excused", number, x.plan[number].Op, x.opStates[number].outcome)
+		case x.opStates[number].Outcome != harness.Succeeded:
+			t.Errorf("question %d (%s) ended as %d and is not excused", number, x.plan[number].Op, x.opStates[number].Outcome)
 		default:
 			judged++
 		}

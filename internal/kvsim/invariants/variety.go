@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -38,7 +39,7 @@ func (s *Scenario) diversifyRequests(seed netsim.Seed, plan []Operation) {
 	}
 	w := s.Workload
 	w.Names = w.keys()
-	for o := range pointersTo(plan) {
+	for o := range harness.PointersTo(plan) {
 		draw := seed.Stream("variety", uint64(o.Client), uint64(o.Number))
 		switch {
 		case o.Op.IsAdministrative():
@@ -167,10 +168,10 @@ func paddedValue(value string, size int) string { return padded(value[:len(value
 // ObserveRequests arranges for observe to be called, in all later runs, with each request that a machine has
 // processed.
 func (r *Runner) ObserveRequests(observe func(*core.Request)) {
-	listener := &rule{updates: stateUpdates{atStep: func(_ *run, o *observation) {
-		if o.server.input.Kind == core.InputRequest {
-			observe(&o.server.input.Request)
+	listener := &harness.Rule{Updates: harness.StateUpdates{harness.AtStep: func(_ *harness.Run, o *harness.Observation) {
+		if o.Server.Input.Kind == core.InputRequest {
+			observe(&o.Server.Input.Request)
 		}
 	}}}
-	r.run.ruleSet = newRuleSet(&r.scenario, append(slices.Clone(rules), listener))
+	r.run.setRules(append(slices.Clone(rules), listener))
 }

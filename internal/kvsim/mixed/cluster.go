@@ -6,8 +6,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 const (
@@ -21,12 +24,16 @@ const (
 )
 
 // WithParameters returns the scenario on another cluster or with other clients, described by parameters such as
-// "nodes=100".
+// "nodes=100", and with the modifiers that are named among them.
 func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
 	base, shardSize, hasShards := s.ID, s.Nodes/s.Shards, false
 	for _, parameter := range parameters {
-		name, value, _ := strings.Cut(parameter, "=")
-		if s.ID += "+" + parameter; name == "consistency" {
+		name, value, hasValue := strings.Cut(parameter, "=")
+		if s.ID += "+" + parameter; !hasValue {
+			s.Modifiers = append(slices.Clone(s.Modifiers), name)
+			continue
+		}
+		if name == "consistency" {
 			if s.Consistency = workload.Consistency(value); s.Consistency != workload.Strong && s.Consistency != workload.AllSettings {
 				return s, fmt.Errorf("consistency must be %s or %s, got %q", workload.Strong, workload.AllSettings, value)
 			}
@@ -34,7 +41,7 @@ func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
 		}
 		count := map[string]*int{"nodes": &s.Nodes, "shards": &s.Shards, "regions": &s.Regions}[name]
 		if count == nil {
-			return s, fmt.Errorf("the scenario %s takes no modifiers, only nodes=N, shards=N, regions=N and consistency=NAME, got %q", base, parameter)
+			return s, fmt.Errorf("the scenario %s has only the parameters nodes=N, shards=N, regions=N and consistency=NAME, got %q", base, parameter)
 		}
 		if *count, err = strconv.Atoi(value); err != nil || *count < 1 {
 			return s, fmt.Errorf("%s must be a positive whole number, got %q", name, value)
@@ -54,8 +61,52 @@ func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
 		err = fmt.Errorf("each shard needs at least two nodes, got %d shards for %d nodes", s.Shards, s.Nodes)
 	case s.Regions > min(s.Nodes, maxRegions):
 		err = fmt.Errorf("regions must be at most %d for %d nodes, got %d", min(s.Nodes, maxRegions), s.Nodes, s.Regions)
+	default:
+		err = s.checkModifiers()
+	}
+	if s.hasLateNode() {
+		s.Nodes++
 	}
 	return s, err
+}
+
+// cluster returns the cluster of a seed, with all modifiers.
+func (s Scenario) cluster(seed netsim.Seed) harness.Cluster {
+	const milli = netsim.Millisecond
+	draw := seed.Stream("hardware")
+	c := harness.Cluster{
+		Name: s.ID, Servers: s.Nodes, Shards: s.Shards, Core: s.settings(seed), Links: s.links(regionLatency), Locations: s.locations(seed),
+		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
+		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
+		Shell:   harness.ShellSettings{CompletionTimeout: second, PausesCollection: true},
+		ExtraFaults: []harness.FaultGenerator{func(_ *harness.Cluster, seed netsim.Seed) netsim.Schedule {
+			schedule, _ := s.drawFaults(seed)
+			return schedule
+		}},
+		ShardLogFaultsEnd: faultsEnd, // later faults would leave fewer operations that must succeed
+		StartWithin:       allStarted,
+		Phases:            lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: runEnd + netsim.Time(s.Nodes/10)*second}, // each node gets a final read
+		MaxEvents:         maxEvents * uint64(max(1, s.Nodes*max(6, s.Nodes/s.Shards)/54)),
+	}
+	if c.Core.Limits.Changes != 0 {
+		c.Core.Limits.Changes = max(c.Core.Limits.Changes, s.minChanges(c.Network))
+	}
+	s.applyModifiers(&c)
+	return c
+}
+
+// locations returns the location of each node. Large clusters have zones in half of the seeds.
+func (s Scenario) locations(seed netsim.Seed) []view.Location {
+	locations := make([]view.Location, s.Nodes)
+	for node := range locations {
+		if s.Regions > 0 {
+			locations[node].Region = fmt.Sprint(s.regionOf(node))
+		}
+		if s.founders() > 6 && seed%2 == 0 {
+			locations[node].Zone = fmt.Sprint(s.zoneOf(node))
+		}
+	}
+	return locations
 }
 
 // regionOf returns the region of a node. Regions are contiguous, unless that would leave some without hosts.
@@ -63,7 +114,7 @@ func (s Scenario) regionOf(node int) int {
 	if s.Nodes > netsim.MaxNodes {
 		return node % s.Regions
 	}
-	return node * s.Regions / s.Nodes
+	return node * s.Regions / s.founders() % s.Regions
 }
 
 // zoneOf returns the zone of a node, if the run has zones. Each region has two. Without regions, each initial shard
@@ -72,7 +123,7 @@ func (s Scenario) zoneOf(node int) int {
 	if s.Regions > 0 {
 		return node % 2
 	}
-	first := (node*s.Shards/s.Nodes*s.Nodes + s.Shards - 1) / s.Shards
+	first := (node*s.Shards/s.founders()*s.founders() + s.Shards - 1) / s.Shards
 	return node - first
 }
 
@@ -85,9 +136,9 @@ func (s Scenario) hostOf(node int) netsim.NodeID {
 	return netsim.NodeID(node)
 }
 
-// hosts returns netsim.Config.Hosts for the nodes and clients.
-func (s Scenario) hosts() []netsim.NodeID {
-	hosts := slices.Repeat([]netsim.NodeID{netsim.NoNode}, max(0, s.Nodes+workload.Clients+1-netsim.MaxNodes))
+// hosts returns netsim.Config.Hosts for the given total of nodes and clients.
+func (s Scenario) hosts(total int) []netsim.NodeID {
+	hosts := slices.Repeat([]netsim.NodeID{netsim.NoNode}, max(0, total-netsim.MaxNodes))
 	for node := netsim.MaxNodes; node < s.Nodes; node++ {
 		hosts[node-netsim.MaxNodes] = s.hostOf(node)
 	}
@@ -114,8 +165,8 @@ func (s Scenario) links(latency netsim.Time) (links []netsim.Link) {
 // shardSizes returns the initial sizes of the shards that consist of the first n nodes, in a cluster without regions.
 func (s Scenario) shardSizes(n int) []int {
 	sizes := make([]int, s.Shards)
-	for node := range s.Nodes {
-		sizes[node*s.Shards/s.Nodes]++
+	for node := range s.founders() {
+		sizes[node*s.Shards/s.founders()]++
 	}
-	return sizes[:n*s.Shards/s.Nodes]
+	return sizes[:n*s.Shards/s.founders()]
 }

@@ -20,7 +20,11 @@ func TestParameters(t *testing.T) {
 		"shards=0":                    "positive",
 		"shards=4":                    "at least two nodes",
 		"regions=7":                   "at most 6",
-		"conditions":                  "no modifiers",
+		"conditions":                  "take only the modifiers",
+		"losses losses":               "given twice",
+		"nodes=40 losses":             "at most 32 nodes",
+		"administration":              "7 nodes, 2 shards;",
+		"zones=2":                     "only the parameters",
 	} {
 		s, err := Scenario{ID: "mixed", Nodes: 6, Shards: 2}.WithParameters(strings.Fields(parameters))
 		got := s.String()

@@ -72,8 +72,7 @@ func TestNeedlessFallback(t *testing.T) {
 		"at 2s for 18s crash n2,n3":                                  true,
 	} {
 		c := parse(t, "capsule 1\nscenario mixed-three\nseed 1\nexpect holds\nfaults\n"+faults+"\noperations\nat 10s A-0 n1 write n0 add 1 within 1s id=auto default")
-		r := c.System.(Scenario).newRun(&c.Case)
-		r.simulate(&c.Case, lab.Options{})
+		r, _ := c.System.(Scenario).simulate(&c.Case, lab.Options{})
 		r.log.Attempts[0].FellBack = true
 		if v := r.checkFallbacks(); (v == nil) != allowed {
 			t.Errorf("%q: got %+v, want allowed = %t", faults, v, allowed)

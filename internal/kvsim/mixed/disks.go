@@ -7,124 +7,71 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// diskSummary summarizes the contents of a node's disk.
-type diskSummary struct {
-	incarnation view.IncarnationID
-	replicas    []causal.ReplicaID // under which the node has written since the disk was empty
-	applied     causal.Coverage    // writes that are known to be on the disk
-	position    netsim.Position    // a position that is known to be durable
-}
-
-// diskLoss records that a fault destroyed a node's disk, and which writes the other disks held at that time.
-type diskLoss struct {
-	at          netsim.Time
-	incarnation view.IncarnationID
-	replicas    []causal.ReplicaID
-	survivors   []causal.Coverage // the writes that each other disk had applied at that time
-}
-
-func (d *diskSummary) update(n *shell.Node) {
-	d.incarnation = n.Machine.Incarnation()
-	if id := n.Machine.Replica(); id != 0 && !slices.Contains(d.replicas, id) {
-		d.replicas = append(d.replicas, id)
-	}
-	if n.IsSynced() {
-		d.applied = n.Machine.Applied().CopyInto(d.applied)
-	}
-}
-
-// noteLosses appends to r.losses the disks that were destroyed by the most recent simulator event.
-func (r *run) noteLosses() {
-	first := len(r.losses)
-	for node := range r.disks {
-		d, position := &r.disks[node], r.world.Durable(netsim.NodeID(node))
-		if position < d.position {
-			r.losses, *d = append(r.losses, diskLoss{at: r.world.Now(), incarnation: d.incarnation, replicas: d.replicas}), diskSummary{}
-		}
-		d.position = position
-	}
-	for i := first; i < len(r.losses); i++ {
-		for _, d := range r.disks {
-			r.losses[i].survivors = append(r.losses[i].survivors, d.applied.Clone())
-		}
-	}
-}
-
-// lostAt returns the time from which the guarantees permit losing the write of call i, or zero if they never do. A
-// plain write may be lost with the disks that held it, if its write concern required no more. A write that went through
-// a shard log may be lost only with more than half of the log's voters. Until then it must survive even if no remaining
-// voter has applied it, because one of them has the entry in its log.
+// lostAt returns the time from which the write of call i may be missing, or zero if it must not be. A plain write may
+// be lost with the disks that held it, if its write concern required no more. A write that went through a shard log may
+// be lost only with more than half of the log's voters. In both cases the harness must have found it lost.
 func (r *run) lostAt(i int) netsim.Time {
 	call := &r.log.Calls[i]
 	origin := call
 	if first := r.log.FirstAttempt(call); call.Replayed && first.NoQuorum {
 		origin = first
 	}
-	plain := !origin.IsCommand() && origin.Commit != oracle.Committed
-	var destroyed []causal.ReplicaID
-	count := 0
-	for n, l := range r.losses {
-		if l.at < netsim.Time(origin.Invoked) || call.Changes == nil {
+	plain, invoked := !origin.IsCommand() && origin.Commit != oracle.Committed, netsim.Time(origin.Invoked)
+	var gone []view.IncarnationID
+	for n, l := range r.Losses {
+		if call.Changes == nil || l.At < invoked && !r.hasWrittenSince(l.Life, invoked) {
 			continue
 		}
-		destroyed, count = append(destroyed, l.replicas...), count+1
-		var lost []causal.ReplicaID // the replica ids under which the write is not guaranteed to survive
-		if r.destroysLogMajority(n, call) {
-			lost = r.logsUntil(l.at)
-		}
-		if plain && count >= r.promisedDisks(origin) && r.wasOwner(destroyed, call) {
-			lost = append(lost, destroyed...)
-		}
-		if lost != nil && (!call.Status.Definite() || !r.survivesLoss(i, lost, l.survivors)) {
-			return l.at
+		gone = append(gone, l.Life)
+		losesLog, losesPlain := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call), plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
+		if (losesLog || losesPlain) && (!call.Status.Definite() || r.hasLostWrite(i, func(of *harness.ReplicaRecord) bool {
+			return losesLog && of.Log != nil || losesPlain && slices.Contains(gone, of.Life)
+		})) {
+			return max(l.At, invoked)
 		}
 	}
 	return 0
 }
 
-// destroysLogMajority reports whether r.losses[n] destroyed a voter of a log for a key that call writes, so that more
-// than half of that log's voters are gone.
-func (r *run) destroysLogMajority(n int, call *oracle.Call) bool {
-	c := r.layoutAt(r.losses[n].at).Configuration
+// hasWrittenSince reports whether an incarnation has made a write since a time. One that was removed may not know that.
+func (r *run) hasWrittenSince(life view.IncarnationID, since netsim.Time) bool {
+	for dot, w := range r.Known.AllWrites {
+		if w.Made >= since && r.Known.Replica(dot.Replica).Life == life {
+			return true
+		}
+	}
+	return false
+}
+
+// destroysLogMajority reports whether the last of losses was a voter of a log of c for a key that call writes, so that
+// more than half of that log's voters are gone.
+func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *oracle.Call) bool {
 	return c != nil && slices.ContainsFunc(c.Logs, func(log view.ShardLog) bool {
 		gone := 0
-		for _, l := range r.losses[:n+1] {
-			if slices.Contains(log.Voters, l.incarnation) {
+		for _, l := range losses {
+			if slices.Contains(log.Voters, l.Life) {
 				gone++
 			}
 		}
-		return 2*gone > len(log.Voters) && slices.Contains(log.Voters, r.losses[n].incarnation) && writesToSlots(call, &log.Slots)
+		return 2*gone > len(log.Voters) && slices.Contains(log.Voters, losses[len(losses)-1].Life) && writesToSlots(call, &log.Slots)
 	})
-}
-
-// logsUntil returns the replica ids of all shard logs that were created by time t. They include retired logs, since the
-// voters of their successors hold their writes.
-func (r *run) logsUntil(t netsim.Time) (ids []causal.ReplicaID) {
-	for _, l := range r.layouts {
-		for i := range l.Logs {
-			if id := l.Logs[i].Replica; l.since <= t && !slices.Contains(ids, id) {
-				ids = append(ids, id)
-			}
-		}
-	}
-	return ids
 }
 
 func writesToSlots(call *oracle.Call, slots *shard.Set) bool {
 	return slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slots.Has(shard.SlotOf(c.Key)) })
 }
 
-// wasOwner reports whether any of the replicas has ever been responsible for a key that call writes.
-func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
+// wasOwner reports whether any of the incarnations has ever been responsible for a key that call writes.
+func (r *run) wasOwner(lives []view.IncarnationID, call *oracle.Call) bool {
 	for _, l := range r.layouts {
 		for i := range l.Assignments {
 			a := &l.Assignments[i]
-			if slices.Contains(replicas, a.Replica) && writesToSlots(call, &a.Slots) {
+			if slices.Contains(lives, a.Life) && writesToSlots(call, &a.Slots) {
 				return true
 			}
 		}
@@ -150,19 +97,20 @@ func (r *run) promisedDisks(call *oracle.Call) int {
 	return owners/2 + 1
 }
 
-// survivesLoss reports whether everything that the acknowledged call i wrote under the replica ids in destroyed is
-// applied on a surviving disk. The causal token in the response identifies the call's writes.
-func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
-	attempt, tokens := &r.log.Attempts[i], r.layouts[0].Tokens
-	var before, after causal.Context
-	_, _, _ = tokens.Merge(&before, attempt.Request.Tokens, nil, nil) // the node has accepted it
-	_, _, _ = tokens.Merge(&after, string(attempt.Response.Token), nil, nil)
-	return !slices.ContainsFunc(after.Vector, func(dot causal.Dot) bool {
-		return slices.Contains(destroyed, dot.Replica) && !before.Vector.Covers(dot) &&
-			!slices.ContainsFunc(r.log.Calls[i].Changes, func(c oracle.Change) bool {
-				return slices.ContainsFunc(survivors, func(s causal.Coverage) bool { return s.At(shard.SlotOf(c.Key)).Covers(dot) })
-			})
-	})
+// hasLostWrite reports whether the harness has found a write of the acknowledged call i lost, under one of the selected
+// replica ids. The causal token in the response identifies the call's writes.
+func (r *run) hasLostWrite(i int, among func(*harness.ReplicaRecord) bool) bool {
+	attempt := &r.log.Attempts[i]
+	before, after := r.CallOf(attempt.Request.ID).Need, causal.Context{}
+	_, _, _ = r.Known.Tokens.Merge(&after, string(attempt.Response.Token), nil, nil) // a node has issued it
+	for _, last := range after.Vector {
+		for dot, w := range r.Known.WritesOf(last.Replica, before.Vector.Get(last.Replica)) {
+			if dot.Seq <= last.Seq && among(r.Known.Replica(dot.Replica)) && (w.WasDestroyed || r.Known.IsWriteLost(dot)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // noteDisksAtCalls extends r.disksAtCall for the calls that the most recent simulator event has made.
@@ -170,8 +118,11 @@ func (r *run) noteDisksAtCalls() {
 	for i := len(r.disksAtCall); i < len(r.log.Calls); i++ {
 		var disks []causal.Coverage
 		if isAtomic(&r.log.Calls[i]) || r.log.Attempts[i].Request.Tokens != "" {
-			for _, d := range r.disks {
-				disks = append(disks, d.applied.Clone())
+			disks = make([]causal.Coverage, r.Nodes)
+			for node, s := range r.Servers {
+				if s != nil && !s.IsWiped() {
+					disks[node] = s.OnDisk.Clone()
+				}
 			}
 		}
 		r.disksAtCall = append(r.disksAtCall, disks)
@@ -214,8 +165,8 @@ func isAtomic(call *oracle.Call) bool {
 	return len(call.Changes) > 1 || call.Strong && len(call.Keys) > 1
 }
 
-// readsDependencyOnBrokenNodes reports whether call i is atomic, and reads a key whose value may depend on a write which
-// only broken nodes have. Its other keys inherit that dependency, as if it had been in the request's token.
+// readsDependencyOnBrokenNodes reports whether call i is atomic, and reads a key whose value may depend on a write
+// which only broken nodes have. Its other keys inherit that dependency, as if it had been in the request's token.
 func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
 	if !isAtomic(&r.log.Calls[i]) {
 		return false

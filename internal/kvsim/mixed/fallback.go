@@ -18,18 +18,18 @@ var usesQuorum = oracle.Rule{
 
 // Replicas implements workload.Cluster.
 func (r *run) Replicas(key string) (nodes []int, multiRegion bool) {
-	c := r.layoutAt(r.world.Now()).Configuration
+	c := r.layoutAt(r.World.Now()).Configuration
 	if c == nil {
 		return nil, false
 	}
 	for _, m := range c.Shard(c.Layout.Owner(shard.SlotOf(key))).Serving {
-		nodes = append(nodes, slices.Index(r.cast.Names, c.Members[m].Address))
+		nodes = append(nodes, slices.Index(r.Names, c.Members[m].Address))
 	}
 	return nodes, r.Regions > 0 && slices.ContainsFunc(nodes, func(node int) bool { return r.regionOf(node) != r.regionOf(nodes[0]) })
 }
 
 // IsRunning implements workload.Cluster.
-func (r *run) IsRunning(node int) bool { return r.world.Up(netsim.NodeID(node)) }
+func (r *run) IsRunning(node int) bool { return r.World.Up(netsim.NodeID(node)) }
 
 // checkFallbacks returns a violation if a default call did without a quorum although one was up. The faults decide
 // that, never the nodes' opinions of each other.
@@ -49,7 +49,7 @@ func (r *run) checkFallbacks() *oracle.Violation {
 func (r *run) couldReachQuorum(calls []int) bool {
 	start, to := r.log.Attempts[calls[0]].At, netsim.Time(r.log.Calls[calls[len(calls)-1]].Returned)
 	damage := impact.DamageDuring(r.faults, r.Nodes, start-recoveryTime, to)
-	if r.layoutAt(to).Configuration == nil || damage.RandomUntil > start {
+	if r.layoutAt(to).Configuration == nil || damage.RandomUntil > start || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() {
 		return false
 	}
 	adopters, keys := r.prerequisites(calls, damage)

@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -54,26 +55,32 @@ func (r *run) callsByOperation() [][]int {
 // checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
 func (r *run) checkLiveness() *oracle.Violation {
 	for operation, calls := range r.callsByOperation() {
-		if calls == nil && operation >= r.planned {
+		if calls == nil && operation >= r.planned && !r.isBeyondRepair() && !r.hasLowLimits() {
 			return &oracle.Violation{Rule: liveness.Name, Call: len(r.log.Calls) - 1, Undecided: true, Explanation: "the run ended before all final reads were sent"}
 		}
 		if calls == nil {
 			continue
 		}
 		last := calls[len(calls)-1]
-		call, node := &r.log.Calls[last], r.cast.Names[r.log.Attempts[calls[0]].Node]
+		call, node := &r.log.Calls[last], r.Names[r.log.Attempts[calls[0]].Node]
 		isDegraded := call.Final && r.plan[operation].Request.(workload.Request).Kind == workload.Snapshot && (call.Torn || !call.Barrier)
 		switch {
 		case call.Status == oracle.OK && !isDegraded, call.Status == oracle.Failed, call.Status == oracle.Reused:
+		case r.hasLowLimits(), call.Final && r.isBeyondRepair():
 		case call.Final && r.isPatient(operation): // this follows from the faults alone, since a broken store may not have a quorum by its own account
-			return &oracle.Violation{Rule: liveness.Name, Call: last, Undecided: len(r.losses) > 1 || r.world.Killed() != 0, Explanation: fmt.Sprintf(
-				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, node, len(r.losses), r.world.Killed().Len())}
+			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
+				"%s did not succeed at %s after the faults had ended (disks or nodes lost: %d)", call.Name, node, len(r.Losses))}
 		case r.mustSucceed(calls):
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
 				"%s did not succeed at %s, although that node and the quorums that it needed had been up and connected for %v", call.Name, node, recoveryTime)}
 		}
 	}
 	return nil
+}
+
+// isBeyondRepair reports whether the cluster need not serve the final reads. It must survive any one destroyed disk.
+func (r *run) isBeyondRepair() bool {
+	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied) && r.DescribeUnrecoverableDamage() != ""
 }
 
 // isPatient reports whether the client of an operation waits and retries for long enough to require its success.
@@ -86,14 +93,16 @@ func (r *run) isPatient(operation int) bool {
 func (r *run) mustSucceed(calls []int) bool {
 	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
-	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) {
+	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) ||
+		r.restores.delays(first.Request, from) || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() {
 		return false
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
 	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
 		return false
 	}
-	if timeout := r.plan[first.Operation].Timeout; damage.Undetected(first.At, first.At+timeout, r.suspectAfter) > max(timeout/2, 2*r.suspectAfter) {
+	timeout, suspectAfter := r.plan[first.Operation].Timeout, netsim.Time(r.Cluster.Core.SuspectAfter)
+	if damage.Undetected(first.At, first.At+timeout, suspectAfter) > max(timeout/2, 2*suspectAfter) {
 		return false
 	}
 	if _, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to); r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch &&
@@ -106,7 +115,10 @@ func (r *run) mustSucceed(calls []int) bool {
 		contacted = calls
 	}
 	return damage.Tolerable(func(broken netsim.NodeSet) bool {
-		isDown := func(call int) bool { return !r.isMemberUp(r.log.Attempts[call].Node, broken, to) }
+		isDown := func(call int) bool {
+			node := r.log.Attempts[call].Node
+			return !r.isMemberUp(node, broken, to) || r.hasLateNode() && r.hasJoinedSince(node, from, to)
+		}
 		if adopters&^broken == 0 || slices.ContainsFunc(contacted, isDown) {
 			return false
 		}
@@ -118,6 +130,16 @@ func (r *run) mustSucceed(calls []int) bool {
 		})
 	})
 }
+
+// hasJoinedSince reports whether node, which is a member at the time to, became one after the bootstrap and after from.
+func (r *run) hasJoinedSince(node int, from, to netsim.Time) bool {
+	now := r.layoutAt(to)
+	return r.layoutAt(max(from, r.layouts[0].since)).MemberOf(now.Members[now.MemberAt(r.Names[node])].Life) < 0
+}
+
+// hasLowLimits reports whether the modifier limits exempts the run from the liveness rules. The nodes may then be too
+// slow for any timeout of the clients.
+func (r *run) hasLowLimits() bool { return r.Cluster.VariesSettings && r.Exempt(harness.LowLimits, 0) }
 
 // prerequisites returns the requirements of an operation's calls: one of the nodes that adopted the configuration early
 // enough, and the shards of some keys, or all shards if keys is nil.
@@ -197,7 +219,7 @@ func (r *run) neededKeys(i int) []string {
 // inRegionOf returns those of members that are in the same region as node.
 func (r *run) inRegionOf(node int, c *view.Configuration, members []int) []int {
 	return slices.DeleteFunc(slices.Clone(members), func(m int) bool {
-		return r.Regions > 0 && r.regionOf(slices.Index(r.cast.Names, c.Members[m].Address)) != r.regionOf(node)
+		return r.Regions > 0 && r.regionOf(slices.Index(r.Names, c.Members[m].Address)) != r.regionOf(node)
 	})
 }
 

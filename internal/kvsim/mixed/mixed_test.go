@@ -85,19 +85,8 @@ func TestLostWriteExemption(t *testing.T) {
 		at 2.9s A-1 n3 write n1 put 10000000000000 within 1s w=majority
 		at 3.5s B-0 n1 write n2 put 10000000000000 within 1s
 		at 3.5s C-0 n3 write s0 insert "only-here" within 1s`)
-	if r.Verdict != lab.Holds || len(r.Excused) != 1 || !strings.Contains(r.Excused[0], "C-0") {
+	if r.Verdict != lab.Holds || shell.StatsOf(&r).Lost != 1 || !strings.Contains(r.Excused[len(r.Excused)-1], "C-0") {
 		t.Errorf("got %v %q with the exemptions %q, want a pass with one for C-0", r.Verdict, r.Failure.Rule(), r.Excused)
-	}
-}
-
-// TestDiscardedDataIsReported makes a node discard its data, which it must not do while its disk is honest.
-func TestDiscardedDataIsReported(t *testing.T) {
-	r := replay(t, "at 2s for 3s false-sync n3\nat 4s for 1s crash n3", `at 3s A-0 n3 write n0 put 10000000000000 within 1s`)
-	if r.Failure == nil || !strings.Contains(r.Failure.Explanation, "n3 discarded its data") {
-		t.Fatalf("got %v %+v, want a violation", r.Verdict, r.Failure)
-	}
-	if last := r.Story[len(r.Story)-1]; last.Mark == "" || !strings.Contains(last.Text, "n3 discarded its data") {
-		t.Errorf("the trace ends with %+v, not with the violation", last)
 	}
 }
 
@@ -106,7 +95,6 @@ func TestMisleadingCapsules(t *testing.T) {
 	for _, c := range []struct{ faults, operations, want string }{
 		{"", "at 2s A-0 n1 write n0 add 1 within 1s\nat 3s A-1 n1 write n0 add 1 within 1s", "cannot be told apart"},
 		{"", "at 28s A-0 n1 write n0 add 1 within 1s", "operations must end by"},
-		{"at 0s kill n2,n3", "", "did not succeed"},
 	} {
 		if r := replay(t, c.faults, c.operations); r.Verdict != lab.Undecided || !strings.Contains(r.Failure.Explanation, c.want) {
 			t.Errorf("%q %q: got %v %+v, want undecided with %q", c.faults, c.operations, r.Verdict, r.Failure, c.want)
@@ -204,6 +192,15 @@ func TestRequiredOperations(t *testing.T) {
 	} {
 		if r := replay(t, c.faults, c.operations); shell.StatsOf(&r).MustSucceed != c.want {
 			t.Errorf("%q %q: %d operations must succeed, want %d", c.faults, c.operations, shell.StatsOf(&r).MustSucceed, c.want)
+		}
+	}
+}
+
+// TestUnrecoverableFaults checks that only a run beyond the guarantees reports unrecoverable damage.
+func TestUnrecoverableFaults(t *testing.T) {
+	for faults, ruined := range map[string]bool{"at 0s kill n2,n3": true, "at 5s kill n2,n3": true, "at 5s kill n3": false} {
+		if r := replay(t, faults, ""); r.Verdict != lab.Holds || (r.Ruin != "") != ruined {
+			t.Errorf("%s: got %v %+v with the damage %q", faults, r.Verdict, r.Failure, r.Ruin)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -27,8 +28,8 @@ func (r *run) hadQuorum(i int) bool {
 // disk, it must have rejoined.
 func (r *run) isMemberUp(node int, broken netsim.NodeSet, at netsim.Time) bool {
 	l := r.layoutAt(at)
-	m := l.MemberAt(r.cast.Names[node])
-	return m >= 0 && l.Members[m].Life != 0 && r.isMajorityUp([]int{m}, broken, at)
+	m := l.MemberAt(r.Names[node])
+	return m >= 0 && l.Members[m].Life != 0 && !l.Members[m].Leaving && r.isMajorityUp([]int{m}, broken, at)
 }
 
 // hasQuorums reports whether the nodes that were not broken at the given time included a quorum of the shard of each
@@ -93,14 +94,14 @@ func (r *run) isMajorityOfVotersUp(c *view.Configuration, broken netsim.NodeSet,
 
 // isDestroyed reports whether the disk of m had been destroyed by the given time.
 func (r *run) isDestroyed(m *view.Member, at netsim.Time) bool {
-	return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= at && x.incarnation == m.Life })
+	return slices.ContainsFunc(r.Losses, func(l harness.Loss) bool { return l.At <= at && l.Life == m.Life })
 }
 
 // isMajorityUp reports whether more than half of members were neither broken nor destroyed at the given time.
 func (r *run) isMajorityUp(members []int, broken netsim.NodeSet, at netsim.Time) bool {
 	l, count := r.layoutAt(at), 0
 	for _, m := range members {
-		if member := &l.Members[m]; !r.isDestroyed(member, at) && !broken.Has(r.hostOf(slices.Index(r.cast.Names, member.Address))) {
+		if member := &l.Members[m]; !r.isDestroyed(member, at) && !broken.Has(r.hostOf(slices.Index(r.Names, member.Address))) {
 			count++
 		}
 	}

@@ -1,29 +1,32 @@
-// Package mixed defines the scenarios that test the store as a black box. Clients mix every kind of write on a few
+// Package mixed defines the scenarios of the mixed workload. Clients mix every kind of write on a few
 // keys (package workload) while faults are injected (package faults), and the history is checked against the store's
-// guarantees (package oracle). The oracle learns only facts about the faults from inside the nodes, such as which
-// disks held a write. The nodes' state and their shard logs (package protocol) are checked separately.
+// guarantees (package oracle). The runs take place in package harness, under its node rules and write rules. The oracle
+// learns only facts about the faults from there, such as which writes were lost.
 //
 // # Reading order
 //
-//	scenario.go  the scenarios, and the settings of the nodes
-//	cluster.go   the size, regions and hosts of the cluster
-//	run.go       running a case
-//	disks.go     which writes were on destroyed disks only
-//	nodes.go     the checks of the nodes' state, and of their shard logs
-//	phases.go    the probes that trigger aimed faults
-//	quorum.go    whether the nodes that were up formed quorums
-//	liveness.go  which operations had to succeed
-//	fallback.go  which default calls had to use a quorum
-//	trace.go     the failure trace
+//	scenario.go   the scenarios, and the settings of the nodes
+//	cluster.go    the size, regions and hosts of the cluster
+//	modifiers.go  the operators and the further faults of package harness
+//	backups.go    the imports from backups, and how the oracle sees them
+//	run.go        running a case
+//	check.go      the verdict of the history, and the facts for it
+//	disks.go      which writes the guarantees allow to be lost, and which only broken nodes had
+//	quorum.go     whether the nodes that were up formed quorums
+//	liveness.go   which operations had to succeed
+//	fallback.go   which default calls had to use a quorum
+//	trace.go      the failure trace
 package mixed
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
@@ -45,6 +48,8 @@ type Scenario struct {
 	Securing bool
 	// Consistency gives the clients consistency settings.
 	Consistency workload.Consistency
+	// Modifiers names the modifiers of package harness that apply.
+	Modifiers []string
 	// Observe, if not nil, is called after a run with each request that a client has sent.
 	Observe func(r *shell.Request)
 	// ObserveHistory, if not nil, is called after a run with its requests and responses.
@@ -84,7 +89,7 @@ func (s Scenario) Cast() lab.Cast {
 	for i := range s.Nodes {
 		c.Names = append(c.Names, fmt.Sprintf("n%0*d", len(fmt.Sprint(s.Nodes)), i+1)) // shards form in the order of the names
 	}
-	for i := range workload.Clients + 1 {
+	for i := range firstOperator + s.operators() {
 		c.Names, c.Clients = append(c.Names, fmt.Sprintf("c%d", i+1)), append(c.Clients, workload.ClientName(i))
 	}
 	return c
@@ -92,35 +97,47 @@ func (s Scenario) Cast() lab.Cast {
 
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
-	unshared := s.Nodes
+	cluster := s.cluster(netsim.Seed(seed))
+	_, minority := s.drawFaults(netsim.Seed(seed))
+	operations := workload.Generate(netsim.Seed(seed), workload.Shape{
+		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Heals: outageEnd,
+		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(netsim.Seed(seed)), Consistency: s.Consistency,
+	})
+	for _, o := range cluster.Administration.Plan(netsim.Seed(seed), firstOperator, s.Nodes) {
+		operations = append(operations, o.LabOperation())
+	}
+	phases := cluster.ChoosePhases(netsim.Seed(seed))
+	if !slices.Contains(s.Modifiers, "stalls") { // they are longer than that
+		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
+	}
+	return lab.Case{Seed: seed, Phases: phases, Faults: cluster.Schedule(netsim.Seed(seed)), Operations: operations}
+}
+
+// drawFaults returns the faults of a seed, apart from those of modifiers, and the minority that stays broken.
+func (s Scenario) drawFaults(seed netsim.Seed) (netsim.Schedule, netsim.NodeSet) {
+	unshared := s.founders()
 	if s.Nodes > netsim.MaxNodes {
 		unshared = unsharedHosts
 	}
-	settings, preferred := s.settings(netsim.Seed(seed)), netsim.NodeSet(0)
+	settings, preferred := s.settings(seed), netsim.NodeSet(0)
 	for i, region := range s.regions() {
 		if fmt.Sprint(i) == settings.LeaderRegion {
 			preferred = region
 		}
 	}
-	schedule, minority := faults.Generate(netsim.Seed(seed), faults.Shape{
+	return faults.Generate(seed, faults.Shape{
 		Nodes: min(s.Nodes, netsim.MaxNodes), Unshared: unshared, ShardSizes: s.shardSizes(unshared), Regions: s.regions(),
 		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
 		Preferred: preferred, SuspectAfter: netsim.Time(settings.SuspectAfter),
 	})
-	shape := workload.Shape{
-		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Heals: outageEnd,
-		Failing: minority, Local: s.Regions > 0 || s.Nodes > 6, Transactional: faults.IsAimed(netsim.Seed(seed)), Consistency: s.Consistency,
-	}
-	end := runEnd + netsim.Time(s.Nodes/10)*second // each node gets a final read
-	return lab.Case{
-		Seed: seed, Phases: lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: end},
-		Faults: schedule, Operations: workload.Generate(netsim.Seed(seed), shape),
-	}
 }
 
 // ParseRequest implements lab.System.
-func (Scenario) ParseRequest(_ *lab.Operation, request, flags []string) (lab.Request, error) {
-	return workload.Parse(request, flags)
+func (s Scenario) ParseRequest(o *lab.Operation, request, flags []string) (lab.Request, error) {
+	if o.Client < firstOperator {
+		return workload.Parse(request, flags)
+	}
+	return (&harness.Cluster{Servers: s.Nodes}).ParseOperatorRequest(request, flags)
 }
 
 // Runner implements lab.System.

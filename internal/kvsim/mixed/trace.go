@@ -16,24 +16,19 @@ import (
 )
 
 // failureTrace lists the faults and the calls in time order, up to the failure.
-func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
-	hosts := slices.Clone(r.cast.Names)
-	for node := netsim.MaxNodes; node < r.Nodes; node++ {
-		hosts[r.hostOf(node)] += "+" + hosts[node]
-	}
-	for i := range r.faults {
-		if fault := &r.faults[i]; fault.Touched > 0 {
-			trace = append(trace, lab.TraceEntry{At: fault.Began, Text: lab.DescribeFault(fault, hosts)})
-		}
+func (r *run) failureTrace(result *lab.Result) (trace []lab.TraceEntry) {
+	f := result.Failure
+	for _, o := range r.operators {
+		trace = append(trace, o.Trace()...)
 	}
 	for _, a := range r.log.Reshards {
-		trace = append(trace, lab.TraceEntry{At: a.At, Text: fmt.Sprintf("the operator requests %d shards at %s", a.Request.Count, r.cast.Names[a.Node])})
+		trace = append(trace, lab.TraceEntry{At: a.At, Text: fmt.Sprintf("the operator requests %d shards at %s", a.Request.Count, r.Names[a.Node])})
 	}
 	for i := range r.log.Calls {
 		call, a := &r.log.Calls[i], &r.log.Attempts[i]
 		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s -> %s at %.3f s",
-			call.Name, r.cast.Names[a.Node], describeRequest(call, a), describeResponse(call, a), call.Returned.Seconds())}
-		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.cast.Names[r.Nodes+r.plan[a.Operation].Client] {
+			call.Name, r.Names[a.Node], describeRequest(call, a), describeResponse(call, a), call.Returned.Seconds())}
+		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.Names[r.Nodes+r.plan[a.Operation].Client] {
 			s.Mark = "violates " + f.Name
 		}
 		if s.Mark != "" || call.Status != oracle.Rejected || !r.wasRetried(i) {
@@ -41,18 +36,7 @@ func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
 		}
 		trace = append(trace, s)
 	}
-	if f != nil && f.At != 0 {
-		trace = slices.DeleteFunc(trace, func(s lab.TraceEntry) bool { return s.At > f.At })
-	}
-	slices.SortStableFunc(trace, func(a, b lab.TraceEntry) int { return cmp.Compare(a.At, b.At) })
-	if f == nil || f.Kind != lab.KindPanic && f.Kind != lab.KindInvariant {
-		return trace
-	}
-	first, _, _ := strings.Cut(f.Explanation, "\n") // no response shows such a failure
-	if f.Kind == lab.KindPanic {
-		return append(trace, lab.TraceEntry{At: f.At, Text: "panic: " + first, Mark: "unexpected panic"})
-	}
-	return append(trace, lab.TraceEntry{At: f.At, Text: first, Mark: "violates " + f.Name})
+	return slices.DeleteFunc(r.Trace(result, trace), func(e lab.TraceEntry) bool { return f != nil && f.At != 0 && e.At > f.At })
 }
 
 // wasRetried reports whether a later call belongs to the same operation.

@@ -67,8 +67,8 @@ func keyScript(key string, times ...netsim.Time) []scriptedRequest {
 	return script
 }
 
-// loseZone runs twelve nodes in three zones with the default timeouts, and reshards them unless from equals to. It kills
-// one zone a delay after that request, and returns the newest configuration at that moment.
+// loseZone runs twelve nodes in three zones with the default timeouts, and reshards them unless from equals to. It
+// kills one zone a delay after that request, and returns the newest configuration at that moment.
 func loseZone(t *testing.T, zone, from, to int, delay netsim.Time) (atLoss *view.Configuration) {
 	const keys, reshardAt, recovery = 40, 4 * second, 15 * second
 	s, lostAt := Scenario{Nodes: 12, Regions: 3}, reshardAt+delay

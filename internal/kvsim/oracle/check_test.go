@@ -199,6 +199,7 @@ func updateCases() []testCase {
 }
 
 func commandCases() []testCase {
+	conditional := Change{Key: "k", Action: Delete, If: IfPresent}
 	setup := send(0, put("a", put1), put("b", put1)).id("setup").creates()
 	return []testCase{
 		{name: "one of two swaps succeeds", history: history(setup, send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3).failsOn(put2))},
@@ -242,6 +243,10 @@ func commandCases() []testCase {
 		{name: "an idempotency key is accepted for other changes", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x"), send(0, put("k", put2)).id("x"))},
 		{name: "a rejected write without a condition uses up its idempotency key", rule: ruleOnce,
 			history: history(send(0, put("k", put1)).id("x").ends(Rejected), send(0, put("l", put1)).id("x").ends(Reused))},
+		{name: "a rejected condition may have been recorded", history: history(
+			send(0, conditional).id("x").ends(Rejected), send(0, put("l", put1)).id("x").ends(Reused))},
+		{name: "a condition that reached no leader uses up its idempotency key", rule: ruleOnce, history: history(
+			send(0, conditional).id("x").ends(Rejected).with(func(c *Call) { c.Unlogged = true }), send(0, put("l", put1)).id("x").ends(Reused))},
 		{name: "an unused idempotency key is rejected", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x").ends(Reused))},
 		{name: "a write with w=1 and its retry both take effect", history: history(
 			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), read(1, "k", put1), send(1, put("k", put2)), send(0, put("k", put1)).id("x"), read(1, "k", put1))},

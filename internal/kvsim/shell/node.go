@@ -1,5 +1,5 @@
 // Package shell runs a core.Machine as a node of the simulator. It does the IO that package httpnode does in
-// production, and checks nothing.
+// production, and checks nothing. Package harness has its own node, which shares the other files.
 //
 // # Reading order
 //
@@ -221,7 +221,7 @@ func (n *Node) receiveRequest(now netsim.Clock, from netsim.NodeID, r *Request, 
 func (n *Node) step(now netsim.Clock, input core.Input, out *Outbox) {
 	input.Wall, input.Mono = now.Wall/int64(netsim.Millisecond), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = n.durable, out.DiskFull(), MemoryOf(out)
-	input.Snapshotting = n.pages.pausesCollection(now)
+	input.Snapshotting = n.pages.PausesCollection(now)
 	o := &n.output
 	n.received = input.Message
 	n.Machine.Step(input, o)

@@ -60,6 +60,7 @@ type pendingPage struct {
 	requested  []core.RequestID // by source, the request in flight, or zero
 	deadlines  []netsim.Time    // by source, the deadline of the request in flight if it is a query for changes, or zero
 	progressed netsim.Time      // when a shard last returned changes, or zero
+	answered   int              // how often one has
 	completing bool             // the page has queried a shard for changes
 	after      core.Position    // the parts so far depend on the log up to here
 	resumes    netsim.Time      // when the page restarts; zero if no restart is pending
@@ -79,19 +80,19 @@ func (ps *Pages) DependsOnDisk(id core.RequestID) bool {
 	return slices.ContainsFunc(ps.pending, func(p *pendingPage) bool { return p.request.ID == id && p.after != 0 })
 }
 
-// ProgressedAt returns when a shard last returned changes for the page of a request, or zero if none has.
-func (ps *Pages) ProgressedAt(id core.RequestID) netsim.Time {
+// Progress returns the number of completed queries for changes of a request's page, and the time of the last.
+func (ps *Pages) Progress(id core.RequestID) (queries int, at netsim.Time) {
 	for _, p := range ps.pending {
 		if p.request.ID == id {
-			return p.progressed
+			return p.answered, p.progressed
 		}
 	}
-	return 0
+	return 0, 0
 }
 
-// pausesCollection reports whether the node must delay tombstone collection, for a snapshot or for a watcher that
+// PausesCollection reports whether the node must delay tombstone collection, for a snapshot or for a watcher that
 // starts again. A real node restarts a watcher within one stream, whereas here the client sends another request.
-func (ps *Pages) pausesCollection(now netsim.Clock) bool {
+func (ps *Pages) PausesCollection(now netsim.Clock) bool {
 	return now.Mono < ps.graceEnds || slices.ContainsFunc(ps.pending, func(p *pendingPage) bool { return p.snapshot != nil || p.restarted })
 }
 
@@ -299,7 +300,7 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 			continue
 		}
 		if p.deadlines[at] != 0 && r.Status == wire.StatusAnswered {
-			p.progressed = now.Mono
+			p.answered, p.progressed = p.answered+1, now.Mono
 		}
 		p.requested[at], p.deadlines[at] = 0, 0
 		switch source := &p.Sources[at]; {

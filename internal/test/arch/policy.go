@@ -284,6 +284,16 @@ var table = []packagePolicy{
 		never:    append([]string{"./core/..."}, portable...),
 	},
 	{
+		// The harness and the first two layers of checks apply under every workload, so they may know none.
+		packages: "./internal/kvsim/harness",
+		allow:    simulatedCluster,
+		never:    portable,
+	},
+	{packages: "./internal/kvsim/noderules", allow: append([]string{"./internal/kvsim/harness"}, simulatedCluster...), never: portable},
+	{packages: "./internal/kvsim/writerules", allow: append([]string{"./internal/kvsim/harness"}, simulatedCluster...), never: portable},
+	{packages: "./internal/kvsim/protocol", allow: simulatedCluster, never: portable},
+	{packages: "./internal/kvsim/shell", allow: simulatedCluster, never: portable},
+	{
 		packages:  "./internal/kvsim/...",
 		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact", "./internal/kvsim/...", "./internal/base/words"},
 		testAllow: []string{"./netsim/netsimtest/..."},
@@ -387,3 +397,6 @@ var table = []packagePolicy{
 	{packages: "./internal/tools/gosource"},
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
 }
+
+// simulatedCluster lists the packages that run and observe the store's nodes in the simulator, without any workload.
+var simulatedCluster = []string{"./core/...", "./netsim", "./netsim/lab", "./internal/kvsim/shell", "./internal/kvsim/protocol", "./internal/base/words"}

@@ -1,0 +1,94 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// AdminRequest is a change of the members or the shards. It implements lab.Request.
+type AdminRequest struct {
+	Op     core.Op
+	Member int      // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode
+	Shard  shard.ID // OpAddMember
+	Count  int      // OpReshard: the number of shards
+}
+
+// Text implements lab.Request.
+func (r AdminRequest) Text() (request, flags string) {
+	switch r.Op {
+	case wire.OpInvite:
+		return fmt.Sprintf("invite n%d", r.Member+1), ""
+	case wire.OpRemove:
+		return fmt.Sprintf("remove n%d", r.Member+1), ""
+	case wire.OpAddMember:
+		return fmt.Sprintf("add-member n%d %d", r.Member+1, r.Shard), ""
+	default:
+		return fmt.Sprintf("reshard %d", r.Count), ""
+	}
+}
+
+// IsAdminVerb reports whether a word begins an admin request in a capsule.
+func IsAdminVerb(word string) bool {
+	return word == "invite" || word == "remove" || word == "add-member" || word == "reshard"
+}
+
+// ParseAdminRequest parses a verb for which IsAdminVerb is true, and its arguments, of which there must be at least
+// one. It returns the remaining words.
+func (s *Cluster) ParseAdminRequest(verb string, words []string) (r AdminRequest, rest []string, err error) {
+	if rest = words[1:]; verb == "reshard" {
+		r.Op = wire.OpReshard
+		if r.Count, err = strconv.Atoi(words[0]); err != nil || r.Count < 1 {
+			return r, nil, fmt.Errorf("the number of shards must be a positive integer, got %q", words[0])
+		}
+		return r, rest, nil
+	}
+	servers := make([]string, s.Servers)
+	for i := range servers {
+		servers[i] = fmt.Sprintf("n%d", i+1)
+	}
+	if r.Member = slices.Index(servers, words[0]); r.Member < 0 {
+		return r, nil, fmt.Errorf("unknown node %q (known: %s)", words[0], strings.Join(servers, ", "))
+	}
+	switch verb {
+	case "invite":
+		r.Op = wire.OpInvite
+	case "remove":
+		r.Op = wire.OpRemove
+	default:
+		r.Op = wire.OpAddMember
+		r.Shard, rest, err = ParseShardID(rest, "missing shard id; example: add-member "+words[0]+" 2")
+	}
+	return r, rest, err
+}
+
+// ParseOperatorRequest parses the request of an Operator.
+func (s *Cluster) ParseOperatorRequest(words, flags []string) (lab.Request, error) {
+	if len(words) < 2 || !IsAdminVerb(words[0]) {
+		return nil, fmt.Errorf("an operator can send only invite, remove, add-member and reshard, with their arguments; got %q", strings.Join(words, " "))
+	}
+	r, rest, err := s.ParseAdminRequest(words[0], words[1:])
+	if rest = append(rest, flags...); err == nil && len(rest) > 0 {
+		err = fmt.Errorf("unexpected %q: an admin request has no flags", rest[0])
+	}
+	return r, err
+}
+
+// ParseShardID parses the first of words as a shard ID. Zero represents a request with a malformed ID.
+func ParseShardID(words []string, missingMessage string) (id shard.ID, rest []string, err error) {
+	if len(words) == 0 {
+		return 0, nil, errors.New(missingMessage)
+	}
+	id, ok := shard.ParseID(words[0])
+	if !ok && words[0] != "0" {
+		return 0, nil, fmt.Errorf("invalid shard id %q", words[0])
+	}
+	return id, words[1:], nil
+}

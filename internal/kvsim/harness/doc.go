@@ -1,0 +1,56 @@
+// Package harness runs a cluster of the store in the simulator, under any Workload. It provides the nodes, the faults
+// and the operators, keeps a record of every request and write, and calls rules at its hooks.
+//
+// A run has three layers of checks. Package noderules reads steps, records, messages and configurations. Package
+// writerules also reads the record of writes. The workload, in package invariants or mixed, checks the responses. This
+// package and the first two layers know no workload. They read the exported fields of Run and Server, which only this
+// package may change, unless a field's comment says otherwise.
+//
+// Some identifiers use older terms, which docs/glossary.md lists: a situation is a coverage probe, an excuse is an
+// exemption from a rule, and a life is an incarnation of a node.
+//
+// # Reading order
+//
+// Clusters, faults and operators:
+//
+//	cluster.go, modifiers.go         the Cluster type, and what can be added to it
+//	faults.go                        fault generation
+//	initial_members.go               removing or wiping the initial members
+//	rolling_restart.go               rolling restarts
+//	admin.go, admin_text.go          admin requests, and their syntax in capsules
+//	operator.go                      a client that sends only those
+//	backups.go                       imports from backups
+//
+// Running a case:
+//
+//	run.go                           the state of a run, and the interface to its workload
+//	server.go, shell.go              a node: the core, plus the IO that httpnode does in production
+//	server_requests.go, waits.go     a node's requests, and those that wait
+//	call.go                          the record of a request
+//	arena.go                         the memory of network packets
+//	probes.go                        coverage probes that the harness detects
+//	effort.go, trace.go              the work done; the failure trace
+//
+// Calling rules:
+//
+//	rule.go, rule_groups.go          the Rule type and its hooks; the order of rules
+//	rule_state.go                    the private state of rules
+//	observe.go, check.go             detecting when each hook fires; running rules and handling violations
+//	exemption.go                     how a rule requests an exemption
+//	exemption_table.go               the exemptions
+//	exemption_causes.go              the observed causes that can justify one
+//
+// The facts that rules read:
+//
+//	knowledge.go, observe_writes.go  the record of writes, and how it is kept
+//	knowledge_revealed.go            what delivered messages reveal about their senders
+//	observe_forwards.go              forwarded requests
+//	shard_log.go, entry_copies.go    the proposed and the committed writes of each shard's log; their disk records
+//	disk_records.go                  a process's disk records
+//	coverage.go                      comparisons of applied vectors
+//	config_log.go, admin_log.go      replay and fuzzing of the configuration log; its decisions
+//	lost_writes.go                   lost writes and collected tombstones
+//	duplicate_dots.go                writes that share a dot after a false sync
+//	fault_impact.go                  what the faults of a run have done
+//	unrecoverable.go                 faults beyond the store's guarantees
+package harness

@@ -1,0 +1,111 @@
+package harness
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// This file records the events that limit an exemption to particular writes or responses.
+
+// observeCauses records the causes of exemptions that a server's latest step shows.
+func (r *Run) observeCauses(s *Server) {
+	if s.Adopted != nil && slices.Contains(r.Output.Probes, core.ProbeExpired) && s.HearsFromNoPeer() {
+		r.recordEarlyExpiries(s)
+	}
+	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
+		r.Impact.HadSoleOwner = true
+	}
+	if r.Cluster.VariesSettings && s.Leads {
+		if voters := slices.Concat(s.Log.Voters, []consensus.ID{0}, s.Log.Learners); !slices.Equal(voters, r.Impact.voters) {
+			r.Impact.voters, r.Impact.VotersChanged = voters, r.World.Now()
+		}
+	}
+	if slices.Contains(r.Output.Probes, core.ProbeForwardTooOld) {
+		r.Impact.tooOld = r.World.Now()
+	}
+}
+
+// MayHaveIgnoredForward reports whether a node with a small deduplication window may have ignored a forwarded request
+// that was sent since the given time.
+func (r *Run) MayHaveIgnoredForward(since netsim.Time) bool {
+	return r.Cluster.VariesSettings && r.Impact.tooOld >= max(1, since) && r.Exempt(LowLimits, since)
+}
+
+// EarlyExpiry is a write that a server has expired early, while it was cut off from all members.
+type EarlyExpiry struct {
+	Key    string
+	Dot    causal.Dot
+	Server netsim.NodeID
+	Due    int64 // the correct expiry time, in milliseconds
+}
+
+// RightTime returns the time of a correct wall clock, in milliseconds.
+func (r *Run) RightTime() int64 {
+	return (netsim.DefaultEpoch + int64(r.World.Now())) / int64(milli)
+}
+
+// recordEarlyExpiries records the writes that a server has expired before their time.
+func (r *Run) recordEarlyExpiries(s *Server) {
+	for _, key := range r.Keys {
+		v := s.Machine.Lookup(key)
+		if v == nil || !v.Deleted || v.TTL == 0 {
+			continue
+		}
+		at := v.Expires().Millis()
+		e := EarlyExpiry{key, v.Dot, s.ID(), at}
+		if r.RightTime() < at && at <= s.Input.Wall && !slices.Contains(r.Impact.Early, e) {
+			r.Impact.Early = append(r.Impact.Early, e)
+		}
+	}
+}
+
+// MayHaveLostWrites reports whether the run has destroyed a disk, or removed a member without a handover.
+func (r *Run) MayHaveLostWrites() bool { return r.Impact.Expelled || r.Exempt(LostForGood, 0) }
+
+// observeRemovals records the members that the newest configuration has removed, and whether a fault has kept one of
+// them from handing over.
+func (r *Run) observeRemovals(before *view.Configuration) {
+	for m := range PointersTo(before.Members) {
+		if m.Life == 0 || !r.Known.Newest.HasEnded(m.Life) {
+			continue
+		}
+		server := r.ServerAt(m.Address)
+		if r.Known.Newest.MemberAt(m.Address) < 0 {
+			r.Impact.Removed |= netsim.Nodes(server)
+		}
+		if requested := r.removalRequestedAt(m.Address); requested != 0 && len(before.AssignmentsOf(m.Life)) > 0 && r.Exempt(RemovedWithoutHandover, requested) {
+			r.Impact.Expelled = true
+			r.recordLoss(m.Life, r.World.Now())
+		}
+	}
+}
+
+// removalRequestedAt returns when an operator first requested the removal of the current member at an address, or zero.
+func (r *Run) removalRequestedAt(address string) (first netsim.Time) {
+	for _, f := range r.AdminCalls {
+		over := f.Outcome == Refused && f.Status != wire.StatusRolledBack || f.Outcome == Succeeded && f.Returned < r.World.Now()-r.RecoveryPeriod()
+		if f.Request.Op == wire.OpRemove && f.Member == address && !over && (first == 0 || f.Invoked < first) {
+			first = f.Invoked
+		}
+	}
+	return first
+}
+
+// HearsFromNoPeer reports whether a server considers all other members down, or has waited for them after joining and
+// heard from none.
+func (s *Server) HearsFromNoPeer() bool {
+	m, memberFor := s.Machine, (s.Run.World.Now() - s.Times.Entered).Duration()
+	for i := range m.Configuration().Members {
+		life := m.Configuration().Members[i].Life
+		if life != 0 && life != m.Incarnation() && m.IsMemberUp(i) && (m.MemberSilentFor(i) < memberFor || memberFor < s.Settings.HeartbeatInterval/2) {
+			return false
+		}
+	}
+	return true
+}

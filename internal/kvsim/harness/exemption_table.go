@@ -1,0 +1,92 @@
+package harness
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Classes of faults.
+var (
+	processFaults     = kinds{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.Kill, netsim.Stop, netsim.Replace}
+	crashFaults       = slices.Concat(processFaults, kinds{netsim.FailDisk})
+	destructiveFaults = kinds{netsim.Wipe, netsim.Kill, netsim.Replace, netsim.FalseSync}
+	slowdowns         = kinds{netsim.Delay, netsim.Reorder, netsim.Slow, netsim.SlowSync}
+	clockFaults       = kinds{netsim.Skew, netsim.Jump, netsim.Freeze}
+
+	// disruptions drop or delay messages, or keep a node from working.
+	disruptions = slices.Concat(kinds{
+		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog, netsim.Pause, netsim.Crash,
+		netsim.Tear, netsim.FailDisk, netsim.Wipe, netsim.Kill, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory,
+	}, slowdowns)
+)
+
+// exemptions holds all exemptions of the invariants. It does not change after initialization.
+var exemptions []*Exemption
+
+func defineExemption(e Exemption) *Exemption {
+	exemptions = append(exemptions, &e)
+	return &e
+}
+
+// always is the condition of an exemption whose rule has itself established the cause.
+func always(*Run) bool { return true }
+
+// Exemptions that follow from the faults and settings of a run. Only DiskHasLied applies to a whole run.
+var (
+	DiskHasLied = defineExemption(Exemption{
+		Name: "disk-has-lied", faults: kinds{netsim.FalseSync}, permanent: true,
+		description: "After a crash has lost records that a disk reported as durable, the history and the rules that rely on disks are not checked.",
+	})
+	LostForGood = defineExemption(Exemption{
+		Name: "lost-for-good", faults: destructiveFaults, permanent: true,
+		description: "A write or an import may be lost once no remaining member has it on disk, if no more copies were requested " +
+			"than disks were lost. A register with such a write is not checked.",
+	})
+	RemovedWithoutHandover = defineExemption(Exemption{
+		Name: "deleted-without-handover", faults: slices.Concat(disruptions, kinds{netsim.Stop, netsim.Replace}),
+		condition: "a false sync", holds: func(r *Run) bool { return r.Impact.DiskLied },
+		description: "If an operator removes a member that cannot hand over its writes, those that only it had are lost.",
+	})
+	configRolledBack = defineExemption(Exemption{
+		Name: "decision-is-taken-back", faults: crashFaults, permanent: true,
+		description: "The only voter may lose a configuration in a crash if it has neither synced nor revealed it.",
+	})
+	beyondRepair = defineExemption(Exemption{
+		Name: "beyond-repair", faults: destructiveFaults, permanent: true,
+		description: "If most voters or all owners of a shard are lost, the requests and ownership changes that need them need not complete. " +
+			"The final values of keys that are caught in such a change are not checked.",
+	})
+	BackupRevives = defineExemption(Exemption{
+		Name: "backup-revives", condition: "an import from a backup",
+		holds:       func(r *Run) bool { return r.Backups != nil },
+		description: "An import may restore a deleted key whose tombstone has been collected.",
+	})
+	ClockShiftsExpiry = defineExemption(Exemption{
+		Name: "clock-shifts-expiry", faults: clockFaults,
+		description: "A value may expire early or late at a node whose clock is wrong and uncorrected, or far behind another.",
+	})
+	StopDisturbed = defineExemption(Exemption{
+		Name: "stop-is-disturbed", faults: disruptions, grace: second,
+		description: "During a rolling restart, a request or a handover that overlaps another fault may fail.",
+	})
+	NeedsStoppedNode = defineExemption(Exemption{
+		Name: "needs-a-stopped-node", condition: "a rolling restart", holds: always,
+		description: "A listing, or a write with a condition, a time to live or w=, may be rejected or time out. Sweeps count such failures.",
+	})
+	RestartedSinceNotice = defineExemption(Exemption{
+		Name: "heard-before-restart", faults: crashFaults, grace: milli,
+		description: "A member forgets a shutdown notice when it restarts.",
+	})
+	LowLimits = defineExemption(Exemption{
+		Name: "low-limits", condition: "the modifier limits, or a low limit on waiting requests",
+		holds: func(r *Run) bool { return r.Cluster.VariesSettings || r.machineConfig().MaxWaiting != 0 },
+		description: "With lowered limits, a request may be rejected as overloaded, a write that waits for other nodes may time out, " +
+			"and a new voter may be late.",
+	})
+	SlowDisk = defineExemption(Exemption{
+		Name: "slow-disk", faults: kinds{netsim.SlowSync}, grace: milli,
+		condition: "disks that may take more than 100 ms to sync", holds: func(r *Run) bool { return r.Disk.Sync.Max > 100*milli },
+		description: "A page, a conditional write or a forwarded request may time out if the syncs that it waits for take longer than its timeout.",
+	})
+)

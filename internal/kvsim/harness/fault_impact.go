@@ -1,0 +1,86 @@
+package harness
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// faultImpact tracks the damage that the faults of a run have done or may do.
+type faultImpact struct {
+	healed       bool // the chaos phase is over
+	Destructive  bool // the faults destroy something permanently
+	Stuck        bool // the audit found that the log has lost its quorum
+	Wipes        int  // number of disks lost
+	Forked       bool // a false sync has made the log commit different entries at one index
+	HadSoleOwner bool // some shard has had fewer than two owners
+	Expelled     bool // a removed member ended without a handover, for a valid cause
+
+	Reports    []netsim.FaultReport // cached reports of the run's faults
+	Reported   uint64               // event count at which reports was updated
+	exemptions []exemptionUse
+
+	Removed       netsim.NodeSet // the servers that were ever removed from the cluster
+	RestoredAgain netsim.NodeSet // the servers whose current disk began with a second restore of their backup
+	emptied       netsim.NodeSet // the servers that started on an empty disk after a loss, and have not joined since
+	voters        []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
+	VotersChanged netsim.Time
+	tooOld        netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window
+	Early         []EarlyExpiry // writes that a single node expired early
+
+	// DiskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
+	// its peers, it may reuse a dot, be missing data that it revealed, and execute a forwarded request twice. Rules
+	// with NeedsHonestDisk are no longer checked.
+	DiskLied      bool
+	DiskLiedAt    netsim.Time
+	duplicateDots []duplicateDot // since DiskLiedAt
+}
+
+func newFaultImpact(schedule netsim.Schedule) faultImpact {
+	return faultImpact{
+		Destructive: hasFault(schedule, netsim.Kill, netsim.Wipe) || hasFault(schedule, netsim.FalseSync) && hasFault(schedule, netsim.Replace),
+	}
+}
+
+// hasFault reports whether a schedule has a fault of any of the given kinds.
+func hasFault(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
+	return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// UnreachableNodesSince returns the nodes that were unreachable from since until the end of the chaos phase. calm is
+// false if anything else happened in that time, such as a node returning, or if a node was only partly cut off.
+func (r *Run) UnreachableNodesSince(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
+	for _, f := range r.World.Faults() {
+		switch kind := f.Effect.Kind; {
+		case kind == 0 || f.Ended != 0 && f.Ended <= since:
+		case f.Ended != 0 && f.Ended < r.Cluster.ChaosEnd:
+			return nodes, false
+		case f.Began <= since && (kind == netsim.Crash || kind == netsim.Kill || kind == netsim.Isolate && f.Effect.Peers == 0):
+			nodes |= f.Effect.Nodes
+		default:
+			return nodes, false
+		}
+	}
+	return nodes, true
+}
+
+// HasQuorumWithout reports whether the log has a leader and a majority of voters without the absent nodes.
+func (r *Run) HasQuorumWithout(absent netsim.NodeSet) bool {
+	return slices.ContainsFunc(r.Servers, func(s *Server) bool {
+		if s == nil || absent.Has(s.ID()) {
+			return false
+		}
+		f := s.Machine.Stats()
+		return f.Leader == r.Names[s.Index] && 2*f.VotersUp > f.Voters
+	})
+}
+
+// FaultEndTime returns when a fault ended. For a fault that did not end, it returns the end of the chaos phase or of
+// the run.
+func (r *Run) FaultEndTime(f *netsim.FaultReport) netsim.Time {
+	if f.Ended == 0 {
+		return min(r.World.Now(), r.Cluster.ChaosEnd)
+	}
+	return f.Ended
+}

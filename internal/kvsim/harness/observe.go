@@ -1,0 +1,258 @@
+package harness
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// This file observes machine steps and client responses. It updates the harness and runs the rules of the hooks that
+// fire.
+
+// observeStep updates the harness from the step that a server has just taken, and runs the rules that apply to the
+// step.
+func (s *Server) observeStep(outbox *shell.Outbox) {
+	r, out, o := s.Run, &s.Run.Output, &s.selfObservation
+	s.observeClock()
+	s.Times.Gap, s.Times.stepped = r.World.Now()-s.Times.stepped, r.World.Now()
+	s.Log, s.Chance = s.Machine.LogStatus(), r.sampleSeed.At(uint64(s.Index), uint64(r.World.Now()))
+	if s.FormerLife = s.Life; s.Life != s.Machine.Incarnation() {
+		r.observeNewIncarnation(s)
+	}
+	if s.Former, s.Adopted = s.Adopted, s.Machine.Configuration(); s.Adopted != s.Former && s.Adopted != nil {
+		r.observeAdoptedConfig(s, outbox)
+	}
+	leads := view.IncarnationID(s.Log.Leader) == s.Life
+	s.Leads, s.elected = leads, leads && !s.Leads
+	r.observeCauses(s)
+	if !s.Stepped {
+		s.Stepped = true
+		r.observeRecoveredState(s)
+		s.Have = s.Machine.Applied().CopyInto(s.Have)
+		s.markAllSynced()
+	}
+	r.Effort.countStep(s)
+	r.entries.recordStep(r, s)
+	r.ShardLogs.Observe(protocol.StepOf(r.World.Now(), s.Index, s.Machine, r.Received, out))
+	r.runHooks(s.hooksOfStep(), o)
+	for i := range out.Accepted {
+		r.observeWrite(s, &out.Accepted[i])
+	}
+	r.observeLogEntries()
+	have := s.Machine.Applied()
+	changed := !s.Have.Equal(have) || s.Adopted != s.Former
+	if changed {
+		r.observeAppliedEntries(s)
+	}
+	r.observeCollectedTombstones(s, out.Collected)
+	if changed {
+		r.runHooks(AtAppliedChange, o)
+		s.Have = have.CopyInto(s.Have)
+	}
+	if len(out.Sends) > 0 {
+		r.runHooks(hooksOfSentMessages(out.Sends), o)
+	}
+	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerDeaf) || slices.Contains(out.Probes, core.ProbePeerReturned) {
+		s.Times.PeerChanged = r.World.Now()
+	}
+}
+
+// observeClock records the wall times that a server's latest step has used. Timers run before the input, so a step in
+// which a peer's notice corrects the node's time has also used the uncorrected one.
+func (s *Server) observeClock() {
+	g, wall, mono := &s.Run.Known, s.Machine.WallTimeMillis(), s.Input.Mono.Milliseconds()
+	if _, ok := ReceivedBody[*wire.Notice](s.Run); ok {
+		g.Clock = max(g.Clock, s.wallOffset+mono)
+	}
+	g.Clock, s.wallOffset = max(g.Clock, s.Input.Wall, wall), wall-mono
+}
+
+// hooksOfStep returns the hooks from AtStep to AtProbe that fire for the latest step.
+func (s *Server) hooksOfStep() Hook {
+	out := &s.Run.Output
+	return AtStep | AtSample.OnlyIf(s.IsSampledForSelfCheck()) | AtUnready.OnlyIf(s.Adopted == nil || s.Times.ready == 0) |
+		AtBusy.OnlyIf(len(s.Waits.Open)+s.Pages.Len() > 0) | hooksOfReceivedMessage(s.Run.Received) |
+		AtRecord.OnlyIf(len(out.Records) > 0) | AtReplies.OnlyIf(len(out.Replies) > 0) | AtProbe.OnlyIf(len(out.Probes) > 0)
+}
+
+// hooksOfReceivedMessage returns the hooks that fire for a step that received m, or none if m is nil.
+func hooksOfReceivedMessage(m *wire.Message) Hook {
+	if m == nil {
+		return 0
+	}
+	switch m.Body.(type) {
+	case *wire.Heartbeat, *wire.Raft: // an idle cluster sends these constantly
+		return 0
+	case *wire.Batch:
+		return AtReceiveWork | AtReceiveBatch
+	case *wire.State:
+		return AtReceiveWork | AtReceiveState
+	default:
+		return AtReceiveWork
+	}
+}
+
+// hooksOfSentMessages returns the hooks that fire for a step that sends these messages.
+func hooksOfSentMessages(sends []core.OutgoingMessage) Hook {
+	for i := range sends {
+		switch sends[i].Message.Body.(type) {
+		case *wire.Pull, *wire.State:
+			return AtSend | AtSendTransfer
+		}
+	}
+	return AtSend
+}
+
+// OnlyIf returns h if fires is true, and otherwise the empty set.
+func (h Hook) OnlyIf(fires bool) Hook {
+	if fires {
+		return h
+	}
+	return 0
+}
+
+// observeBoot records that process s replaces old, which is nil at the first start.
+func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
+	g, wiped := &r.Known, false
+	if old != nil {
+		if wiped = boot.Wiped && (old.Durable > 0 || g.lifeShown[s.Index]); wiped { // a wipe matters only if the disk held data or a peer knew this incarnation
+			r.CheckRules(AtWipe, Observation{Server: old})
+		}
+		if !boot.Ended {
+			r.CheckRules(AtKill, Observation{Server: old})
+			r.markDisorderly()
+		}
+		*ProcessState[crashProbes](s) = probesOfCrash(old, s, boot)
+	}
+	r.Servers[s.Index] = s
+	if old != nil && boot.Synced > boot.Position {
+		if !r.Impact.DiskLied && r.ExemptAt(DiskHasLied, 0, netsim.Nodes(s.ID())) {
+			r.Impact.DiskLied, r.Impact.DiskLiedAt = true, r.World.Now()
+		}
+		g.forgetRevealedState(s.Index)
+	}
+	if wiped { // a deliberate new incarnation, which need not retain anything
+		r.Impact.Wipes++
+		r.recordLoss(old.Life, old.Stopping.EndedAt)
+		g.forgetRevealedState(s.Index)
+		if r.isClusterForgotten() && !r.isClusterLost() {
+			g.Founded = false // the nodes that heard of the cluster cannot use that knowledge
+		}
+	}
+	r.entries.recordBoot(r, s)
+	if r.CheckRules(AtBoot, Observation{Server: s}) {
+		g.addIncarnation(s.Life, s.Index)
+	}
+	if wiped {
+		r.markDestroyedWrites()
+	}
+}
+
+// observeNewIncarnation records that a machine has started over with no data, because the cluster ended its previous
+// incarnation.
+func (r *Run) observeNewIncarnation(s *Server) {
+	r.Known.forgetRevealedState(s.Index)
+	s.Life, s.Reborn = s.Machine.Incarnation(), r.settled && r.Impact.DiskLied
+	r.Known.addIncarnation(s.Life, s.Index)
+	s.Have = s.Machine.Applied().CopyInto(s.Have)
+	s.Adopted = nil
+	r.CheckRules(AtNewIncarnation, Observation{Server: s})
+	r.markDestroyedWrites()
+}
+
+// observeRecoveredState runs in the first step of a process. It compares the recovered state with what the previous
+// process revealed.
+func (r *Run) observeRecoveredState(s *Server) {
+	r.ShardLogs.Boot(r.World.Now(), s.Index, s.Durable)
+	if !r.CheckRules(AtRestored, Observation{Server: s}) {
+		return
+	}
+	c, have := s.Machine.Configuration(), s.Ledger.Have // without the writes of this step
+	r.rollBackConfiguration(s)
+	// No node knows of the cluster: its first member had not persisted it, or all nodes that heard of it have been
+	// wiped.
+	if g := &r.Known; c == nil && (s.Index == g.founder && !g.Witnessed || r.isClusterForgotten() && !r.isClusterLost()) {
+		g.Founded = false
+	}
+	for id := range r.Known.Replicas {
+		own, l := causal.ReplicaID(id), r.Known.Replicas[id].Log
+		isSoleVoter := l != nil && len(l.voters) == 1 && l.voters[0] == s.Life
+		if r.Known.Replicas[id].Life != s.Life && !isSoleVoter || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
+			continue
+		}
+		kept := uint64(0)
+		if c != nil && own < c.NextReplica {
+			kept, _ = minAppliedSeq(have, c.Assignment(own))
+		}
+		r.Known.dropWritesAfter(own, max(kept, r.Known.Replicas[id].shown)) // peers may hold more writes of an ended incarnation
+		if isSoleVoter {
+			l.rewind(max(kept, r.Known.Replicas[id].shown))
+		}
+	}
+}
+
+// observeAdoptedConfig records the configuration that a server has adopted.
+func (r *Run) observeAdoptedConfig(s *Server, outbox *shell.Outbox) {
+	g, c, before := &r.Known, s.Adopted, r.Known.Newest
+	r.Impact.emptied &^= netsim.Nodes(s.ID())
+	if s.Former == nil {
+		s.Waits.First, s.Times.Entered = s.Input.Mono, r.World.Now()
+	}
+	if left := s.SlotsGivenUp(); !left.IsEmpty() {
+		s.Have, s.OnDisk = s.Have.RemoveSlots(&left), s.OnDisk.RemoveSlots(&left)
+	}
+	if g.observeBootstrap(s.Index, c) {
+		r.Decisions = nil
+		r.CheckRules(AtBootstrap, Observation{Server: s})
+	}
+	g.recordAdoptedConfig(s.Index, c)
+	if !r.CheckRules(AtAdopt, Observation{Server: s}) || g.Newest != c || before == nil || before.Cluster != c.Cluster {
+		return // the configuration is not the newest, or is the first of its cluster
+	}
+	g.recordLastSeqs(c)
+	r.recordRetiredDeadReplicas(before, c)
+	r.observeRemovals(before)
+	r.observeFinishedRestores(before)
+	if len(c.Ended) != len(before.Ended) {
+		r.markDestroyedWrites()
+	}
+	r.reportConfigurationProbes(before, c, outbox)
+	r.CheckRules(AtNewestConfig, Observation{Server: s, Before: before})
+	r.replayConfigLog(s, before, c)
+	for i := range r.removing {
+		r.removing[i] = r.removing[i] && c.MemberAt(r.Names[i]) >= 0
+	}
+}
+
+// SlotsGivenUp returns the slots that a server has not been assigned continuously since its previous configuration. It
+// may have dropped and reacquired them within one step.
+func (s *Server) SlotsGivenUp() (left shard.Set) {
+	if s.Former == nil {
+		return left
+	}
+	var kept shard.Set
+	for _, a := range s.Former.AssignmentsOf(s.Life) {
+		if s.Adopted.Assignment(a.Replica) != nil {
+			kept = kept.Union(&a.Slots)
+		} else {
+			left = left.Union(&a.Slots)
+		}
+	}
+	return left.Minus(&kept)
+}
+
+// SelfCheckInterval is the average number of steps between checks of a machine's internal consistency. A check costs as
+// much as many steps, and sampling is enough because an inconsistency usually persists.
+const SelfCheckInterval = 128
+
+// IsSampledForSelfCheck reports whether the machine's internal consistency is checked after the current step.
+func (s *Server) IsSampledForSelfCheck() bool {
+	return s.Chance%SelfCheckInterval == 0
+}

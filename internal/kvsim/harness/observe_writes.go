@@ -1,0 +1,130 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// observeWrite records a write that a step accepted. The content of a PUT, a DELETE or an import is taken from its
+// request, so that the rules can compare the store with it. Any other write is known only from the machine.
+func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
+	w, when := &r.buffers.write, AtNewWrite
+	*w = Write{At: s.Position, Made: r.World.Now()}
+	switch w.Call, w.Imported = r.CallOf(a.Request), r.importOfRequest(a.Life, a.Request); {
+	case a.Made != nil:
+		v := a.Made
+		w.Key, w.Value, w.Deleted, w.TTL, w.notes = strings.Clone(v.Key), string(v.Value), v.Deleted, v.TTL, slices.Clone(v.Notes)
+		w.Context, w.Order = v.Context.Unpack(), OrderOf(v)
+	case w.Call != nil:
+		request := w.Call.Request
+		w.Key, w.Value, w.Deleted, w.TTL = request.Key, string(request.Value), request.Op == wire.OpDelete, request.TTL
+	case w.Imported != nil:
+		w.Key, w.Value, w.Deleted, w.TTL = w.Imported.Key, string(w.Imported.Value), w.Imported.Deleted, w.Imported.TTL
+	default:
+		panic(fmt.Errorf("%s made the write %s for request %d, which no client sent", r.Names[s.Index], a.Dot, a.Request))
+	}
+	if a.Made == nil {
+		w.Context, w.Order = r.contextAndOrderOfNewWrite(s.Machine, a.Dot, w.Key)
+	}
+	w.Slot = shard.SlotOf(w.Key)
+	w.WasDestroyed = r.Known.Newest.HasEnded(s.Life) // a removed node that is cut off keeps accepting writes
+	if w.Imported != nil {
+		w.Order.Clock, when = w.Imported.Time, AtImport
+		r.Known.Clock = max(r.Known.Clock, w.Order.Clock.Millis()) // a clock of the earlier cluster has shown this time
+		if r.resurrectsKey(s, w) && r.Known.Revived[w.Key] == 0 {
+			SetMapEntry(&r.Known.Revived, w.Key, r.World.Now())
+		}
+	}
+	switch l := r.Known.Log(a.Dot.Replica); {
+	case !r.CheckRules(when, Observation{Server: s, Accepted: a, NewWrite: w}):
+	case r.Known.CheckNextDot(a.Dot) != nil: // possible after a false sync
+		r.recordDuplicateDot(w.Key, w.Order)
+	case l != nil:
+		l.propose(w)
+	default:
+		r.recordEffect(s, w)
+	}
+}
+
+// recordEffect records a write that the server s is the first to apply.
+func (r *Run) recordEffect(s *Server, w *Write) {
+	r.CheckRules(AtEffect.OnlyIf(w.Imported == nil), Observation{Server: s, NewWrite: w})
+	if w.Call != nil {
+		w.Call.Write = w.Order.Dot
+	}
+	r.Known.addWrite(w.Order.Dot, *w, r.KeyIndex(w.Key))
+}
+
+// contextAndOrderOfNewWrite returns the context and order of a write made in this step. The version is in the local
+// store or in a log entry. If it was overwritten in the same step, it may be in the messages or disk records.
+func (r *Run) contextAndOrderOfNewWrite(m *core.Machine, dot causal.Dot, key string) (causal.Context, WriteOrder) {
+	if v := m.Lookup(key); v != nil && v.Dot == dot {
+		return v.Context.Unpack(), OrderOf(v)
+	}
+	var made []store.Version
+	for _, batch := range SentBodies[*wire.Batch](r) {
+		made = append(made, batch.Writes...)
+	}
+	for _, record := range r.Output.Records {
+		if record.Key[0] == RecordVersion && len(record.Value) > 0 {
+			reader := codec.NewReader(record.Value)
+			made = append(made, store.ReadVersion(&reader))
+		}
+	}
+	for _, record := range r.buffers.logRecords {
+		if record.entry != nil {
+			made = append(made, record.entry.Versions...)
+		}
+	}
+	if at := slices.IndexFunc(made, func(v store.Version) bool { return v.Dot == dot }); at >= 0 {
+		return made[at].Context.Unpack(), OrderOf(&made[at])
+	}
+	_, clock := r.responseAboutWrite(dot)
+	return causal.Context{}, WriteOrder{clock, dot}
+}
+
+// responseAboutWrite returns the status and timestamp that the current step sends to a client or peer about a write, or
+// zeros if there is no response yet.
+func (r *Run) responseAboutWrite(dot causal.Dot) (wire.Status, hlc.Time) {
+	for response := range PointersTo(r.Output.Replies) {
+		if response.Dot == dot {
+			return response.Status, response.Clock
+		}
+	}
+	for _, reply := range SentBodies[*wire.Reply](r) {
+		if reply.Dot == dot {
+			return reply.Status, reply.Clock
+		}
+	}
+	return 0, 0
+}
+
+// observeCollectedTombstones records the tombstones that a step collected.
+func (r *Run) observeCollectedTombstones(s *Server, dropped []core.CollectedTombstone) {
+	for i := range dropped {
+		dot := dropped[i].Dot
+		w := r.Known.LookupWrite(dot)
+		if w == nil {
+			continue // lost to a false sync
+		}
+		w.destroyed = false // it survived in an in-flight message
+		w.Collected, w.collectedAt = true, r.World.Now()
+		key := r.KeyIndex(w.Key)
+		if key < 0 {
+			continue
+		}
+		r.Known.Collected[key] = append(r.Known.Collected[key], dot)
+		if !r.CheckRules(AtCollect, Observation{Server: s, NewWrite: w}) {
+			return
+		}
+	}
+}

@@ -1,0 +1,294 @@
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Server is one process of a simulated node. It does the IO for a core.Machine, as httpnode does in production.
+// State that only one rule needs belongs in ProcessState.
+type Server struct {
+	Run             *Run
+	Index           int // node index, equal to its netsim.NodeID
+	Settings        core.Config
+	Machine         *core.Machine
+	batches         heldBatches
+	Pages           shell.Pages
+	Waits           waitTracker
+	Stopping        ShutdownState
+	memory          ruleStates
+	selfObservation Observation // an observation with only server set
+
+	LeaverSilence time.Duration // LongestLeaverSilence when the latest step began
+
+	// The state after the latest step.
+	Stepped    bool
+	Input      core.Input
+	Times      processTimes
+	wallOffset int64  // the machine's wall time minus its monotonic time, in milliseconds
+	Chance     uint64 // random value for sampling checks; derived from the time, not from earlier steps
+	Life       view.IncarnationID
+	FormerLife view.IncarnationID  // incarnation before the step
+	Adopted    *view.Configuration // configuration after the step, or nil
+	Former     *view.Configuration // configuration before the step
+	Have       causal.Coverage     // applied vector after the step
+	Log        consensus.Status
+	Leads      bool // leads the configuration log
+	elected    bool // became that leader in the step
+	Reborn     bool // learned of a false sync only after the cluster had settled
+
+	// The state of the disk.
+	Position    core.Position
+	Durable     core.Position // durable log position, as reported to the machine
+	restored    []byte        // see restoreAgainIfNeeded
+	Ledger      DiskRecordTracker
+	OnDisk      causal.Coverage     // the part of the applied vector known to be on disk
+	syncedUnder *view.Configuration // configuration at that time
+}
+
+// processTimes records when events last happened to a process.
+type processTimes struct {
+	started     netsim.Time
+	ready       netsim.Time // first became ready; zero if not yet
+	stepped     netsim.Time
+	Gap         netsim.Time // time between the last two steps
+	Entered     netsim.Time // joined the cluster
+	PeerChanged netsim.Time // a peer went down or returned
+}
+
+var (
+	_ netsim.Node[shell.Packet]    = (*Server)(nil)
+	_ netsim.Syncer[shell.Packet]  = (*Server)(nil)
+	_ netsim.Stopper[shell.Packet] = (*Server)(nil)
+	_ lab.Inspectable              = (*Server)(nil)
+	_ netsim.StateEncoder          = (*Server)(nil)
+	_ netsim.ProcessEndHandler     = (*Server)(nil)
+)
+
+// bootServer creates a node's process from the contents of its disk.
+func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
+	config := r.machineConfig()
+	config.Address, config.View, config.ShardCount = r.Names[boot.ID], r.Names[:r.Cluster.NumInitialMembers()], r.Cluster.Shards
+	if int(boot.ID) >= r.Cluster.NumInitialMembers() {
+		config.View, config.ShardCount = r.Names[:boot.ID+1], 0
+		if r.Cluster.LosesInitialMembers {
+			config.View = r.Names[:r.Cluster.NumInitialMembers()]
+		}
+	}
+	config.View = r.addSurvivorIfViewIsEmptied(&boot, config.View)
+	if !r.Rolling.AwaitsReady { // see machineConfig
+		r.Cluster.VaryNodeSettings(r.Seed, int(boot.ID), &config)
+	}
+	if r.Cluster.Locations != nil {
+		config.Location = r.Cluster.Locations[boot.ID]
+	}
+	if config.MaxWaitingBytes != 0 {
+		config.MaxWaitingBytes += 2 * r.LongKeyBytes // otherwise no request for the longest key could wait
+	}
+	config.ReshardPatience = cmp.Or(config.ReshardPatience, 30*time.Second) // the rules need the default too
+	restored := r.restoreAgainIfNeeded(&boot)
+	machine := shell.NewMachine(boot, &config)
+	s := &Server{
+		Run: r, Index: int(boot.ID), Machine: machine, Life: machine.Incarnation(),
+		Durable: core.Position(boot.Position), Position: core.Position(boot.Position), Settings: config, restored: restored,
+	}
+	s.Pages = shell.Pages{Machine: machine, Step: s.step, Respond: s.send, CompletionTimeout: r.Cluster.Shell.CompletionTimeout, EndsEarly: r.Cluster.Shell.EndsPagesEarly}
+	s.selfObservation.Server, s.Ledger.Have = s, s.Ledger.Have.Join(machine.Applied())
+	r.observeBoot(s, r.Servers[s.Index], &boot)
+	return s
+}
+
+// Start implements netsim.Node.
+func (s *Server) Start(now netsim.Clock, out *shell.Outbox) {
+	s.Times.started = s.Run.World.Now()
+	if s.Run.planNextStop(); s.restored != nil {
+		out.Append(s.restored)
+	}
+	for _, probe := range *ProcessState[crashProbes](s) {
+		out.Probe(string(probe))
+	}
+	s.stepWith(now, core.InputWake, nil, out)
+}
+
+// Wake implements netsim.Node.
+func (s *Server) Wake(now netsim.Clock, out *shell.Outbox) {
+	s.stepWith(now, core.InputWake, nil, out)
+}
+
+// Synced implements netsim.Syncer.
+func (s *Server) Synced(now netsim.Clock, upTo netsim.Position, out *shell.Outbox) {
+	s.Durable = core.Position(upTo)
+	s.Ledger.markSynced(s.Durable)
+	if s.Durable == s.Position {
+		s.markAllSynced()
+	}
+	s.stepWith(now, core.InputWake, nil, out)
+}
+
+// Receive implements netsim.Node.
+func (s *Server) Receive(now netsim.Clock, from netsim.NodeID, packet shell.Packet, out *shell.Outbox) {
+	if packet.Request != nil {
+		s.receiveRequest(now, from, packet.Request, out)
+		return
+	}
+	if packet.Cancel != 0 {
+		s.receiveCancel(now, packet.Cancel, out)
+		return
+	}
+	message, err := s.Run.decodeFrame(from, packet.Frame)
+	if err != nil {
+		panic(fmt.Errorf("a peer sent what does not decode: %w", err))
+	}
+	s.Run.Effort.bytes += uint64(len(packet.Frame))
+	s.Run.Known.observeMessage(int(from), message)
+	if b, ok := message.Body.(*wire.Batch); ok && s.Run.Impact.DiskLied {
+		s.Run.recordDuplicateDots(b)
+	}
+	s.stepWith(now, core.InputMessage, message, out)
+}
+
+// step feeds one input to the machine, runs the rules on its output, and performs the output's effects.
+func (s *Server) step(now netsim.Clock, input core.Input, outbox *shell.Outbox) {
+	s.Input.Request = input.Request
+	s.stepWith(now, input.Kind, input.Message, outbox)
+	s.Input.Request = core.Request{}
+}
+
+// stepWith is like step for an input without a request. It avoids copies of the input, which is large.
+func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.Message, outbox *shell.Outbox) {
+	r, input, out := s.Run, &s.Input, &s.Run.Output
+	s.LeaverSilence = s.LongestLeaverSilence(now.Mono.Duration() - input.Mono)
+	input.Kind, input.Message, r.Received, r.Outbox = kind, message, message, outbox
+	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
+	input.Durable, input.Full, input.Memory = s.Durable, outbox.DiskFull(), shell.MemoryOf(outbox)
+	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
+	s.Machine.Step(*input, out)
+	s.transmitRelayed(out, outbox)
+	s.appendRecords(out, outbox)
+	s.observeStep(outbox)
+	s.applyOutput(now, out, outbox)
+	s.advancePages(now, outbox)
+	s.checkWaitingRequests()
+	s.advanceRestart(now, outbox)
+}
+
+// transmitRelayed sends a message that only travels through the server, and hides it from the rules, which concern a
+// node's own messages.
+func (s *Server) transmitRelayed(out *core.Output, outbox *shell.Outbox) {
+	if !s.Run.Received.IsRelayedBy(s.Life) {
+		return
+	}
+	s.Run.Received = nil
+	out.Sends = slices.DeleteFunc(out.Sends, func(send core.OutgoingMessage) bool {
+		relayed := send.Message.IsRelayedBy(s.Life)
+		if relayed {
+			s.transmit(&send, outbox)
+		}
+		return relayed
+	})
+}
+
+// advancePages continues the pending pages, and sets the timer for them.
+func (s *Server) advancePages(now netsim.Clock, out *shell.Outbox) {
+	if s.Pages.Advance(now, s.Durable, out) {
+		out.WakeAt(s.flushBatches(now, s.Pages.WakeAt(netsim.Time(s.Waits.Wake)), out))
+	}
+}
+
+// appendRecords appends the records of a step to the disk.
+func (s *Server) appendRecords(out *core.Output, outbox *shell.Outbox) {
+	b := &s.Run.buffers
+	b.logRecords = decodeLogRecords(b.logRecords[:0], out.Records)
+	if s.Ledger.Before = s.Position; len(out.Records) == 0 {
+		return
+	}
+	if out.Forget {
+		s.Ledger = DiskRecordTracker{Before: s.Position} // all earlier records are void, and no output refers to them
+	}
+	b.scratch = shell.AppendRecords(b.scratch[:0], out)
+	s.Position = core.Position(outbox.Append(b.scratch))
+	b.records = shell.ReadRecords(b.arena.clone(b.scratch), b.records[:0])
+	s.Ledger.append(s.Position, b.records)
+}
+
+// applyOutput performs the effects in a machine's output.
+func (s *Server) applyOutput(now netsim.Clock, out *core.Output, outbox *shell.Outbox) {
+	r := s.Run
+	s.Waits.recordStep(now, out)
+	for i := range out.Sends {
+		s.sendOrBatch(now, &out.Sends[i], outbox)
+		r.observeForwarding(s, &out.Sends[i])
+	}
+	for i := range out.Replies {
+		if out.Replies[i].ID >= shell.FirstPartID {
+			out.Replies[i].Token = r.buffers.arena.clone(out.Replies[i].Token)
+			s.Pages.HandlePart(now, out.Replies[i])
+			continue
+		}
+		s.sendResponse(&out.Replies[i], outbox)
+	}
+	if s.elected && r.Cluster.Administration.Clients > 0 {
+		outbox.Probe(probeLeads)
+	}
+	for _, probe := range out.Probes {
+		outbox.Probe(string(probe))
+	}
+	for _, d := range r.ruleSet.detectors {
+		if d.reached(s, out) {
+			outbox.Probe(string(d.probe))
+		}
+	}
+	r.reportShardLogPhases(outbox)
+	s.scrambleWrittenRecords(out.Records)
+	outbox.WakeAt(s.flushBatches(now, netsim.Time(out.WakeAt), outbox))
+}
+
+// Recover returns a second machine that starts from all records on the server's disk.
+func (s *Server) Recover() (*core.Machine, error) {
+	b := &s.Run.buffers
+	b.records = b.records[:0]
+	for _, step := range s.Run.World.Log(s.ID()) {
+		b.records = shell.ReadRecords(step, b.records)
+	}
+	return core.New(s.Settings, b.records, s.Position)
+}
+
+// markAllSynced records that the machine's entire state is on disk.
+func (s *Server) markAllSynced() {
+	s.OnDisk, s.syncedUnder = s.Machine.Applied().CopyInto(s.OnDisk), s.Machine.Configuration()
+}
+
+// ID returns the server's ID in the simulation.
+func (s *Server) ID() netsim.NodeID { return netsim.NodeID(s.Index) }
+
+// IsWiped reports whether the disk was lost since the process last ran.
+func (s *Server) IsWiped() bool { return s.Durable > 0 && s.Run.World.Appended(s.ID()) == 0 }
+
+// AppendState implements netsim.StateEncoder.
+func (s *Server) AppendState(buf []byte) []byte { return s.Machine.AppendState(buf) }
+
+// LongestLeaverSilence returns the longest time for which the server has not heard from a leaving member, once elapsed
+// has passed since its latest step. It returns -1 if no member is leaving.
+func (s *Server) LongestLeaverSilence(elapsed time.Duration) time.Duration {
+	longest := time.Duration(-1)
+	if s.Adopted == nil {
+		return longest
+	}
+	for i := range s.Adopted.Members {
+		if s.Adopted.Members[i].Leaving {
+			longest = max(longest, s.Machine.MemberSilentFor(i)+elapsed)
+		}
+	}
+	return longest
+}

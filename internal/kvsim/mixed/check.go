@@ -1,0 +1,196 @@
+package mixed
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// layoutAt returns the newest configuration at a time. Its Configuration is nil before the cluster has bootstrapped.
+func (r *run) layoutAt(t netsim.Time) (newest timedConfiguration) {
+	for _, l := range r.layouts {
+		if l.since <= t {
+			newest = l
+		}
+	}
+	return newest
+}
+
+// checkHistory checks the requests and responses of a finished run.
+func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
+	r.faults = r.World.Faults()
+	if r.World.Violation() != nil {
+		return nil // the run was cut short
+	}
+	for i := range r.log.Calls {
+		call := &r.log.Calls[i]
+		call.QuorumUp, call.LostAt, call.Unlogged = r.hadQuorum(i), r.lostAt(i).Duration(), r.isUnlogged(i)
+	}
+	r.log.ClockErrors = faults.ClockErrors(r.faults)
+	v := r.checkFallbacks()
+	if v == nil {
+		v = r.consultOracle()
+	}
+	if v == nil {
+		v = r.checkLiveness()
+	}
+	if v == nil {
+		return nil
+	}
+	f := &lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation}
+	if v.Undecided {
+		f.Kind = lab.KindUndecided
+	}
+	if v.Call >= 0 {
+		operation := r.log.Attempts[v.Call].Operation
+		f.Related = r.relatedOperations(v.Call, v.Explanation)
+		if f.At, f.Where = netsim.Time(r.log.Calls[v.Call].Returned), r.Names[r.Nodes+r.plan[operation].Client]; operation < r.planned {
+			f.Operation = operation + 1
+		}
+	}
+	return f
+}
+
+// consultOracle gives the history to the oracle, with the imports, and up to the crash that exposed a false sync.
+func (r *run) consultOracle() *oracle.Violation {
+	imports := r.importCalls()
+	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
+	for _, call := range r.log.Calls {
+		if r.isAfterFalseSync(call.Invoked) {
+			break
+		}
+		if r.isAfterFalseSync(call.Returned) {
+			call.Status, call.Results, call.Listed = oracle.Unknown, nil, nil
+		}
+		h.Calls = append(h.Calls, call)
+	}
+	v := oracle.Check(&h)
+	if v != nil {
+		v.Call = max(-1, v.Call-len(imports))
+	}
+	return v
+}
+
+// isAfterFalseSync reports whether the guarantees had ended by a time, because a disk had lost synced records.
+func (r *run) isAfterFalseSync(t oracle.Time) bool {
+	return r.Impact.DiskLied && t >= r.Impact.DiskLiedAt.Duration()
+}
+
+// stats counts the calls of a run by their outcome. Each retry counts as an operation.
+func (r *run) stats(result *lab.Result) (s shell.Stats) {
+	var exemptions lab.Result // the review of a sweep counts only those of package invariants
+	r.TallyExemptions(&exemptions)
+	result.Excused = exemptions.Excused
+	s.CountFaults(r.faults)
+	for _, o := range r.operators {
+		o.CountRequests(&s)
+	}
+	for _, calls := range r.callsByOperation()[:r.planned] {
+		if calls == nil {
+			continue
+		}
+		if s.Mixed++; r.mustSucceed(calls) {
+			s.MustSucceed++
+		}
+	}
+	result.Tally.Count("mixed operations", s.Mixed)
+	result.Tally.Count("mixed operations that had to succeed", s.MustSucceed)
+	for i := range r.log.Calls {
+		c := &r.log.Calls[i]
+		if c.Final {
+			continue
+		}
+		if out, only := faults.Outages(r.faults, r.Nodes, netsim.Time(c.Invoked), netsim.Time(c.Returned)); out != 0 || !only {
+			s.Overlapping++
+		}
+		switch s.Operations++; {
+		case r.log.Attempts[i].Response == nil:
+			s.Unanswered++
+		case c.Status == oracle.Unknown:
+			s.Unknown++
+		case !c.Status.Definite():
+			s.Refused++
+		default:
+			s.AtOnce++
+			result.Answered++
+		}
+		if c.Changes != nil && (c.Status == oracle.OK || c.Status == oracle.Unconfirmed) {
+			if s.Writes++; c.LostAt != 0 {
+				s.Lost++
+				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on", oracle.DestroyedDisks.Name, c.Name, c.LostAt))
+			}
+		}
+	}
+	return s
+}
+
+// afterStep records the facts that the exemptions and the liveness check are derived from.
+func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
+	s, now := o.Server, r.World.Now()
+	if c := s.Adopted; c != nil {
+		if len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index {
+			r.layouts = append(r.layouts, timedConfiguration{Configuration: c, since: now, adoptedAt: make(map[int]netsim.Time)})
+		}
+		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index && newest.adoptedAt[s.Index] == 0 {
+			newest.adoptedAt[s.Index] = now
+		}
+	}
+	if known := r.voters[s.Index]; len(s.Log.Voters) > 0 && (len(known) == 0 || !slices.Equal(known[len(known)-1].ids, s.Log.Voters)) {
+		r.voters[s.Index] = append(known, timedVoters{ids: slices.Clone(s.Log.Voters), since: now, applied: s.Log.Applied})
+	}
+	if r.Backups != nil {
+		r.restores.update(s, now)
+	}
+}
+
+// afterWrite records the writes of system keys, which include those of idempotency records.
+func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
+	if shard.IsSystemKey(o.NewWrite.Key) {
+		r.systemWrites = append(r.systemWrites, *o.NewWrite)
+	}
+}
+
+// isUnlogged reports whether call i was rejected without reaching a leader that could record it. The coordinator of a
+// transaction may respond while the record of its failure is still on the way.
+func (r *run) isUnlogged(i int) bool {
+	call, seen := &r.log.Calls[i], r.CallOf(r.log.Attempts[i].Request.ID)
+	if call.Status != oracle.Rejected || call.Changes == nil {
+		return false
+	}
+	return !seen.Delayed || len(call.Changes) == 1 && !slices.ContainsFunc(r.systemWrites, func(w harness.Write) bool {
+		return w.Slot == shard.SlotOf(call.Changes[0].Key) && call.Invoked <= w.Made.Duration() && w.Made.Duration() <= call.Returned
+	})
+}
+
+// timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
+type timedConfiguration struct {
+	*view.Configuration
+	since     netsim.Time
+	adoptedAt map[int]netsim.Time // by node, if it adopted the configuration while that was the newest
+}
+
+// timedVoters is a set of voters of the configuration log, with the time at which a node learned of it.
+type timedVoters struct {
+	ids     []consensus.ID
+	since   netsim.Time
+	applied uint64 // the index that the node had applied then
+}
+
+// adopters returns the hosts of the nodes that had adopted a configuration by a time.
+func (s Scenario) adopters(c timedConfiguration, by netsim.Time) (nodes netsim.NodeSet) {
+	for node, at := range c.adoptedAt {
+		if at <= by {
+			nodes |= netsim.Nodes(s.hostOf(node))
+		}
+	}
+	return nodes
+}

@@ -1,0 +1,86 @@
+package mixed
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+const (
+	// firstOperator is the first client that sends the admin requests of package harness.
+	firstOperator = workload.Clients + 1
+	// repairTime is the additional time to settle in a scenario with modifiers, in which operators remove dead nodes.
+	repairTime = 20 * second
+)
+
+// Modifiers returns the names of the modifiers that the mixed scenarios take.
+func Modifiers() (names []string) {
+	for _, m := range harness.Modifiers {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+func (s Scenario) checkModifiers() error {
+	for i, name := range s.Modifiers {
+		switch {
+		case !slices.Contains(Modifiers(), name):
+			return fmt.Errorf("the mixed scenarios take only the modifiers %s, got %q", words.List(Modifiers()), name)
+		case slices.Contains(s.Modifiers[:i], name):
+			return fmt.Errorf("modifier %s is given twice", name)
+		case s.Nodes > unsharedHosts:
+			return fmt.Errorf("modifiers need at most %d nodes, got %d", unsharedHosts, s.Nodes)
+		}
+	}
+	return nil
+}
+
+// hasLateNode reports whether the last node is not an initial member.
+func (s Scenario) hasLateNode() bool { return slices.Contains(s.Modifiers, "administration") }
+
+// founders returns the number of initial members.
+func (s Scenario) founders() int {
+	if s.hasLateNode() {
+		return s.Nodes - 1
+	}
+	return s.Nodes
+}
+
+// operators returns the number of clients that send planned admin requests.
+func (s Scenario) operators() int {
+	if !s.hasLateNode() {
+		return 0
+	}
+	return s.cluster(0).Administration.Clients
+}
+
+// applyModifiers applies the scenario's modifiers to c. They are made for a chaos phase that is several times as long,
+// and for six initial members, so it scales them down.
+func (s Scenario) applyModifiers(c *harness.Cluster) {
+	if len(s.Modifiers) == 0 {
+		return
+	}
+	phases, events := c.Phases, c.MaxEvents
+	c.RequireProbes(core.ProbeForwardRetried, core.ProbeKeyLocked, core.ProbeIntentMet, core.ProbeWriteReplayed, core.ProbeMandateSought) // the triggers of the modifier ambushes
+	for _, m := range harness.Modifiers {
+		if slices.Contains(s.Modifiers, m.Name) {
+			m.Apply(c)
+		}
+	}
+	if c.RestoresSnapshot {
+		c.RequireProbes(harness.ProbeRestores) // so that it can trigger faults
+	}
+	c.Phases, c.MaxEvents = lab.Phases{ChaosEnd: phases.ChaosEnd, Settled: phases.Settled + repairTime, End: phases.End + repairTime}, 4*events
+	c.Faults.Count, c.FalseSyncs.Count, c.Lags = c.Faults.Count/4, c.FalseSyncs.Count/2, netsim.Swarm{}
+	if a := &c.Administration; s.hasLateNode() {
+		c.Servers, c.Founders, c.Late = s.Nodes, s.founders(), netsim.Range{Min: 2 * second, Max: 8 * second}
+		a.Operations, a.From, a.To, a.MaxTimeout = a.Operations/2, 2*second, faultsEnd, workload.LongTimeout
+		a.MostShards, a.LeastMembers = min(s.Shards+1, s.Nodes/2), max(3, s.Nodes-2)
+	}
+}

@@ -1,0 +1,147 @@
+package noderules
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+var _ = define(harness.AdminRules, harness.Rule{
+	Name: "admin.decision_is_valid", Spec: 16, Scenario: "membership", At: harness.AtEntry,
+	Description: "An admin request is declined only for a valid reason, and then has no effect. Otherwise it takes " +
+		"effect. No member leaves without a request.",
+	Check: func(_ *harness.Run, o *harness.Observation) error {
+		request, _ := o.Entry.(view.Request)
+		remove, _ := request.Operation.(view.Remove)
+		for m := range harness.PointersTo(o.Before.Members) {
+			if !m.Leaving && m.Address != remove.Address && !IsStaying(o.After, m.Address) {
+				return fmt.Errorf("log entry %d removes %s without a request", o.After.Index, m.Address)
+			}
+		}
+		if d, ok := harness.DecisionOf(o); ok && !isValidDecision(d, o.Before, o.After) {
+			return fmt.Errorf("log entry %d decides an admin request as %q, which contradicts the configuration before or after it", d.Index, d.Result)
+		}
+		return nil
+	},
+})
+
+// IsStaying reports whether an address belongs to a member that is not leaving.
+func IsStaying(c *view.Configuration, address string) bool {
+	at := c.MemberAt(address)
+	return at >= 0 && !c.Members[at].Leaving
+}
+
+// isValidDecision reports whether a decision follows the table in SPEC §16.
+func isValidDecision(d harness.AdminDecision, before, after *view.Configuration) bool {
+	copying := before.Reshard.Phase == view.Copying
+	var allowed map[view.Result]bool
+	switch op := d.Operation.(type) {
+	case view.Invite:
+		exists := before.MemberAt(op.Address) >= 0
+		allowed = map[view.Result]bool{view.Exists: exists, view.Done: !exists && IsStaying(after, op.Address)}
+	case view.Remove:
+		at := before.MemberAt(op.Address)
+		last := at >= 0 && before.Members[at].Shard != 0 && !slices.ContainsFunc(before.Shard(before.Members[at].Shard).Serving, func(owner int) bool {
+			return owner != at && !slices.Contains(op.Down, before.Members[owner].Life)
+		})
+		allowed = map[view.Result]bool{
+			view.NotFound: at < 0, view.LastMember: last, view.Busy: at >= 0 && copying,
+			view.Done: at >= 0 && !IsStaying(after, op.Address),
+		}
+	case view.AddMember:
+		at, known := before.MemberAt(op.Address), op.Shard != 0 && int(op.Shard) <= len(before.Shards)
+		if allowed = map[view.Result]bool{view.NoShard: !known, view.NotFound: at < 0}; !known || at < 0 {
+			break
+		}
+		m := &before.Members[at]
+		free := m.Life != 0 && !m.Leaving && m.Shard == 0
+		allowed = map[view.Result]bool{
+			view.NotSeen: m.Life == 0, view.Leaving: m.Leaving, view.Already: m.Shard == op.Shard, view.Elsewhere: m.Shard != 0 && m.Shard != op.Shard,
+			view.Down: free && slices.Contains(op.Down, m.Life), view.Busy: copying,
+			view.Done: free && !copying && after.Members[after.MemberAt(op.Address)].Shard == op.Shard,
+		}
+	case view.StartReshard:
+		started := after.Reshard.Started == d.Index && after.Reshard.Count == op.Count
+		up := slices.DeleteFunc(slices.Clone(op.Up), func(a string) bool { return !IsStaying(before, a) || before.Members[before.MemberAt(a)].Life == 0 })
+		allowed = map[view.Result]bool{view.Busy: copying, view.TooFew: !copying && (op.Count < 1 || op.Count > len(up)/2), view.Done: !copying && started}
+	}
+	return allowed[d.Result] && (d.Result == view.Done || after.Epoch == before.Epoch)
+}
+
+var _ = define(harness.AdminRules, harness.Rule{
+	Name: "administration", Spec: 16, Scenario: "membership", At: harness.AtEnd,
+	Description: "Admin requests are linearizable: each response reports the log entry that decided its request, and " +
+		"each such entry belongs to one request that was not rejected.",
+	Check: func(r *harness.Run, _ *harness.Observation) error {
+		log, reported := r.Decisions, map[uint64]bool{}
+		var open []*harness.Call // the requests whose outcome is unknown
+		for _, f := range r.AdminCalls {
+			switch {
+			case f.Index != 0:
+				if why := contradictionOf(f, log.DecisionAt(f.Index), reported[f.Index]); why != "" {
+					return adminFailure(f.Operation, r.DescribeAdminCall(r.NameOf(f), f)+", but "+why)
+				}
+				reported[f.Index] = true
+			case f.Outcome != harness.Refused:
+				open = append(open, f)
+			}
+		}
+		for d := range harness.PointersTo(log) {
+			if reported[d.Index] {
+				continue
+			}
+			at := slices.IndexFunc(open, func(f *harness.Call) bool { return isDecidedBy(f, d) })
+			if at < 0 {
+				return adminFailure(0, fmt.Sprintf("log entry %d decides a request that was rejected, already decided or never sent", d.Index))
+			}
+			open = slices.Delete(open, at, at+1)
+		}
+		return nil
+	},
+})
+
+func adminFailure(operation int, explanation string) error {
+	return &lab.Failure{
+		Kind: lab.KindLinearizability, Name: "administration", Operation: operation,
+		Explanation: "the admin requests are not linearizable: " + explanation,
+	}
+}
+
+// contradictionOf returns the reason why the response to an admin request cannot be true, or "". d is the decision that
+// it reports, or nil if that was not observed. taken is true if another response reports the same log entry.
+func contradictionOf(f *harness.Call, d *harness.AdminDecision, taken bool) string {
+	switch {
+	case f.Index <= f.Since || taken:
+		return "the response refers to a log entry that decided an earlier request"
+	case (f.Status == wire.StatusDeclined) == (f.Result == view.Done || f.Result == view.Already):
+		return fmt.Sprintf("the response has the result %q", f.Result)
+	case f.Status == wire.StatusAnswered && f.Unfinished:
+		return "the change was still in progress"
+	case d == nil:
+	case !isDecidedBy(f, d) || d.Result != f.Result:
+		return "the log entry that it refers to made another decision"
+	case f.Status == wire.StatusAnswered && d.Phase == view.Aborted, f.Status == wire.StatusRolledBack && d.Phase == view.Switched:
+		return "the reshard ended the other way"
+	}
+	return ""
+}
+
+// isDecidedBy reports whether a decision may be that of an admin request.
+func isDecidedBy(f *harness.Call, d *harness.AdminDecision) bool {
+	request, matches := f.Request, false
+	switch op := d.Operation.(type) {
+	case view.Invite:
+		matches = request.Op == wire.OpInvite && op.Address == f.Member
+	case view.Remove:
+		matches = request.Op == wire.OpRemove && op.Address == f.Member
+	case view.AddMember:
+		matches = request.Op == wire.OpAddMember && op.Address == f.Member && op.Shard == request.Shard
+	case view.StartReshard:
+		matches = request.Op == wire.OpReshard && op.Count == request.Count
+	}
+	return matches && d.By == f.Life && d.Index > f.Since
+}

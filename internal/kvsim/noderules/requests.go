@@ -1,0 +1,135 @@
+package noderules
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var _ = define(harness.RequestsRules, harness.Rule{
+	Name: "reply.answers_an_open_request", Spec: 30, At: harness.AtReply, Severity: harness.SeverityGuard,
+	Description: "Each request gets at most one response, from the node that received it.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		f := r.CallOf(o.Response.ID)
+		if f == nil {
+			return fmt.Errorf("%s responded to request number %d, which no client sent", r.Names[o.Server.Index], o.Response.ID)
+		}
+		if !f.Delivered || f.Server != o.Server.Index || f.Replies != 0 {
+			return fmt.Errorf("%s responded to %s, which is not pending at that node", r.Names[o.Server.Index], r.NameOf(f))
+		}
+		return nil
+	},
+})
+
+var _ = define(harness.RequestsRules, harness.Rule{
+	Name: "answer.needs_nobody_else", Spec: 2, At: harness.AtWait,
+	Description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
+		"after a restart or a pause, or while the disk is full.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s, request, need := o.Server, o.Call.Request, &o.Call.Need
+		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
+		justResumed := s.Waits.Awake != 0 && s.Waits.Now < s.Waits.Awake+s.Settings.HeartbeatInterval/4
+		full := c != nil && s.Machine.IsMemberDiskFull(c.MemberOf(s.Life)) // also true if the disk hangs
+		writes := request.Op.Writes() && (full || justResumed || s.Waits.Now < s.Waits.First+s.Settings.HeartbeatInterval)
+		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || r.Known.Posted[request.Key] ||
+			request.If.Asked || request.Quorum || request.Copies != core.CopiesOne || writes || need.Epoch > c.Epoch {
+			return nil
+		}
+		if _, lacks := c.Missing(slot, s.Machine.Applied().At(slot), need.Vector); !lacks && harness.HoldsSlotAtStage(c, s.Life, slot, view.Serving) {
+			return fmt.Errorf("%s delays %s, although it owns %s and has all writes on which the request depends", r.Names[s.Index], r.NameOf(o.Call), request.Key)
+		}
+		return nil
+	},
+})
+
+// timeForQueries returns the time that a page may spend on the given number of completed queries for changes, and on the
+// next one. It needs at most one for each write of the run and one for each shard, so further ones earn no time.
+func timeForQueries(r *harness.Run, queries int) time.Duration {
+	needed := len(r.Known.Newest.Shards)
+	for _, writes := range r.Known.Writes {
+		needed += len(writes)
+	}
+	return time.Duration(min(queries, needed)+1) * r.Cluster.Shell.CompletionTimeout.Duration()
+}
+
+// pageWaitsForDisk reports whether a request is for a page of which a slow disk has delayed a part.
+func pageWaitsForDisk(r *harness.Run, s *harness.Server, c *harness.Call) bool {
+	return s.Pages.DependsOnDisk(c.ID) && r.ExemptAt(harness.SlowDisk, c.Invoked, netsim.Nodes(s.ID()))
+}
+
+var _ = define(harness.RequestsRules, harness.Rule{
+	Name: "wait.ends_in_time", Spec: 7, Scenario: "listing", At: harness.AtBusy,
+	Description: "A node responds to a request before its timeout, and sets its timer to fire by then. " +
+		"A page gets more time for each query for changes, but only for as many as the data can require.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		w := &o.Server.Waits
+		w.Open = slices.DeleteFunc(w.Open, func(request harness.WaitingRequest) bool { return request.Call.Replies > 0 })
+		for _, request := range w.Open {
+			limit, bounded := requestTimeout(&o.Server.Settings, request.Call.Request.Op)
+			if request.Call.Request.Copies != core.CopiesOne {
+				limit += o.Server.Settings.ForwardTimeout
+			}
+			since := request.Since
+			if queries, at := o.Server.Pages.Progress(request.Call.ID); queries > 0 {
+				// The limit applies from the last response of a shard, but the page as a whole is bounded too.
+				if whole := limit + timeForQueries(r, queries); since+whole < at.Duration()+limit {
+					limit = whole
+				} else {
+					since = at.Duration()
+				}
+			}
+			end := since + limit + w.Slept - request.Slept
+			if bounded && (w.Now > end || w.Wake > end) && !pageWaitsForDisk(r, o.Server, request.Call) {
+				return fmt.Errorf("%s waits at %s for %s without a response, but the limit is %s", r.NameOf(request.Call),
+					r.Names[o.Server.Index], harness.FormatSeconds(netsim.Time(max(w.Now, w.Wake)-since)), harness.FormatSeconds(netsim.Time(limit)))
+			}
+		}
+		return nil
+	},
+})
+
+// ExecutedForwards holds the counters of the forwarded requests that a process has recorded as executed, by record key.
+type ExecutedForwards map[string]uint64
+
+var _ = define(harness.RequestsRules, harness.Rule{
+	Name: "forward.stays_marked", Spec: 9, At: harness.AtRecord,
+	Description: "The record of an executed forwarded request never overwrites the record of a later one.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		for record := range harness.PointersTo(r.Output.Records) {
+			if record.Key[0] != harness.RecordExecuted {
+				continue
+			}
+			executed, counter := harness.ProcessState[ExecutedForwards](o.Server), (&harness.UnsyncedRecord{Value: record.Value}).DecodeForwardCounter()
+			if before := (*executed)[string(record.Key)]; counter < before {
+				return fmt.Errorf("%s recorded the forwarded request with counter %d as executed, overwriting the later counter %d, whose request may run again after a crash",
+					r.Names[o.Server.Index], counter, before)
+			}
+			harness.SetMapEntry(executed, string(record.Key), counter)
+		}
+		return nil
+	},
+})
+
+// requestTimeout returns how long a request may wait at a node: for an owner to accept it, for its dependencies, and
+// for the reply. An admin request waits to be decided and then to complete. The second result is false if there is no
+// bound, as for a reshard, whose state transfer can take any time.
+func requestTimeout(c *core.Config, op core.Op) (time.Duration, bool) {
+	switch {
+	case op == wire.OpReshard:
+		return 0, false
+	case op.IsAdministrative():
+		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // the node polls for completion at this interval
+	case op == wire.OpList: // the last part is requested within shell.PageTimeout
+		return shell.PageTimeout.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
+	default:
+		return c.DependencyWait + 2*c.ForwardTimeout, true
+	}
+}

@@ -1,0 +1,186 @@
+package noderules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "stop.is_heard", Spec: 26, Scenario: "rolling-three", At: harness.AtExit, Severity: harness.SeverityMinor,
+	Description: "A process that exits promptly has notified all members that are up of its shutdown.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s := o.Server
+		c, took := s.Machine.Configuration(), r.World.Now()-s.Stopping.Since
+		if c == nil || took >= netsim.Time(s.Settings.HeartbeatInterval)/2 {
+			return nil // a process need not wait longer for acknowledgments
+		}
+		for _, other := range r.Servers {
+			if other == nil || other == s || !r.World.Up(other.ID()) || other.Adopted == nil {
+				continue
+			}
+			own, its := other.Adopted.MemberOf(s.Life), c.MemberOf(other.Life)
+			if own >= 0 && its >= 0 && s.Machine.IsMemberUp(its) && other.Machine.IsMemberUp(own) &&
+				!(other.Times.Entered >= s.Stopping.Since && r.ExemptAt(harness.RestartedSinceNotice, s.Stopping.Since, netsim.Nodes(other.ID()))) {
+				return fmt.Errorf("%s exited %s after the shutdown request, but %s has not received its shutdown notice", r.Names[s.Index], harness.FormatSeconds(took), r.Names[other.Index])
+			}
+		}
+		return nil
+	},
+})
+
+// CatchUp records the writes that a process may have missed when it started, or resumed after a long pause.
+type CatchUp struct {
+	at     netsim.Time
+	Missed []PeerSnapshot // cleared once the process is ready
+}
+
+// PeerSnapshot records the writes that a peer had on disk when a process returned.
+type PeerSnapshot struct {
+	Peer *harness.Server
+	Have causal.Coverage
+}
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "ready.has_what_it_missed", Spec: 26, At: harness.AtStep,
+	Description: "A node that reports ready has the writes that the reachable members had when it returned. This is " +
+		"checked in rolling restarts, and in runs whose only faults are pauses.",
+	Updates: harness.StateUpdates{
+		harness.AtRestored: startCatchUp,
+		harness.AtStep: func(r *harness.Run, o *harness.Observation) {
+			if s := o.Server; s.Times.Gap > netsim.Time(s.Settings.SuspectAfter+s.Settings.HeartbeatInterval) && hasOnlyPauses(r) {
+				startCatchUp(r, o)
+			}
+		},
+	},
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s, state := o.Server, harness.ProcessState[CatchUp](o.Server)
+		if state.Missed == nil || s.Machine.NotReadyReason() != "" {
+			return nil
+		}
+		missed, c := state.Missed, s.Machine.Configuration()
+		state.Missed = nil
+		if !r.Rolling.Orderly && !hasOnlyPauses(r) || s.Times.PeerChanged > state.at {
+			return nil
+		}
+		for _, a := range c.AssignmentsOf(s.Life) {
+			slot, ok := a.Slots.First()
+			if a.Stage != view.Serving || !ok {
+				continue
+			}
+			for _, b := range missed {
+				if member := c.MemberOf(b.Peer.Life); member < 0 || !s.Machine.IsMemberUp(member) || r.Servers[b.Peer.Index] != b.Peer {
+					continue
+				}
+				if dot, lacks := c.Missing(slot, s.Machine.Applied().At(slot), b.Have.At(slot)); lacks {
+					return fmt.Errorf("%s reports ready but lacks the write %s, which %s had when this node returned", r.Names[s.Index], dot, r.Names[b.Peer.Index])
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// startCatchUp records the writes that a process may have missed.
+func startCatchUp(r *harness.Run, o *harness.Observation) {
+	state := harness.ProcessState[CatchUp](o.Server)
+	*state = CatchUp{at: r.World.Now()}
+	if !r.Rolling.Orderly && !hasOnlyPauses(r) || o.Server.Machine.Configuration() == nil {
+		return
+	}
+	for _, other := range r.Servers {
+		if other != nil && other != o.Server && other.Stepped && r.World.Up(other.ID()) {
+			state.Missed = append(state.Missed, PeerSnapshot{Peer: other, Have: other.OnDisk.Clone()})
+		}
+	}
+}
+
+// hasOnlyPauses reports whether all faults of the run are pauses.
+func hasOnlyPauses(r *harness.Run) bool {
+	return !slices.ContainsFunc(r.Schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
+}
+
+// verifiedVoters caches a list of voters that were all found to be members of a configuration.
+type verifiedVoters struct {
+	in     *view.Configuration
+	voters []consensus.ID
+}
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "ready.counts_on_votes", Spec: 26, At: harness.AtStep,
+	Description: "No node reports ready while a former member is still a voter in the configuration log.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s := o.Server
+		if s.Adopted == nil {
+			return nil
+		}
+		voters, known := s.Log.Voters, harness.ProcessState[verifiedVoters](s)
+		if known.in == s.Adopted && slices.Equal(known.voters, voters) {
+			return nil
+		}
+		gone := slices.IndexFunc(voters, func(id consensus.ID) bool { return s.Adopted.MemberOf(view.IncarnationID(id)) < 0 })
+		if gone < 0 {
+			known.in, known.voters = s.Adopted, append(known.voters[:0], voters...)
+		} else if s.Machine.NotReadyReason() == "" {
+			return fmt.Errorf("%s reports ready, although incarnation %s is still a voter and no longer a member", r.Names[s.Index], view.IncarnationID(voters[gone]))
+		}
+		return nil
+	},
+})
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "settled.nodes_say_what_is_so", Spec: 26, At: harness.AtSettled,
+	Description: "All members of a settled cluster report that they are ready.",
+	Check: func(r *harness.Run, _ *harness.Observation) error {
+		for i, s := range r.Servers {
+			if why := s.Machine.NotReadyReason(); why != "" && r.IsMember(i) && !r.HasLostQuorumOrShard() &&
+				!(strings.HasPrefix(why, "This node has no vote yet") && isReplacingVoters(r)) {
+				return fmt.Errorf("%s is not ready after the cluster has settled: %s", r.Names[i], why)
+			}
+		}
+		return nil
+	},
+})
+
+// MaxShutdownTime is how long an undisturbed shutdown may take.
+const MaxShutdownTime = 10 * netsim.Second
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "stop.ends_in_time", Spec: 26, Scenario: "rolling-three", At: harness.AtKill,
+	Description: "A process exits within 10 s of the request to stop, unless a fault disturbs it.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		stop := &o.Server.Stopping
+		if took := stop.EndedAt - stop.Since; r.Rolling.Orderly && stop.Asked && took >= MaxShutdownTime && !r.WasDisturbedSince(stop.Since) {
+			return fmt.Errorf("%s had not exited %s after the request to stop, and was killed", r.Names[o.Server.Index], harness.FormatSeconds(took))
+		}
+		return nil
+	},
+})
+
+// isReplacingVoters reports whether a configuration log with low limits and slow disks is still replacing lost voters.
+func isReplacingVoters(r *harness.Run) bool {
+	return r.Impact.Destructive && r.Cluster.VariesSettings && r.Impact.VotersChanged >= r.World.Now()-r.RecoveryPeriod() &&
+		r.Exempt(harness.SlowDisk, r.World.Now()) && r.Exempt(harness.LowLimits, 0)
+}
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "settled.voters_are_complete", Spec: 11, At: harness.AtSettled,
+	Description: "The configuration log of a settled cluster has seven voters, or all members if there are fewer.",
+	Check: func(r *harness.Run, _ *harness.Observation) error {
+		members := slices.DeleteFunc(slices.Clone(r.Servers), func(s *harness.Server) bool { return s == nil || !r.IsMember(s.Index) })
+		want := min(len(members), consensus.MaxVoters)
+		for _, s := range members {
+			if voters := len(s.Log.Voters); s.Leads && voters != want && !r.HasLostQuorumOrShard() && !isReplacingVoters(r) {
+				return fmt.Errorf("the configuration log has %s, but should have %d for %s", words.Counted(voters, "voter"), want, words.Counted(len(members), "member"))
+			}
+		}
+		return nil
+	},
+})
