@@ -35,6 +35,7 @@ type operator struct {
 	response *message // to the latest request
 
 	waitsFor      string      // for the explanation of a procedure that does not end
+	admitted      string      // describes a request that a secured node should have rejected
 	done          bool        // all operations have ended
 	endedAt       netsim.Time // of the latest operation
 	clientsUseTLS bool
@@ -201,11 +202,25 @@ func (o *operator) rollingRestart(first int, purpose string, change func(*settin
 
 func (o *operator) secure(first int) {
 	o.rollingRestart(first, "with optional TLS", func(s *settings) { s.security = optional })
+	o.expectRejection("without a secret", "")
 	o.note("switches the clients to https")
 	for o.clientsUseTLS = true; slices.ContainsFunc(o.run.calls, func(c *call) bool { return c.reply == nil && !c.Store.TLS }); {
 		o.waitUntil(o.now+pollInterval, nil)
 	}
 	o.rollingRestart(first, "with required TLS", func(s *settings) { s.security = secured })
+	o.expectRejection("without TLS", "Authorization: Bearer "+clientSecret)
+}
+
+// expectRejection checks that no server serves a read over plain HTTP with the given header.
+func (o *operator) expectRejection(kind, header string) {
+	for _, node := range o.members() {
+		o.poll([]int{node}, message{Path: "/key-value-store-keys", Header: header}, 2*pollInterval, func(response message) bool {
+			if response.Status == http.StatusOK {
+				o.admitted = fmt.Sprintf("at %v, the secured node %s has served a client %s", o.now, o.run.cast.Names[node], kind)
+			}
+			return response.Status != 0 && response.Status < http.StatusInternalServerError
+		})
+	}
 }
 
 func (o *operator) upgrade(first int) {

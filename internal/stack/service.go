@@ -25,6 +25,8 @@ const (
 	ruleUsesQuorum = "stack.default_uses_quorum"
 	// No valid call fails with client.Invalid or client.Denied.
 	ruleAccepted = "stack.valid_call_accepted"
+	// A node that has been secured rejects a client without the secret, and in the end one without TLS.
+	ruleSecured = "stack.secured"
 	// Each procedure ends, and so does each call.
 	ruleEnds = "stack.ends"
 )
@@ -46,6 +48,8 @@ func (r *run) checkService() *lab.Failure {
 		}
 	}
 	switch {
+	case r.operator.admitted != "":
+		return &lab.Failure{Kind: lab.KindHistory, Name: ruleSecured, Explanation: r.operator.admitted}
 	case !r.operator.isDone():
 		return &lab.Failure{Kind: lab.KindHistory, Name: ruleEnds, Explanation: fmt.Sprintf("%v after the last fault, the operator still repeats %s", r.End-r.ChaosEnd, r.operator.waitsFor)}
 	case !r.isOver():
@@ -82,7 +86,13 @@ func (r *run) mustSucceed(c *call) bool {
 	if c.tooEarly || !c.final && c.Timeout < patience.Duration() {
 		return false
 	}
+	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has
+	// broken at any time before.
 	from := c.invoked - recoveryTime
+	repeatable := c.Changes == nil || !c.WithoutID && (c.Consistency != client.Available || c.isCommand())
+	if !repeatable && !r.faultsDuring(0, c.returned).None() {
+		return false
+	}
 	if c.final || r.wasUndisturbed(from, c.returned) {
 		return true
 	}
@@ -96,8 +106,6 @@ func (r *run) mustSucceed(c *call) bool {
 	if r.faultsDuring(from, c.returned).None() && r.operator.replaced == nil && r.operator.reshardedAt == 0 {
 		return c.node < 0
 	}
-	// Without an idempotency key, a write that meets a broken node cannot be repeated.
-	repeatable := c.Changes == nil || !c.WithoutID && (c.Consistency != client.Available || c.isCommand())
 	return repeatable && !r.mayNeedBrokenNode(c) && r.hadMajorities(c, damage) && r.couldDiscover(c, damage)
 }
 

@@ -379,7 +379,7 @@ var table = []packagePolicy{
 		},
 	},
 	{packages: "./internal/stack/...", allow: []string{"./client", "./httpnode/backup", "./internal/kvsim/oracle", "./internal/stack/remote"}},
-	{packages: "./internal/tools/stack", allow: []string{"./cmd/simulate/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command"}},
+	{packages: "./internal/tools/stack", allow: []string{"./cmd/simulate/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
 	{
 		packages:  "./internal/test/clients",
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie"},

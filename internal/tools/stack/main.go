@@ -19,6 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/stack"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 func main() {
@@ -49,6 +50,7 @@ func run() (status int, err error) {
 		}
 	}
 	programs := stack.Build(context.Background(), flags...)
+	programs.Node, programs.Previous, programs.App = orExit(programs.Node), orExit(programs.Previous), orExit(programs.App)
 	return command.Main(command.Program{
 		Name:  "stack",
 		Short: "Test kvnode and the Go client under simulated faults",
@@ -59,6 +61,18 @@ turn: stack-basic, stack-shards, stack-secure, stack-replace and stack-upgrade.`
 		Find:    func(name string) (lab.System, error) { return stack.Find(programs, name) },
 		Figures: func() command.Stats { return new(stats) },
 	}), nil
+}
+
+// orExit ends the process if a program cannot be built, instead of leaving every seed undecided.
+func orExit(build func() (*program.Program, error)) func() (*program.Program, error) {
+	return func() (*program.Program, error) {
+		p, err := build()
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "stack:", err)
+			os.Exit(command.ExitUsage)
+		}
+		return p, nil
+	}
 }
 
 // stats sums the counters of runs.
