@@ -47,7 +47,7 @@ func (s *Store) discoverMembersIfDue() {
 // listed in the Config stays in use even if it returns no status.
 func (s *Store) discoverMembers() {
 	known := s.nodes.nodesByPreference(-1, false)
-	found := s.fetchStatuses(known)
+	found := s.fetchStatuses(known, func(*node, *clusterStatus) {})
 	cluster, conflict := s.nodes.updateCluster(known, found)
 	if conflict != "" {
 		s.nodes.setConfigError(conflict)
@@ -76,7 +76,12 @@ func (s *Store) discoverMembers() {
 			members[m.Address] = m
 		}
 	}
-	for i, st := range s.fetchStatuses(others) {
+	useAtOnce := func(n *node, st *clusterStatus) { // another node may hang for discoveryTimeout
+		if st.Cluster == cluster {
+			s.nodes.addDiscoveredNode(n, members[st.Address])
+		}
+	}
+	for i, st := range s.fetchStatuses(others, useAtOnce) {
 		if st != nil && st.Cluster == cluster { // from this client, the address may reach a node of another cluster
 			known, found = append(known, others[i]), append(found, st)
 		}
@@ -104,7 +109,8 @@ func (s *nodeSet) updateCluster(nodes []*node, statuses []*clusterStatus) (clust
 }
 
 // fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.
-func (s *Store) fetchStatuses(nodes []*node) []*clusterStatus {
+// It passes each status to arrived as soon as it has it.
+func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)) []*clusterStatus {
 	found := make([]*clusterStatus, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
@@ -115,7 +121,9 @@ func (s *Store) fetchStatuses(nodes []*node) []*clusterStatus {
 				st, err = s.fetchStatus(s.ctx, n, "/sequitur/status")
 			}
 			found[i] = st
-			s.nodes.recordLatency(n, err == nil, time.Since(begin))
+			if s.nodes.recordLatency(n, err == nil, time.Since(begin)); st != nil {
+				arrived(n, st)
+			}
 		})
 	}
 	wg.Wait()

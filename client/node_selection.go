@@ -67,7 +67,7 @@ type nodeSet struct {
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
 	avgLatency    time.Duration       // moving average of the response time
 	lastDiscovery time.Time
-	discovering   chan struct{} // closed when the running discovery ends; nil if there is none
+	discovering   chan struct{} // closed when the running discovery finds a node or ends; nil if there is none
 	lastFailure   time.Time
 	multiRegion   map[string]bool // by shard, whether its replicas span regions; for "", whether all shards do
 	mixedUntil    time.Time       // until then, some member is assumed to predate 0.4.0
@@ -77,6 +77,15 @@ type nodeSet struct {
 // addConfiguredNode adds a node that is listed in the Config.
 func (s *nodeSet) addConfiguredNode(baseURL string) {
 	s.all = append(s.all, &node{baseURL: baseURL, configured: true, rank: rand.Uint32()})
+}
+
+// addDiscoveredNode adds a node that the running discovery has found.
+func (s *nodeSet) addDiscoveredNode(n *node, member clusterMember) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.shard, n.location, s.all = member.Shard, member.location, append(s.all, n)
+	close(s.discovering)
+	s.discovering = make(chan struct{})
 }
 
 // nodesByPreference returns the nodes in the order in which to try them for a key in the given hash slot. slot is -1
@@ -288,9 +297,9 @@ func (s *nodeSet) endDiscovery() {
 	s.lastDiscovery, s.discovering = time.Now(), nil
 }
 
-// runningDiscovery returns a channel that is closed when the running discovery ends, or nil if there is none. It also
-// returns when the previous one ended.
-func (s *nodeSet) runningDiscovery() (done <-chan struct{}, previous time.Time) {
+// runningDiscovery returns a channel that is closed when the running discovery finds a node or ends, or nil if there is
+// none. It also returns when the previous one ended.
+func (s *nodeSet) runningDiscovery() (progress <-chan struct{}, previous time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.discovering, s.lastDiscovery

@@ -41,7 +41,7 @@ func (c *callState) noQuorumReachable(ctx context.Context) bool {
 	if !c.allReplicasRefused(ctx) {
 		return false
 	}
-	c.store.awaitDiscovery(ctx)
+	c.store.awaitDiscovery(ctx, func() bool { return !c.allReplicasRefused(ctx) })
 	return c.allReplicasRefused(ctx)
 }
 
@@ -80,20 +80,25 @@ func (s *Store) checkReadiness(ctx context.Context, n *node) (ready, warns bool)
 	return err == nil && response.StatusCode == http.StatusOK, bytes.Contains(body, []byte(`"warning"`))
 }
 
-// awaitDiscovery waits until the list of nodes is recent enough to conclude that none of them has a quorum.
-func (s *Store) awaitDiscovery(ctx context.Context) {
+// awaitDiscovery waits until the list of nodes is recent enough to conclude that none of them has a quorum, or until
+// found reports that the list has a node which may have one.
+func (s *Store) awaitDiscovery(ctx context.Context, found func() bool) {
 	s.discoverMembersIfDue()
-	running, previous := s.nodes.runningDiscovery()
-	if running == nil || time.Since(previous) < maxDiscoveryAge {
-		return
-	}
 	var timeout <-chan time.Time
-	if !previous.IsZero() {
-		timeout = time.After(maxDiscoveryWait)
-	}
-	select {
-	case <-running:
-	case <-timeout:
-	case <-ctx.Done():
+	for {
+		progress, previous := s.nodes.runningDiscovery()
+		if progress == nil || time.Since(previous) < maxDiscoveryAge || found() {
+			return
+		}
+		if timeout == nil && !previous.IsZero() {
+			timeout = time.After(maxDiscoveryWait)
+		}
+		select {
+		case <-progress:
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
+		}
 	}
 }

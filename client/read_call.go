@@ -212,7 +212,7 @@ func (c *readCall) mayFindQuorum(ctx context.Context) bool {
 	if len(candidates) == 0 { // a new client may not know the other nodes yet
 		ctx, cancel := context.WithTimeout(ctx, lastResortDelay)
 		defer cancel()
-		c.store.awaitDiscovery(ctx)
+		c.store.awaitDiscovery(ctx, func() bool { return len(c.store.nodes.quorumCandidates(c.request.slot)) > 0 })
 		candidates = c.store.nodes.quorumCandidates(c.request.slot)
 	}
 	pending := slices.ContainsFunc(c.inFlight, func(n *node) bool { return slices.Contains(candidates, n) })
