@@ -208,17 +208,20 @@ func (c *readCall) handleTransientFailure(ctx context.Context, o *attemptOutcome
 // mayFindQuorum reports whether a node that has not responded yet may have a quorum. It limits the rest of the round to
 // such nodes.
 func (c *readCall) mayFindQuorum(ctx context.Context) bool {
-	candidates := c.store.nodes.quorumCandidates(c.request.slot)
-	if len(candidates) == 0 { // a new client may not know the other nodes yet
-		ctx, cancel := context.WithTimeout(ctx, lastResortDelay)
-		defer cancel()
-		c.store.awaitDiscovery(ctx, func() bool { return len(c.store.nodes.quorumCandidates(c.request.slot)) > 0 })
-		candidates = c.store.nodes.quorumCandidates(c.request.slot)
+	hasCandidate := func() bool {
+		candidates := c.store.nodes.quorumCandidates(c.request.slot)
+		pending := slices.ContainsFunc(c.inFlight, func(n *node) bool { return slices.Contains(candidates, n) })
+		asked := c.nodes[:c.tried:c.tried]
+		c.nodes = append(asked, slices.DeleteFunc(candidates, func(n *node) bool { return slices.Contains(asked, n) })...)
+		return pending || c.tried < len(c.nodes)
 	}
-	pending := slices.ContainsFunc(c.inFlight, func(n *node) bool { return slices.Contains(candidates, n) })
-	asked := c.nodes[:c.tried:c.tried]
-	c.nodes = append(asked, slices.DeleteFunc(candidates, func(n *node) bool { return slices.Contains(asked, n) })...)
-	return pending || c.tried < len(c.nodes)
+	if hasCandidate() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, lastResortDelay) // a new client may not know the other nodes yet
+	defer cancel()
+	c.store.awaitDiscovery(ctx, hasCandidate)
+	return hasCandidate()
 }
 
 // finish ends the call with the outcome o.
