@@ -64,6 +64,9 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 			if _, shardSilence := f.engine.timeSincePeerContact(); shardSilence < 3*broadcasterPollInterval {
 				return nil, fetchFailed // no shard is down; its owners are only behind, so retry
 			}
+			if f.skipped { // it was retried because other writes depend on it, and a shard that is down fails at once
+				sleepUnlessDone(ctx, maxThrottle)
+			}
 			f.skipped = true
 		default:
 			return nil, outcome
@@ -158,7 +161,6 @@ func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *p
 			return fetchFailed, "" // the initial state must include every shard
 		}
 		p.SkipShard(s)
-		throttleListing(ctx, time.Since(began)) // the shard is retried if other writes depend on it
 		return fetchSkipped, ""
 	case s.AddResponse(c.response.Value, c.response.Have, c.response.Clock) != nil:
 		return fetchFailed, ""

@@ -22,7 +22,7 @@ type (
 )
 
 // maxEvents is about ten times as many as a run needs.
-const maxEvents = 1_000_000
+const maxEvents = 400_000
 
 // run is the state of one run.
 type run struct {
@@ -118,7 +118,7 @@ func appendMessage(buf []byte, m message) []byte {
 
 func checkWorld(w *netsim.World[message]) error {
 	if w.Events() > maxEvents {
-		return fmt.Errorf("more than %d events: the nodes are in a message storm", maxEvents)
+		return fmt.Errorf("more than %d events: the nodes are in a message storm, or one keeps waking up", maxEvents)
 	}
 	return nil
 }
