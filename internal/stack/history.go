@@ -124,11 +124,12 @@ func (c *call) status() oracle.Status {
 		return oracle.Failed
 	case client.Unknown:
 		return oracle.Unknown
+	default:
+		if c.ID != "" && c.lastResponse().Status == http.StatusUnprocessableEntity {
+			return oracle.Reused
+		}
+		return oracle.Rejected
 	}
-	if c.ID != "" && c.lastResponse().Status == http.StatusUnprocessableEntity {
-		return oracle.Reused
-	}
-	return oracle.Rejected
 }
 
 // forOracle converts a call that has returned, without the facts about the faults.

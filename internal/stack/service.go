@@ -118,8 +118,8 @@ func (r *run) mayNeedBrokenNode(c *call) bool {
 	})
 }
 
-// couldDiscover reports whether the client of a call knew all nodes, or could ask its only one for them. That node may
-// be cut off from the others.
+// couldDiscover reports whether the client of a call knew all nodes, or could discover them at its only one. That node
+// may be cut off from the others.
 func (r *run) couldDiscover(c *call, damage *impact.Damage) bool {
 	if dead := r.operator.replaced; c.node < 0 || dead != nil && dead.node == c.node {
 		return c.node < 0

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"strings"
@@ -49,7 +50,7 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // must ends the process after an error, which fails the run.
 func must(err error) {
 	if err != nil {
-		println(err.Error()) //nolint:forbidigo // the simulator shows the last output
+		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
