@@ -64,6 +64,8 @@ type Cluster struct {
 	ExtraFaults []FaultGenerator
 	// RollingRestarts is the fraction of seeds in which a rolling restart and slowdowns replace all other faults.
 	RollingRestarts netsim.Ratio
+	// Upgrades starts the cluster with the formats of the previous release; see upgrade.go.
+	Upgrades bool
 	// FewFaults keeps at most two of a run's other faults.
 	FewFaults bool
 

@@ -95,6 +95,9 @@ var Modifiers = []Modifier{
 	{"snapshot", "the cluster starts from a snapshot, and serves no keys until it has imported it; a part that is lost with its disk is restored again", func(s *Cluster) {
 		s.Restores, s.RestoresSnapshot = ratio(1, 3), true
 	}},
+	{"upgrade", "the cluster starts with the formats of the previous release, and its nodes are upgraded during the other faults", func(s *Cluster) {
+		s.Upgrades, s.ExtraFaults = true, append(s.ExtraFaults, upgradeFaults)
+	}},
 }
 
 // Shorthands for the scenario tables.

@@ -90,6 +90,9 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	if !r.Rolling.AwaitsReady { // see machineConfig
 		r.Cluster.VaryNodeSettings(r.Seed, int(boot.ID), &config)
 	}
+	if r.isBeforeUpgrade(int(boot.ID)) {
+		config.MaxRelease = previousFormats
+	}
 	if r.Cluster.Locations != nil {
 		config.Location = r.Cluster.Locations[boot.ID]
 	}

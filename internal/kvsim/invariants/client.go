@@ -110,7 +110,8 @@ func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 	var value []byte
 	if plan.Op == wire.OpPut {
 		value = []byte(plan.Value)
-	} else if plan.Op == wire.OpChange {
+	}
+	if plan.Op == wire.OpChange {
 		if value = c.encodeChange(plan); value == nil {
 			f.Outcome, c.next = harness.Skipped, c.next+1
 			return false

@@ -95,7 +95,7 @@ func TestSwarmDrawsMixes(t *testing.T) {
 				t.Fatalf("%s, seed %d: %v", mix.Name, seed, err)
 			}
 		}
-		if !drawn {
+		if !drawn && a.frequency > 0 {
 			t.Errorf("the swarm never draws %s", a.Name)
 		}
 	}

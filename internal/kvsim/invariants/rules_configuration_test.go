@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -60,3 +61,9 @@ func reportUnknownReshard(r *run, o *harness.Observation) func() {
 var _ = injectDuringRun("audit.views_are_complete", corruptAuditResponse(wire.OpView, func(_ *run, o *harness.Observation) func() {
 	return replace(&o.Response.Members, o.Response.Members[1:])
 }))
+
+var _ = injectAfterRun("settled.is_upgraded", func(_ *testing.T, r *run) {
+	older := *r.Known.Newest
+	older.MinRelease = release.V050
+	r.Known.Newest = &older
+})

@@ -49,7 +49,8 @@ func (r *run) checkFallbacks() *oracle.Violation {
 func (r *run) couldReachQuorum(calls []int) bool {
 	start, to := r.log.Attempts[calls[0]].At, netsim.Time(r.log.Calls[calls[len(calls)-1]].Returned)
 	damage := impact.DamageDuring(r.faults, r.Nodes, start-recoveryTime, to)
-	if r.layoutAt(to).Configuration == nil || damage.RandomUntil > start || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() {
+	if r.layoutAt(to).Configuration == nil || damage.RandomUntil > start || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() ||
+		r.isBeforeUpgrade(start-recoveryTime) {
 		return false
 	}
 	adopters, keys := r.prerequisites(calls, damage)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -94,7 +95,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
 	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) ||
-		r.restores.delays(first.Request, from) || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() {
+		r.restores.delays(first.Request, from) || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() || r.isBeforeUpgrade(from) {
 		return false
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
@@ -135,6 +136,13 @@ func (r *run) mustSucceed(calls []int) bool {
 func (r *run) hasJoinedSince(node int, from, to netsim.Time) bool {
 	now := r.layoutAt(to)
 	return r.layoutAt(max(from, r.layouts[0].since)).MemberOf(now.Members[now.MemberAt(r.Names[node])].Life) < 0
+}
+
+// isBeforeUpgrade reports whether the cluster still had the protocols of the previous release at a time. Those have no
+// strong reads, and do not work around bad links or slow disks.
+func (r *run) isBeforeUpgrade(at netsim.Time) bool {
+	c := r.layoutAt(at).Configuration
+	return r.Cluster.Upgrades && (c == nil || c.MinRelease < release.Formats)
 }
 
 // hasLowLimits reports whether the modifier limits exempts the run from the liveness rules. The nodes may then be too

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -227,3 +228,17 @@ func describeNotServingReason(reason string) string {
 	}
 	return "reports: " + reason
 }
+
+var _ = define(harness.ConfigurationRules, harness.Rule{
+	Name: "settled.is_upgraded", Spec: 30, Scenario: "standard+upgrade", At: harness.AtSettled,
+	Description: "A settled cluster uses the newest formats once all its members support them.",
+	Only:        func(s *harness.Cluster) bool { return s.Upgrades },
+	Check: func(r *harness.Run, _ *harness.Observation) error {
+		c := r.Known.Newest
+		if c == nil || c.MinRelease == release.Formats || r.HasLostQuorumOrShard() ||
+			slices.ContainsFunc(r.Servers, func(s *harness.Server) bool { return s != nil && r.IsMember(s.Index) && s.Settings.MaxRelease != 0 }) {
+			return nil
+		}
+		return fmt.Errorf("all members support release %s, but the cluster still uses the formats of %s", release.Formats, c.MinRelease)
+	},
+})
