@@ -144,6 +144,9 @@ func (m *Machine) ownerWithoutBacklog() int {
 	if m.servedShard == nil || m.transfers.receiver.TimeLeft(transfer.Backlog, m.mono) < m.config.HeartbeatInterval {
 		return -1
 	}
+	if pending := m.transfers.receiver.Pending(transfer.Backlog); !pending.Intersects(&m.servedShard.Slots) {
+		return -1 // it is for the slots of a reshard
+	}
 	best := -1
 	for _, member := range m.servedShard.Serving {
 		isFit := m.canPeerAcceptWrites(member) && !m.isWorseThan(member, m.self)

@@ -176,9 +176,11 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 	} else if current == nil || current.Deleted {
 		status = wire.StatusCreated
 	}
-	v, position := m.createVersion(c, store.Version{
-		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: m.evaluator.inheritedReceipts(current)}.Encode(),
-	})
+	notes := store.Metadata{Receipts: m.evaluator.inheritedReceipts(current)}
+	if c.isImport() && m.configuration.HasShardLogs() {
+		notes.Joint = importTiebreaker(c.value)
+	}
+	v, position := m.createVersion(c, store.Version{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: notes.Encode()})
 	m.reportAcceptedWrite(c, v.Dot)
 	m.respondWhenConfirmed(c, resultForVersion(status, &v, position))
 }

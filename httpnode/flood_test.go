@@ -345,6 +345,7 @@ func TestFloodAtOwner(t *testing.T) {
 	s := newPartitionable(t, 4, core.Config{
 		ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
 		DependencyWait: time.Minute, RetryInterval: 50 * time.Millisecond,
+		HeartbeatInterval: 15 * time.Second, // or the owners would notice the cut, and relay their messages around it
 	})
 	key, shard := foreignKey(t, s.nodes[0])
 	var senders []*Node

@@ -35,8 +35,8 @@ import (
 // Rank orders the plain writes of a key.
 type Rank struct {
 	Clock   hlc.Time
-	Joint   uint64           // identifies the write's transaction; else zero
-	Replica causal.ReplicaID // zero in a transaction, which any replica may apply
+	Joint   uint64           // identifies the write's transaction or import; else zero
+	Replica causal.ReplicaID // zero if Joint is set, since several replicas may then apply the write
 }
 
 // Compare returns a negative number if r is earlier than other, zero if they are equal, and a positive number

@@ -14,7 +14,8 @@ import (
 // key, or is a counter or set. Most versions have none.
 type Metadata struct {
 	// Joint is the id of the transaction that wrote the version. It breaks the tie between two transactions with the
-	// same timestamp, so that the same one wins on all keys.
+	// same timestamp, so that the same one wins on all keys. In an import from a backup, it is a hash of the value, so
+	// that all copies of the import have the same rank.
 	Joint    uint64
 	Receipts []byte // idempotency records of earlier writes, until they get their own system keys; see package hidden
 	State    []byte // an encoded merge.State; nil for a plain version

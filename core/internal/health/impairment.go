@@ -60,7 +60,8 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 			if p.report != nil && (p.Neighbor || p.report.Outranked) { // other reports are not kept up to date
 				impairment = int(p.report.Impairment)
 			}
-			if !p.hasGoodPath() && !(m.cutOff && p.isBeyondLossyLinks()) {
+			// One lucky message does not make a sibling healthy: its report may show that it still is impaired.
+			if (!p.hasGoodPath() || p.Sibling && p.owesReport) && !(m.cutOff && p.isBeyondLossyLinks()) {
 				impairment = max(impairment, lossy)
 			}
 		case m.memoryShort:

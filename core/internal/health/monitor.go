@@ -58,6 +58,8 @@ type peer struct {
 	heardAt   time.Duration
 	since     time.Duration // start of that contact, or of this node's attention
 
+	owesReport bool // it has sent none since it was last out of contact
+
 	report *wire.Health       // from its last heartbeat in this contact, or nil
 	links  []wire.LinkQuality // by member: the worse direction of each link in report; empty if all are good
 	out    wire.LinkQuality   // of the link from this node, according to report
@@ -154,6 +156,9 @@ func (m *Monitor) Presume(now time.Duration, member int) {
 // SetReport records the report in a member's newest heartbeat, which may be nil.
 func (m *Monitor) SetReport(now time.Duration, member int, report *wire.Health) {
 	p := &m.peers[member]
+	if p.owesReport {
+		p.owesReport, m.stale = false, true
+	}
 	if !isSameReport(p.report, report) {
 		wasSlow := m.HasSlowDisk(member)
 		p.report, m.stale = report, true
@@ -251,7 +256,7 @@ func (m *Monitor) update(now time.Duration) (changed bool) {
 		if lostAt := p.heardAt + m.config.SuspectAfter + 1; now < lostAt {
 			m.due = min(m.due, lostAt)
 		} else {
-			p.inContact, p.report, p.deaf, m.stale = false, nil, false, true
+			p.inContact, p.report, p.owesReport, p.deaf, m.stale = false, nil, true, false, true
 			m.index(p)
 		}
 	}

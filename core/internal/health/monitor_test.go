@@ -49,6 +49,24 @@ func TestDeafnessNeedsTime(t *testing.T) {
 	}
 }
 
+// A message that gets through by luck must not restart the time for which a member has been impaired.
+func TestSiblingStaysImpairedUntilItReports(t *testing.T) {
+	m := newMonitor(0, 2, 0, nil)
+	const lost, back = 10 * time.Second, 20 * time.Second
+	m.Update(lost)
+	m.Hear(back, 1, nil, true)
+	m.Restarted(lost, 1) // forgets the gap, so that the link is good at once
+	m.Update(back)
+	if impairment, since := m.Impairment(1); !m.HasGoodPath(1) || impairment < health.Margin || since != lost {
+		t.Errorf("before its report: good path %t, impairment %d since %v", m.HasGoodPath(1), impairment, since)
+	}
+	m.SetReport(back, 1, nil)
+	m.Update(back)
+	if impairment, since := m.Impairment(1); impairment != 0 || since != back {
+		t.Errorf("after its report: impairment %d since %v", impairment, since)
+	}
+}
+
 func TestShortMemoryIsWorseThanLossyLinks(t *testing.T) {
 	m := newMonitor(0, 2, 0, nil)
 	m.Measure(time.Second, 0, true)

@@ -15,6 +15,7 @@ import (
 type voterState struct {
 	granted, refused bool
 	isRival          bool   // it has requested this node's vote
+	yields           bool   // it is a rival with a worse claim
 	last             uint64 // id of its last entry when it voted
 
 	match   uint64          // the voter durably holds the log up to this id
@@ -218,7 +219,7 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 			l.voters[voter].granted, l.voters[voter].refused = v.Granted, !v.Granted
 			l.countVotes()
 		}
-		if l.role == candidate && l.isTermSpent() {
+		if l.role == candidate && (l.isTermSpent() || l.isFirstOfSplitVote()) {
 			l.due = l.in.Now
 		}
 		if l.role != leader && v.Last > l.lastID() { // that voter may be unable to campaign itself
@@ -236,10 +237,11 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 		l.SendLeaderHint(from)
 	}
 	if l.role == candidate {
-		l.voters[voter].isRival = true
-	}
-	if l.role == candidate && cmp.Or(cmp.Compare(l.lastID(), v.Last), cmp.Compare(l.replica.Voter(from).Rank, l.replica.Voter(l.life).Rank)) < 0 {
-		l.yieldToRival()
+		claim := cmp.Or(cmp.Compare(l.lastID(), v.Last), cmp.Compare(l.replica.Voter(from).Rank, l.replica.Voter(l.life).Rank))
+		l.voters[voter].isRival, l.voters[voter].yields = true, claim > 0
+		if claim < 0 {
+			l.yieldToRival()
+		}
 	}
 	// Each new term restarts the back-off, so a candidate with a shorter log and faster timers could keep this node from
 	// ever campaigning. One voter therefore campaigns at once; several would split the vote.
@@ -254,6 +256,17 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 func (l *Log) isTermSpent() bool {
 	for voter, v := range l.voters {
 		if v.isRival || v.last > l.lastID() || !v.granted && !v.refused && l.isPeerUp(l.Voters[voter]) {
+			return false
+		}
+	}
+	return slices.ContainsFunc(l.voters, func(v voterState) bool { return v.refused })
+}
+
+// isFirstOfSplitVote reports whether nobody can win the current term, and this node should begin the next: each voter
+// that is up has voted for this node, or is a rival that yields to it.
+func (l *Log) isFirstOfSplitVote() bool {
+	for voter, v := range l.voters {
+		if !v.granted && !(v.yields && v.refused) && l.isPeerUp(l.Voters[voter]) {
 			return false
 		}
 	}

@@ -15,6 +15,7 @@ func TestCandidateLeavesSpentTerm(t *testing.T) {
 	refusal := &wire.LogVote{LogHeader: inTerm(1), Response: true}
 	longerLog := &wire.LogVote{LogHeader: inTerm(1), Last: entryID(1, 1), Response: true}
 	request := &wire.LogVote{LogHeader: inTerm(1)}
+	longerRequest := &wire.LogVote{LogHeader: inTerm(1), Last: entryID(1, 1)}
 	for _, test := range []struct {
 		name         string
 		from2, from3 []*wire.LogVote
@@ -23,6 +24,8 @@ func TestCandidateLeavesSpentTerm(t *testing.T) {
 		{"all refuse", []*wire.LogVote{refusal}, []*wire.LogVote{refusal}, 2},
 		{"a response is missing", []*wire.LogVote{refusal}, nil, 1},
 		{"a rival may win", []*wire.LogVote{request, refusal}, []*wire.LogVote{refusal}, 1},
+		{"all others are rivals that yield", []*wire.LogVote{request, refusal}, []*wire.LogVote{request, refusal}, 2},
+		{"a rival has a longer log", []*wire.LogVote{request, refusal}, []*wire.LogVote{longerRequest, longerLog}, 1},
 		{"a voter has a longer log", []*wire.LogVote{longerLog}, []*wire.LogVote{refusal}, 1},
 	} {
 		v := newVoter(3)

@@ -298,8 +298,21 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	}
 	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
 	if response == nil || c.plan[t.operation].Timeout < LongTimeout { // with the long timeout, it stays with a node that responds
-		t.node = (t.node + 1) % c.log.Nodes
+		t.node = c.nextNode(t)
 	}
+}
+
+// nextNode returns the node for the next attempt of t. An operation with the long timeout skips the nodes that refuse
+// connections, as a real client does, since it has time for only one more attempt.
+func (c *Client) nextNode(t *task) int {
+	if c.plan[t.operation].Timeout >= LongTimeout {
+		for i := range c.log.Nodes {
+			if node := (t.node + 1 + i) % c.log.Nodes; c.log.Cluster.IsRunning(node) {
+				return node
+			}
+		}
+	}
+	return (t.node + 1) % c.log.Nodes
 }
 
 // isPlainReset reports whether changes are a single PUT or DELETE without a condition.
