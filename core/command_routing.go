@@ -21,7 +21,7 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 	switch {
 	case leader != 0 && c.isForwardedByMember() && (c.noWait || c != &m.current), defers && slices.Contains(l.Voters, c.forwarder):
 		if c.noWait && m.configuration.MemberOf(c.forwarder) >= 0 {
-			l.SendLeaderHint(c.forwarder)
+			l.Redirect(c.forwarder)
 		}
 		m.respond(c, callResult{status: wire.StatusMoved})
 	case leader != 0:

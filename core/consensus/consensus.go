@@ -296,7 +296,6 @@ func (l *Log) drainRaftNode(out *Output) {
 			out.Installed, out.Committed = l.storage.snapshot.Snapshot, out.Committed[:0]
 			l.bytesSinceSnapshot = 0
 			l.adoptSnapshot()
-			out.Records = l.storage.pruneDead(l.isMember, out.Records)
 		}
 		if len(work.Entries) > 0 {
 			out.Records = l.storage.append(work.Entries, out.Records)
@@ -319,6 +318,9 @@ func (l *Log) drainRaftNode(out *Output) {
 		l.refreshStatus()
 		l.voteOnBehalfOfDeadVoters()
 		l.finalizeVoterChange()
+	}
+	if len(l.storage.dead) > 0 { // only now, because a restart replays the removal of a member that was added again
+		out.Records = l.storage.pruneDead(l.isMember, out.Records)
 	}
 	l.updateQuorumLost()
 	l.status.Last = l.storage.lastIndex()
@@ -344,9 +346,6 @@ func (l *Log) applyCommittedEntry(e *pb.Entry, out *Output) {
 		l.storage.lastChangeIndex = e.GetIndex()
 		if !slices.Equal(before, l.status.Voters) {
 			l.status.Settled, l.settling = false, false
-		}
-		if change.GetType() == pb.ConfChangeRemoveNode {
-			out.Records = l.storage.pruneDead(func(id ID) bool { return id != ID(change.GetNodeId()) }, out.Records)
 		}
 	}
 }

@@ -185,8 +185,17 @@ func (l *Log) lookForLeader() {
 	}
 }
 
-// SendLeaderHint sends the log's current term and presumed leader to a member.
-func (l *Log) SendLeaderHint(to view.IncarnationID) {
+// Redirect names the presumed leader to a member that has taken this node for the leader. It also tells the presumed
+// leader, which may have missed its nomination, and would then send the member back.
+func (l *Log) Redirect(member view.IncarnationID) {
+	l.sendLeaderHint(member)
+	if leader := l.AvailableLeader(); leader != 0 && leader != member && l.canTransfer() {
+		l.sendLeaderHint(leader)
+	}
+}
+
+// sendLeaderHint sends the log's current term and presumed leader to a member.
+func (l *Log) sendLeaderHint(to view.IncarnationID) {
 	if l.leader == l.life && l.role != leader && l.canTransfer() {
 		l.leader = 0 // a guess from before a restart
 	}
@@ -234,7 +243,7 @@ func (l *Log) receiveVote(voter int, v *wire.LogVote) {
 		l.persistVote()
 	}
 	if l.role == leader { // or the candidate would depose this node in the next term
-		l.SendLeaderHint(from)
+		l.sendLeaderHint(from)
 	}
 	if l.role == candidate {
 		claim := cmp.Or(cmp.Compare(l.lastID(), v.Last), cmp.Compare(l.replica.Voter(from).Rank, l.replica.Voter(l.life).Rank))

@@ -49,6 +49,19 @@ func TestLeaderAnswersCandidateOfItsTerm(t *testing.T) {
 	}
 }
 
+// A successor that has missed its nomination names the old leader, so a command would bounce between the two.
+func TestRedirectRepeatsNomination(t *testing.T) {
+	v := newVoter(3)
+	v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Leader: 2})
+	v.log().Redirect(3)
+	if hints := sent[*wire.LogAck](v); len(hints) != 2 || hints[0].Leader != 2 || hints[1].Leader != 2 {
+		t.Errorf("got %d hints, want one for the member and one for the presumed leader", len(hints))
+	}
+	if v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Leader: 1}); v.log().Term() != 2 {
+		t.Error("a voter does not campaign when its leader names it")
+	}
+}
+
 // newVoterInBackOff returns one of two voters, which has a command, and has entered term 10 after nine short ones.
 func newVoterInBackOff(t *testing.T) *voter {
 	t.Helper()

@@ -215,7 +215,7 @@ func (l *Log) receive(from view.IncarnationID, epoch uint64, m Message) {
 	ack, isAck := m.(*wire.LogAck)
 	looksForLeader := isAck && ack.Match == 0 && ack.Barrier == 0 && ack.Leader == 0
 	if term < l.term && !isAck || looksForLeader && l.role == leader {
-		l.SendLeaderHint(from)
+		l.sendLeaderHint(from)
 	}
 	if term < l.term {
 		return

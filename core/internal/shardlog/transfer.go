@@ -99,7 +99,7 @@ func (l *Log) continueTransfer() bool {
 	l.leader = t.successor
 	for _, id := range l.Voters {
 		if l.isPeerUp(id) {
-			l.SendLeaderHint(id)
+			l.sendLeaderHint(id)
 		}
 	}
 	return true

@@ -39,7 +39,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 		}
 		for !t.todo.IsEmpty() {
 			l := r.linkTo(t.Source, in.Now)
-			isHeld := in.Busy || isFull || in.Fragmented && t.Kind != Repair && r.transfers[Repair] != nil
+			isHeld := in.Busy || isFull || in.Fragmented && t.Kind != Repair && r.transfers[Repair].hasRangesLeft()
 			if t.density.isKnown() && (isHeld || len(t.flights) > 0 && !l.HasRoom() || len(t.flights) >= r.config.Pulls) {
 				break
 			}
@@ -49,6 +49,12 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 			send(r.request(t, f, in, partsPerWindow))
 		}
 	}
+}
+
+// hasRangesLeft reports whether t, which may be nil, has more to fetch than the further parts of single slots. Those take
+// a round trip each, and leave the link idle.
+func (t *transfer) hasRangesLeft() bool {
+	return t != nil && (!t.todo.IsEmpty() || slices.ContainsFunc(t.flights, func(f *flight) bool { return f.staged == nil }))
 }
 
 // partSize returns the size of a part that is one of parts in the window of l.
