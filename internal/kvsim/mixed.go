@@ -1,6 +1,8 @@
 package kvsim
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
@@ -43,7 +45,7 @@ func findMixed(name string) lab.System {
 var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions", "mixed-links", "mixed-limited"}
 
 // pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil. In half of them, the clients have
-// consistency settings.
+// consistency settings, and a third have modifiers.
 func pickMixed(seed, oneIn uint64) lab.System {
 	draw := netsim.Seed(seed).Stream("mixed")
 	if i := int(draw.Below(oneIn * uint64(len(swarmMixedNames)))); i < len(swarmMixedNames) {
@@ -51,13 +53,30 @@ func pickMixed(seed, oneIn uint64) lab.System {
 		if draw.Below(24) == 0 { // its runs are slow
 			name = "mixed-large"
 		}
-		s := findMixed(name).(mixed.Scenario)
-		if s.Consistency = []workload.Consistency{"", "", workload.Strong, workload.AllSettings}[draw.Below(4)]; s.Consistency != "" {
-			s.ID += "+consistency=" + string(s.Consistency)
+		var parameters []string
+		if setting := []workload.Consistency{"", "", workload.Strong, workload.AllSettings}[draw.Below(4)]; setting != "" {
+			parameters = append(parameters, "consistency="+string(setting))
+		}
+		if draw.Below(3) == 0 {
+			parameters = append(parameters, pickModifiers(&draw)...)
+		}
+		s, err := findMixed(name).(mixed.Scenario).WithParameters(parameters)
+		if err != nil {
+			panic(err) // each scenario takes every modifier
 		}
 		return s
 	}
 	return nil
+}
+
+// pickModifiers returns one to three modifiers for a mixed scenario, in table order.
+func pickModifiers(draw *netsim.Stream) []string {
+	names := mixed.Modifiers()
+	for count := 1 + int(draw.Below(3)); len(names) > count; {
+		at := int(draw.Below(uint64(len(names))))
+		names = slices.Delete(names, at, at+1)
+	}
+	return names
 }
 
 // ObserveTransactions runs a seed of a mixed scenario, and calls observe with each request that needs wire.OpChange.

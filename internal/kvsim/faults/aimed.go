@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// IsAimed reports whether the faults of a seed are aimed at the phases of commands and transactions, so that its
+// IsAimed reports whether the faults of a seed are aimed at the phases of elections, commands and transactions, so that its
 // workload should have many of them.
 func IsAimed(seed netsim.Seed) bool { return seed.Draw("aims at phases")%5 < 2 }
 
@@ -41,6 +41,9 @@ var targets = []struct {
 	{string(protocol.ResolveSent), 8, []strike{stall, crash, separate}},
 	{string(core.ProbeJointRecovered), 2, []strike{stall, crash}},
 	{string(core.ProbeMandateSought), 6, []strike{stall, depose, crash}},
+	{string(protocol.Voted), 4, []strike{crash, crash, stall}},
+	{string(protocol.Elected), 3, []strike{depose, deafen, crash}},
+	{string(core.ProbeLeadershipTransferred), 1, []strike{depose, crash}},
 	{string(core.ProbeMandateLevel), 1, []strike{depose, crash}},
 }
 

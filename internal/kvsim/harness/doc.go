@@ -17,7 +17,7 @@
 //	faults.go                        fault generation
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
-//	upgrade.go                      upgrades from the formats of the previous release
+//	upgrade.go                       upgrades from the formats of the previous release
 //	admin.go, admin_text.go          admin requests, and their syntax in capsules
 //	operator.go                      a client that sends only those
 //	backups.go                       imports from backups

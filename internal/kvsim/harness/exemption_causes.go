@@ -29,6 +29,14 @@ func (r *Run) observeCauses(s *Server) {
 	if slices.Contains(r.Output.Probes, core.ProbeForwardTooOld) {
 		r.Impact.tooOld = r.World.Now()
 	}
+	if r.Cluster.VariesSettings && slices.Contains(r.Output.Probes, core.ProbeOverloaded) {
+		r.Impact.overloaded = r.World.Now()
+	}
+}
+
+// HasHitLowLimit reports whether a node with very low limits has ignored or rejected a request since the given time.
+func (r *Run) HasHitLowLimit(since netsim.Time) bool {
+	return r.MayHaveIgnoredForward(since) || r.Impact.overloaded >= max(1, since) && r.Exempt(LowLimits, since)
 }
 
 // MayHaveIgnoredForward reports whether a node with a small deduplication window may have ignored a forwarded request

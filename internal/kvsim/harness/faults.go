@@ -9,13 +9,25 @@ import (
 
 // Schedule generates the fault schedule for a seed.
 func (s *Cluster) Schedule(seed netsim.Seed) netsim.Schedule {
-	if s.RollingRestarts.Hits(seed.Draw("in turns")) {
+	if s.restartsInTurns(seed) {
 		return s.generateRollingRestartFaults(seed)
 	}
 	schedule := s.generateAllFaults(seed)
-	if !s.FewFaults {
-		return schedule
+	if s.FewFaults {
+		schedule = pickFewFaults(schedule, seed)
 	}
+	if s.Upgrades {
+		schedule = append(schedule, upgradeFaults(s, seed)...)
+	}
+	return schedule
+}
+
+func (s *Cluster) restartsInTurns(seed netsim.Seed) bool {
+	return s.RollingRestarts.Hits(seed.Draw("in turns"))
+}
+
+// pickFewFaults returns at most two of the faults of schedule, which it modifies.
+func pickFewFaults(schedule netsim.Schedule, seed netsim.Seed) netsim.Schedule {
 	draw, few := seed.Stream("few faults"), netsim.Schedule{}
 	for range min(len(schedule), max(0, int(draw.Below(4))-1)) {
 		at := int(draw.Below(uint64(len(schedule))))

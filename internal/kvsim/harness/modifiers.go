@@ -96,7 +96,7 @@ var Modifiers = []Modifier{
 		s.Restores, s.RestoresSnapshot = ratio(1, 3), true
 	}},
 	{"upgrade", "the cluster starts with the formats of the previous release, and its nodes are upgraded during the other faults", func(s *Cluster) {
-		s.Upgrades, s.ExtraFaults = true, append(s.ExtraFaults, upgradeFaults)
+		s.Upgrades = true
 	}},
 }
 

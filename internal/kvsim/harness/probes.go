@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -243,6 +244,9 @@ func (r *Run) recordProbeDuringOutage(probe string) {
 // reportShardLogPhases reports those phases of package protocol that the current step has reached, and that trigger a
 // fault. Any other would only change the run's digest.
 func (r *Run) reportShardLogPhases(outbox *shell.Outbox) {
+	if slices.Contains(r.ShardLogs.Phases(), protocol.EmptyEntry) {
+		r.Impact.EmptyEntryAt = r.World.Now()
+	}
 	if r.World.Now() >= r.Cluster.ShardLogFaultsEnd {
 		return
 	}

@@ -259,12 +259,17 @@ func (s *Server) applyOutput(now netsim.Clock, out *core.Output, outbox *shell.O
 
 // Recover returns a second machine that starts from all records on the server's disk.
 func (s *Server) Recover() (*core.Machine, error) {
+	return core.New(s.Settings, s.AllRecords(), s.Position)
+}
+
+// AllRecords returns the records that the server has written, in order. They are valid until the next call.
+func (s *Server) AllRecords() []core.Record {
 	b := &s.Run.buffers
 	b.records = b.records[:0]
 	for _, step := range s.Run.World.Log(s.ID()) {
 		b.records = shell.ReadRecords(step, b.records)
 	}
-	return core.New(s.Settings, b.records, s.Position)
+	return b.records
 }
 
 // markAllSynced records that the machine's entire state is on disk.

@@ -204,7 +204,7 @@ func (r *Run) DescribeUnrecoverableDamage() string {
 	switch count, voters, _, _ := r.countVoters(); {
 	case !r.HasLostQuorum():
 	case voters == 0:
-		lost = append(lost, "no remaining node has the configuration Log: membership and ownership cannot change")
+		lost = append(lost, "no remaining node has the configuration log: membership and ownership cannot change")
 	default:
 		lost = append(lost, fmt.Sprintf("%d of %d voters are permanently lost, which leaves no quorum: membership and ownership cannot change",
 			count, voters))

@@ -1,6 +1,8 @@
 package harness
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -14,6 +16,9 @@ const previousFormats = release.V050
 
 // upgradeTime returns the time from which a node starts as this release.
 func (s *Cluster) upgradeTime(seed netsim.Seed, node int) netsim.Time {
+	if s.restartsInTurns(seed) { // that restart is the upgrade
+		return 0
+	}
 	draw := seed.Stream("upgrade", uint64(node))
 	return draw.Between(3*second, 9*second)
 }
@@ -28,6 +33,11 @@ func upgradeFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 		})
 	}
 	return schedule
+}
+
+// HasOldNode reports whether a node still acts like the previous release, because it was not restarted in time.
+func (r *Run) HasOldNode() bool {
+	return slices.ContainsFunc(r.Servers, func(s *Server) bool { return s != nil && s.Settings.MaxRelease == previousFormats })
 }
 
 // isBeforeUpgrade reports whether a node that starts now must act like the previous release.

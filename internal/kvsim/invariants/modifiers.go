@@ -88,7 +88,7 @@ var modifiers = []Modifier{
 	clusterModifier("ambushes", 4),
 	clusterModifier("few-faults", 3),
 	clusterModifier("snapshot", 1),
-	clusterModifier("upgrade", 0),
+	clusterModifier("upgrade", 1),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.

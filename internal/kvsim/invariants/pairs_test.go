@@ -95,7 +95,7 @@ func TestSwarmDrawsMixes(t *testing.T) {
 				t.Fatalf("%s, seed %d: %v", mix.Name, seed, err)
 			}
 		}
-		if !drawn && a.frequency > 0 {
+		if !drawn {
 			t.Errorf("the swarm never draws %s", a.Name)
 		}
 	}

@@ -19,6 +19,11 @@ var _ = injectDuringRun("restore.starts_whole", func(r *run, o *harness.Observat
 	return replace(&o.Server.Settings.Address, "") // core.New then fails with a different error
 })
 
+// The node's keys are compared with the disk of another node.
+var _ = injectDuringRun("backup.has_every_key", func(r *run, o *harness.Observation) func() {
+	return keepIfDetected("backup.has_every_key", r, o, replace(&o.Server.Index, (o.Server.Index+3)%r.Cluster.NumInitialMembers()))
+})
+
 var _ = injectDuringRun("import.beats_nothing_newer", func(r *run, o *harness.Observation) func() {
 	imported := o.NewWrite.Imported
 	if !slices.ContainsFunc(r.Known.ByKey[r.KeyIndex(imported.Key)], func(dot causal.Dot) bool {

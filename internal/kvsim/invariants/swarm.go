@@ -19,10 +19,18 @@ const SwarmName = "swarm"
 // SwarmSeeds is the number of swarm seeds that "make seeds" runs.
 const SwarmSeeds = 900
 
+// weights says how often the swarm picks a row, if more than once. A row gets one more for every five planted bugs that
+// the scorecard finds with it, or with a mix of it.
+var weights = map[string]int{
+	"standard": 16, "disks": 4, "disks-membership": 3, "limited": 3, "collecting": 3, "conditional": 2, "contended": 2, "crowded": 2,
+	"listing": 2, "restarts": 2, "replaced": 2, "forgetting": 2, "sparse": 2,
+}
+
 // swarmSystem implements lab.System for the scenario named SwarmName.
 type swarmSystem struct {
 	always []string // modifiers in every mix, in table order
 	bases  []string // the rows that are compatible with all of them
+	lots   []string // the same, each as often as its weight
 	judge  string   // see lab.OptionalChecker
 
 	substitute func(seed uint64) lab.System // see Swarm
@@ -54,6 +62,7 @@ func newSwarm(always []string) (swarmSystem, error) {
 		// A row without a tune function is just a mix, which the swarm generates anyway.
 		if (i == 0 || row.tune != nil) && !slices.ContainsFunc(w.always, func(name string) bool { return s.checkModifier(name) != nil }) {
 			w.bases = append(w.bases, row.Name)
+			w.lots = append(w.lots, slices.Repeat([]string{row.Name}, max(1, weights[row.Name]))...)
 		}
 	}
 	return w, nil
@@ -63,7 +72,7 @@ func newSwarm(always []string) (swarmSystem, error) {
 // feature in depth, and many make features interact.
 func (w swarmSystem) chooseScenario(seed uint64) Scenario {
 	draw := netsim.Seed(seed).Stream("mix")
-	s, _ := ScenarioNamed(w.bases[draw.Below(uint64(len(w.bases)))])
+	s, _ := ScenarioNamed(w.lots[draw.Below(uint64(len(w.lots)))])
 	density := uint32(1 + draw.Below(3))
 	var names []string
 	for _, a := range modifiers {

@@ -159,15 +159,26 @@ func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
 	}
 }
 
-// isUnlogged reports whether call i was rejected without reaching a leader that could record it. The coordinator of a
+// isUnlogged reports whether call i is a write that has reached no node that could record it. The coordinator of a
 // transaction may respond while the record of its failure is still on the way.
 func (r *run) isUnlogged(i int) bool {
 	call, seen := &r.log.Calls[i], r.CallOf(r.log.Attempts[i].Request.ID)
-	if call.Status != oracle.Rejected || call.Changes == nil {
+	switch {
+	case call.Changes == nil:
+		return false
+	case seen == nil || !seen.Delivered:
+		return true
+	case call.Status != oracle.Rejected:
 		return false
 	}
-	return !seen.Delayed || len(call.Changes) == 1 && !slices.ContainsFunc(r.systemWrites, func(w harness.Write) bool {
-		return w.Slot == shard.SlotOf(call.Changes[0].Key) && call.Invoked <= w.Made.Duration() && w.Made.Duration() <= call.Returned
+	home, until := shard.SlotOf(slices.Min(call.AllKeys())), call.Returned
+	for j := range r.log.Calls {
+		if other := &r.log.Calls[j]; len(call.Changes) > 1 && other.ID == call.ID {
+			until = max(until, other.Returned)
+		}
+	}
+	return !seen.Delayed || !slices.ContainsFunc(r.systemWrites, func(w harness.Write) bool {
+		return w.Slot == home && call.Invoked <= w.Made.Duration() && w.Made.Duration() <= until
 	})
 }
 

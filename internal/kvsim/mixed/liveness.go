@@ -56,7 +56,7 @@ func (r *run) callsByOperation() [][]int {
 // checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
 func (r *run) checkLiveness() *oracle.Violation {
 	for operation, calls := range r.callsByOperation() {
-		if calls == nil && operation >= r.planned && !r.isBeyondRepair() && !r.hasLowLimits() {
+		if calls == nil && operation >= r.planned && !r.isBeyondRepair() && !r.HasHitLowLimit(r.Cluster.Settled) {
 			return &oracle.Violation{Rule: liveness.Name, Call: len(r.log.Calls) - 1, Undecided: true, Explanation: "the run ended before all final reads were sent"}
 		}
 		if calls == nil {
@@ -67,8 +67,8 @@ func (r *run) checkLiveness() *oracle.Violation {
 		isDegraded := call.Final && r.plan[operation].Request.(workload.Request).Kind == workload.Snapshot && (call.Torn || !call.Barrier)
 		switch {
 		case call.Status == oracle.OK && !isDegraded, call.Status == oracle.Failed, call.Status == oracle.Reused:
-		case r.hasLowLimits(), call.Final && r.isBeyondRepair():
-		case call.Final && r.isPatient(operation): // this follows from the faults alone, since a broken store may not have a quorum by its own account
+		case call.Final && r.HasHitLowLimit(r.log.Attempts[calls[0]].At), r.needsUpgrade(last) && r.HasOldNode():
+		case call.Final && r.isPatient(operation) && !r.isBeyondRepair(): // this follows from the faults alone, since a broken store may not have a quorum by its own account
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
 				"%s did not succeed at %s after the faults had ended (disks or nodes lost: %d)", call.Name, node, len(r.Losses))}
 		case r.mustSucceed(calls):
@@ -96,7 +96,11 @@ func (r *run) mustSucceed(calls []int) bool {
 	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
 	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) ||
-		r.restores.delays(first.Request, from) || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() || r.isBeforeUpgrade(from) {
+		r.restores.delays(first.Request, from) || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() {
+		return false
+	}
+	_, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to)
+	if r.isBeforeUpgrade(from) && (!onlyOutages || r.needsUpgrade(last)) {
 		return false
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
@@ -107,7 +111,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	if damage.Undetected(first.At, first.At+timeout, suspectAfter) > max(timeout/2, 2*suspectAfter) {
 		return false
 	}
-	if _, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to); r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch &&
+	if r.plan[first.Operation].Request.(workload.Request).Kind == workload.Watch &&
 		!damage.None() && (!onlyOutages || first.Request.Tokens != "") {
 		return false
 	}
@@ -139,15 +143,21 @@ func (r *run) hasJoinedSince(node int, from, to netsim.Time) bool {
 	return r.layoutAt(max(from, r.layouts[0].since)).MemberOf(now.Members[now.MemberAt(r.Names[node])].Life) < 0
 }
 
-// isBeforeUpgrade reports whether the cluster still had the protocols of the previous release at a time. Those have no
-// strong reads, and do not work around bad links or slow disks.
+// needsUpgrade reports whether call i uses a feature that the previous release does not have.
+func (r *run) needsUpgrade(i int) bool {
+	return r.log.Attempts[i].Request.Quorum ||
+		slices.ContainsFunc(r.log.Calls[i].Changes, func(c oracle.Change) bool { return c.Action == oracle.Touch || c.KeepTTL })
+}
+
+// isBeforeUpgrade reports whether the cluster still had the protocols of the previous release at a time. Those do not
+// work around bad links or slow disks.
 func (r *run) isBeforeUpgrade(at netsim.Time) bool {
 	c := r.layoutAt(at).Configuration
 	return r.Cluster.Upgrades && (c == nil || c.MinRelease < release.Formats)
 }
 
-// hasLowLimits reports whether the modifier limits exempts the run from the liveness rules. The nodes may then be too
-// slow for any timeout of the clients.
+// hasLowLimits reports whether the modifier limits exempts the run from the liveness rules until the final reads. The
+// nodes may then be too slow for the timeouts of the clients.
 func (r *run) hasLowLimits() bool { return r.Cluster.VariesSettings && r.Exempt(harness.LowLimits, 0) }
 
 // prerequisites returns the requirements of an operation's calls: one of the nodes that adopted the configuration early

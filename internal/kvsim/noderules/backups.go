@@ -3,8 +3,13 @@ package noderules
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
@@ -33,6 +38,53 @@ var _ = define(harness.BackupsRules, harness.Rule{
 })
 
 var _ = define(harness.BackupsRules, harness.Rule{
+	Name: "backup.has_every_key", Spec: 27, Scenario: "membership", At: harness.AtSample,
+	Description: "A backup of a node has each of its keys in the slots that are assigned to it, with the same timestamp " +
+		"or a later one. One step in 1,024 is checked.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s, c := o.Server, o.Server.Machine.Configuration()
+		if c == nil || s.Chance%RecoveryCheckInterval != 0 {
+			return nil
+		}
+		saved, err := backUp(s.AllRecords())
+		if err != nil {
+			return fmt.Errorf("a backup of %s fails: %w", r.Names[s.Index], err)
+		}
+		var assigned shard.Set
+		for _, a := range c.AssignmentsOf(s.Life) {
+			assigned = assigned.Union(&a.Slots)
+		}
+		for v := range s.Machine.Versions {
+			if !shard.IsSystemKey(v.Key) && assigned.Has(shard.SlotOf(v.Key)) && saved[v.Key] < v.Clock() {
+				return fmt.Errorf("a backup of %s does not have the write %s of %s", r.Names[s.Index], v.Dot, v.Key)
+			}
+		}
+		return nil
+	},
+})
+
+// backUp returns the latest timestamp of each key in the backup of a disk to which the given records were written.
+func backUp(written []core.Record) (map[string]hlc.Time, error) {
+	disk := make(map[string][]byte)
+	for _, record := range written {
+		if disk[string(record.Key)] = record.Value; len(record.Value) == 0 {
+			delete(disk, string(record.Key))
+		}
+	}
+	saved := make(map[string]hlc.Time)
+	scanner := core.BackupScanner{Emit: func(e *core.BackupEntry) error {
+		saved[e.Key] = max(saved[e.Key], e.Time)
+		return nil
+	}}
+	for _, key := range slices.Sorted(maps.Keys(disk)) {
+		if err := scanner.Add(core.Record{Key: []byte(key), Value: disk[key]}); err != nil {
+			return nil, err
+		}
+	}
+	return saved, scanner.Finish()
+}
+
+var _ = define(harness.BackupsRules, harness.Rule{
 	Name: "restore.ends", Spec: 27, Scenario: "restoring", At: harness.AtSettled,
 	Description: "No member of a settled cluster has keys left to import.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
@@ -52,7 +104,7 @@ var _ = define(harness.BackupsRules, harness.Rule{
 	Name: "restore.precedes_service", Spec: 27, Scenario: "standard+snapshot", At: harness.AtReply, NeedsHonestDisk: true,
 	Description: "A cluster that starts from a snapshot serves no key while an initial member has keys left to import.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if !r.Cluster.RestoresSnapshot || !o.Call.Request.Op.AppliesToKey() || !o.Status().Succeeded() {
+		if op := o.Call.Request.Op; !r.Cluster.RestoresSnapshot || !op.AppliesToKey() && op != wire.OpChange || !o.Status().Succeeded() {
 			return nil
 		}
 		for i, s := range r.Servers[:r.Cluster.NumInitialMembers()] {

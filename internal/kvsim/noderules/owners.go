@@ -47,11 +47,8 @@ var _ = define(harness.OwnersRules, harness.Rule{
 				unmoved++
 			}
 		}
-		if err := checkMinimalMoves("slot", before, after, unmoved, count); err != nil {
+		if err := checkMinimalMoves("slot", before, after, unmoved, count, false); err != nil {
 			return err
-		}
-		if slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Location != view.Location{} }) {
-			return nil // further members may move, to spread the shards over zones and regions
 		}
 		clear(before)
 		clear(after)
@@ -65,14 +62,15 @@ var _ = define(harness.OwnersRules, harness.Rule{
 				unmoved++
 			}
 		}
-		return checkMinimalMoves("member", before, after, unmoved, count)
+		spreads := slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Location != c.Members[0].Location })
+		return checkMinimalMoves("member", before, after, unmoved, count, spreads)
 	},
 })
 
 // checkMinimalMoves returns an error unless the slots or members are spread evenly over count shards, with as few moves
 // as possible. before and after hold their number in each shard, indexed by shard id from 1. unmoved is the number that
-// stay in their shard.
-func checkMinimalMoves(what string, before, after []int, unmoved, count int) error {
+// stay in their shard. If spreads is set, further ones may move, to spread the shards over zones and regions.
+func checkMinimalMoves(what string, before, after []int, unmoved, count int, spreads bool) error {
 	total := 0
 	for id := range after {
 		total += after[id]
@@ -92,7 +90,7 @@ func checkMinimalMoves(what string, before, after []int, unmoved, count int) err
 			larger--
 		}
 	}
-	if unmoved != most {
+	if unmoved != most && !spreads {
 		return fmt.Errorf("a reshard to %s leaves %s in place, but %d could stay", words.Counted(count, "shard"), words.Counted(unmoved, what), most)
 	}
 	return nil

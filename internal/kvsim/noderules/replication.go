@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 var _ = define(harness.ReplicationRules, harness.Rule{
@@ -182,11 +183,17 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "settled.vectors_are_equal", Spec: 2, At: harness.AtSettled,
 	Description: "In a settled cluster, all replicas of a slot have the same applied vector for it, " +
-		"apart from the seals that follow the final of a shard log.",
+		"apart from the seals that follow the final of a shard log, and from an empty entry of the last second.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		settled := func(s *harness.Server) causal.Coverage {
 			slots := r.SettledSlotsOf(s)
-			return withoutLaterSeals(r.Known.Newest, s.Machine.Applied().RestrictToSlots(&slots))
+			applied := withoutLaterSeals(r.Known.Newest, s.Machine.Applied().RestrictToSlots(&slots))
+			if r.World.Now()-r.Impact.EmptyEntryAt < netsim.Second { // leadership may return to the preferred region at any time
+				for i := range applied {
+					applied[i].Vector = slices.DeleteFunc(applied[i].Vector, func(dot causal.Dot) bool { return r.Known.Newest.Log(dot.Replica) != nil })
+				}
+			}
+			return applied
 		}
 		for i, s := range r.Servers {
 			for j, other := range r.Servers[:i] {

@@ -39,7 +39,8 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		justResumed := s.Waits.Awake != 0 && s.Waits.Now < s.Waits.Awake+s.Settings.HeartbeatInterval/4
 		full := c != nil && s.Machine.IsMemberDiskFull(c.MemberOf(s.Life)) // also true if the disk hangs
 		writes := request.Op.Writes() && (full || justResumed || s.Waits.Now < s.Waits.First+s.Settings.HeartbeatInterval)
-		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || r.Known.Posted[request.Key] ||
+		mayMeetIntent := r.Known.Posted[request.Key] && (request.Op != wire.OpGet || len(need.Vector) > 0)
+		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || mayMeetIntent ||
 			request.If.Asked || request.Quorum || request.Copies != core.CopiesOne || writes || need.Epoch > c.Epoch {
 			return nil
 		}
@@ -50,14 +51,13 @@ var _ = define(harness.RequestsRules, harness.Rule{
 	},
 })
 
+// pageRounds is the number of rounds of queries for changes after which a page gives up (§21).
+const pageRounds = 16
+
 // timeForQueries returns the time that a page may spend on the given number of completed queries for changes, and on the
-// next one. It needs at most one for each write of the run and one for each shard, so further ones earn no time.
+// next one. However many parts its rounds have, it gets no more than one timeout for each round.
 func timeForQueries(r *harness.Run, queries int) time.Duration {
-	needed := len(r.Known.Newest.Shards)
-	for _, writes := range r.Known.Writes {
-		needed += len(writes)
-	}
-	return time.Duration(min(queries, needed)+1) * r.Cluster.Shell.CompletionTimeout.Duration()
+	return time.Duration(min(queries, pageRounds)+1) * r.Cluster.Shell.CompletionTimeout.Duration()
 }
 
 // pageWaitsForDisk reports whether a request is for a page of which a slow disk has delayed a part.
@@ -68,7 +68,7 @@ func pageWaitsForDisk(r *harness.Run, s *harness.Server, c *harness.Call) bool {
 var _ = define(harness.RequestsRules, harness.Rule{
 	Name: "wait.ends_in_time", Spec: 7, Scenario: "listing", At: harness.AtBusy,
 	Description: "A node responds to a request before its timeout, and sets its timer to fire by then. " +
-		"A page gets more time for each query for changes, but only for as many as the data can require.",
+		"A page gets more time for each query for changes, but only for the first 16.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		w := &o.Server.Waits
 		w.Open = slices.DeleteFunc(w.Open, func(request harness.WaitingRequest) bool { return request.Call.Replies > 0 })

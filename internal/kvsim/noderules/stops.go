@@ -175,7 +175,7 @@ var _ = define(harness.StopsRules, harness.Rule{
 	Description: "The configuration log of a settled cluster has seven voters, or all members if there are fewer.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		members := slices.DeleteFunc(slices.Clone(r.Servers), func(s *harness.Server) bool { return s == nil || !r.IsMember(s.Index) })
-		want := min(len(members), consensus.MaxVoters)
+		want := min(len(members), 7)
 		for _, s := range members {
 			if voters := len(s.Log.Voters); s.Leads && voters != want && !r.HasLostQuorumOrShard() && !isReplacingVoters(r) {
 				return fmt.Errorf("the configuration log has %s, but should have %d for %s", words.Counted(voters, "voter"), want, words.Counted(len(members), "member"))

@@ -49,7 +49,7 @@ type Call struct {
 
 	Final    bool // a read after the cluster has settled, which must see every write
 	QuorumUp bool // a majority of each shard was continuously reachable during the call, and for a while before
-	// Unlogged is true if this rejected write cannot have reached a leader, so that nothing of it was recorded.
+	// Unlogged is true if this write cannot have reached a leader, so that nothing of it was recorded.
 	Unlogged bool
 	// LostAt is the time from which this write may be lost with destroyed disks (see DestroyedDisks), or zero.
 	LostAt Time

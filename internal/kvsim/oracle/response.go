@@ -76,7 +76,7 @@ func (a *historyChecker) checkIdempotency() *Violation {
 		c, e := &a.Calls[i], a.eventOf[i]
 		sharesID := func(other Call) bool {
 			// A command that timed out after its condition had failed is rejected, but the failure may still be recorded.
-			mayBeRecorded := other.Status != Rejected || !other.Unlogged && slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() })
+			mayBeRecorded := !other.Unlogged && (other.Status != Rejected || slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() }))
 			return other.ID == c.ID && other.Invoked < c.Returned && mayBeRecorded && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
 		}
 		releasesID := func(other Call) bool {

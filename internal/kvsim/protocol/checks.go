@@ -150,6 +150,7 @@ func (s *stepChecker) checkLeader(l *log, term uint64) error {
 		return l.errorf("%s leads term %d without the durable votes of a quorum", self, term)
 	}
 	l.leaders[term] = self
+	s.reach(Elected)
 	return nil
 }
 
@@ -162,7 +163,9 @@ func (s *stepChecker) checkRecords(config *view.ShardLog, records []logRecord) e
 		switch {
 		case r.replica != l.replica:
 		case r.entry == nil:
-			term = r.term
+			if term = r.term; r.vote != 0 && r.vote != self {
+				s.reach(Voted)
+			}
 			setEntry(&s.terms, l, term)
 			s.whenDurable(func() error { return l.recordVote(self, r.term, r.vote) })
 		default:

@@ -9,12 +9,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Phase is a moment in a command or a transaction at which a fault is most likely to expose a mistake. Its value can be
+// Phase is a moment in an election, a command or a transaction at which a fault is most likely to expose a mistake. Its value can be
 // the probe of a netsim.Trigger.
 type Phase string
 
 // The phases, each with the last action of the node that reaches it.
 const (
+	Voted           Phase = "phase.voted"             // voted for another candidate
+	Elected         Phase = "phase.elected"           // acted as the leader of its term for the first time
 	CommandLogged   Phase = "phase.command_logged"    // as leader, logged the write of a client's key
 	LoggedAfterLock Phase = "phase.logged_after_lock" // the same, or an intent, after a command had to wait for a lock
 	IntentLogged    Phase = "phase.intent_logged"     // as leader, logged an intent

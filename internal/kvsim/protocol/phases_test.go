@@ -22,6 +22,8 @@ func TestPhases(t *testing.T) {
 		play func(s *script)
 		want []Phase
 	}{
+		"vote":     {func(s *script) { s.vote(2, 2, 3) }, []Phase{Voted}},
+		"own vote": {func(s *script) { s.vote(3, 2, 3) }, nil},
 		"command": {func(s *script) {
 			s.step(1, nil, core.Output{Accepted: []core.AcceptedWrite{{Dot: first.Versions[0].Dot}}})
 		}, []Phase{CommandLogged}},

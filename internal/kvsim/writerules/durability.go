@@ -1,6 +1,7 @@
 package writerules
 
 import (
+	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -64,10 +65,13 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "memory.short_makes_no_values", Spec: 3, At: harness.AtNewWrite | harness.AtImport,
 	Description: "A node that is low on memory writes no value for a client.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if o.Server.Input.Memory == core.MemoryFree || o.NewWrite.Deleted || o.Accepted.Made != nil { // it must still finish transactions
+		if o.Server.Input.Memory == core.MemoryFree || o.NewWrite.Deleted || isPartOfLargerWrite(o) { // it must still finish transactions
 			return nil
 		}
-		if c := o.NewWrite.Call; c != nil && slices.Equal(c.Request.If.Tags, []wire.Tag{wire.TagOf(c.Request.Value)}) && !c.Request.If.Not {
+		if v := o.Accepted.Made; v != nil && (v.TTL != 0 || bytes.HasPrefix(v.Value, []byte("["))) {
+			return nil // it may be a renewal, a touch or a removal from a set
+		}
+		if c := o.NewWrite.Call; c != nil && c.Request.TTL != 0 && slices.Equal(c.Request.If.Tags, []wire.Tag{wire.TagOf(c.Request.Value)}) && !c.Request.If.Not {
 			return nil // the renewal of a lease replaces a value with itself
 		}
 		return fmt.Errorf("%s is low on memory but wrote a value of %s", r.Names[o.Server.Index], o.NewWrite.Key)

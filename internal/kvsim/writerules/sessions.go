@@ -2,25 +2,37 @@ package writerules
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
+
+// isPartOfLargerWrite reports whether a new write belongs to a transaction, or is a record that accompanies a value.
+func isPartOfLargerWrite(o *harness.Observation) bool {
+	v := o.Accepted.Made
+	return v != nil && (shard.IsSystemKey(v.Key) || v.Metadata().Joint != 0)
+}
 
 var _ = define(harness.SessionsRules, harness.Rule{
 	Name: "clock.above_its_past", Spec: 7, At: harness.AtNewWrite, NeedsHonestDisk: true,
 	Description: "A write has a higher timestamp than every write on which it causally depends.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		dot, context := o.NewWrite.Order.Dot, &o.NewWrite.Context
-		if o.NewWrite.Call == nil {
-			return nil // the writes of one command or transaction share a timestamp
+		if isPartOfLargerWrite(o) {
+			return nil // those share a timestamp
 		}
 		if context.IsZero() {
 			return nil // overwritten within its own step and not sent anywhere
 		}
-		need := &o.NewWrite.Call.Need
+		need := &causal.Context{}
+		if o.NewWrite.Call != nil {
+			need = &o.NewWrite.Call.Need
+		}
 		if context.Clock <= need.Clock {
 			return fmt.Errorf("the write %s has the timestamp %s, which is not above its token's %s", dot, context.Clock, need.Clock)
 		}
@@ -30,7 +42,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 			}
 		}
 		for _, past := range context.Vector {
-			if past == dot {
+			if past.Replica == dot.Replica && past.Seq >= dot.Seq {
 				continue
 			}
 			clock, ok := r.Known.TimestampOfDependency(past)
@@ -52,7 +64,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		request, response := o.Call.Request, o.Response
 		deletedBefore := response.Status == wire.StatusNotFound && !request.If.Asked && !o.Call.TombstoneDropped && !r.IsExpiredResponse(response)
-		if request.Copies == core.CopiesOne || request.Copies == core.CopiesLocal || !request.Op.AppliesToKey() || !deletedBefore && (response.Status < wire.StatusCreated || response.Status > wire.StatusDeleted) {
+		if request.Copies == core.CopiesOne || !request.Op.AppliesToKey() || !deletedBefore && (response.Status < wire.StatusCreated || response.Status > wire.StatusDeleted) {
 			return nil
 		}
 		w, c := r.Known.LookupWrite(response.Dot), o.Server.Machine.Configuration()
@@ -64,6 +76,12 @@ var _ = define(harness.SessionsRules, harness.Rule{
 			return fmt.Errorf("%s was acknowledged as replicated, but was lost with the node that wrote it", r.NameOf(o.Call))
 		}
 		replicas := c.Shard(c.Layout.Owner(w.Slot)).Members
+		if request.Copies == core.CopiesLocal {
+			isRemote := func(i int) bool { return c.Members[i].Location.Region != o.Server.Settings.Location.Region }
+			if local := slices.DeleteFunc(slices.Clone(replicas), isRemote); len(local) > 0 {
+				replicas = local
+			}
+		}
 		have, want := 0, len(replicas)
 		for _, i := range replicas {
 			life := c.Members[i].Life
@@ -77,7 +95,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 				have++
 			}
 		}
-		if request.Copies == core.CopiesMajority {
+		if request.Copies != core.CopiesAll {
 			want = want/2 + 1
 		}
 		if !deletedBefore && w.Call == o.Call {

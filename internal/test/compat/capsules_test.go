@@ -15,6 +15,9 @@ import (
 // ignoredLines matches the lines of a capsule that do not affect its run.
 var ignoredLines = regexp.MustCompile(`(?m)^(#|digest ).*\n`)
 
+// otherPrograms matches the directories whose capsules simulate does not run.
+var otherPrograms = regexp.MustCompile(`^(netsim|internal/test/shell/testdata/stack)/`)
+
 // TestCapsules replays the store's capsules of every release. Each must get a verdict, and must not show a violation
 // unless it expects that one. Most expect a planted bug, which this tree does not have.
 func TestCapsules(t *testing.T) {
@@ -34,7 +37,7 @@ func TestCapsules(t *testing.T) {
 		t.Fatalf("%d results for %d capsules: %v\n%s", len(results), len(files), err, &complaints)
 	}
 	for _, r := range results {
-		if r.Verdict != "holds" && (r.Verdict != "violated" || r.Differs != "") {
+		if r.Verdict != "holds" && (r.Verdict != "violated" || r.Differs != "" || strings.Contains(r.File, "/planted/")) {
 			t.Errorf("%s: %s %s", r.File, r.Verdict, r.Rule)
 		}
 	}
@@ -46,7 +49,7 @@ func releasedCapsules(t *testing.T, dir string) (files []string) {
 	for name, commit := range releases() {
 		var paths []string
 		for path := range strings.FieldsSeq(run(t, today, "git", "ls-tree", "-r", "--name-only", commit)) {
-			if strings.HasSuffix(path, ".capsule") && !strings.HasPrefix(path, "netsim/") { // those belong to other programs
+			if strings.HasSuffix(path, ".capsule") && !otherPrograms.MatchString(path) {
 				paths = append(paths, path)
 			}
 		}

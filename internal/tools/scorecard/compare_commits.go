@@ -11,12 +11,14 @@ import (
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
 )
 
 // comparedTree is one of the two source trees in a comparison, with its planted bugs and the cost of finding them.
 type comparedTree struct {
 	name    string
+	blind   uint64 // see compareWithCommit
 	bugs    []planted.Bug
 	builder *planted.Builder
 	seconds []float64 // processor time until a bug is found
@@ -25,19 +27,20 @@ type comparedTree struct {
 }
 
 // compareWithCommit measures the processor time needed to find the bugs that this tree and another commit have in
-// common. The two trees alternate, on one core.
-func compareWithCommit(ctx context.Context, out io.Writer, baseCommit string, names []string) (err error) {
+// common. The two trees alternate, on one core. If blind is not zero, they search that many seeds of the swarm instead
+// of each bug's own scenario.
+func compareWithCommit(ctx context.Context, out io.Writer, baseCommit string, names []string, blind uint64) (err error) {
 	dir, err := os.MkdirTemp("", "scorecard")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	return checkout.WithTree(ctx, baseCommit, func(tree string) error { return compareTrees(ctx, out, dir, tree, baseCommit, names) })
+	return checkout.WithTree(ctx, baseCommit, func(tree string) error { return compareTrees(ctx, out, dir, tree, baseCommit, names, blind) })
 }
 
 // compareTrees searches for the bugs in this tree and in a checkout of another commit.
-func compareTrees(ctx context.Context, out io.Writer, dir, baseTree, baseCommit string, names []string) (err error) {
-	here, there := &comparedTree{name: "this tree"}, &comparedTree{name: baseCommit}
+func compareTrees(ctx context.Context, out io.Writer, dir, baseTree, baseCommit string, names []string, blind uint64) (err error) {
+	here, there := &comparedTree{name: "this tree", blind: blind}, &comparedTree{name: baseCommit, blind: blind}
 	if err := here.loadBugsAndBuilder(".", filepath.Join(dir, "here")); err != nil {
 		return err
 	}
@@ -91,8 +94,12 @@ func (s *comparedTree) loadBugsAndBuilder(root, buildDir string) (err error) {
 
 // measureTimeToFind searches for a bug with one process and returns its processor time in seconds.
 func (s *comparedTree) measureTimeToFind(ctx context.Context, bug *planted.Bug) (float64, error) {
+	scenario, limit := bug.Scenario, uint64(maxSeeds)
+	if s.blind > 0 {
+		scenario, limit = invariants.SwarmName, s.blind
+	}
 	command, err := s.builder.Simulate(ctx, bug, "sweep", "--json", "--workers", "1", "--first-failure", "--capsules", "",
-		"--scenario", bug.Scenario, "--seeds", fmt.Sprintf("1..%d", maxSeeds))
+		"--scenario", scenario, "--seeds", fmt.Sprintf("1..%d", limit))
 	if err != nil {
 		return 0, err
 	}
@@ -103,7 +110,7 @@ func (s *comparedTree) measureTimeToFind(ctx context.Context, bug *planted.Bug) 
 		return 0, fmt.Errorf("%s, %s: %w", s.name, bug.Name, err)
 	}
 	if len(sweep.Failures) == 0 {
-		s.missed, s.seeds = s.missed+1, append(s.seeds, maxSeeds+1)
+		s.missed, s.seeds = s.missed+1, append(s.seeds, float64(limit+1))
 	} else {
 		s.seeds = append(s.seeds, float64(sweep.Failures[0].Seed))
 	}

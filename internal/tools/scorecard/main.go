@@ -54,7 +54,7 @@ func Main() {
 	defer stop()
 	ok, err := true, error(nil)
 	if *base != "" {
-		err = compareWithCommit(ctx, os.Stdout, *base, flag.Args())
+		err = compareWithCommit(ctx, os.Stdout, *base, flag.Args(), *blind)
 	} else {
 		ok, err = run(ctx, os.Stdout, *bugDir, flag.Args(), modeFlags{write: *write, rows: *rows, blind: *blind})
 	}
