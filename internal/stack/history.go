@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
@@ -41,7 +42,7 @@ func (r *run) history() (h *oracle.History, origins []*call) {
 		// A step of a watch may be older than the call that takes it, and a watch gets no event for a lost write.
 		main.QuorumUp = c.Method != remote.Follow && r.wasUndisturbed(c.invoked-recoveryTime, c.returned)
 		main.Final = c.final && (c.Method != remote.Follow || len(r.diskLosses()) == 0)
-		main.LostAt = r.lostAt(c).Duration()
+		main.LostAt, main.Unlogged = r.lostAt(c).Duration(), c.reachedNoNode()
 		for i, extra := range c.sideEffects(&main) {
 			// Calls of a session must not overlap, and an earlier invocation only allows more.
 			extra.Invoked, extra.Returned = main.Invoked-time.Duration(2*i+2), main.Invoked-time.Duration(2*i+1)
@@ -101,6 +102,12 @@ func (c *call) isCommand() bool {
 // isPlain reports whether the call is a write that may have been applied without a quorum.
 func (c *call) isPlain() bool {
 	return c.Changes != nil && c.reply != nil && !c.isCommand() && c.reply.Code != client.Unavailable
+}
+
+// reachedNoNode reports whether the call is a write for which the client could not connect to any node.
+func (c *call) reachedNoNode() bool {
+	mayHaveArrived := func(a remote.Attempt) bool { return a.Status != 0 || !strings.HasPrefix(a.Error, "dial ") }
+	return c.Changes != nil && !slices.ContainsFunc(c.reply.Attempts, mayHaveArrived)
 }
 
 // lastResponse returns the last attempt that got a response, or the zero value.
