@@ -18,6 +18,9 @@ import (
 // for longer than a patient call takes. A procedure would only wait for that minority, so its runs have a longer
 // workload instead, and half of them have no faults of the servers.
 func (s Scenario) Draw(number uint64) lab.Case {
+	if s.name == outagesName {
+		return s.drawOutages(number)
+	}
 	seed := netsim.Seed(number)
 	draw := seed.Stream("stack")
 	faultsEnd := workloadStart + 10*second

@@ -49,6 +49,7 @@ func Scenarios(p *Programs) []Scenario {
 		{"stack-secure", 3, 1, secure, p},
 		{"stack-replace", 3, 1, replace, p},
 		{"stack-upgrade", 3, 1, upgrade, p},
+		{outagesName, 3, 1, "", p},
 	}
 }
 
@@ -121,10 +122,11 @@ type swarm struct {
 	all      []Scenario
 }
 
-// Swarm returns the system whose seeds run the scenarios in turn. The first one is the cheapest, and has two turns.
+// Swarm returns the system whose seeds run the scenarios in turn. The cheapest ones have more turns.
 func Swarm(p *Programs) lab.System {
 	all := Scenarios(p)
-	return swarm{all[0], append(all, all[0])}
+	basic, outages := all[0], all[len(all)-1]
+	return swarm{basic, append(all, basic, outages, outages, outages)}
 }
 
 func (s swarm) Name() string                { return SwarmName }

@@ -97,13 +97,18 @@ at 3s A-0 n1 write n0 put 10000000000000 within 10s id=auto
 	}
 }
 
-// TestStackFindsPlanted plants bugs of release 0.5.0. Fresh seeds must find each within two minutes on two processors,
+// TestStackFindsPlanted plants bugs in the node and the client. Fresh seeds must find each within two minutes on two processors,
 // once the programs are built. Without STACK_PLANTED, it checks only that the edits still apply.
 func TestStackFindsPlanted(t *testing.T) {
 	for name, rule := range map[string]string{
 		"writes-at-isolated-node":     "stack.default_uses_quorum",
 		"reads-at-isolated-node":      "stack.default_uses_quorum",
 		"double-write-while-securing": "oracle.exactly_once",
+
+		// These can violate several rules of the oracle.
+		"change-ignores-write-concern": "oracle.",
+		"strong-read-falls-back":       "oracle.",
+		"unknown-outcome-overwritten":  "oracle.",
 	} {
 		t.Run(name, func(t *testing.T) {
 			overlay, err := planted.Overlay("../../..", "testdata/"+name+".txt", t.TempDir())
@@ -128,7 +133,7 @@ func TestStackFindsPlanted(t *testing.T) {
 				t.Fatalf("%d seeds from %d on have not found the bug", swept.Seeds, first)
 			}
 			found := &swept.Failures[0]
-			if t.Logf("seed %d, after %d seeds and %v: %s", found.Seed, swept.Seeds, time.Since(begin).Round(time.Second), found.Failure.Explanation); found.Failure.Rule() != rule {
+			if t.Logf("seed %d, after %d seeds and %v: %s", found.Seed, swept.Seeds, time.Since(begin).Round(time.Second), found.Failure.Explanation); !strings.HasPrefix(found.Failure.Rule(), rule) {
 				t.Errorf("the violated rule is %s, want %s", found.Failure.Rule(), rule)
 			}
 		})
