@@ -39,8 +39,8 @@ var _ = define(harness.BackupsRules, harness.Rule{
 
 var _ = define(harness.BackupsRules, harness.Rule{
 	Name: "backup.has_every_key", Spec: 27, Scenario: "membership", At: harness.AtSample,
-	Description: "A backup of a node has each of its keys in the slots that are assigned to it, with the same timestamp " +
-		"or a later one. One step in 1,024 is checked.",
+	Description: "A backup of a node has each of its keys in the slots that are assigned to it, and no older value. " +
+		"One step in 1,024 is checked.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, c := o.Server, o.Server.Machine.Configuration()
 		if c == nil || s.Chance%RecoveryCheckInterval != 0 {
@@ -55,7 +55,9 @@ var _ = define(harness.BackupsRules, harness.Rule{
 			assigned = assigned.Union(&a.Slots)
 		}
 		for v := range s.Machine.Versions {
-			if !shard.IsSystemKey(v.Key) && assigned.Has(shard.SlotOf(v.Key)) && saved[v.Key] < v.Clock() {
+			// An unapplied entry may reset a counter or set, and discard its later updates.
+			isSaved := saved[v.Key] >= v.Clock() || saved[v.Key] != 0 && v.IsCounterOrSet()
+			if !isSaved && !shard.IsSystemKey(v.Key) && assigned.Has(shard.SlotOf(v.Key)) {
 				return fmt.Errorf("a backup of %s does not have the write %s of %s", r.Names[s.Index], v.Dot, v.Key)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -252,9 +253,13 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		return err
 	}
 	r := s.Run
-	shown := make(map[string]string)
+	type entry struct {
+		value   string
+		expires hlc.Time // a touch changes only this
+	}
+	shown := make(map[string]entry)
 	for e, ok := told.Next(); ok; e, ok = told.Next() {
-		shown[string(e.Key)] = string(e.Value)
+		shown[string(e.Key)] = entry{string(e.Value), e.Expires}
 	}
 	return checkWaitsForRecords(&s.Ledger, after, "a key", func(p *harness.UnsyncedRecord) bool {
 		if p.Key[0] != harness.RecordVersion || len(p.Value) == 0 { // an empty value drops a tombstone
@@ -264,7 +269,7 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		if isExpiryRecord(r, p) {
 			return false
 		}
-		if p.At > s.Ledger.Before && (w == nil || w.Deleted || shown[key] != w.Value) {
+		if p.At > s.Ledger.Before && (w == nil || w.Deleted || shown[key] != entry{w.Value, w.Expires()}) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return question.PartCovers(key, told.Up, told.Last) &&
