@@ -17,6 +17,7 @@
 //	programs.go    building kvnode, its previous release and the application
 //	request.go     operations, and their syntax in capsules
 //	draw.go        the operations and faults of a seed
+//	outages.go     those of the scenario stack-outages
 //	run.go         running a case
 //	server.go      a server's settings, and its supervisor
 //	certs.go       the files of a secured cluster
