@@ -244,7 +244,7 @@ func (r *Run) recordProbeDuringOutage(probe string) {
 // reportShardLogPhases reports those phases of package protocol that the current step has reached, and that trigger a
 // fault. Any other would only change the run's digest.
 func (r *Run) reportShardLogPhases(outbox *shell.Outbox) {
-	if slices.Contains(r.ShardLogs.Phases(), protocol.EmptyEntry) {
+	if phases := r.ShardLogs.Phases(); slices.Contains(phases, protocol.EmptyEntry) || slices.Contains(phases, protocol.TermBegun) {
 		r.Impact.EmptyEntryAt = r.World.Now()
 	}
 	if r.World.Now() >= r.Cluster.ShardLogFaultsEnd {

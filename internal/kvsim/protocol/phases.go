@@ -21,6 +21,7 @@ const (
 	LoggedAfterLock Phase = "phase.logged_after_lock" // the same, or an intent, after a command had to wait for a lock
 	IntentLogged    Phase = "phase.intent_logged"     // as leader, logged an intent
 	CommitLogged    Phase = "phase.commit_logged"     // as leader, logged the commit of a transaction across shards
+	TermBegun       Phase = "phase.term_begun"        // as leader, logged the first entry of its term, without a write
 	EmptyEntry      Phase = "phase.empty_entry"       // as leader, followed a barrier with no write, as before a transfer
 	LockSent        Phase = "phase.lock_sent"         // as coordinator, requested a lock
 	LockRepeated    Phase = "phase.lock_repeated"     // the same, for a transaction that another attempt has committed
@@ -68,6 +69,8 @@ func (s *stepChecker) noteLeaderPhases(records []logRecord) {
 	for _, r := range records { // only a leader receives the response to a barrier
 		if e := r.entry; e != nil && len(e.Versions) == 0 && termOf(e.Prev) == termOf(e.ID) {
 			s.reach(EmptyEntry)
+		} else if e != nil && len(e.Versions) == 0 {
+			s.reach(TermBegun)
 		}
 	}
 }
