@@ -9,7 +9,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -133,7 +132,7 @@ func checkReplyWaitsForSync(s *harness.Server, r *harness.Run, after core.Positi
 		}
 	}
 	if question := r.Forwards[harness.ForwardID{Life: m.To, Counter: b.Counter}].Listing; question != nil && !question.Decisions && b.Status == wire.StatusAnswered {
-		return checkListingWaitsForSync(s, after, question, b.Value)
+		return checkListingWaitsForSync(s, after, question, b)
 	}
 	if b.Dot == (causal.Dot{}) || isRelayingReplyAbout(r, b.Dot) {
 		return nil
@@ -244,22 +243,18 @@ func checkCounterReserved(l *harness.DiskRecordTracker, after core.Position, cou
 
 // checkListingWaitsForSync checks that a part of a listing waits for the versions that it shows and for the tombstones
 // of the keys that it omits.
-func checkListingWaitsForSync(s *harness.Server, after core.Position, question *wire.Listing, part []byte) error {
+func checkListingWaitsForSync(s *harness.Server, after core.Position, question *wire.Listing, reply *wire.Reply) error {
 	if question.Since != nil {
 		return checkWaitsForEarlierRecords(s, after, "watch events")
 	}
-	told, err := wire.ReadPart(part)
+	told, err := wire.ReadPart(reply.Value)
 	if err != nil {
 		return err
 	}
 	r := s.Run
-	type entry struct {
-		value   string
-		expires hlc.Time // a touch changes only this
-	}
-	shown := make(map[string]entry)
+	shown, observed := make(map[string]string), reply.Context.Unpack().Vector
 	for e, ok := told.Next(); ok; e, ok = told.Next() {
-		shown[string(e.Key)] = entry{string(e.Value), e.Expires}
+		shown[string(e.Key)] = string(e.Value)
 	}
 	return checkWaitsForRecords(&s.Ledger, after, "a key", func(p *harness.UnsyncedRecord) bool {
 		if p.Key[0] != harness.RecordVersion || len(p.Value) == 0 { // an empty value drops a tombstone
@@ -269,7 +264,7 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		if isExpiryRecord(r, p) {
 			return false
 		}
-		if p.At > s.Ledger.Before && (w == nil || w.Deleted || shown[key] != entry{w.Value, w.Expires()}) {
+		if p.At > s.Ledger.Before && (w == nil || w.Deleted || shown[key] != w.Value || !observed.Covers(p.DecodeDot())) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return question.PartCovers(key, told.Up, told.Last) &&
