@@ -121,7 +121,7 @@ func (m *Machine) updateHealth() {
 			if m.monitor.IsDeaf(member) && m.detector.MarkDown(member) {
 				m.probe(ProbePeerDeaf)
 				m.log("%s is down: it does not receive the messages of this node", m.addressOf(member))
-				m.failRequestsForwardedTo(m.incarnationOf(member))
+				m.stopWaitingFor(member)
 			}
 		}
 	}

@@ -147,6 +147,12 @@ func (m *Machine) markUp(from int) {
 	}
 }
 
+// stopWaitingFor releases the requests and imports that wait for a member that has just been marked as down.
+func (m *Machine) stopWaitingFor(member int) {
+	m.confirmer.recheck = true
+	m.failRequestsForwardedTo(m.incarnationOf(member))
+}
+
 // detectFailures marks silent members as down. After a pause of this node, it gives them time to be heard first.
 func (m *Machine) detectFailures() {
 	if m.mono-m.lastStepAt > m.config.SuspectAfter/2 {
@@ -155,13 +161,12 @@ func (m *Machine) detectFailures() {
 	m.expired = m.detector.MarkSilentMembersDown(m.self, m.mono, m.expired[:0])
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
-		m.confirmer.recheck = true // imports no longer wait for it
 		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	if m.isSparse() && slices.ContainsFunc(m.expired, func(member int) bool { return !m.isDistant(member) }) {
 		m.reportSilentNeighbor()
 	}
 	for _, member := range m.expired {
-		m.failRequestsForwardedTo(m.incarnationOf(member))
+		m.stopWaitingFor(member)
 	}
 }

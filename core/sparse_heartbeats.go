@@ -60,7 +60,10 @@ func (m *Machine) sendSparseHeartbeats() {
 		p.awaited = p.awaited || watched || hasTurn || rollCall || !m.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < m.configuration.Epoch
 		switch {
 		case !p.awaited:
-			if m.detector.MarkHeardFrom(i, m.mono); m.monitor != nil {
+			if m.detector.MarkHeardFrom(i, m.mono) {
+				m.confirmer.recheck = true
+			}
+			if m.monitor != nil {
 				m.monitor.Presume(m.mono, i)
 			}
 		case m.detector.Up(i) || m.isInRound(m.self+at+d.turn, len(m.others)):

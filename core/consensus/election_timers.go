@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ type timers struct {
 	now               time.Duration // time of the last Tick
 	electionDue       time.Duration // as follower or candidate: when to campaign; as learner: when to forget the leader
 	leaderUntil       time.Duration // as follower: pre-votes are ignored until then
+	postponed         bool          // electionDue has been postponed for another candidate
+	withdrawn         bool          // as pre-candidate: the pre-votes of this round are ignored
 	heartbeatDue      time.Duration // as leader
 	quorumDue         time.Duration // as leader: time of the next quorum check
 	leaderSince       time.Duration // as leader
@@ -102,9 +105,29 @@ func (l *Log) isFirstCandidate() bool {
 // first.
 func (l *Log) resetElectionTimer() {
 	timeout := l.config.ElectionTimeout
+	l.postponed, l.withdrawn = false, false
 	l.electionDue = l.now + timeout + time.Duration(l.config.Random.Uint64()%uint64(timeout))
 	if l.isFirstCandidate() {
 		l.electionDue = l.now + l.config.HeartbeatInterval // the others may not have started yet
+	}
+}
+
+// yieldToPreCandidate keeps this node from competing with the sender of a pre-vote request that it grants. Random
+// timeouts alone split the vote again and again if an election takes a large part of them.
+//
+// The node postpones its own election, but only once, because the sender may never hear the response. Of two
+// pre-candidates, the one with the higher ID withdraws.
+func (l *Log) yieldToPreCandidate(m *pb.Message) {
+	last := l.storage.lastIndex()
+	lastTerm, _ := l.storage.Term(last)
+	if m.GetTerm() <= l.status.Term || cmp.Or(cmp.Compare(m.GetLogTerm(), lastTerm), cmp.Compare(m.GetIndex(), last)) < 0 {
+		return
+	}
+	if !l.postponed {
+		l.postponed, l.electionDue = true, max(l.electionDue, l.now+l.config.ElectionTimeout/2)
+	}
+	if l.role == raft.StatePreCandidate && ID(m.GetFrom()) < l.config.Self {
+		l.withdrawn = true
 	}
 }
 

@@ -36,7 +36,9 @@ func (l *Log) Step(from ID, payload []byte) StepResult {
 	if result := l.filterMessage(m); result != Stepped {
 		return result
 	}
-	l.recordVote(m)
+	if l.recordVote(m); m.GetType() == pb.MsgPreVote {
+		l.yieldToPreCandidate(m)
+	}
 	term, vote := l.status.Term, l.vote
 	l.dirty = true
 	if l.node.Step(m) != nil {
@@ -67,6 +69,10 @@ func (l *Log) filterMessage(m *pb.Message) StepResult {
 		}
 	case pb.MsgPreVote: // a node that has a live leader grants no pre-votes (Raft thesis, 6.2)
 		if l.IsLeader() || l.status.Leader != 0 && l.now < l.leaderUntil {
+			return Ignored
+		}
+	case pb.MsgPreVoteResp:
+		if l.withdrawn && !m.GetReject() {
 			return Ignored
 		}
 	case pb.MsgHeartbeat:

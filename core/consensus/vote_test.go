@@ -107,3 +107,50 @@ func TestSuccession(t *testing.T) {
 		}
 	}
 }
+
+// Two of three voters are up, so each needs the other's vote. Their timers fire at once, and their messages cross.
+func TestSimultaneousCampaignsElectALeader(t *testing.T) {
+	a, b := newVoter(t, 2), newVoter(t, 3)
+	for _, v := range []*voter{a, b} {
+		v.log.Tick(0)
+		v.log.Tick(20 * time.Second)
+		v.work()
+	}
+	deliver := func(messages []consensus.Message, from, to *voter) {
+		for _, m := range messages {
+			if m.To == to.id {
+				to.log.Step(from.id, m.Payload)
+				to.work()
+			}
+		}
+	}
+	for range 4 {
+		fromA, fromB := a.sent, b.sent
+		a.sent, b.sent = nil, nil
+		deliver(fromA, a, b)
+		deliver(fromB, b, a)
+	}
+	if !a.log.IsLeader() {
+		t.Errorf("the lower ID does not lead after two round trips: %+v, %+v", a.log.Status(), b.log.Status())
+	}
+}
+
+// A candidate that hears no responses postpones the election of another voter, but only once.
+func TestPreVotePostponesElectionOnce(t *testing.T) {
+	deaf, other := newVoter(t, 2), newVoter(t, 3)
+	deaf.log.Tick(0)
+	deaf.log.Tick(20 * time.Second)
+	deaf.work()
+	other.log.Tick(0)
+	dueAfterRequest := func() time.Duration {
+		other.log.Tick(other.log.NextTickTime() - 1)
+		for _, m := range deaf.sent {
+			other.log.Step(deaf.id, m.Payload)
+		}
+		return other.log.NextTickTime()
+	}
+	due := other.log.NextTickTime()
+	if first, second := dueAfterRequest(), dueAfterRequest(); first <= due || second != first {
+		t.Errorf("the election was due at %v, then at %v, then at %v; want one postponement", due, first, second)
+	}
+}
