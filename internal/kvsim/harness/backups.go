@@ -173,7 +173,7 @@ func (r *Run) restoreAgainIfNeeded(boot *netsim.Boot[shell.Packet]) []byte {
 // incarnation was already under way. They import into a cluster that serves, as a node does that was removed.
 func (r *Run) observeFinishedRestores(before *view.Configuration) {
 	for m := range PointersTo(before.Members) {
-		s, at := r.Servers[r.ServerAt(m.Address)], r.Known.Newest.MemberOf(m.Life)
+		s, at := r.Servers[r.ServerAt(m.Address)], r.Known.Newest.MemberAt(m.Address)
 		if m.Restoring && at >= 0 && !r.Known.Newest.Members[at].Restoring && s.Life != m.Life {
 			r.Impact.Removed |= netsim.Nodes(s.ID())
 		}
