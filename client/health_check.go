@@ -20,6 +20,9 @@ const (
 // errLostQuorum is the cause with which monitorQuorum aborts a request.
 var errLostQuorum = errors.New("the node has lost its quorum")
 
+// errSlowNode is the cause with which a write leaves a node that is responsive, but takes too long.
+var errSlowNode = errors.New("the node is much slower than usual")
+
 // unresponsiveError is the cause with which a request is aborted when its node stops responding.
 type unresponsiveError struct{}
 

@@ -58,6 +58,9 @@ type writeRecorder struct {
 func (l *writeRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	line := l.line(r)
 	switch line {
+	case "silence":
+		<-r.Context().Done()
+		return nil, r.Context().Err()
 	case "broken after 5s":
 		time.Sleep(5 * time.Second)
 		fallthrough
@@ -139,7 +142,10 @@ func TestWriteRetries(t *testing.T) {
 		{"or for the node's second", plainPut, nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
 		{"a node may forward it just before it dies", plainPut, nil, []string{"broken after 5s", done}, "id1 w=1 0s, id1 6s", nil, 6 * time.Second},
 		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
-		{"so is one with copies", put(client.WaitForAllReplicas()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
+		{"a command leaves a slow node", add(), nil, []string{"silence", written}, "id1 0s, id1 4s", nil, 4 * time.Second},
+		{"but only once", add(), nil, []string{"silence", busy, "silence"}, "id1 0s, id1 4s, id1 4.05s", client.Unknown, 30 * time.Second},
+		{"a wait for replicas is not slow", put(client.WaitForAllReplicas()), nil, []string{"silence"}, "id1 w=all 0s", client.Unknown, 30 * time.Second},
+		{"a write with copies is repeated at once", put(client.WaitForAllReplicas()), nil, []string{"502 <html>", tookEffect}, "id1 w=all 0s, id1 w=all 0s", client.TookEffect, 0},
 		{"the first answer was 412", put(absent), nil, []string{outcomeUnknown, unmet}, "id1 0s, id1 0s", client.NotMet, 0},
 		{"the first answer was 409", add(), nil, []string{outcomeUnknown, typeConflict}, "id1 0s, id1 0s", client.Invalid, 0},
 		{"a refusal is no first answer", put(absent), nil, []string{"broken", invalid}, "id1 0s, id1 0s", client.Unknown, 3 * time.Second},

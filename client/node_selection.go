@@ -195,6 +195,14 @@ func (s *nodeSet) hedgeDelay() time.Duration {
 	return 4*s.avgLatency + 30*time.Millisecond
 }
 
+// slowAttemptTime returns how long a command waits for its first node before it tries another. It allows for an
+// election, and is longer if all responses are slow.
+func (s *nodeSet) slowAttemptTime() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(4*time.Second, 10*s.avgLatency)
+}
+
 // isProbedAndResponsive reports whether n has responded to a status request and is currently responsive.
 func (s *nodeSet) isProbedAndResponsive(n *node) bool {
 	s.mu.Lock()

@@ -15,6 +15,7 @@ type writeCall struct {
 	oldCluster bool // the cluster's release cannot make the write a command
 	maybePlain bool // a plain attempt was or may have been applied
 	degraded   bool // that attempt would have been a command if there had been a quorum
+	leftSlow   bool // an attempt was abandoned for being slow; see mayLeaveSlowNode
 
 	// A command without an idempotency key cannot be retried after an unknown outcome. If the cause is that the quorum is
 	// gone, however, the write must still fall back. To find that out, the next attempts are probes: they have a
@@ -118,11 +119,21 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	if slot := r.slot; r.idSource == callerIdempotencyKey {
 		defer time.AfterFunc(quorumCheckAfter, func() { s.monitorQuorum(ctx, n, slot, abort) }).Stop()
 	}
+	if c.mayLeaveSlowNode(&attempt) {
+		defer time.AfterFunc(s.nodes.slowAttemptTime()+attempt.upload, func() { abort(errSlowNode) }).Stop()
+	}
 	begin := time.Now()
 	o := s.roundTrip(ctx, n, r, attempt.pathWithQuery(r.path, s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
 	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
-	o.writeAttempt = attempt
+	o.writeAttempt, c.leftSlow = attempt, c.leftSlow || errors.Is(context.Cause(ctx), errSlowNode)
 	return o
+}
+
+// mayLeaveSlowNode reports whether a slow attempt is abandoned for the next node. A node whose links to the others lose
+// packets passes health checks, and may believe that it has a quorum. A call does this only once, since its write may be
+// slow at any node, and never if the write waits for further replicas.
+func (c *writeCall) mayLeaveSlowNode(a *writeAttempt) bool {
+	return a.id != "" && a.command && c.request.replicas == "" && !c.leftSlow && c.tried < len(c.nodes)
 }
 
 // handleOutcome processes the result of sending the write to one node, and reports whether the call is done.
