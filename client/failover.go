@@ -123,6 +123,8 @@ func (c *callState) recordFailure(ctx context.Context, o *attemptOutcome) {
 			c.tried = 0 // retry without a pause
 		}
 	case abandoned:
+	case errors.Is(o.err.Cause, errSlowNode): // it may still have a quorum
+		c.store.nodes.recordFailure(o.node, false)
 	case o.isUnresponsive() && ctx.Err() == nil:
 		c.store.nodes.recordUnreachable(o.node)
 	default:

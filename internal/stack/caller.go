@@ -132,6 +132,11 @@ func (c *caller) finalReads() []lab.Operation {
 		all = append(all, lab.Operation{Client: c.index, Number: finalNumber + len(all), Node: node, Timeout: patience, Request: request{r, setting}})
 	}
 	switch {
+	case c.run.name == patternsName:
+		if c.index == 0 {
+			add(0, "", workload.Request{Kind: workload.Kind(remote.Audit)})
+			all[0].Timeout = 3 * patience
+		}
 	case c.followed:
 		add(0, "", workload.Request{Kind: follow})
 		all[0].Timeout = second / 2
@@ -168,7 +173,9 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	case workload.Snapshot:
 		next.Method = remote.Backup
 	default:
-		if !c.completeWrite(next, &planned) {
+		if next.Pattern = patternOf(planned.Kind); next.Pattern != "" {
+			next.Method = remote.Run
+		} else if !c.completeWrite(next, &planned) {
 			return nil
 		}
 	}

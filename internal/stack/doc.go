@@ -18,6 +18,7 @@
 //	request.go     operations, and their syntax in capsules
 //	draw.go        the operations and faults of a seed
 //	outages.go     those of the scenario stack-outages
+//	patterns.go    those of the scenario stack-patterns
 //	run.go         running a case
 //	server.go      a server's settings, and its supervisor
 //	certs.go       the files of a secured cluster

@@ -16,10 +16,13 @@ import (
 //
 // Without a procedure, a run has the phases of the mixed scenarios: random faults, then a minority that stays broken
 // for longer than a patient call takes. A procedure would only wait for that minority, so its runs have a longer
-// workload instead, and half of them have no faults of the servers.
+// workload instead, and half of them have only the faults of drawExtraFaults.
 func (s Scenario) Draw(number uint64) lab.Case {
-	if s.name == outagesName {
+	switch s.name {
+	case outagesName:
 		return s.drawOutages(number)
+	case patternsName:
+		return s.drawPatterns(number)
 	}
 	seed := netsim.Seed(number)
 	draw := seed.Stream("stack")
@@ -32,6 +35,7 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	schedule, minority := faults.Generate(seed, faults.Shape{
 		Nodes: s.nodes, Unshared: s.nodes, ShardSizes: slices.Repeat([]int{s.nodes / s.shards}, s.shards),
 		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: heals, CutsLinks: draw.Below(8) == 0, SuspectAfter: 2 * second,
+		HasNoProbes: true,
 	})
 	shape := workload.Shape{
 		Nodes: s.nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: probe, Heals: probe + 3*roundLength,

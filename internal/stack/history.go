@@ -32,7 +32,7 @@ func (r *run) history() (h *oracle.History, origins []*call) {
 	var all []derived
 	sessions := r.sessions
 	for _, c := range r.calls {
-		if c.reply == nil { // only the follower can still be waiting
+		if c.reply == nil || c.Method == remote.Run { // only the follower can still be waiting
 			continue
 		}
 		main := c.forOracle()
@@ -41,7 +41,7 @@ func (r *run) history() (h *oracle.History, origins []*call) {
 		}
 		// A step of a watch may be older than the call that takes it, and a watch gets no event for a lost write.
 		main.QuorumUp = c.Method != remote.Follow && r.wasUndisturbed(c.invoked-recoveryTime, c.returned)
-		main.Final = c.final && (c.Method != remote.Follow || len(r.diskLosses()) == 0)
+		main.Final = c.final && (c.Method != remote.Follow || !slices.ContainsFunc(r.calls, func(c *call) bool { return r.lostAt(c) != 0 }))
 		main.LostAt, main.Unlogged = r.lostAt(c).Duration(), c.reachedNoNode()
 		for i, extra := range c.sideEffects(&main) {
 			// Calls of a session must not overlap, and an earlier invocation only allows more.

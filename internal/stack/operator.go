@@ -151,6 +151,8 @@ func (o *operator) work() {
 			o.secure(operation.Node)
 		case replace:
 			o.replace(operation.Node)
+		case rejoin:
+			o.rejoin(operation.Node)
 		default:
 			o.upgrade(operation.Node)
 		}
@@ -161,13 +163,17 @@ func (o *operator) work() {
 
 // reshard requests a number of shards once. The request may fail, as it does if too few nodes are up.
 func (o *operator) reshard(node, shards int) {
-	if o.reshardedAt == 0 {
+	isFirst := o.reshardedAt == 0
+	if isFirst {
 		o.reshardedAt = o.now
 	}
 	o.note("requests %d shards at %s", shards, o.run.cast.Names[node])
 	response := o.send(node, message{Method: http.MethodPut, Path: "/key-value-store-shard/reshard", Body: fmt.Sprintf(`{"shard-count":%d}`, shards)}, adminTimeout)
 	if response.Status != 0 {
 		o.note("gets the response %v", response)
+	}
+	if isFirst && response.Status == http.StatusBadRequest { // nothing has changed
+		o.reshardedAt = 0
 	}
 }
 
@@ -242,16 +248,41 @@ func (o *operator) replace(dead int) {
 	survivors := o.members()
 	r.machines[spare].wanted.off = false
 	o.awaitReady(spare)
-	change := func(method, path string, node int) {
-		request := message{Method: method, Path: path, Body: fmt.Sprintf(`{"socket-address":%q}`, r.address(node))}
-		o.note("sends %v", request)
-		o.poll(survivors, request, adminTimeout, func(response message) bool { // a retry may find the node deleted
-			return response.Status == http.StatusOK || method == http.MethodDelete && response.Status == http.StatusNotFound
-		})
-	}
-	change(http.MethodPut, "/key-value-store-shard/add-member/1", spare)
-	change(http.MethodDelete, "/key-value-store-view", dead)
+	o.changeMember(survivors, http.MethodPut, addMemberPath, spare)
+	o.changeMember(survivors, http.MethodDelete, viewPath, dead)
 	o.awaitReady(spare)
 	o.note("has replaced %s", r.cast.Names[dead])
 	o.replaced.to = o.now
+}
+
+// rejoin makes a running process begin a new incarnation, and then restarts it from the disk.
+func (o *operator) rejoin(node int) {
+	for _, member := range o.members() {
+		o.awaitReady(member)
+	}
+	others := slices.DeleteFunc(o.members(), func(member int) bool { return member == node })
+	o.changeMember(others, http.MethodDelete, viewPath, node)
+	o.poll([]int{node}, message{Path: "/readyz"}, 2*pollInterval, func(response message) bool { return response.Status == http.StatusServiceUnavailable })
+	o.changeMember(others, http.MethodPut, viewPath, node)
+	o.changeMember(others, http.MethodPut, addMemberPath, node)
+	o.awaitReady(node)
+	o.note("restarts %s", o.run.cast.Names[node])
+	o.run.machines[node].wanted.restarts++
+	o.awaitReady(node)
+}
+
+const (
+	viewPath      = "/key-value-store-view"
+	addMemberPath = "/key-value-store-shard/add-member/1"
+)
+
+// changeMember sends an administrative request about a node to the given servers, until it has succeeded.
+func (o *operator) changeMember(servers []int, method, path string, node int) {
+	request := message{Method: method, Path: path, Body: fmt.Sprintf(`{"socket-address":%q}`, o.run.address(node))}
+	o.note("sends %v", request)
+	o.poll(servers, request, adminTimeout, func(response message) bool {
+		// A retry may find the node deleted.
+		repeated := response.Status == http.StatusNotFound && method == http.MethodDelete
+		return response.Status == http.StatusOK || response.Status == http.StatusCreated || repeated
+	})
 }

@@ -30,10 +30,31 @@ func (s Scenario) drawOutages(number uint64) lab.Case {
 		schedule = s.aimPowerCuts(&draw, operations, end)
 	}
 	heals := end + 2*second
+	if draw.Below(3) == 0 { // later all quorums stay lost for longer than a patient call takes
+		at, servers := heals+2*recoveryTime, netsim.FirstNodes(s.nodes)
+		operations = append(operations, s.drawCallsOfNewSessions(&draw, at)...)
+		slices.SortStableFunc(operations, func(a, b lab.Operation) int { return a.Client - b.Client })
+		cut := at - recoveryTime - second/2
+		heals = at + patience + second
+		schedule = append(schedule, netsim.Fault{Kind: netsim.Block, Nodes: servers, Peers: servers, At: cut, For: heals - cut})
+	}
 	return lab.Case{
 		Seed: number, Phases: lab.Phases{ChaosEnd: heals, Settled: heals + settleTime, End: heals + overtime},
 		Faults: schedule, Operations: operations,
 	}
+}
+
+// drawCallsOfNewSessions returns a read and a deletion that need no quorum.
+func (s Scenario) drawCallsOfNewSessions(draw *netsim.Stream, at netsim.Time) (operations []lab.Operation) {
+	key := workload.Keys()[1+draw.Below(uint64(len(workload.Keys())-1))] // the first is for leases
+	for i, r := range []workload.Request{
+		{Kind: workload.Read, Fresh: true, Keys: []string{key}},
+		{Kind: workload.Write, Fresh: true, ID: workload.AutoID, Changes: []oracle.Change{{Key: key, Action: oracle.Delete}}},
+	} {
+		setting := []client.Consistency{"", "", client.Available}[draw.Below(3)]
+		operations = append(operations, lab.Operation{Client: i, Number: repeatNumber, At: at, Timeout: patience, Request: request{r, setting}})
+	}
+	return operations
 }
 
 // aimPowerCuts makes the operations of each round almost simultaneous, and crashes all servers in two of the rounds.

@@ -19,6 +19,7 @@ const (
 	follow  workload.Kind = "follow"  // keeps a watch open until the final reads, and reads its copy after each step
 	secure  workload.Kind = "secure"  // the manual's "Secure a running cluster"
 	replace workload.Kind = "replace" // switches the operation's node off permanently, and follows "Replace a node"
+	rejoin  workload.Kind = "rejoin"  // removes the operation's node, adds it again, and restarts it
 	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with the previous release
 )
 
@@ -64,7 +65,11 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 		return found
 	})
 	var err error
-	if r.Kind = workload.Kind(strings.Join(words, " ")); r.Kind == "" || r.Kind != follow && r.Kind != s.procedure {
+	if r.Kind = workload.Kind(strings.Join(words, " ")); s.name == patternsName {
+		if patternOf(r.Kind) == "" && r.Kind != rejoin {
+			return nil, fmt.Errorf("the operations of %s are lock, claim, count, fan-out, audit and rejoin; got %q", s.name, r.Kind)
+		}
+	} else if r.Kind == "" || r.Kind != follow && r.Kind != s.procedure {
 		if r.Request, err = workload.Parse(words, flags); err != nil {
 			return nil, err
 		}
@@ -85,7 +90,7 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 }
 
 func (r *request) isForOperator() bool {
-	return r.Kind == workload.Reshard || r.Kind == secure || r.Kind == replace || r.Kind == upgrade
+	return r.Kind == workload.Reshard || r.Kind == secure || r.Kind == replace || r.Kind == rejoin || r.Kind == upgrade
 }
 
 // usesOwnStore reports whether the request comes from a short-lived process, so that it goes to the operation's node

@@ -50,6 +50,7 @@ func Scenarios(p *Programs) []Scenario {
 		{"stack-replace", 3, 1, replace, p},
 		{"stack-upgrade", 3, 1, upgrade, p},
 		{outagesName, 3, 1, "", p},
+		{patternsName, 3, 1, rejoin, p},
 	}
 }
 
@@ -125,8 +126,8 @@ type swarm struct {
 // Swarm returns the system whose seeds run the scenarios in turn. The cheapest ones have more turns.
 func Swarm(p *Programs) lab.System {
 	all := Scenarios(p)
-	basic, outages := all[0], all[len(all)-1]
-	return swarm{basic, append(all, basic, outages, outages, outages)}
+	basic, outages, patterns := all[0], all[len(all)-2], all[len(all)-1]
+	return swarm{basic, append(all, basic, outages, outages, outages, patterns, patterns)}
 }
 
 func (s swarm) Name() string                { return SwarmName }

@@ -18,6 +18,7 @@ type settings struct {
 	off      bool // the server has no power
 	previous bool // it runs the previous release
 	security security
+	restarts int // the operator increments it to restart the process
 }
 
 // security is a stage of securing a cluster.

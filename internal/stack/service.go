@@ -23,10 +23,14 @@ const (
 	ruleServes = "stack.majority_serves"
 	// Under the same condition, a default write is a command, and a default Get is served by a node with a quorum.
 	ruleUsesQuorum = "stack.default_uses_quorum"
+	// A patient call of a new session that needs no quorum succeeds if only the links between the servers are cut.
+	ruleFallsBack = "stack.one_replica_serves"
 	// No valid call fails with client.Invalid or client.Denied.
 	ruleAccepted = "stack.valid_call_accepted"
 	// A node that has been secured rejects a client without the secret, and in the end one without TLS.
 	ruleSecured = "stack.secured"
+	// The invariant of each remote.Pattern holds.
+	rulePattern = "stack.pattern_holds"
 	// Each procedure ends, and so does each call.
 	ruleEnds = "stack.ends"
 )
@@ -39,10 +43,16 @@ func (r *run) checkService() *lab.Failure {
 			if c.invoked+netsim.Time(c.Timeout)+second < r.world.Now() {
 				return &lab.Failure{Kind: lab.KindHistory, Name: ruleEnds, Operation: c.operation, Explanation: fmt.Sprintf("%s has not returned, although its timeout was %v", c.name, c.Timeout)}
 			}
+		case c.Method != remote.Run && c.returned > c.invoked+netsim.Time(c.Timeout)+second:
+			return r.failure(ruleEnds, c, fmt.Sprintf("%s has returned long after its timeout of %v", c.name, c.Timeout))
+		case c.reply.Violation != "":
+			return r.failure(rulePattern, c, c.reply.Violation)
 		case (c.reply.Code == client.Invalid || c.reply.Code == client.Denied) && c.status() != oracle.Reused && !c.tooEarly:
 			return r.failure(ruleAccepted, c, fmt.Sprintf("%s failed with the code %q", c.name, c.reply.Code))
 		case c.didWithoutQuorum() && r.mustUseQuorum(c):
 			return r.failure(ruleUsesQuorum, c, fmt.Sprintf("%s did without a quorum, although %s", c.name, healthy))
+		case !c.succeeded() && r.mustSucceedWithoutQuorum(c):
+			return r.failure(ruleFallsBack, c, fmt.Sprintf("%s did not succeed, although it needs only one replica, and all were up", c.name))
 		case !c.succeeded() && r.mustSucceed(c):
 			return r.failure(ruleServes, c, fmt.Sprintf("%s did not succeed, although %s", c.name, healthy))
 		}
@@ -89,7 +99,7 @@ func (r *run) mustSucceed(c *call) bool {
 	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has
 	// broken at any time before.
 	from := c.invoked - recoveryTime
-	repeatable := c.Changes == nil || !c.WithoutID && (c.Consistency != client.Available || c.isCommand())
+	repeatable := c.Changes == nil || !c.WithoutID && (c.Consistency != client.Available || c.isCommand() || c.resetsOneKey())
 	if !repeatable && !r.faultsDuring(0, c.returned).None() {
 		return false
 	}
@@ -107,6 +117,26 @@ func (r *run) mustSucceed(c *call) bool {
 		return c.node < 0
 	}
 	return repeatable && !r.mayNeedBrokenNode(c) && r.hadMajorities(c, damage) && r.couldDiscover(c, damage)
+}
+
+// resetsOneKey reports whether a call is a Put or Delete without a condition.
+func (c *call) resetsOneKey() bool {
+	return len(c.Changes) == 1 && !oracle.NeedsQuorum(c.Changes) && (c.Changes[0].Action == oracle.Put || c.Changes[0].Action == oracle.Delete)
+}
+
+// mustSucceedWithoutQuorum reports whether a call needs only one replica, and the only recent faults are lasting cuts
+// between servers.
+func (r *run) mustSucceedWithoutQuorum(c *call) bool {
+	isPlainWrite := c.resetsOneKey() && c.ID == "" && !c.WithoutID && c.Concern == "" && !c.NeedQuorum
+	if !isPlainWrite && len(c.Keys) != 1 || c.hasToken || c.Consistency == client.Strong || c.Timeout < patience.Duration() ||
+		r.procedure != "" || r.operator.reshardedAt != 0 || r.shards > 1 || len(r.diskLosses()) > 0 {
+		return false
+	}
+	from := c.invoked - recoveryTime
+	return from > formedBy && !slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool {
+		isCut := (f.Effect.Kind == netsim.Block || f.Effect.Kind == netsim.Isolate) && f.Effect.Peers != 0 && !(f.Effect.Nodes | f.Effect.Peers).Has(r.app())
+		return impact.Overlaps(&f, from, c.returned) && (!isCut || f.Began > from) || f.Touched > 0 && f.Began < formedBy
+	})
 }
 
 // mayNeedBrokenNode reports whether a call may depend on a plain write that only one node has, through its session, or

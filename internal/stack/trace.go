@@ -123,6 +123,7 @@ func (r *run) describeRequest(c *call) string {
 	if c.Changes != nil {
 		words[0] = workload.FormatChanges(c.Changes)
 	}
+	words = appendIf(words, c.Pattern != "", string(c.Pattern))
 	words = appendIf(words, c.Range != client.Range{}, fmt.Sprintf("%+v", c.Range))
 	words = appendIf(words, c.Consistency != "", string(c.Consistency))
 	words = appendIf(words, c.ID != "", "id="+c.ID)
@@ -165,11 +166,17 @@ const (
 	CountSteps       = "steps of lasting watches"
 	CountBackups     = "backups"
 	CountProcedures  = "procedures"
+
+	CountPatterns     = "patterns"
+	CountIdlePatterns = "patterns in which no call succeeded"
 )
 
 // Counts returns the names of the rows.
 func Counts() []string {
-	return []string{CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures}
+	return []string{
+		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures,
+		CountPatterns, CountIdlePatterns,
+	}
 }
 
 // count adds the statistics of the run to its result.
@@ -188,7 +195,12 @@ func (r *run) count(result *lab.Result) {
 			count(CountSteps, !c.reply.Unchanged)
 			continue
 		}
-		required := r.mustSucceed(c)
+		if c.Method == remote.Run {
+			count(CountPatterns, true)
+			count(CountIdlePatterns, c.reply.Successes == 0)
+			continue
+		}
+		required := r.mustSucceed(c) || r.mustSucceedWithoutQuorum(c)
 		count(CountCalls, true)
 		count(CountSucceeded, c.succeeded())
 		count(CountRequired, required)

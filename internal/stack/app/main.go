@@ -25,6 +25,7 @@ type app struct {
 	sessions  map[int]context.Context
 	followers map[int]*follower        // by session
 	leases    map[uint64]*client.Lease // by fencing token
+	ledger    ledger
 }
 
 // store is a client that makes one call at a time.
@@ -38,6 +39,7 @@ type store struct {
 func main() {
 	panic(http.ListenAndServe(":8080", &app{ //nolint:gosec // it runs only in the simulator
 		stores: map[remote.Store]*store{}, sessions: map[int]context.Context{}, followers: map[int]*follower{}, leases: map[uint64]*client.Lease{},
+		ledger: ledger{expected: map[string]bounds{}},
 	}))
 }
 
@@ -56,6 +58,9 @@ func must(err error) {
 }
 
 func (a *app) run(call *remote.Call) *remote.Reply {
+	if call.Method == remote.Run {
+		return a.ledger.runPattern(call)
+	}
 	s, session := a.prepare(call)
 	if call.Store.Name == "" {
 		defer func() { go s.Close() }()

@@ -23,6 +23,19 @@ const (
 	Watch  Method = "watch"  // returns the first step of a new watch of all keys
 	Follow Method = "follow" // returns all keys after the next step of the session's lasting watch
 	Backup Method = "backup" // takes a backup of the cluster at the store's first node
+	Run    Method = "run"    // runs Pattern, and repeats it until the Timeout unless it is FanOut or Audit
+)
+
+// Pattern is a concurrent use of the client with an invariant. Each run of it has new clients and keys.
+type Pattern string
+
+// The patterns.
+const (
+	Lock   Pattern = "lock"    // a lease has at most one holder
+	Claim  Pattern = "claim"   // of several transactions that require the same keys to be absent, one succeeds
+	Count  Pattern = "count"   // additions without a pause, which Audit checks
+	FanOut Pattern = "fan-out" // a session sees its concurrent writes at every node
+	Audit  Pattern = "audit"   // every node has the effect of each acknowledged write of the patterns, once
 )
 
 // Store identifies a client.Store. Calls with equal values share one.
@@ -41,8 +54,9 @@ type Call struct {
 	Consistency client.Consistency
 	Timeout     time.Duration
 
-	Keys  []string
-	Range client.Range
+	Keys    []string
+	Range   client.Range
+	Pattern Pattern
 
 	Changes    []oracle.Change
 	ID         string // the caller's idempotency key, or ""
@@ -56,6 +70,9 @@ type Call struct {
 type Reply struct {
 	Code  client.Code // "" on success
 	Error string
+
+	Violation string // after a Pattern: the first violation of its invariant, or ""
+	Successes int    // after a Pattern: how many of its calls have succeeded
 
 	Entries   []Entry // after a read: the keys that exist, in the order of the listing
 	Torn      bool    // they come from a torn page, or from several pages

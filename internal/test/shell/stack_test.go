@@ -53,10 +53,13 @@ func TestStack(t *testing.T) {
 			t.Errorf("seed %d does not repeat from its capsule: %s", r.Seed, mismatch)
 		}
 	}})
-	for _, name := range []string{stack.CountRequired, stack.CountUnderFaults, stack.CountRetried, stack.CountSteps, stack.CountProcedures} {
+	for _, name := range []string{stack.CountRequired, stack.CountUnderFaults, stack.CountRetried, stack.CountSteps, stack.CountProcedures, stack.CountPatterns} {
 		if swept.Tally.At(name, 0) == 0 {
 			t.Errorf("the seeds have no %s", name)
 		}
+	}
+	if idle := swept.Tally.At(stack.CountIdlePatterns, 0); idle > 1 { // a crash can prevent one
+		t.Errorf("%d %s", idle, stack.CountIdlePatterns)
 	}
 }
 
@@ -109,6 +112,17 @@ func TestStackFindsPlanted(t *testing.T) {
 		"change-ignores-write-concern": "oracle.",
 		"strong-read-falls-back":       "oracle.",
 		"unknown-outcome-overwritten":  "oracle.",
+
+		// These can violate any rule.
+		"commit-group-keeps-forget":           "",
+		"held-response-shares-token":          "",
+		"lease-counts-from-response":          "",
+		"merged-batch-claims-next-write":      "",
+		"pending-records-count-as-durable":    "",
+		"plain-update-retried-without-key":    "",
+		"response-replaces-concurrent-tokens": "",
+		"transact-skips-missing-keys":         "",
+		"write-never-falls-back":              "",
 	} {
 		t.Run(name, func(t *testing.T) {
 			overlay, err := planted.Overlay("../../..", "testdata/"+name+".txt", t.TempDir())

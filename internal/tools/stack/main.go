@@ -55,8 +55,9 @@ func run() (status int, err error) {
 		Name:  "stack",
 		Short: "Test kvnode and the Go client under simulated faults",
 		Long: `stack runs real kvnode processes and the real Go client in the simulator, under the mixed workload
-and the swarm's faults, and checks what the client returns. The scenario stack runs the others in
-turn: stack-basic, stack-shards, stack-secure, stack-replace, stack-upgrade and stack-outages.`,
+and the swarm's faults, and checks what the client returns. The scenario stack mixes the others:
+stack-basic, stack-shards, stack-secure, stack-replace, stack-upgrade, stack-outages and
+stack-patterns.`,
 		Systems: []lab.System{stack.Swarm(programs)},
 		Find:    func(name string) (lab.System, error) { return stack.Find(programs, name) },
 		Figures: func() command.Stats { return new(stats) },
