@@ -52,6 +52,8 @@ func (l *Log) Step(from ID, payload []byte) StepResult {
 		l.vote == from && (vote != from || term != l.status.Term): // this node has just voted for the sender
 		l.resetElectionTimer()
 		l.leaderUntil = l.now + l.config.ElectionTimeout
+	case term != l.status.Term && m.GetType() == pb.MsgVote: // it has refused its vote, but the pre-vote shows that the sender can win
+		l.resetElectionTimer()
 	}
 	return Stepped
 }

@@ -211,7 +211,10 @@ func (l *Log) receiveLeaderHint(from, named view.IncarnationID) {
 		}
 		l.role, l.leader = follower, named
 	case l.leader == from: // it has resigned or, after a split vote, presumes that this node has won
-		l.leader, l.wanted = 0, l.wanted || named != 0 && l.canTransfer()
+		l.leader = 0
+		if named != 0 && l.canTransfer() { // a nominee has no rival, so it does not back off
+			l.wanted, l.rest = true, 0
+		}
 	}
 }
 

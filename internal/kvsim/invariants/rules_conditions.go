@@ -37,7 +37,8 @@ var _ = define(harness.ConditionsRules, workloadRule{
 	description: "A response that reports a failed condition carries a value that fails it. If a write finds no " +
 		"value, its condition allows a missing key; if it finds one, its condition does not require a " +
 		"missing key.",
-	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
+	needsHonestDisk: true, // a node that has lost its reservation of counters may take an old reply for a new one
+	only:            func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *harness.Observation) error {
 		plan, expects, agrees := &r.plan[o.Number], r.opStates[o.Number].expects, true
 		switch o.Response.Status {

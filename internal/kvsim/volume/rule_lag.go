@@ -81,6 +81,7 @@ func (n *node) checkLag(bytes int) error {
 	}
 	then := n.lag[0]
 	if bytes <= r.negligibleLag() {
+		n.lag = lagHistory{now} // a later lag is a new one, and gets a whole period
 		return nil
 	}
 	if now.at >= r.Settled && r.isHealthySince(r.ChaosEnd+r.scale.recoveryTime()) {
