@@ -120,7 +120,9 @@ func (r *Run) countVoters() (lost, voters, dead int, open bool) {
 			dead++ // the remaining members never learn of its death
 		}
 	}
-	return lost, len(status.Voters), dead, !status.Settled || status.Lost
+	// An entry that is not known to be committed may have made a learner a voter, so the survivors need its consent.
+	needsLostLearner := status.Last > status.Applied && slices.ContainsFunc(status.Learners, func(id consensus.ID) bool { return over(view.IncarnationID(id)) })
+	return lost, len(status.Voters), dead, !status.Settled || status.Lost || needsLostLearner
 }
 
 // IsConfigChangeStuck reports whether a configuration change is in progress that cannot complete, because it needs

@@ -110,7 +110,18 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	if !slices.Contains(s.Modifiers, "stalls") { // they are longer than that
 		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
 	}
-	return lab.Case{Seed: seed, Phases: phases, Faults: cluster.Schedule(netsim.Seed(seed)), Operations: operations}
+	return lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations}
+}
+
+// scaleClockJumps shortens the jumps of clocks that could outlast an idempotency record, since the windows of these runs
+// are a small fraction of the default.
+func scaleClockJumps(schedule netsim.Schedule) netsim.Schedule {
+	for i := range schedule {
+		if f := &schedule[i]; f.Kind == netsim.Jump && max(f.Amount, -f.Amount) > workload.LongTimeout/2 {
+			f.Amount /= 10
+		}
+	}
+	return schedule
 }
 
 // drawFaults returns the faults of a seed, apart from those of modifiers, and the minority that stays broken.

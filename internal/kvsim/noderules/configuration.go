@@ -152,7 +152,7 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 })
 
 var _ = define(harness.ConfigurationRules, harness.Rule{
-	Name: "change.is_known_to_all", Spec: 16, Scenario: "membership", At: harness.AtReply,
+	Name: "change.is_known_to_all", Spec: 16, Scenario: "membership", At: harness.AtReply, NeedsHonestDisk: true,
 	Description: "When a node reports that a member was added or a reshard is complete, every member that it " +
 		"considers up knows of the change.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
