@@ -2,7 +2,9 @@ package noderules
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -69,7 +71,8 @@ var _ = define(harness.MessagesRules, harness.Rule{
 			case *wire.HealthChange:
 				l.healthChanges++
 			case *wire.DurabilityReport:
-				if b.Asked {
+				// Imports are not paced by clients, and each new one may ask once.
+				if b.Asked && !(s.IsRestoring() && slices.Contains(r.Output.Probes, core.ProbeConfirming)) {
 					l.reportRequests++
 				}
 			case *wire.Configuration:
