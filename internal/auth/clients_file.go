@@ -59,11 +59,16 @@ type permissionGrant struct {
 
 // ReadClients parses a clients file. Each line has a name, the hash of the client's secret (see HashSecret),
 // comma-separated permissions, and optionally URL-escaped key prefixes to which they are limited. A client has the
-// permissions of all of its lines. Lines that start with # are comments.
+// permissions of all of its lines. Lines that start with # are comments. A line ends with LF, CR LF or CR.
 func ReadClients(text []byte) (*Clients, error) {
+	return readClientLines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
+}
+
+// readClientLines parses a clients file in which only LF ends a line.
+func readClientLines(text string) (*Clients, error) {
 	c := &Clients{byHash: make(map[[hashIndexLen]byte]*Client), dummy: new(Client)}
 	number := 0
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		number++
 		fields := strings.Fields(strings.TrimPrefix(line, "\ufeff"))
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {

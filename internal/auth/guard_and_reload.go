@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -16,6 +17,7 @@ type Guard struct {
 	current atomic.Pointer[loadedConfig]
 
 	loaded    *fileContents // contents from which current was built
+	checked   *loadedConfig // the last configuration that logMistakes has seen
 	lastErr   string        // error of the last reload, or ""
 	loggedErr string        // last reload error that was logged
 
@@ -33,6 +35,8 @@ type loadedConfig struct {
 	peers   peerAuth
 	server  *serverTLS // nil if clients have no TLS
 	clients *Clients   // nil if all clients may do everything
+
+	clientsErr error // why CR does not end the lines of the clients file, or nil
 
 	replaced chan struct{} // closed when a reload replaces this configuration
 }
@@ -77,7 +81,14 @@ func (g *Guard) parseFiles(files *fileContents) (*loadedConfig, error) {
 		return nil, err
 	}
 	if g.config.ClientsFile != "" {
-		if s.clients, err = ReadClients(files.clients); err != nil {
+		s.clients, err = ReadClients(files.clients)
+		if err != nil && (g.loaded == nil || bytes.Equal(files.clients, g.loaded.clients)) {
+			// Up to release 0.5.0, CR was white space. A file with which such a node started must not stop this one.
+			if s.clients, _ = readClientLines(string(files.clients)); s.clients != nil {
+				s.clientsErr, err = err, nil
+			}
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", g.config.ClientsFile, err)
 		}
 	}
@@ -89,6 +100,7 @@ func (g *Guard) StartReloading() {
 	if g == nil || g.stop != nil {
 		return
 	}
+	g.logMistakes(time.Now())
 	g.stop = make(chan struct{})
 	g.watching.Go(func() {
 		ticker := time.NewTicker(reloadInterval)
@@ -120,9 +132,9 @@ func (g *Guard) Close() {
 	}
 }
 
-// reload loads the certificate, secret and clients files again if they have changed. An error is logged only if the
-// next reload finds it too, because a certificate and its key may be written one after the other, and a file is briefly
-// empty while it is rewritten.
+// reload loads the certificate, secret and clients files again if they have changed. An error or a mistake is
+// logged only if the next reload finds it too, because a certificate and its key may be written one after the other, and
+// a file is briefly empty while it is rewritten.
 func (g *Guard) reload() {
 	files, s, err := g.loadIfChanged()
 	switch {
@@ -133,6 +145,8 @@ func (g *Guard) reload() {
 		g.loaded, g.nextExpiryWarning = files, time.Time{}
 		close(g.current.Swap(s).replaced)
 		s.log(&g.config, g.logger, "security configuration reloaded", false)
+	default:
+		g.logMistakes(time.Now())
 	}
 	g.lastErr, g.loggedErr = "", ""
 }

@@ -16,6 +16,9 @@ import (
 // identifies a credential, so that two nodes can negotiate a credential that both have.
 const peerProtocol = "sequitur-peer/"
 
+// certificateProtocol identifies a certificate from the cluster's CAs.
+const certificateProtocol = peerProtocol + "certificate"
+
 // A peerCredential is one way for nodes to prove to each other that they belong to the cluster: a shared secret, or a
 // certificate from the cluster's CA.
 type peerCredential struct {
@@ -47,7 +50,9 @@ func newPeerAuth(config *Config, files *fileContents, s *serverTLS) (p peerAuth,
 		case keywordCertificates:
 			cred, err = certificateCredential(config, files, s)
 		default:
-			cred, err = secretCredential(word)
+			if cred, err = secretCredential(word); err != nil && HasPlaceholder(string(files.secret)) {
+				err = errors.New("the cluster secret contains an unexpanded ${...}, $(...) or similar reference; replace it with a random secret")
+			}
 		}
 		if err != nil && config.SecretFile != "" {
 			err = fmt.Errorf("%s: %w", config.SecretFile, err)
@@ -55,7 +60,7 @@ func newPeerAuth(config *Config, files *fileContents, s *serverTLS) (p peerAuth,
 		if err != nil {
 			return p, err
 		}
-		if !p.hasProtocol(cred.protocol) {
+		if p.credential(cred.protocol) == nil {
 			p.credentials = append(p.credentials, cred)
 		}
 	}
@@ -72,7 +77,7 @@ func certificateCredential(config *Config, files *fileContents, s *serverTLS) (p
 	if err != nil {
 		return peerCredential{}, err
 	}
-	return peerCredential{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
+	return peerCredential{protocol: certificateProtocol, certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
 		intermediates := x509.NewCertPool()
 		for _, c := range chain[1:] {
 			intermediates.AddCert(c)
@@ -82,8 +87,14 @@ func certificateCredential(config *Config, files *fileContents, s *serverTLS) (p
 	}}, nil
 }
 
-func (p *peerAuth) hasProtocol(protocol string) bool {
-	return slices.ContainsFunc(p.credentials, func(cred peerCredential) bool { return cred.protocol == protocol })
+// credential returns the credential with the given protocol, or nil.
+func (p *peerAuth) credential(protocol string) *peerCredential {
+	for i := range p.credentials {
+		if p.credentials[i].protocol == protocol {
+			return &p.credentials[i]
+		}
+	}
+	return nil
 }
 
 // acceptsConnection reports whether a connection belongs to a peer, given its TLS state and the time of its handshake.
@@ -139,14 +150,6 @@ func (cred *peerCredential) baseTLSConfig() *tls.Config {
 // clientConfig returns the TLS configuration for dialing a peer. It offers all of this node's credentials, and the peer
 // chooses one.
 func (p *peerAuth) clientConfig() *tls.Config {
-	chosen := func(protocol string) *peerCredential {
-		for i := range p.credentials {
-			if p.credentials[i].protocol == protocol {
-				return &p.credentials[i]
-			}
-		}
-		return nil
-	}
 	config := &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
 		InsecureSkipVerify:          true, // VerifyConnection checks the credential, not a host name
@@ -157,7 +160,7 @@ func (p *peerAuth) clientConfig() *tls.Config {
 	}
 	var agreed *peerCredential
 	config.VerifyConnection = func(c tls.ConnectionState) error {
-		if agreed = chosen(c.NegotiatedProtocol); agreed == nil {
+		if agreed = p.credential(c.NegotiatedProtocol); agreed == nil {
 			return errors.New("the peer did not negotiate peer authentication")
 		}
 		return agreed.check(c.PeerCertificates, time.Now())
