@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/base/timestamp"
 )
 
 // An entry is a key and its value, encoded as a one-line JSON object. Listings and export files use this format.
@@ -107,10 +108,16 @@ var (
 
 const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"2026-01-31T12:00:00Z" for an expiry time`
 
+var errExpirySyntax = errors.New(expiryHint)
+
 // ReadEntry parses an entry by the rules for a PUT body: unknown fields are ignored, and insignificant white space
 // is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
-// is an error, because ignoring it would make a temporary key, such as a login session, permanent.
-func ReadEntry(text []byte) (e Entry, err error) {
+// is an error, because ignoring it would make a temporary key, such as a login session, permanent. So is a time
+// without a zone.
+func ReadEntry(text []byte) (e Entry, err error) { return ReadEntryInZone(text, nil) }
+
+// ReadEntryInZone is like ReadEntry, but takes a time without a zone to be in local, unless that is nil.
+func ReadEntryInZone(text []byte, local *time.Location) (e Entry, err error) {
 	var key, value jsonSpan
 	var wrong error // the first invalid expiry
 	err = scanJSONObject(text, func(name []byte, field jsonSpan) {
@@ -120,8 +127,10 @@ func ReadEntry(text []byte) (e Entry, err error) {
 		case "value":
 			value = field
 		default:
-			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !field.isNull() && !e.parseExpiry(name, field) && wrong == nil {
-				wrong = fmt.Errorf("httpnode: invalid %s %.50s; "+expiryHint, name, field.text)
+			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !field.isNull() && wrong == nil {
+				if err := e.parseExpiry(name, field, local); err != nil {
+					wrong = fmt.Errorf("httpnode: invalid %s %.50s; %w", name, field.text, err)
+				}
 			}
 		}
 	})
@@ -166,37 +175,46 @@ func (e *Entry) parseKey(name jsonSpan) (err error) {
 }
 
 // parseExpiry sets the entry's expiry from a JSON field that holds a timestamp, or a Unix time or a time to
-// live in seconds or milliseconds. It returns false if the field cannot be parsed. -1 means never, as in Redis. 0 is
+// live in seconds or milliseconds. -1 means never, as in Redis, and so does the infinity of Postgres. 0 is
 // rejected, because it means "expired" to some programs and "never" to others.
-func (e *Entry) parseExpiry(name []byte, field jsonSpan) bool {
+func (e *Entry) parseExpiry(name []byte, field jsonSpan, local *time.Location) error {
 	text := string(field.text)
 	if field.isString() {
 		text = field.stringValue()
 	}
-	if text == "-1" {
-		return true
+	if text == "-1" || text == "infinity" {
+		return nil
 	}
 	n, err := strconv.ParseFloat(text, 64)
 	var buf [maxOptionName]byte
 	switch string(normalizeOptionName(name, &buf)) {
 	case "expires", "expiresat", "expireat", "exat", "expiration":
-		if err == nil {
-			e.Expires = time.Unix(int64(n), 0)
-			return n >= minUnixExpiry && n <= maxUnixExpiry
+		if err != nil {
+			if e.Expires, err = timestamp.Parse(text, local); errors.Is(err, timestamp.ErrSyntax) {
+				return errExpirySyntax
+			}
+			return err
 		}
-		e.Expires, err = time.Parse(time.RFC3339, text)
-		return err == nil
+		if n >= minUnixExpiry && n <= maxUnixExpiry {
+			e.Expires = time.Unix(int64(n), 0)
+			return nil
+		}
+		fallthrough // JavaScript counts milliseconds
 	case "pexpireat", "pexpiretime", "pxat":
-		e.Expires = time.UnixMilli(int64(n))
-		return err == nil && n/1000 >= minUnixExpiry && n/1000 <= maxUnixExpiry
+		if err == nil && n/1000 >= minUnixExpiry && n/1000 <= maxUnixExpiry {
+			e.Expires = time.UnixMilli(int64(n))
+			return nil
+		}
 	case "pttl", "pexpire", "px", "ttlms":
 		n /= 1000
+		fallthrough
 	case "ttl", "ttlseconds", "expirationttl", "ex", "expiresin", "expirein":
-	default:
-		return false
+		if err == nil && n > 0 && n <= maxUnixExpiry {
+			e.TTL = time.Duration(math.Ceil(n)) * time.Second
+			return nil
+		}
 	}
-	e.TTL = time.Duration(math.Ceil(n)) * time.Second
-	return err == nil && n > 0 && n <= maxUnixExpiry
+	return errExpirySyntax
 }
 
 // The plausible range of a Unix time in seconds. Smaller numbers are probably durations, and larger ones

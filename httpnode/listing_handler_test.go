@@ -183,6 +183,9 @@ func TestEntryExpiry(t *testing.T) {
 		`"expiration":1900000000,"metadata":{}`:    {Expires: at},
 		`"pexpireat":1900000000000`:                {Expires: at},
 		`"pxat":1900000000000`:                     {Expires: at},
+		`"expires":1900000000000`:                  {Expires: at},
+		`"expires":"2030-03-17 18:46:40+01"`:       {Expires: at},
+		`"expires":"infinity"`:                     {},
 		`"pexpire":60000`:                          {TTL: time.Minute},
 		`"TTL":"60"`:                               {TTL: time.Minute},
 		`"pttl":31536000000`:                       {TTL: 365 * 24 * time.Hour},
@@ -194,7 +197,7 @@ func TestEntryExpiry(t *testing.T) {
 		}
 	}
 	for _, member := range []string{
-		`"ttl":0`, `"ttl":-2`, `"ttl":"1h"`, `"ttl":true`, `"ttl":1e30`, `"expiration":0`, `"expiration":3600`, `"expiration":1900000000000`, `"expires":""`,
+		`"ttl":0`, `"ttl":-2`, `"ttl":"1h"`, `"ttl":true`, `"ttl":1e30`, `"expiration":0`, `"expiration":3600`, `"expiration":190000000000`, `"expiration":1900000000000000`, `"expires":"NaN"`, `"expires":""`,
 		`"expiry":60`, `"pxat":1900000000`, `"pexpireat":0`,
 	} {
 		name, value, _ := strings.Cut(member, ":")

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/timestamp"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
@@ -35,8 +37,11 @@ const (
 
 const inputFormatHint = `expected objects such as {"key":"a","value":1}, one per line or in an array`
 
+const timeZoneHint = "pass the zone of the times, as in --time-zone UTC"
+
 func newImportCommand(env environment) *cobra.Command {
 	var from uint64
+	var zoneName string
 	command := &cobra.Command{
 		Use:   "import URL FILE|-",
 		Short: "Import keys and values from JSON lines",
@@ -45,7 +50,8 @@ the cluster. A JSON array of such objects also works. URL can be any node. Exist
 several lines have the same key, the last one wins.
 
 With "ttl":60 a key expires after that many seconds, and with "expires" at the given time. If that time has passed, the
-key is deleted. Invalid lines are reported with their line numbers and skipped; the exit code is then 1.
+key is deleted. A time without a zone, as MySQL prints it, requires --time-zone. Invalid lines are reported with their
+line numbers and skipped; the exit code is then 1.
 
 An interrupted import prints the --from-line with which to resume.
 A line that is imported again overwrites any write of its key in between.`,
@@ -53,6 +59,10 @@ A line that is imported again overwrites any write of its key in between.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from == 0 {
 				return usagef("--from-line must be at least 1, got 0")
+			}
+			zone, err := parseTimeZone(zoneName)
+			if err != nil {
+				return err
 			}
 			store, err := settingSource{cmd, env.getenv}.newRetryingClient(args[0], importWorkers)
 			if err != nil {
@@ -71,14 +81,30 @@ A line that is imported again overwrites any write of its key in between.`,
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			i := &importer{env: env, store: store, name: name, fromLine: from, seed: maphash.MakeSeed(), lastProgress: time.Now()}
+			i := &importer{env: env, store: store, name: name, fromLine: from, zone: zone, seed: maphash.MakeSeed(), lastProgress: time.Now()}
 			i.objects.emit = i.assignToWorker
 			return i.run(ctx, file)
 		},
 	}
 	command.Flags().Uint64Var(&from, "from-line", 1, "skip the objects that begin before line `N`")
+	command.Flags().StringVar(&zoneName, "time-zone", "", "`ZONE` of the times that have none: UTC, an offset such as +01:00, or a name such as Europe/Berlin")
 	addClientFlags(command)
 	return command
+}
+
+// parseTimeZone parses the value of --time-zone. It returns nil if name is empty.
+func parseTimeZone(name string) (*time.Location, error) {
+	if name == "" {
+		return nil, nil
+	}
+	zone, err := timestamp.ParseZone(name)
+	if err != nil && strings.Contains(name, "/") {
+		zone, err = time.LoadLocation(name)
+	}
+	if err != nil {
+		return nil, usagef("--time-zone is %q; UTC, an offset such as +01:00, or a name in this machine's zone database such as Europe/Berlin is expected", name)
+	}
+	return zone, nil
 }
 
 // importer holds the state of kvnode import while it imports one file.
@@ -87,6 +113,7 @@ type importer struct {
 	store        *retryingClient
 	name         string
 	fromLine     uint64
+	zone         *time.Location // of times without one; nil rejects them
 	seed         maphash.Seed
 	tokens       [importWorkers]string // causal token of each worker, so that the last line for a key wins
 	lastProgress time.Time
@@ -100,6 +127,7 @@ type importer struct {
 	skipped  uint64 // lines that could not be imported
 	problems uint64 // reports of skipped input, each of one or more lines
 	rejected uint64 // skipped lines that the cluster rejected
+	zoneless uint64 // skipped objects whose time has no zone
 	expired  uint64 // lines that had expired, so their key was deleted
 }
 
@@ -151,11 +179,14 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	return nil
 }
 
-// explainWhyNoLineWasImported explains why no line could be imported: either the cluster rejected every line, or the
-// input has the wrong format.
+// explainWhyNoLineWasImported explains why no line could be imported: the cluster rejected every line, the times lack a
+// zone, or the input has the wrong format.
 func (imp *importer) explainWhyNoLineWasImported() string {
 	if imp.rejected == imp.skipped {
 		return "the cluster rejected them; see above"
+	}
+	if imp.zoneless > 0 {
+		return timeZoneHint
 	}
 	return inputFormatHint
 }
@@ -226,7 +257,7 @@ func (imp *importer) assignToWorker(item inputItem) {
 		imp.skipLines(line, item.ended, fmt.Sprintf("the line or object is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
 		return
 	}
-	read, err := httpnode.ReadEntry(item.text)
+	read, err := httpnode.ReadEntryInZone(item.text, imp.zone)
 	if err != nil {
 		imp.skipInvalidItem(item, err)
 		return
@@ -248,6 +279,10 @@ func (imp *importer) assignToWorker(item inputItem) {
 // skipInvalidItem reports an item that is not a valid entry, and whether it may contain other entries.
 func (imp *importer) skipInvalidItem(item inputItem, err error) {
 	reason := userFacingErrorText(err)
+	if errors.Is(err, timestamp.ErrNoZone) {
+		imp.zoneless++
+		reason += "; " + timeZoneHint
+	}
 	if !utf8.Valid(item.text) {
 		reason += "; save the file as UTF-8"
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // importToMock imports text, and returns the sorted keys that were written. The server first responds with each of the
@@ -85,6 +86,30 @@ func TestImportIgnoresNestedEntries(t *testing.T) {
 					o.addLine(uint64(n+1), []byte(line))
 				}
 			}
+		}
+	}
+}
+
+func TestImportTimeZone(t *testing.T) {
+	t.Parallel()
+	// The key has expired in zones east of UTC, and is deleted.
+	input := file(t, "input", `{"key":"a","value":1,"expires":"`+time.Now().UTC().Format(time.DateTime)+`"}`)
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	for _, test := range []struct {
+		zone string
+		code int
+		want string
+	}{
+		{"", exitFailed, "the time has no zone, such as Z or +01:00; " + timeZoneHint},
+		{"-01:00", exitOK, "1 line imported"},
+		{"+01:00", exitOK, "1 line had expired"},
+		{"CST", exitUsage, `--time-zone is "CST"`},
+		{"No/Where", exitUsage, `--time-zone is "No/Where"`},
+	} {
+		code, stdout, stderr := execute(t.Context(), nil, "import", server.URL, input, "--time-zone="+test.zone)
+		if code != test.code || !strings.Contains(stdout+stderr, test.want) {
+			t.Errorf("--time-zone=%s: exit code %d, %s%s; want %d, %q", test.zone, code, stdout, stderr, test.code, test.want)
 		}
 	}
 }

@@ -209,6 +209,7 @@ var table = []packagePolicy{
 	},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
 	{packages: "./internal/base/lines"},
+	{packages: "./internal/base/timestamp"},
 	{packages: "./internal/test/transcript"},
 	{packages: "./internal/test/docs", testAllow: []string{"./internal/test/transcript"}},
 	{packages: "./internal/base/logbuf"},
@@ -333,7 +334,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
@@ -349,7 +350,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording"},
 	},
 	{
