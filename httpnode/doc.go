@@ -87,6 +87,7 @@
 //	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics
 //	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone
+//	placement_mistakes.go       an unknown leader region, and zones or regions that differ only in case
 //	frontpage.go                serves the node's web page (--no-page). The page is in frontpage/: page.html,
 //	                            node.js (status, members), keys.js (keys), follow.js (watch events), api.js (requests)
 package httpnode

@@ -34,6 +34,7 @@ type engine struct {
 	setPeers      func(members []string)                 // called on a new configuration; must not block
 
 	setMinRelease   func(release.Number)      // like setPeers
+	checkPlacement  func(*view.Configuration) // likewise
 	rejectedByPeers func(stateMachine) string // returns a message if peers reject this node, else ""; must not block
 
 	mu      sync.Mutex
@@ -94,7 +95,7 @@ type engine struct {
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	return &engine{
 		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
-		setMinRelease: func(release.Number) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
+		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
 		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
@@ -369,6 +370,7 @@ func (e *engine) updatePeers() {
 	}
 	e.setPeers(members)
 	e.setMinRelease(configuration.MinRelease)
+	e.checkPlacement(configuration)
 }
 
 // deliverResponse hands a response to the call that waits for it. If the response depends on records that are not

@@ -216,7 +216,8 @@ func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot)
 		sendGauge(out, "members", states[state], "Cluster members, by state.", "state", string(state))
 	}
 	sendGauge(out, "members_up", up, "Members that this node considers up, including itself.")
-	sendGauge(out, "placement_risks", len(placementRisks(s.members, s.shards)), "Shards and quorums that would not survive the loss of one zone or region.")
+	sendGauge(out, "placement_risks", len(placementRisks(s.members, s.shards))+len(m.node.placement.current()),
+		"Shards and quorums that would not survive the loss of one zone or region, and misspelled zones and regions.")
 	sendGauge(out, "voters", s.Voters, "Members that vote on the configuration.")
 	sendGauge(out, "voters_up", s.VotersUp, "Voters that this node considers up, including itself.")
 	sendGauge(out, "leader", boolToInt(s.Leader == m.node.Address()), "1 while this node is the leader of the voters, else 0.")

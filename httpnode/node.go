@@ -30,6 +30,7 @@ type Node struct {
 	clients     *clientAPI
 	broadcaster *watchBroadcaster
 	receiver    *peers.Receiver
+	placement   *placementMonitor
 	handler     http.Handler
 	listener    atomic.Pointer[limitListener] // nil until Run
 	guard       *auth.Guard                   // nil if the node is not secured
@@ -59,6 +60,7 @@ func New(config Config) (*Node, error) {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
 	n.lifetime, n.cancel = context.WithCancel(context.Background())
+	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
 	n.engine.memory = newMemoryMonitor(config.MaxMemory)
 	n.broadcaster = newWatchBroadcaster(n.engine, config.MaxConnections)
@@ -136,6 +138,7 @@ func (n *Node) Close() error {
 	n.broadcaster.endStreams()
 	n.guard.Close()
 	n.engine.close()
+	n.placement.close()
 	n.transport.Close(flushTime)
 	n.engine.stopRecording()
 	if err := n.config.Log.Close(); err != nil {

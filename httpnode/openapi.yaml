@@ -1293,7 +1293,8 @@ components:
         tombstones-kept-for: {type: string, description: The member that is delaying the removal of tombstones.}
         tombstones-kept-why: {type: string}
         min-release: {type: string}
-        placement-risks: {type: array, items: {type: string}, description: What the loss of one zone or region would stop.}
+        placement-risks: {type: array, items: {type: string}, description: "What the loss of one zone or region would stop, followed by placement-mistakes."}
+        placement-mistakes: {type: array, items: {type: string}, description: "A leader region that no member is in, and zones or regions that differ only in case. Absent if there are none."}
         upgrade-waits-for: {type: array, items: {type: string}}
         waiting: {type: integer, description: Requests waiting for dependencies or other nodes.}
         parked: {type: integer, description: Requests waiting for dependencies.}

@@ -17,6 +17,7 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine.hidesCounts, n.engine.requireQuorum = n.config.Doors.ClientsFile != "", n.config.RequireQuorum
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
 	n.engine.setPeers, n.engine.setMinRelease = n.transport.SetMembers, n.transport.SetMinRelease
+	n.engine.checkPlacement = n.placement.update
 	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))

@@ -46,7 +46,8 @@ type Status struct {
 	Lag      float64         `json:"lag-seconds"`        // how long it has been missing a write that a replica has reported
 	Transfer *TransferStatus `json:"transfer,omitempty"` // nil unless it is receiving a long state transfer
 
-	PlacementRisks []string `json:"placement-risks"` // the shards and quorums that the loss of one zone or region would stop
+	PlacementRisks    []string `json:"placement-risks"`              // what the loss of one zone or region would stop, and PlacementMistakes
+	PlacementMistakes []string `json:"placement-mistakes,omitempty"` // an unknown leader region; names that differ only in case
 
 	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap
 	UpgradeWaitsFor []string `json:"upgrade-waits-for"` // members that keep MinRelease from rising: down, or not yet upgraded
@@ -120,6 +121,8 @@ func (n *Node) Status() Status {
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
+	status.PlacementMistakes = slices.Clone(n.placement.current())
+	status.PlacementRisks = append(status.PlacementRisks, status.PlacementMistakes...)
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	status.Lag, status.Transfer, status.RestoreLeft = roundedSeconds(s.Lag), transferStatusOf(s.Transfer), roundedSeconds(s.RestoreLeft)
 	if s.life != 0 {

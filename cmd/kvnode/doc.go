@@ -5,6 +5,7 @@
 //	main.go, root_command.go    exit codes; the root command; help.go groups its flags; version.go is kvnode version
 //	settings.go                 the table of a node's flags and environment variables
 //	settings_parse.go           looking up and parsing flags and variables; byte_size.go parses units such as MiB
+//	setting_mistakes.go         warnings about suspicious variables and values; setting_names.go finds misspelled names
 //	deprecated_names.go         the older names of flags, variables and commands, which still work
 //	run_node.go                 running a single node until SIGTERM or SIGINT
 //	data_dir.go                 choosing and opening the data directory

@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 const clientSecretFile = "client-secret-file"
@@ -62,6 +63,9 @@ func (s settingSource) newNodeClient() (*nodeClient, error) {
 			return nil, usageError{fmt.Errorf("cannot read the client secret: %w", err)}
 		}
 		v.secret = trimQuotesAndSpace(string(text))
+	}
+	if auth.HasPlaceholder(v.secret) {
+		fmt.Fprintln(s.cmd.ErrOrStderr(), "kvnode: warning: the client secret contains an unexpanded ${...}, $(...) or similar reference")
 	}
 	if strings.ContainsFunc(v.secret, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, usagef("the client secret must consist of printable ASCII characters without spaces")

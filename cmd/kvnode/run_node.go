@@ -36,6 +36,9 @@ func runNode(cmd *cobra.Command, env environment) error {
 	defer logbuf.Drain(o.Logger)
 	setGCMemoryLimit(o.MaxMemory)
 	child := env.getenv(childEnvVar) != ""
+	if !child { // the parent has warned once for all nodes
+		settings.warnOfMistakes(o.Logger, os.Environ())
+	}
 	o.Stop.Together = child
 	node, err := newNode(o.Config, o.storage)
 	if err != nil {

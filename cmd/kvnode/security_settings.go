@@ -71,7 +71,7 @@ func (s settingSource) pathOrFileInSecurityDir(file, name string) (string, error
 // set explicitly is taken from the security directory (--certs-dir).
 func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 	d := &o.Doors
-	d.Secret, _ = s.lookup("cluster-secret") // has no flag, which would show in the process list
+	d.Secret, _ = s.lookup(clusterSecret)
 	files := map[string]*string{certName: &d.CertFile, keyName: &d.KeyFile, caName: &d.CAFile, clientsName: &d.ClientsFile}
 	if d.Secret == "" {
 		files[clusterSecretName] = &d.SecretFile

@@ -113,6 +113,9 @@ const (
 	idempotencyWindow = "idempotency-window"
 )
 
+// clusterSecret is the setting that has a variable but no flag, which would show in the process list.
+const clusterSecret = "cluster-secret"
+
 // defaultAddress is the address of a node started without SOCKET_ADDRESS.
 const defaultAddress = "localhost:8085"
 

@@ -41,7 +41,7 @@ node too.
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
 also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, a
 shard whose commands fail, lasting lag, or members that differ in --require-quorum. Each problem has one line below the
-table.
+table. So has each warning, such as a misspelled zone or region, which does not affect the exit code.
 
 Columns:
   keys             the number of keys that the node holds
@@ -90,6 +90,8 @@ type clusterStatus struct {
 	PlacementRisks  []string `json:"placement-risks,omitempty"`
 	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
+
+	placementMistakes []string // the PlacementRisks that a corrected setting removes
 }
 
 // err returns the reason why kvnode status exits with 1, or nil if the cluster is healthy.
@@ -135,7 +137,7 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 	report := &clusterStatus{
 		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
-		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks,
+		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: slices.Clone(first.PlacementRisks),
 	}
 	var fetching sync.WaitGroup
 	for i, member := range first.Members {
@@ -167,6 +169,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 			if s.MinRelease == "" {
 				s.MinRelease, s.UpgradeWaitsFor = status.MinRelease, status.UpgradeWaitsFor
 			}
+			s.addPlacementMistakes(status.PlacementMistakes)
 			for _, member := range status.Members {
 				missing[member.Address] = max(missing[member.Address], member.Unconfirmed)
 			}
@@ -182,6 +185,16 @@ func (s *clusterStatus) aggregateNodeReports() {
 	}
 	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
 	s.Problems = append(mergeProblems(s.Nodes), settingProblems(s.Nodes)...)
+}
+
+// addPlacementMistakes adds the mistakes that one node reports. Only that node knows its own --leader-region.
+func (s *clusterStatus) addPlacementMistakes(mistakes []string) {
+	s.placementMistakes = append(s.placementMistakes, mistakes...)
+	for _, mistake := range mistakes {
+		if !slices.Contains(s.PlacementRisks, mistake) {
+			s.PlacementRisks = append(s.PlacementRisks, mistake)
+		}
+	}
 }
 
 // shardSortKey returns the key that sorts nodes by shard.

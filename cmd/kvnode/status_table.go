@@ -118,7 +118,7 @@ func (s *clusterStatus) placementAdvice() string {
 		}
 	}
 	switch {
-	case len(s.PlacementRisks) == 0:
+	case !slices.ContainsFunc(s.PlacementRisks, func(risk string) bool { return !slices.Contains(s.placementMistakes, risk) }):
 		return ""
 	case hasZone && lacksZone:
 		return "The nodes without a zone count as one zone. Set ZONE on each of them.\n"

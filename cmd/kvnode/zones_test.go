@@ -71,6 +71,37 @@ func TestZones(t *testing.T) {
 	}
 }
 
+// TestMistakesAreReported starts a cluster in which each node has a mistake that the others lack.
+func TestMistakesAreReported(t *testing.T) {
+	t.Parallel()
+	addresses := loopbackAddresses(t, 3)
+	var nodes []*process
+	for i, own := range []string{"ZONE=a DATADIR=x", "ZONE=A", "ZONE=b LEADER_REGION=ue"} {
+		shared := []string{"SOCKET_ADDRESS=" + addresses[i], "VIEW=" + strings.Join(addresses, ","), "REGION=eu"}
+		nodes = append(nodes, start(t, addresses[i], append(shared, strings.Fields(own)...)...))
+	}
+	for deadline := time.Now().Add(30 * time.Second); ; pause(100 * time.Millisecond) {
+		code, stdout, stderr := execute(t.Context(), nil, "status", addresses[0])
+		if code == exitOK && strings.Count(stdout, "differ only in case") == 1 && strings.Contains(stdout, `warning: LEADER_REGION is "ue"`) {
+			if strings.Contains(stdout, "To survive") {
+				t.Errorf("the advice is for another risk:\n%s", stdout)
+			}
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
+		}
+	}
+	_, metrics, _, err := new(nodeClient).get(t.Context(), addresses[2], "/metrics", 10*time.Second)
+	if err != nil || !strings.Contains(string(metrics), "\nsequitur_placement_risks 2\n") {
+		t.Errorf("the metrics do not count both mistakes: %v\n%s", err, metrics)
+	}
+	nodes[0].terminate(t)
+	if log := nodes[0].stderr.String(); !strings.Contains(log, `"variable":"DATADIR"`) {
+		t.Errorf("the log lacks the misspelled variable:\n%s", log)
+	}
+}
+
 func TestPlacementAdvice(t *testing.T) {
 	const reshard, addNodes, fewerShards, setZone = "/reshard", "Add nodes", "fewer shards", "Set ZONE"
 	// Each member is a zone, or - for none, and a shard.

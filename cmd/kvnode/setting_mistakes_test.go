@@ -1,0 +1,96 @@
+package main
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+)
+
+// warningsFor returns what a node logs about an environment.
+func warningsFor(environ ...string) string {
+	var logged bytes.Buffer
+	variables := map[string]string{}
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		variables[name] = value
+	}
+	s := settingSource{newRootCommand(environment{}), func(name string) string { return variables[name] }}
+	s.warnOfMistakes(slog.New(slog.NewTextHandler(&logged, nil)), environ)
+	return logged.String()
+}
+
+func TestMisspelledVariables(t *testing.T) {
+	for want, names := range map[string]string{
+		"DATA_DIR":       "DATADIR data_dir data-dir DATA__DIR DATA_DIRECTORY DATA_DRI DTA_DIR ATA_DIR KVNODE_DATA_DIR SEQUITUR_DATADIR",
+		"MAX_MEMORY":     "MAXMEMORY MAX_MEM MEMORY_MAX MAX_MEMROY MaxMemory",
+		"ZONE":           "zone ZONES ZOEN ZONNE KVNODE_ZONE",
+		"VIEW":           "VEIW VIEWS",
+		"REGION":         "REGOIN REGIN",
+		"LEADER_REGION":  "LEADERS_REGION LEDAER_REGOIN",
+		"SHARD_COUNT":    "SHARDS_COUNT NUM_SHARDS SHARD_CONT",
+		"SOCKET_ADDRESS": "SOCKET_ADDR SOCKET_ADRESS SOCKET_ADRES",
+		"CLUSTER_SECRET": "CLUSTER_SECERT CLUSTERSECRET SEQUITUR_CLUSTER_SECRET",
+		"CERTS_DIR":      "CERT_DIR CERTIFICATES_DIR",
+		"TLS_CERT":       "TLS_CERT_FILE TLS_CRT TSL_CERT",
+		"CLIENTS":        "CLIENTS_FILE",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			if got := warningsFor(name + "=hidden"); !strings.HasSuffix(got, " variable="+name+" setting="+want+"\n") || strings.Contains(got, "hidden") {
+				t.Errorf("%s: got %q, want a warning that names %s and no value", name, got, want)
+			}
+		}
+	}
+	if warningsFor("DATA_DIR=/data", "DATADIR=/mnt") == "" {
+		t.Error("a default of the container image hides the misspelled variable")
+	}
+}
+
+func TestOrdinaryVariables(t *testing.T) {
+	names := strings.Fields(`HOME PATH HOSTNAME HOST PORT USER LOGNAME LANG TERM SHELL SHLVL PWD OLDPWD _ TZ TIMEZONE TMPDIR VISUAL PAGER NO_PAGER
+		NO_PROXY NO_COLOR DEBUG NONE ONE OZONE ZONEINFO NODE NEW VIEWER LEGION REASON CLIENT CLIENT_ID SSH_CLIENT container GOMEMLIMIT GOMAXPROCS
+		XDG_DATA_DIRS SSL_CERT_DIR SSL_CERT_FILE DOCKER_CERT_PATH DOCKER_TLS_CERTDIR ROCKET_ADDRESS SOCKS_ADDRESS LISTEN_FDS LISTEN_PID
+		NOTIFY_SOCKET STATE_DIRECTORY LOGS_DIRECTORY MEMORY_PRESSURE_WATCH MEMORY_LIMIT LOG_DIR LOG_FILE DATABASE_DIR DATA_URL PGDATA
+		AWS_REGION AWS_DEFAULT_REGION FLY_REGION _REGION REGION_NAME CLOUDSDK_COMPUTE_ZONE POD_NAME POD_IP NODE_NAME CLUSTER_NAME
+		CLIENT_SECRET CLIENT_SECRET_FILE ENDPOINTS CONSISTENCY SESSION_DIR KVNODE_OF_LOCAL DOORS REPEAT_WINDOW CLUSTER_SECRET`)
+	services := []string{"KUBERNETES", "SEQUITUR", "SEQUITUR_NODES", "KVNODE", "NODE1"}
+	for _, one := range new(nodeOptions).settings() {
+		first, _, _ := strings.Cut(envVarName(one.flag), "_")
+		names, services = append(names, envVarName(one.flag)), append(services, first, envVarName(one.flag))
+	}
+	for _, service := range services { // Kubernetes and Docker's links add these for each service
+		for suffix := range strings.FieldsSeq("SERVICE_HOST SERVICE_PORT SERVICE_PORT_HTTP PORT PORT_443_TCP PORT_443_TCP_ADDR NAME ENV_ZONE ENV_DATA_DIR") {
+			names = append(names, service+"_"+suffix)
+		}
+	}
+	for _, name := range names {
+		if got := warningsFor(name + "=1"); got != "" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+	if got := warningsFor("DATADIR=", "KVNODE_ZONE=a", "ZONE=a", "=C:=C:\\"); got != "" {
+		t.Errorf("an empty variable, or the source of a setting: %s", got)
+	}
+}
+
+func TestSuspiciousValues(t *testing.T) {
+	for variable, want := range map[string]string{
+		"ZONE=north # first rack": "a comment", `ZONE="north" # first rack`: "a comment", "REGION= # none": "a comment", "DATA_DIR=/data ; disk": "a comment",
+		`ZONE="north`: "quotation mark", `ZONE="'north'"`: "quotation mark", "LEADER_REGION=“eu”": "quotation mark", `VIEW="a:1","b:1"`: "quotation mark",
+		"ZONE=$(NODE_ZONE)": "unexpanded", "DATA_DIR=${HOME}/data": "unexpanded", `CLUSTER_SECRET=open "hidden"`: "quotation mark",
+		`ZONE="north"`: "", "ZONE=rack#1": "", "ZONE=rack 1": "", "ZONE=O'Hare": "", `DATA_DIR=\\host\c$\data`: "", `CLUSTER_SECRET='hidden'`: "",
+	} {
+		if got := warningsFor(variable); !strings.Contains(got, want) || strings.Count(got, "\n") != min(1, len(want)) || strings.Contains(got, "hidden") {
+			t.Errorf("%s: got %q, want %q", variable, got, want)
+		}
+	}
+}
+
+func TestUnexpandedClientSecret(t *testing.T) {
+	for secret, want := range map[string]bool{"${SECRET}": true, "secret": false} {
+		_, _, stderr := execute(t.Context(), []string{"CLIENT_SECRET=" + secret}, "import", "127.0.0.1:1", "/no/such/file")
+		if strings.Contains(stderr, "unexpanded") != want {
+			t.Errorf("%s: %s", secret, stderr)
+		}
+	}
+}
