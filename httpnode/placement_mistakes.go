@@ -56,7 +56,7 @@ func (p *placementMonitor) update(c *view.Configuration) {
 // close cancels any pending log message.
 func (p *placementMonitor) close() { p.update(nil) }
 
-// locatedMembers returns the members that are not leaving. It returns nil if c may lack a location, because a member is
+// locatedMembers returns the members that are not leaving. It returns nil if c may omit a location, because a member is
 // still joining, this node has just been moved, or the members may run a release without locations.
 func (p *placementMonitor) locatedMembers(c *view.Configuration) (members []locatedMember) {
 	if c == nil || !c.HasShardLogs() {

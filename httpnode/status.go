@@ -46,7 +46,7 @@ type Status struct {
 	Lag      float64         `json:"lag-seconds"`        // how long it has been missing a write that a replica has reported
 	Transfer *TransferStatus `json:"transfer,omitempty"` // nil unless it is receiving a long state transfer
 
-	PlacementRisks    []string `json:"placement-risks"`              // what the loss of one zone or region would stop, and PlacementMistakes
+	PlacementRisks    []string `json:"placement-risks"`              // the shards and quorums that depend on one zone or region, and PlacementMistakes
 	PlacementMistakes []string `json:"placement-mistakes,omitempty"` // an unknown leader region; names that differ only in case
 
 	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap

@@ -179,7 +179,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	return nil
 }
 
-// explainWhyNoLineWasImported explains why no line could be imported: the cluster rejected every line, the times lack a
+// explainWhyNoLineWasImported explains why no line could be imported: the cluster rejected every line, the times have no
 // zone, or the input has the wrong format.
 func (imp *importer) explainWhyNoLineWasImported() string {
 	if imp.rejected == imp.skipped {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// warningsFor returns what a node logs about an environment.
+// warningsFor returns a node's warnings about an environment.
 func warningsFor(environ ...string) string {
 	var logged bytes.Buffer
 	variables := map[string]string{}

@@ -70,7 +70,7 @@ func wordsOfName(name string) []string {
 	return words
 }
 
-// hasWords reports whether words are those of the name: in any order, divided differently, or with a suffix for a file.
+// hasWords reports whether words spell the name: in any order, divided differently, or with a suffix for a file.
 func (n *settingName) hasWords(words []string) bool {
 	suffix, hasName := strings.CutPrefix(strings.Join(words, ""), strings.Join(n.words, ""))
 	return hasName && (suffix == "" || n.isFile && (suffix == "FILE" || suffix == "PATH")) ||

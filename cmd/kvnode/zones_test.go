@@ -71,7 +71,7 @@ func TestZones(t *testing.T) {
 	}
 }
 
-// TestMistakesAreReported starts a cluster in which each node has a mistake that the others lack.
+// TestMistakesAreReported starts a cluster in which each node has a different mistake.
 func TestMistakesAreReported(t *testing.T) {
 	t.Parallel()
 	addresses := loopbackAddresses(t, 3)

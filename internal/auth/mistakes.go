@@ -15,7 +15,7 @@ var placeholder = regexp.MustCompile(`\$\{[A-Za-z_][\w.]*([:?-][^}]*)?\}|\$\(([A
 func HasPlaceholder(text string) bool { return placeholder.MatchString(text) }
 
 // logMistakes logs the likely mistakes in the current configuration, unless it has done so before. They do not prevent
-// loading it, because a node cannot be sure what its peers accept.
+// loading it, because a node does not know its peers' files.
 func (g *Guard) logMistakes(now time.Time) {
 	s, previous := g.current.Load(), g.checked
 	if s == previous {

@@ -27,7 +27,7 @@ var (
 
 // The patterns apply to text in upper case, with single spaces.
 var (
-	// annotation matches what follows an offset in Go (the monotonic clock), JavaScript and RFC 9557 (the zone's name).
+	// annotation matches the suffix of a time in Go (the monotonic clock), JavaScript and RFC 9557 (the zone's name).
 	annotation  = regexp.MustCompile(`( M=[+-][\d.]+| \(.*\)|\[.*\])$`)
 	compactISO  = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)`)
 	yearLast    = regexp.MustCompile(`^\d\d?[-/.]\d\d?[-/.]\d\d`)
@@ -119,7 +119,7 @@ func ParseZone(text string) (*time.Location, error) {
 	return nil, ErrSyntax
 }
 
-// inZone returns the only time at which the clocks of zone show what those of UTC show at wall.
+// inZone returns the only time in zone that has the date and the clock reading of wall, which is in UTC.
 func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
 	var times []time.Time
 	for _, days := range []int{-1, 1} { // the offsets before and after any change of the clocks
