@@ -38,6 +38,7 @@
 //	journal.go           collecting the disk records of a step
 //	record_format.go     the kinds and format numbers of disk records
 //	record_restore.go    rebuilding a machine from its records after a restart
+//	stored_state.go      reading the records of a stopped node
 //	placement.go         the current configuration and this node's slots
 //	peer_state.go        what this node knows about each other member
 //	replica_state.go     the local data, and the durable part that is advertised to peers

@@ -43,6 +43,24 @@ func (e *engine) requestSync(position core.Position) {
 	}
 }
 
+// setAsideLog is a Log that keeps the records of earlier incarnations until the node has replaced them. See
+// disk.Log.NoteReady.
+type setAsideLog interface {
+	NoteReady(servesShard bool)
+}
+
+// reportReadinessToLog notifies a setAsideLog if the node is ready. It holds the mutex, so no new incarnation can begin
+// in between.
+func (e *engine) reportReadinessToLog() {
+	if log, ok := e.log.(setAsideLog); ok {
+		e.inspectMachine(func(m stateMachine) {
+			if m.Configuration() != nil && m.NotReadyReason() == "" {
+				log.NoteReady(m.Shard() != 0)
+			}
+		})
+	}
+}
+
 // onDurable is the log's callback for a new durable position or a write error.
 func (e *engine) onDurable(durable core.Position, err error) {
 	defer e.flushDirectly()

@@ -10,12 +10,15 @@ import (
 )
 
 // Append queues records for the writer goroutine, which commits and syncs them. It returns the current durable position
-// and never waits for the disk.
+// and never waits for the disk. If forget is set, the earlier records are set aside in the data directory; see
+// NoteReady.
 func (l *Log) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first := len(l.pending.records) == 0
-	l.pending.add(forget, records)
+	if l.pending.add(forget, records, l.end); forget {
+		l.aside.beginIncarnation()
+	}
 	l.end = position
 	switch {
 	case !l.postponed:
@@ -66,15 +69,10 @@ func (l *Log) runCommitLoop() {
 		if !more {
 			return
 		}
-		err := g.addToBatch(batch, position)
-		if err == nil {
-			err = l.commitAndSync(batch, position, &pacer)
-		}
-		if err != nil {
+		if err := l.commit(g, position, batch, &pacer); err != nil {
 			l.store.fail(err)
 			return
 		}
-		batch.Reset()
 		busy = len(g.records) >= busyGroupRecords
 		g.reset()
 		l.mu.Lock()
@@ -82,6 +80,28 @@ func (l *Log) runCommitLoop() {
 		l.mu.Unlock()
 		l.advanced(position, nil)
 	}
+}
+
+// commit makes g durable, using an empty batch. If g discards the earlier records, it first sets them aside.
+func (l *Log) commit(g *commitGroup, position core.Position, batch *pebble.Batch, pacer *writePacer) error {
+	if len(g.earlier) > 0 {
+		if err := l.commit(&commitGroup{records: g.earlier}, g.earlierAt, batch, pacer); err != nil {
+			return err
+		}
+	}
+	if g.forget {
+		if err := l.setRecordsAside(); err != nil {
+			return err
+		}
+	}
+	if err := g.addToBatch(batch, position); err != nil {
+		return err
+	}
+	if err := l.commitAndSync(batch, position, pacer); err != nil {
+		return err
+	}
+	batch.Reset()
+	return nil
 }
 
 func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position, pacer *writePacer) error {

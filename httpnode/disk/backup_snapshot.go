@@ -67,7 +67,7 @@ func (l *Log) isClosing() bool {
 	return l.closing
 }
 
-func readPosition(snapshot *pebble.Snapshot) (position core.Position, err error) {
+func readPosition(snapshot pebble.Reader) (position core.Position, err error) {
 	value, closer, err := snapshot.Get(positionKey)
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):

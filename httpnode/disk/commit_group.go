@@ -13,12 +13,20 @@ import (
 type commitGroup struct {
 	forget  bool // discard all earlier records
 	records []core.Record
+
+	// If forget is set, earlier holds the records that preceded it, and the position after them. They are committed
+	// first, so that they are set aside too: their writes are acknowledged when the group is durable.
+	earlier   []core.Record
+	earlierAt core.Position
 }
 
-func (g *commitGroup) add(forget bool, records []core.Record) {
+// add adds the records of an Append call. previous is the position of the call before it.
+func (g *commitGroup) add(forget bool, records []core.Record, previous core.Position) {
 	if forget {
-		g.reset()
-		g.forget = true
+		if !g.forget { // otherwise the records belong to an incarnation that was never durable
+			g.earlier, g.earlierAt = g.records, previous
+		}
+		g.forget, g.records = true, nil
 	}
 	g.records = append(g.records, records...)
 }
@@ -32,6 +40,7 @@ func (g *commitGroup) reset() {
 		g.records = nil
 	}
 	g.forget = false
+	g.earlier = nil
 }
 
 // addToBatch adds the group's records, and the log position after them, to an empty Pebble batch. Records with one-byte

@@ -25,6 +25,9 @@ const (
 	watermarkName = "POSITION"   // records the synced position; see watermarkFile
 	tmpSuffix     = ".new"       // for a file that is still being written
 	asidePrefix   = "set-aside-" // followed by a timestamp; holds corrupt data that was set aside
+
+	incarnationPrefix = asidePrefix + "incarnation-" // followed by a number; holds the records of an earlier incarnation
+	scratchName       = "set-aside" + tmpSuffix      // such a directory while it is being created or removed
 )
 
 // directoryFormat is the version of the directory layout. Records are versioned separately.

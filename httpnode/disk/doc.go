@@ -1,5 +1,5 @@
-// Package disk stores the records of a node's machine durably in a directory, using Pebble. Records are opaque to it:
-// each has a key, and replaces the earlier record with that key.
+// Package disk stores the records of a node's machine durably in a directory, using Pebble. Each record has a key, and
+// replaces the earlier record with that key. The package decodes records only to decide which old data to keep.
 //
 // When a write or a sync fails, the log stops writing and reports the error. The node then halts (onDurable in
 // httpnode/engine_durability.go), and its process exits.
@@ -11,11 +11,14 @@
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
 //	write_pacing.go       slowing down gradually when compactions fall behind
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
+//	set_aside.go          keeping the records of an earlier incarnation until they are replaced
+//	set_aside_content.go  which of these copies are worth keeping
 //	synced_watermark.go   the recorded durable position, which detects a truncated log
 //	pebble.go             Pebble's options, fatal errors and error messages
 //	pebble_filesystem.go  failed writes and syncs of Pebble's write-ahead log and manifest
 //	compaction_errors.go  failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore
+//	read_only.go          reading the directory of a stopped node; its lock: read_lock_unix.go, read_lock_other.go
 //	deprecated.go         older names
 package disk

@@ -65,7 +65,8 @@ type Log struct {
 	written     chan struct{}       // closed when the writer exits; nil before Start
 
 	committing chan struct{}  // semaphore, held from the start of a commit until it is synced
-	reading    sync.WaitGroup // open snapshots
+	reading    sync.WaitGroup // open snapshots, and removeReplacedCopies
+	aside      setAsideState
 
 	restored     atomic.Uint64 // records read by Restore
 	lastProgress time.Time     // when Restore last logged its progress
@@ -124,6 +125,9 @@ func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	}
 	l.end, l.durable = position, position
 	if err == nil {
+		err = l.resumeSetAside()
+	}
+	if err == nil {
 		l.store, err = l.openStore(forWriting)
 	}
 	if err != nil {
@@ -133,7 +137,7 @@ func (l *Log) Restore() ([]core.Record, core.Position, error) {
 }
 
 func (l *Log) openStore(readOnly bool) (*pebbleStore, error) {
-	s, err := openPebbleStore(l, readOnly)
+	s, err := openPebbleStore(l, storeName, readOnly)
 	return s, l.wrapErrorForOperator(err)
 }
 
@@ -267,6 +271,9 @@ func (l *Log) Space() (free, minFree uint64, err error) {
 	}
 	if l.store.isOutOfSpace() {
 		free = 0
+	}
+	if free < minFree {
+		l.warnIfCopiesFillDisk()
 	}
 	return free, minFree, nil
 }

@@ -28,12 +28,13 @@ const (
 
 // pebbleStore is an open Pebble database.
 type pebbleStore struct {
-	db        *pebble.DB
-	logger    *slog.Logger
-	watermark *watermarkFile
-	health    io.Closer     // stops the slow-disk checks
-	failed    chan struct{} // closed on a fatal error
-	ending    chan struct{} // closed when close is called
+	db         *pebble.DB
+	logger     *slog.Logger
+	watermark  *watermarkFile
+	checkpoint string        // the directory in which checkpoints are created
+	health     io.Closer     // stops the slow-disk checks
+	failed     chan struct{} // closed on a fatal error
+	ending     chan struct{} // closed when close is called
 
 	once  sync.Once
 	fault error       // the fatal error; set before failed is closed
@@ -51,15 +52,16 @@ const (
 	forWriting = false
 )
 
-// openPebbleStore opens the log's database. When it opens for writing, it creates the database if necessary.
-func openPebbleStore(l *Log, readOnly bool) (*pebbleStore, error) {
-	s := &pebbleStore{logger: l.logger, watermark: l.watermark, failed: make(chan struct{}), ending: make(chan struct{})}
+// openPebbleStore opens the database in the named subdirectory. When it opens for writing, it creates the database if
+// necessary.
+func openPebbleStore(l *Log, name string, readOnly bool) (*pebbleStore, error) {
+	s := &pebbleStore{logger: l.logger, watermark: l.watermark, checkpoint: l.path(scratchName), failed: make(chan struct{}), ending: make(chan struct{})}
 	s.background.noSpaceIsFatal = l.filling
 	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
 	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowDiskThreshold, nil, s.onDiskSlow)
 	err := s.runUntilFatalError(func() (err error) {
-		if s.db, err = pebble.Open(l.path(storeName), s.pebbleOptions(fs, readOnly, l.maxMemory)); err != nil {
+		if s.db, err = pebble.Open(l.path(name), s.pebbleOptions(fs, readOnly, l.maxMemory)); err != nil {
 			return err // Pebble has cleaned up
 		}
 		s.open.Store(true)

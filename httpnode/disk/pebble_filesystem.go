@@ -1,7 +1,9 @@
 package disk
 
 import (
+	"errors"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -30,6 +32,9 @@ func (fs monitoredFS) OpenDir(name string) (vfs.File, error) {
 // Create creates a file. It wraps manifests and write-ahead log files to monitor their writes. Before it creates an
 // sstable after a failure, it pauses, which slows down Pebble's retries.
 func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if fs.PathDir(name) == fs.store.checkpoint { // its manifest must not reach the watermark, and its errors are not fatal
+		return fs.FS.Create(name, category)
+	}
 	if base := fs.PathBase(name); strings.HasPrefix(base, "MANIFEST-") {
 		return fs.createManifest(name, base, category)
 	}
@@ -49,6 +54,16 @@ func (fs monitoredFS) createManifest(name, base string, category vfs.DiskWriteCa
 		return nil, err
 	}
 	return &manifestFile{File: f, watermark: fs.store.watermark, name: base, sum: xxhash.New()}, nil
+}
+
+// Link creates a hard link for a checkpoint. Some file systems without links report a missing permission, after which
+// Pebble would give up instead of copying the file.
+func (fs monitoredFS) Link(old, name string) error {
+	err := fs.FS.Link(old, name)
+	if errors.Is(err, os.ErrPermission) {
+		return vfs.ErrUnsupported
+	}
+	return err
 }
 
 // ReuseForWrite renames an obsolete file and opens it for writing. Pebble uses it to recycle write-ahead log files.

@@ -344,12 +344,14 @@ var table = []packagePolicy{
 		testAllow: []string{"./core/hlc"},
 	},
 	{
-		packages: "./httpnode/disk",
-		allow:    []string{"./core", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
+		packages:  "./httpnode/disk",
+		allow:     []string{"./core", "./core/shard", "./core/view", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
+		testAllow: []string{"./core/..."},
 	},
+	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/words"}, never: portable},
 	{
 		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording"},
 	},
 	{

@@ -1,0 +1,211 @@
+package disk
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+// Before a node discards its records to begin a new incarnation, the log keeps a Pebble checkpoint of them, because
+// they may be the last good copy. A checkpoint has its final name only while it is whole and durable: it is created
+// and removed under scratchName. The commit loop sets records aside, and a background goroutine removes them.
+
+// setAsideState tracks the copies of earlier incarnations.
+type setAsideState struct {
+	files sync.Mutex // held while copies are created or removed; taken before Log.mu
+
+	// These fields are guarded by Log.mu.
+	incarnations int           // the number of Append calls with forget
+	waiting      bool          // there are copies, whose replacement has not been checked yet
+	readyAt      core.Position // the position at which this incarnation was first ready with a shard, or 0
+	loggedSpare  bool
+	loggedFull   bool
+}
+
+// beginIncarnation voids everything that is known about the previous incarnation.
+func (s *setAsideState) beginIncarnation() {
+	s.incarnations++
+	s.waiting, s.readyAt, s.loggedSpare, s.loggedFull = false, 0, false, false
+}
+
+func incarnationNumber(name string) int {
+	digits, found := strings.CutPrefix(name, incarnationPrefix)
+	if n, err := strconv.Atoi(digits); found && err == nil && n > 0 {
+		return n
+	}
+	return 0
+}
+
+// listCopies returns the names of the copies of earlier incarnations, oldest first.
+func (l *Log) listCopies() ([]string, error) {
+	names, err := l.fs.List(l.dir)
+	names = slices.DeleteFunc(names, func(name string) bool { return incarnationNumber(name) == 0 })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(incarnationNumber(a), incarnationNumber(b)) })
+	return names, err
+}
+
+// resumeSetAside cleans up after a crash, and finds the copies that still wait for their replacement.
+func (l *Log) resumeSetAside() error {
+	names, err := l.fs.List(l.dir)
+	if err == nil && slices.Contains(names, scratchName) {
+		err = l.fs.RemoveAll(l.path(scratchName))
+	}
+	if err != nil {
+		return l.dirError("cannot be cleaned up", err)
+	}
+	l.limitCopies()
+	return nil
+}
+
+// setRecordsAside makes a durable copy of the committed records, unless they hold no keys. After an error, the caller
+// must not discard them.
+func (l *Log) setRecordsAside() error {
+	l.aside.files.Lock()
+	defer l.aside.files.Unlock()
+	if contentOf(l.store) != noKeys {
+		if err := l.checkpoint(); err != nil {
+			return fmt.Errorf("the node must rejoin as a new incarnation, but cannot set its old data aside, which is unchanged: %w", err)
+		}
+	}
+	l.limitCopies()
+	return nil
+}
+
+func (l *Log) checkpoint() error {
+	copies, err := l.listCopies()
+	if err != nil {
+		return err
+	}
+	number := 1
+	if len(copies) > 0 {
+		number += incarnationNumber(copies[len(copies)-1])
+	}
+	scratch := l.path(scratchName)
+	if err := l.fs.RemoveAll(scratch); err != nil {
+		return err
+	}
+	if err := l.store.db.Checkpoint(scratch); err != nil {
+		return err
+	}
+	if err := l.fs.Rename(scratch, l.path(incarnationPrefix+strconv.Itoa(number))); err != nil {
+		return err
+	}
+	return syncDirectory(l.fs, l.dir)
+}
+
+// limitCopies keeps at most two copies, and logs them. One is the oldest, for which all later incarnations were meant
+// as replacements. The other is the newest whole replica among the rest or, without one, the newest copy.
+func (l *Log) limitCopies() {
+	copies, err := l.listCopies()
+	if len(copies) > 2 {
+		best, bestContent := "", noKeys
+		for _, name := range copies[1:] {
+			if content := l.contentOfCopy(name); content >= bestContent {
+				best, bestContent = name, content
+			}
+		}
+		for _, name := range copies[1:] {
+			if name != best {
+				err = errors.Join(err, l.removeCopy(name))
+			}
+		}
+		copies = []string{copies[0], best}
+	}
+	if err != nil {
+		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
+	}
+	for _, name := range copies {
+		l.logger.Warn("the data of an earlier incarnation is set aside until this node has copied its shard again; "+
+			"if the cluster does not recover, stop all nodes and run kvnode recover on their data directories", "directory", l.path(name))
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.aside.waiting = len(copies) > 0 && !l.pending.forget
+}
+
+func (l *Log) removeCopy(name string) error {
+	scratch := l.path(scratchName)
+	if err := l.fs.RemoveAll(scratch); err != nil {
+		return err
+	}
+	if err := l.fs.Rename(l.path(name), scratch); err != nil {
+		return err
+	}
+	if err := syncDirectory(l.fs, l.dir); err != nil {
+		return err
+	}
+	return l.fs.RemoveAll(scratch)
+}
+
+// NoteReady declares that the node is a ready member in the state of the last Append, and whether it serves a shard.
+// If so, and once that state is durable, a later call removes the data that was set aside for earlier incarnations.
+// The node calls it periodically. It does not block.
+func (l *Log) NoteReady(servesShard bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch s := &l.aside; {
+	case !s.waiting || l.closing:
+	case !servesShard:
+		if !s.loggedSpare {
+			s.loggedSpare = true
+			l.logger.Warn("this node has no shard, so the data of its earlier incarnation stays set aside; "+
+				"assign the node to a shard, or delete that data if the cluster has all keys", "directory", l.path(incarnationPrefix+"*"))
+		}
+	case s.readyAt == 0:
+		s.readyAt = l.end
+	case s.readyAt <= l.durable:
+		s.waiting = false
+		incarnation := s.incarnations
+		l.reading.Go(func() { l.removeReplacedCopies(incarnation) })
+	}
+}
+
+// removeReplacedCopies removes the copies that the given incarnation has replaced, unless another one has begun.
+func (l *Log) removeReplacedCopies(incarnation int) {
+	l.aside.files.Lock()
+	defer l.aside.files.Unlock()
+	l.mu.Lock()
+	isCurrent := l.aside.incarnations == incarnation
+	l.mu.Unlock()
+	if !isCurrent {
+		return
+	}
+	copies, err := l.listCopies()
+	if err != nil {
+		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
+	}
+	for _, name := range copies {
+		replaced, err := l.isReplaced(name)
+		if replaced {
+			err = l.removeCopy(name)
+		}
+		switch {
+		case errors.Is(err, ErrClosed):
+			return
+		case err != nil:
+			l.logger.Warn("cannot check or remove the data that was set aside; delete it if the cluster has all keys", "directory", l.path(name), "error", err)
+		case replaced:
+			l.logger.Info("removed the data that was set aside, because this node has copied its shard again", "directory", l.path(name))
+		default:
+			l.logger.Error("this node serves its shard without the keys that were set aside, which may be their last copy; "+
+				"save them with kvnode backup --data-dir and this directory, or delete the directory if they are obsolete", "directory", l.path(name))
+		}
+	}
+}
+
+// warnIfCopiesFillDisk is called while the disk is full.
+func (l *Log) warnIfCopiesFillDisk() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.aside.waiting && !l.aside.loggedFull {
+		l.aside.loggedFull = true
+		l.logger.Error("the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, "+
+			"or delete it if the other replicas are healthy", "directory", l.path(incarnationPrefix+"*"))
+	}
+}
