@@ -76,6 +76,10 @@ type Config struct {
 	// are linearizable. It should be the same on all nodes.
 	RequireQuorum bool
 
+	// ExcludedClusters lists the ids of clusters whose messages the node drops, so that it never joins them. A cluster
+	// that replaces another at the same addresses needs that while members of the old one may still run.
+	ExcludedClusters []uint64
+
 	// NoPage disables the web page that browsers get at the node's root URL.
 	NoPage bool
 

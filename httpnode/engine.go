@@ -68,7 +68,8 @@ type engine struct {
 
 	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
 	hidesCounts   bool
-	requireQuorum bool // see Config.RequireQuorum
+	requireQuorum bool     // see Config.RequireQuorum
+	excluded      []uint64 // see Config.ExcludedClusters
 
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed
@@ -223,7 +224,9 @@ func (e *engine) receiveMessages(messages []*wire.Message) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, message := range messages {
-		e.stepMachine(core.Input{Kind: core.InputMessage, Message: message})
+		if !e.isExcluded(message.Cluster) {
+			e.stepMachine(core.Input{Kind: core.InputMessage, Message: message})
+		}
 	}
 	return e.errLocked()
 }
@@ -363,6 +366,7 @@ func (e *engine) updatePeers() {
 		return
 	}
 	e.configuration = configuration
+	e.haltIfExcluded(configuration.Cluster)
 	members := make([]string, len(configuration.Members))
 	for i := range members {
 		members[i] = configuration.Members[i].Address

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
 // Suffixes of the files that exist while a backup is being written.
@@ -23,12 +26,7 @@ const (
 // stdioName is the file name that means standard output for a backup, and standard input for restore --check.
 const stdioName = "-"
 
-func newBackupCommand(env environment) *cobra.Command {
-	var asJSON, overwrite, cluster, allowStale bool
-	command := &cobra.Command{
-		Use:   "backup [ADDRESS] FILE|-",
-		Short: "Back up a running cluster, or one node",
-		Long: `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
+const backupHelp = `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
 ADDRESS can be any node. The snapshot has all of a transaction or none, and every write that a quorum acknowledged
 before the backup began. Use kvnode restore to restore it.
 
@@ -37,50 +35,107 @@ works in any state of the cluster, but the backups of two shards are not consist
 
 ADDRESS defaults to --endpoints. With --cluster, --endpoints may list several nodes, and each retry uses the next one.
 
+With --data-dir, backup contacts no node. It merges the directories of stopped nodes into a backup of their cluster,
+and first reports which writes may be lost. See kvnode recover --help.
+
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
 the first one is running.
 
 If FILE is -, the backup goes to standard output, and is validated as it is written. If the exit code is not 0, the
-output is not a valid backup, and kvnode restore rejects it.`,
+output is not a valid backup, and kvnode restore rejects it.`
+
+type backupOptions struct {
+	asJSON, overwrite, cluster, allowStale, allowMissingShards bool
+
+	dirs []string
+}
+
+func newBackupCommand(env environment) *cobra.Command {
+	var o backupOptions
+	command := &cobra.Command{
+		Use:   "backup [ADDRESS] FILE|-",
+		Short: "Back up a running cluster, one node, or the directories of stopped nodes",
+		Long:  backupHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			nodes, file, err := parseBackupArgs(settingSource{cmd, env.getenv}, args, cluster)
+			if cmd.Flags().Changed(dataDir) {
+				return o.backUpDirectories(cmd, env, args)
+			}
+			if o.allowMissingShards {
+				return usagef("--%s requires --data-dir", allowMissingShards)
+			}
+			nodes, file, err := parseBackupArgs(settingSource{cmd, env.getenv}, args, o.cluster)
 			if err != nil {
 				return err
 			}
-			source, err := newBackupSource(cmd, env, nodes, cluster, allowStale)
+			source, err := newBackupSource(cmd, env, nodes, o.cluster, o.allowStale)
 			if err != nil {
 				return err
-			}
-			save, messages := backupToFile, env.stdout
-			if file == stdioName {
-				save, messages = backupToStdout, env.stderr
-			} else {
-				release, err := lockBackupPath(file, overwrite)
-				if err != nil {
-					return err
-				}
-				defer release()
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			report, err := save(ctx, env, source, file)
-			if err != nil {
-				return err
-			}
-			if asJSON {
-				return printJSON(messages, report)
-			}
-			_, err = fmt.Fprintln(messages, report.summaryLine())
-			return err
+			return o.save(ctx, env, source, file)
 		},
 	}
-	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	command.Flags().BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
-	command.Flags().BoolVar(&cluster, "cluster", false, "back up all shards as one consistent snapshot")
-	command.Flags().BoolVar(&allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
+	command.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
+	command.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace FILE if it exists")
+	command.Flags().BoolVar(&o.cluster, "cluster", false, "back up all shards as one consistent snapshot")
+	command.Flags().BoolVar(&o.allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
+	command.Flags().StringArrayVar(&o.dirs, dataDir, nil, "read the data directory `DIR` of a stopped node; repeat the flag for each node")
+	command.Flags().BoolVar(&o.allowMissingShards, allowMissingShards, false, "with --data-dir: proceed although a shard has no complete replica")
 	addSettingFlags(command, []setting{fallbackEndpoints})
 	addClientFlags(command)
 	return command
+}
+
+// backUpDirectories runs kvnode backup --data-dir.
+func (o *backupOptions) backUpDirectories(cmd *cobra.Command, env environment, args []string) error {
+	if o.cluster || o.allowStale {
+		return usagef("--data-dir cannot be used with --cluster or --allow-stale, which are for a running cluster")
+	}
+	if err := exactArgs(1, "backup --data-dir requires a file name, and the flag before each directory")(cmd, args); err != nil {
+		return err
+	}
+	if args[0] != stdioName {
+		if err := cmp.Or(checkOutsideOf(o.dirs, args[0]), checkBackupPath(args[0], o.overwrite)); err != nil {
+			return err
+		}
+	}
+	ctx, stop := cancelOnSignal(cmd.Context())
+	defer stop()
+	nodes, err := readStoppedNodes(ctx, env, o.dirs, o.allowMissingShards)
+	if err != nil {
+		return err
+	}
+	defer nodes.close()
+	return o.save(ctx, env, nodes.backupSource(env), args[0])
+}
+
+// save writes the backup from source to file, and prints its summary.
+func (o *backupOptions) save(ctx context.Context, env environment, source backupSource, file string) error {
+	save, messages := backupToFile, env.stdout
+	if file == stdioName {
+		save, messages = backupToStdout, env.stderr
+	} else {
+		release, err := lockBackupPath(file, o.overwrite)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	report, err := save(ctx, env, source, file)
+	if err != nil {
+		return err
+	}
+	if o.asJSON {
+		err = printJSON(messages, report)
+	} else {
+		_, err = fmt.Fprintln(messages, report.summaryLine())
+	}
+	if jsonOnStderr := o.asJSON && file == stdioName; report.Scope == backup.ScopeNode && !jsonOnStderr {
+		fmt.Fprintf(env.stderr, "warning: this is a backup of one node, not of the whole cluster: it has no keys of other shards, "+
+			"and no writes that %s has yet to receive; use --cluster to back up all keys\n", printableText(report.Address))
+	}
+	return err
 }
 
 // parseBackupArgs returns the nodes to contact and the file to write. If args has only the file, the nodes are the

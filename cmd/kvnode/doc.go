@@ -27,6 +27,8 @@
 //	backup_fetch.go             downloading the backup of one node
 //	backup_read.go              reading, validating and describing a backup file
 //	restore_records.go          converting backups to the records that a node imports
+//	recover.go                  kvnode recover; exclude_cluster.go keeps the new cluster apart from the old one
+//	stopped_nodes.go            reading the directories of stopped nodes, for recover and backup --data-dir
 //	snapshot.go                 downloading a snapshot of the cluster; snapshot_sorter.go sorts it in bounded memory
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects

@@ -45,6 +45,7 @@ func rootUsage(root *cobra.Command) string {
 		}
 		section(group.title, names...)
 	}
+	section("Disaster recovery", excludeCluster)
 	section("Local cluster", "local", "port")
 	section("Other flags", "help", "version")
 	w.WriteString("\nUse \"kvnode [command] --help\" for more information about a command.\n")

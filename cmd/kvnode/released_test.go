@@ -181,6 +181,8 @@ func TestFilesOfTheRelease(t *testing.T) {
 		t.Fatalf("backup: %v\n%s", err, output)
 	}
 	c.processes[0].terminate(t)
+	offline := filepath.Join(t.TempDir(), "offline.backup")
+	command(t, exitOK, "backup", "--data-dir", c.dataDir(0), offline)
 
 	if inputs := countRecordedInputs(t, recordings); inputs < len(want) {
 		t.Errorf("the recording has %d inputs", inputs)
@@ -192,8 +194,10 @@ func TestFilesOfTheRelease(t *testing.T) {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}
 	check(lease.Token())
-	c.restoreAll(t, 1, map[int][]string{0: {backup}})
-	check("")
+	for _, file := range []string{backup, offline} {
+		c.restoreAll(t, 1, map[int][]string{0: {file}})
+		check("")
+	}
 }
 
 // countRecordedInputs decodes all inputs of the only recording in dir. It does not compare the outputs, because the

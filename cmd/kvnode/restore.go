@@ -74,9 +74,14 @@ not load its part. Before it imports anything, the node checks that the keys fit
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
 	command.Flags().Var(&part, "part", "restore only part `I/N` of the keys; other nodes must restore the other parts")
+	addRestoreTargetFlags(command)
+	return command
+}
+
+// addRestoreTargetFlags defines the flags that restoreTarget reads.
+func addRestoreTargetFlags(command *cobra.Command) {
 	addSettingFlags(command, selectSettings(new(nodeOptions).settings(), dataDir, socketAddress, maxMemory))
 	command.Flags().Lookup(maxMemory).Usage = "fail if a node with a memory limit of `SIZE` could not load the keys [MAX_MEMORY]"
-	return command
 }
 
 func (r *restoreReport) print(to io.Writer) error {
@@ -114,18 +119,27 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 
 // restoreToConfiguredDir restores into the data directory that the settings select.
 func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string, part restorePart) (*restoreReport, error) {
-	o := new(nodeOptions)
-	if err := settings.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory, maxMemory)); err != nil {
+	dir, memory, err := settings.restoreTarget()
+	if err != nil {
 		return nil, err
+	}
+	return restoreToDir(ctx, env, files, part, dir, memory)
+}
+
+// restoreTarget returns the data directory and the memory limit of the node that the settings configure.
+func (s settingSource) restoreTarget() (dir string, memory uint64, err error) {
+	o := new(nodeOptions)
+	if err := s.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory, maxMemory)); err != nil {
+		return "", 0, err
 	}
 	address := cmp.Or(o.Machine.Address, defaultAddress)
-	switch err := cmp.Or(checkAddress(address, address), settings.resolveDataDir(o, address)); {
+	switch err := cmp.Or(checkAddress(address, address), s.resolveDataDir(o, address)); {
 	case err != nil:
-		return nil, err
+		return "", 0, err
 	case o.storage.dir == "":
-		return nil, usagef("restore needs a data directory, but IN_MEMORY is set; unset it")
+		return "", 0, usagef("%s needs a data directory, but IN_MEMORY is set; unset it", s.cmd.Name())
 	}
-	return restoreToDir(ctx, env, files, part, o.storage.dir, o.MaxMemory)
+	return o.storage.dir, o.MaxMemory, nil
 }
 
 // restoreToDir writes the contents of the backup files to the data directory dir. It validates all files before it
@@ -154,20 +168,26 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 	if part.count > 1 {
 		report.Part = part.String()
 	}
+	report.Entries, err = fillDirectory(dir, part, memory, "restore", func(w *importWriter) error { return w.writeFiles(ctx, env, report.Files) })
+	return report, err
+}
+
+// fillDirectory creates the data directory dir, and calls write to fill and complete it. It returns the number of
+// entries. command names the subcommand for an error message.
+func fillDirectory(dir string, part restorePart, memory uint64, command string, write func(*importWriter) error) (uint64, error) {
 	filling, err := disk.NewRestoreWriter(dir, disk.Options{MaxMemory: memory})
 	if err != nil {
-		return nil, classifyDiskError(err)
+		return 0, classifyDiskError(err)
 	}
 	imports := &importWriter{filling: filling, dir: dir, part: part}
-	err = imports.writeFiles(ctx, env, report.Files)
-	report.Entries = imports.entries
+	err = write(imports)
 	if failed := filling.Close(); err == nil {
 		err = failed // after a failed write, Close would only repeat that error
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; no node can start from the incomplete restore in %s: run kvnode restore again to start over", err, dir)
+		return 0, fmt.Errorf("%w; no node can start from the incomplete restore in %s: run kvnode %s again to start over", err, dir, command)
 	}
-	return report, nil
+	return imports.entries, nil
 }
 
 // checkNoMixedSnapshots rejects a backup of a whole cluster together with another backup of that cluster. The result

@@ -30,10 +30,8 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 			clock, snapshot = max(clock, hlc.Time(f.Clock), f.newest), true
 		}
 	}
-	for _, marker := range clockMarkers(clock) {
-		if err := w.addRecord(&marker); err != nil {
-			return err
-		}
+	if err := w.addClockMarkers(clock); err != nil {
+		return err
 	}
 	for _, f := range files {
 		if err := w.writeFile(ctx, env, f); err != nil {
@@ -46,6 +44,20 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 	} else if w.expiring {
 		end = core.EndOfImportRecordsWithTTL
 	}
+	return w.complete(end)
+}
+
+func (w *importWriter) addClockMarkers(clock hlc.Time) error {
+	for _, marker := range clockMarkers(clock) {
+		if err := w.addRecord(&marker); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// complete writes the records that end returns for the number of entries, and completes the directory.
+func (w *importWriter) complete(end func(uint64) []core.Record) error {
 	for _, r := range end(w.entries) {
 		if err := w.filling.Add(r); err != nil {
 			return err

@@ -27,6 +27,9 @@ func runNode(cmd *cobra.Command, env environment) error {
 	if err := cmp.Or(settings.resolveAddresses(o), settings.resolveDataDir(o, o.Machine.Address)); err != nil {
 		return err
 	}
+	if o.ExcludedClusters, err = settings.excludedClusters(); err != nil {
+		return err
+	}
 	if o.Recording.Again && o.storage.dir == "" {
 		return usagef("--record-rotate cannot be used with --in-memory: the node would lose its data at each restart")
 	}

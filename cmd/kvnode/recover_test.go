@@ -1,0 +1,384 @@
+//go:build linux
+
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/api"
+)
+
+// disaster is a cluster with data, and the values that it has acknowledged.
+type disaster struct {
+	*cluster
+	values  map[string]string // "<nil>" for a deleted key
+	fencing float64
+}
+
+func newDisaster(t *testing.T, nodes int, variables ...string) *disaster {
+	t.Parallel()
+	d := &disaster{cluster: newClusterIn(t, t.TempDir(), nodes, variables...), values: map[string]string{"gone": "<nil>", "counter": "5", "set": "[a]"}}
+	d.waitReady(t)
+	var changes []string
+	for i := range 8 {
+		d.put(t, i%nodes, fmt.Sprint("plain", i), "?w=all")
+		d.put(t, i%nodes, fmt.Sprint("command", i), "?quorum=true&w=all")
+		changes, d.values[fmt.Sprint("account", i)] = append(changes, fmt.Sprintf(`{"key":"account%d","add":3}`, i)), "3"
+	}
+	d.write(t, 0, "POST", transactionsPath+"?w=all", `{"changes":[`+strings.Join(changes, ",")+`]}`)
+	d.write(t, 0, "PUT", keysPath+"gone?w=all", `{"value":1}`)
+	d.write(t, 0, "DELETE", keysPath+"gone?w=all", "")
+	d.write(t, 0, "POST", keysPath+"counter?w=all", `{"add":5}`)
+	d.write(t, 0, "POST", keysPath+"set?w=all", `{"insert":["a"]}`)
+	d.fencing = d.acquire(t, "lease")
+	return d
+}
+
+func (c *cluster) waitReady(t *testing.T) {
+	t.Helper()
+	for i := range c.addresses {
+		c.until(t, time.Minute, i, "/readyz", func(r api.Response) bool { return r.Status == 200 })
+	}
+}
+
+func (c *cluster) write(t *testing.T, i int, method, path, body string) api.Response {
+	t.Helper()
+	r := c.request(t, i, method, path, body)
+	if r.Status/100 != 2 {
+		t.Fatalf("%s %s: %v", method, path, r)
+	}
+	return r
+}
+
+// acquire returns the fencing token of a new lease.
+func (c *cluster) acquire(t *testing.T, key string) float64 {
+	t.Helper()
+	return c.write(t, 0, "POST", keysPath+key+"?w=all", `{"lease":"ada","ttl":600}`).Members["value"].(map[string]any)["number"].(float64)
+}
+
+func (d *disaster) put(t *testing.T, i int, key, query string) {
+	t.Helper()
+	d.write(t, i, "PUT", keysPath+key+query, `{"value":"`+key+`"}`)
+	d.values[key] = key
+}
+
+// stop kills the given nodes, and returns their directories.
+func (c *cluster) stop(nodes ...int) (dirs []string) {
+	for _, i := range nodes {
+		c.processes[i].kill()
+		dirs = append(dirs, c.dataDir(i))
+	}
+	return dirs
+}
+
+// snapshot copies the directory of a running node, as a snapshot of its volume would.
+func (c *cluster) snapshot(t *testing.T, i int) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	c.processes[i].signal(t, syscall.SIGSTOP)
+	defer c.processes[i].signal(t, syscall.SIGCONT)
+	if err := os.CopyFS(dir, os.DirFS(c.dataDir(i))); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// rollBack kills a node, and replaces its directory with a snapshot.
+func (c *cluster) rollBack(t *testing.T, i int, snapshot string) {
+	t.Helper()
+	c.stop(i)
+	if err := os.RemoveAll(c.dataDir(i)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(snapshot, c.dataDir(i)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func waitFor(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for begin := time.Now(); !holds(); pause(20 * time.Millisecond) {
+		if time.Since(begin) > time.Minute {
+			t.Fatal("timed out waiting until " + what)
+		}
+	}
+}
+
+func (c *cluster) hasSetAside(i int) bool {
+	_, err := os.Stat(filepath.Join(c.dataDir(i), "set-aside-incarnation-1"))
+	return err == nil
+}
+
+// fingerprints returns the modification time and the hash of everything in dirs.
+func fingerprints(t *testing.T, dirs []string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, dir := range dirs {
+		err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+			var content []byte
+			if err == nil && !info.IsDir() {
+				content, err = os.ReadFile(path)
+			}
+			if err == nil {
+				all[path] = fmt.Sprint(info.ModTime(), sha256.Sum256(content))
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return all
+}
+
+// runbook returns the arguments of the three commands under "Disaster recovery" in the manual.
+func runbook(t *testing.T) (recovery, node, status string) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/store/operations.md")
+	found := regexp.MustCompile("(?s)\n## Disaster recovery\n.*?```\nkvnode (.*?)\nkvnode (.*?)\nkvnode (.*?)\n```").FindStringSubmatch(string(page))
+	if found == nil {
+		t.Fatal("the manual has no commands for disaster recovery", err)
+	}
+	return found[1], found[2], found[3]
+}
+
+// recoverAt follows the manual to recover dirs into a cluster at the given addresses, and checks its data. It returns
+// that cluster and the warnings.
+func (d *disaster) recoverAt(t *testing.T, addresses, dirs []string, afterFirstStart func()) (*cluster, string) {
+	t.Helper()
+	c := &cluster{owner: t, addresses: addresses, processes: make([]*process, len(addresses)), data: t.TempDir(), client: newClient(t)}
+	recovery, node, status := runbook(t)
+	id := ""
+	fill := func(line string, i int) []string {
+		return strings.Fields(strings.NewReplacer("/mnt/old1 /mnt/old2", strings.Join(dirs, " "), "/srv/node1", c.dataDir(i),
+			"node1:8085,node2:8085,node3:8085", strings.Join(addresses, ","), "node1:8085", addresses[i], "ID", id).Replace(line))
+	}
+	before := fingerprints(t, dirs)
+	out, warnings := command(t, exitOK, fill(recovery, 0)...)
+	if !maps.Equal(before, fingerprints(t, dirs)) {
+		t.Error("recover has modified its inputs")
+	}
+	_, id, _ = strings.Cut(strings.TrimSpace(out), "EXCLUDE_CLUSTER=")
+	c.variables = []string{"VIEW=" + strings.Join(addresses, ","), "EXCLUDE_CLUSTER=" + id}
+	for i := range addresses {
+		c.processes[i] = startBy(t, withArgs(fill(node, i)), addresses[i], "DATA_DIR=")
+		if i == 0 {
+			afterFirstStart()
+		}
+	}
+	c.waitReady(t)
+	waitFor(t, "kvnode status succeeds", func() bool {
+		code, _, _ := execute(t.Context(), nil, fill(status, 0)...)
+		return code == exitOK
+	})
+	d.wantValuesIn(t, c)
+	if token := c.acquire(t, "another-lease"); token <= d.fencing {
+		t.Errorf("the fencing token %.0f does not exceed %.0f", token, d.fencing)
+	}
+	return c, warnings
+}
+
+func (d *disaster) wantValuesIn(t *testing.T, c *cluster) {
+	t.Helper()
+	for i := range c.addresses {
+		for key, want := range d.values {
+			if r := c.request(t, i, "GET", keysPath+key, ""); fmt.Sprint(r.Members["value"]) != want || r.Status != 200 && r.Status != 404 {
+				t.Errorf("%s at node %d: %v, want %s", key, i+1, r, want)
+			}
+		}
+	}
+}
+
+func wantText(t *testing.T, text string, want ...string) {
+	t.Helper()
+	for _, one := range want {
+		if !strings.Contains(text, one) {
+			t.Errorf("%q is missing from:\n%s", one, text)
+		}
+	}
+}
+
+// TestRecoverLostMajority also returns an old member to an address that the new cluster does not use.
+func TestRecoverLostMajority(t *testing.T) {
+	d := newDisaster(t, 3)
+	d.stop(1, 2)
+	d.put(t, 0, "alone", "")
+	_, refusal := command(t, exitUsage, "recover", "--check", d.dataDir(0))
+	wantText(t, refusal, "in use", "stop its node")
+	c, warnings := d.recoverAt(t, d.addresses[:2], d.stop(0), func() {})
+	wantText(t, warnings, "is missing the data of "+d.addresses[1]+" and "+d.addresses[2], "even with a quorum")
+
+	for i := range c.addresses { // once formed, the cluster does not depend on the setting
+		c.stop(i)
+		c.start(t, i, "EXCLUDE_CLUSTER=")
+	}
+	d.start(t, 2)
+	d.until(t, time.Minute, 2, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, "belongs to another cluster") })
+	c.waitReady(t)
+	c.waitServing(t)
+	c.write(t, 1, "PUT", keysPath+"new?quorum=true", `{"value":1}`)
+	d.wantValuesIn(t, c)
+
+	_, refusal = command(t, exitUsage, "recover", "--check", d.stop(2)[0], c.stop(0)[0])
+	wantText(t, refusal, "different clusters")
+	d.wantStartFailure(t, 2, exitFailed, "which --exclude-cluster lists", c.variables[1])
+}
+
+// TestRecoverLostRegion lets the lost region return while the new nodes start at the addresses of the other one.
+func TestRecoverLostRegion(t *testing.T) {
+	d := newDisaster(t, 4)
+	inRegion := func(i int) { d.start(t, i, fmt.Sprint("REGION=r", i/2)) }
+	for i := range 4 {
+		d.stop(i)
+		inRegion(i)
+	}
+	d.waitReady(t)
+	d.stop(1, 2, 3)
+	d.write(t, 0, "POST", keysPath+"counter", `{"add":1}`)
+	d.write(t, 0, "POST", keysPath+"set", `{"insert":["b"]}`)
+	d.stop(0)
+	inRegion(1)
+	d.until(t, time.Minute, 1, keysPath+"counter", func(r api.Response) bool { return r.Status == 200 })
+	d.write(t, 1, "POST", keysPath+"counter", `{"add":10}`)
+	d.write(t, 1, "POST", keysPath+"set", `{"insert":["c"]}`)
+	d.values["counter"], d.values["set"] = "16", "[a b c]"
+
+	c, warnings := d.recoverAt(t, d.addresses[:2], d.stop(0, 1), func() {
+		inRegion(2)
+		inRegion(3)
+		d.until(t, time.Minute, 3, keysPath+"counter", func(r api.Response) bool { return r.Status == 200 })
+		pause(1500 * time.Millisecond) // for the old members to contact the new node
+	})
+	wantText(t, warnings, "so its plain writes are lost if")
+
+	// A node that loses its disk is contacted only by the old members while its sibling is down.
+	c.rollBack(t, 1, t.TempDir())
+	c.stop(0)
+	c.start(t, 1)
+	pause(2 * time.Second)
+	c.start(t, 0)
+	c.waitReady(t)
+	c.waitServing(t)
+	d.wantValuesIn(t, c)
+}
+
+// TestRecoverVolumeSnapshots first starts the nodes in their snapshots, so that two of them set their data aside.
+func TestRecoverVolumeSnapshots(t *testing.T) {
+	d := newDisaster(t, 3)
+	d.put(t, 0, "deleted-later", "?w=all")
+	oldest := d.snapshot(t, 0)
+	d.write(t, 0, "DELETE", keysPath+"deleted-later?w=all", "")
+	d.values["deleted-later"] = "<nil>"
+	d.until(t, time.Minute, 2, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })
+	second := d.snapshot(t, 1)
+	d.put(t, 1, "latest", "?w=all")
+	newest := d.snapshot(t, 2)
+	d.put(t, 2, "too-late", "?w=all")
+	d.values["too-late"] = "<nil>"
+	for i, snapshot := range []string{oldest, second, newest} {
+		d.rollBack(t, i, snapshot)
+	}
+	for i := range 3 {
+		d.start(t, i)
+	}
+	waitFor(t, "two nodes have started over", func() bool { return d.hasSetAside(0) && d.hasSetAside(1) })
+	dirs := d.stop(0, 1, 2)
+
+	file := filepath.Join(t.TempDir(), "backup")
+	command(t, exitOK, "backup", "--data-dir", dirs[0], file)
+	if saved := savedIn(t, file); saved["deleted-later"].Value == nil {
+		t.Errorf("the data that was set aside has only %v", slices.Collect(maps.Keys(saved)))
+	}
+	_, warnings := d.recoverAt(t, d.addresses, dirs, func() {})
+	wantText(t, warnings, "set-aside-incarnation-1: "+d.addresses[0], "lags behind another disk")
+}
+
+func TestRecoverAtNewAddresses(t *testing.T) {
+	d := newDisaster(t, 4, "SHARD_COUNT=2")
+	_, warning := command(t, exitOK, "backup", d.addresses[0], "-")
+	wantText(t, warning, "not of the whole cluster")
+	dirs, target := d.stop(0, 1, 2, 3), filepath.Join(t.TempDir(), "new")
+
+	_, refusal := command(t, exitUsage, "recover", dirs[0], dirs[1], "--data-dir", target)
+	wantText(t, refusal, "shard 2 has no complete replica", "may be incomplete; recovered: \"account", "--allow-missing-shards")
+	if _, err := os.Stat(target); err == nil {
+		t.Error("recover has created its directory without the flag")
+	}
+	command(t, exitOK, "recover", dirs[0], dirs[1], "--data-dir", target, "--allow-missing-shards")
+
+	if _, warnings := d.recoverAt(t, loopbackAddresses(t, 3), dirs, func() {}); strings.Contains(warnings, "warning") {
+		t.Errorf("all disks are intact, but recover reports:\n%s", warnings)
+	}
+}
+
+// TestSetAsideUntilReplaced rolls back one node of a healthy cluster.
+func TestSetAsideUntilReplaced(t *testing.T) {
+	d := newDisaster(t, 3)
+	snapshot := d.snapshot(t, 0)
+	d.put(t, 0, "later", "?w=all")
+	d.rollBack(t, 0, snapshot)
+	d.start(t, 0)
+	d.until(t, time.Minute, 0, keysPath+"later", func(r api.Response) bool { return r.Status == 200 })
+	waitFor(t, "the old data is removed", func() bool { return !d.hasSetAside(0) })
+	d.wantValuesIn(t, d.cluster)
+	d.processes[0].terminate(t)
+	wantText(t, d.processes[0].stderr.String(), "is set aside until", "removed the data that was set aside")
+}
+
+// TestRecoverReleasedDirectories reads the directories of 0.1.0, also with damage and with wrong arguments.
+func TestRecoverReleasedDirectories(t *testing.T) {
+	s, data, out := readReleased(t), t.TempDir(), t.TempDir()
+	extract(t, data)
+	dir := func(i int) string { return filepath.Join(data, fmt.Sprint(i)) }
+	wantAll := func(warning string) {
+		t.Helper()
+		path := filepath.Join(t.TempDir(), "backup")
+		_, warnings := command(t, exitOK, "backup", "--data-dir", dir(1), "--data-dir", dir(2), "--data-dir", dir(3), path)
+		if wantText(t, warnings, warning); len(savedIn(t, path)) != len(s.Values) {
+			t.Errorf("the backup has %d keys, want %d", len(savedIn(t, path)), len(s.Values))
+		}
+	}
+	wantAll("is missing the data of " + s.Addresses[3])
+	if err := os.Symlink(filepath.Join(dir(1), "store"), filepath.Join(out, "link")); err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"does not exist":       {"recover", "--check", filepath.Join(out, "missing")},
+		"has no file SEQUITUR": {"recover", "--check", data},
+		"which is an input":    {"recover", dir(1), dir(3), "--data-dir", filepath.Join(out, "link", "new")},
+		"would modify":         {"backup", "--data-dir", dir(1), filepath.Join(dir(1), "backup")},
+		"new or empty":         {"recover", dir(1), dir(3), "--data-dir", dir(2)},
+		"before each":          {"backup", "--data-dir", dir(1), dir(3), filepath.Join(out, "backup")},
+		"hexadecimal":          {"--exclude-cluster", "ID"},
+	} {
+		_, refusal := command(t, exitUsage, args...)
+		wantText(t, refusal, want)
+	}
+	manifests, _ := filepath.Glob(filepath.Join(dir(1), "store", "MANIFEST-*"))
+	for _, manifest := range manifests {
+		if err := os.Truncate(manifest, 10); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantAll(dir(1) + " is corrupt")
+}
+
+// withArgs returns a launch function that adds command-line arguments.
+func withArgs(args []string) func(*exec.Cmd) error {
+	return func(command *exec.Cmd) error {
+		command.Args = append(command.Args, args...)
+		return command.Start()
+	}
+}

@@ -1,0 +1,159 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+)
+
+// mergedKey is the state of a client's key on all disks together.
+type mergedKey struct {
+	key      string
+	version  *store.Version   // nil if there is none
+	imported core.BackupEntry // zero if there is none
+	doubtful bool             // a later disk has no trace of the key, which was either deleted or lost
+}
+
+// entry returns the key's backup entry. ok is false if the key has no value.
+func (k *mergedKey) entry() (e core.BackupEntry, ok bool) {
+	v := k.version
+	if v == nil || k.imported.Time > v.Clock() {
+		return k.imported, k.imported.Time != 0 && !k.imported.Deleted
+	}
+	e = core.BackupEntry{Key: v.Key, Value: v.Value, Time: v.Clock()}
+	if expires := v.Expires(); expires != 0 {
+		// An entry expires a whole number of seconds after its timestamp, so that is lowered to keep the expiry time.
+		second := hlc.At(1000)
+		seconds := max(1, (expires-e.Time+second-1)/second)
+		e.Time, e.TTL = expires-seconds*second, uint32(seconds)
+	}
+	return e, !v.Deleted
+}
+
+// forEachKey calls yield for each client's key on any disk, in byte order.
+func (p *Plan) forEachKey(yield func(*mergedKey) error) error {
+	cursors := make([]cursor, len(p.replicas))
+	for i, r := range p.replicas {
+		next, stop := iter.Pull2(r.versions())
+		defer stop()
+		cursors[i] = cursor{path: r.Path, next: next}
+		if err := cursors[i].advance(); err != nil {
+			return err
+		}
+	}
+	others := slices.AppendSeq(slices.Collect(maps.Keys(p.unapplied)), maps.Keys(p.imports))
+	slices.Sort(others)
+	copies := make([]*store.Version, len(cursors))
+	for {
+		key, ok := smallestKey(cursors, others)
+		if !ok {
+			return nil
+		}
+		for len(others) > 0 && others[0] == key {
+			others = others[1:]
+		}
+		for i := range cursors {
+			if copies[i] = nil; cursors[i].head != nil && cursors[i].head.Key == key {
+				copies[i] = cursors[i].head
+				if err := cursors[i].advance(); err != nil {
+					return err
+				}
+			}
+		}
+		if !shard.IsSystemKey(key) {
+			if err := yield(p.merge(key, copies)); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// cursor is a position in the versions of a replica.
+type cursor struct {
+	path string
+	next func() (*store.Version, error, bool)
+	head *store.Version // nil at the end
+}
+
+func (c *cursor) advance() (err error) {
+	if c.head, err, _ = c.next(); err != nil {
+		return fmt.Errorf("%s: %w", c.path, err)
+	}
+	return nil
+}
+
+func smallestKey(cursors []cursor, sorted []string) (key string, ok bool) {
+	if ok = len(sorted) > 0; ok {
+		key = sorted[0]
+	}
+	for i := range cursors {
+		if v := cursors[i].head; v != nil && (!ok || v.Key < key) {
+			key, ok = v.Key, true
+		}
+	}
+	return key, ok
+}
+
+// copiesOf returns the version of key at each replica. It records an error in p.err.
+func (p *Plan) copiesOf(key string) []*store.Version {
+	copies := make([]*store.Version, len(p.replicas))
+	for i, r := range p.replicas {
+		var err error
+		if copies[i], err = r.lookup(key); err != nil {
+			p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", r.Path, err))
+		}
+	}
+	return copies
+}
+
+// lookup returns the merged version of key, or nil. It records an error in p.err.
+func (p *Plan) lookup(key string) *store.Version { return p.merge(key, p.copiesOf(key)).version }
+
+// merge resolves the conflicts between the versions of a key as replicas do. copies has the version of each replica, or
+// nil.
+func (p *Plan) merge(key string, copies []*store.Version) *mergedKey {
+	k := &mergedKey{key: key, version: p.unapplied[key], imported: p.imports[key]}
+	for i, v := range copies {
+		if v == nil {
+			continue
+		}
+		if superseded := p.isSuperseded(i, copies); superseded != seen {
+			k.version, k.doubtful = mergeOptional(k.version, v), k.doubtful || superseded == possiblySeen
+		}
+	}
+	return k
+}
+
+// isSuperseded reports whether another replica has seen copies[i], and may since have dropped a tombstone that replaced
+// it. The version must not be merged then: it would bring the key back, or add old updates to a new counter or set.
+//
+// Only tombstones up to the watermark are dropped. That test also protects the writes of a node that was rolled back,
+// whose sequence numbers other replicas have seen on different writes.
+func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
+	v, source := copies[i], p.replicas[i]
+	for j, other := range p.replicas {
+		switch current := copies[j]; {
+		case j == i || v.Clock() > other.Watermark || !other.whole.Has(shard.SlotOf(v.Key)):
+		case current == nil && !v.Deleted:
+			result = max(result, other.hasSeen(v, source))
+		case current != nil && source.hasSeen(current, other) == unseen && other.hasSeen(v, source) == seen:
+			return seen
+		}
+	}
+	return result
+}
+
+// mergeOptional merges v into merged, which may be nil. The tombstone of an expired write wins against its value.
+func mergeOptional(merged, v *store.Version) *store.Version {
+	if merged == nil || v.Deleted && v.Dot == merged.Dot && !v.IsCounterOrSet() && !merged.IsCounterOrSet() {
+		return v
+	}
+	return store.MergeVersions(merged, v)
+}

@@ -1,0 +1,154 @@
+// Package recovery merges the disks of stopped nodes into the keys of one backup, and reports the writes that may be
+// lost (SPEC §27). It only reads, and keeps only unapplied log entries, open transactions and imports in memory.
+//
+// # Reading order
+//
+//	recovery.go      Plan: the inputs, and the passes over them
+//	replica.go       one set of records, and the writes that it has seen
+//	merge.go         the version of a key on all disks, and keys whose tombstones are gone
+//	log_entries.go   unapplied entries of shard logs
+//	transactions.go  resolving intents, and finding incomplete transactions
+//	report.go        Report: lost shards, missing members and disks that lag
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// Database is one set of a node's records.
+type Database struct {
+	Path   string
+	Damage error // if not nil, any of the records may be missing or outdated
+
+	// Records returns the records from a key on, in the order of their keys. An error ends the sequence, and wraps
+	// core.ErrDamaged if the data is corrupt.
+	Records func(from []byte) iter.Seq2[core.Record, error]
+}
+
+// Directory holds the databases of one data directory, newest first.
+type Directory []Database
+
+// Errors of NewPlan for a wrong choice of directories. They are wrapped with details.
+var (
+	ErrMixedClusters = errors.New("the directories belong to different clusters")
+	ErrNoData        = errors.New("the directories hold no data of a cluster")
+)
+
+// clockMargin is added to the latest time on the disks. If the cluster's hybrid time was ahead of its clocks, it
+// advanced only by counting, so the margin covers about a million leases that no disk has recorded.
+const clockMargin = 1000 // milliseconds
+
+// Plan is the result of examining the disks. Create one with NewPlan.
+type Plan struct {
+	Report Report
+	Clock  hlc.Time // a new cluster's timestamps must exceed this time, so that fencing tokens keep increasing
+
+	replicas []*replica
+	newest   *view.Configuration // nil if the disks hold only imports
+
+	unapplied map[string]*store.Version   // the writes of log entries and committed intents, by key
+	imports   map[string]core.BackupEntry // the keys that an unfinished restore has yet to import
+	reached   map[causal.ReplicaID]uint64 // caches survivingWrites
+	err       error                       // the first error of lookup
+}
+
+// NewPlan reads all directories twice. It calls progress for each record or key.
+func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Plan, error) {
+	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]core.BackupEntry{}, reached: map[causal.ReplicaID]uint64{}}
+	p.Report.MissingShards, p.Report.Warnings = []string{}, []string{} // not null in JSON
+	tick := func() error {
+		progress()
+		return ctx.Err()
+	}
+	for _, directory := range directories {
+		if err := p.addDirectory(directory, tick); err != nil {
+			return nil, err
+		}
+	}
+	if p.newest == nil && len(p.imports) == 0 {
+		return nil, p.noDataError()
+	}
+	p.addLogEntries()
+	transactions := p.resolveIntents()
+	found := findings{}
+	err := p.forEachKey(func(k *mergedKey) error {
+		found.add(p, k)
+		transactions.inspect(k.version)
+		return tick()
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.Report.Transactions = transactions.finish()
+	p.describe(&found)
+	p.Clock += hlc.At(clockMargin)
+	return p, p.err
+}
+
+// addDirectory adds the databases that belong to the directory's latest cluster. A node that has replaced corrupt data
+// may have joined or bootstrapped another one.
+func (p *Plan) addDirectory(directory Directory, tick func() error) error {
+	var first *replica
+	for _, db := range directory {
+		r, err := loadReplica(db, tick)
+		if err != nil {
+			return fmt.Errorf("%s: %w", db.Path, err)
+		}
+		switch c := r.Configuration; {
+		case c == nil:
+		case first != nil && c.Cluster != first.Configuration.Cluster:
+			p.Report.warn("%s is left out, because it belongs to the earlier cluster %016x", r.Path, uint64(c.Cluster))
+			continue
+		case p.newest != nil && c.Cluster != p.newest.Cluster:
+			return fmt.Errorf("%w: %s to %016x, and %s to %016x", ErrMixedClusters, p.firstMember().Path, uint64(p.newest.Cluster), r.Path, uint64(c.Cluster))
+		default:
+			if first = r; p.newest == nil || c.Index > p.newest.Index {
+				p.newest = c
+			}
+		}
+		p.replicas, p.Clock = append(p.replicas, r), max(p.Clock, r.Clock)
+		for _, e := range r.imports {
+			if e.Time > p.imports[e.Key].Time {
+				p.imports[e.Key] = e
+			}
+		}
+	}
+	return nil
+}
+
+func (p *Plan) firstMember() *replica {
+	for _, r := range p.replicas {
+		if r.Configuration != nil {
+			return r
+		}
+	}
+	return nil
+}
+
+func (p *Plan) noDataError() error {
+	for _, r := range p.replicas {
+		if r.Damage != nil {
+			return fmt.Errorf("no data can be read: %s is corrupt: %w", r.Path, r.Damage)
+		}
+	}
+	return ErrNoData
+}
+
+// Keys calls yield with each key that has a value, in byte order. It stops at the first error.
+func (p *Plan) Keys(ctx context.Context, yield func(*core.BackupEntry) error) error {
+	return p.forEachKey(func(k *mergedKey) error {
+		if e, ok := k.entry(); ok && ctx.Err() == nil {
+			return yield(&e)
+		}
+		return ctx.Err()
+	})
+}

@@ -1,0 +1,197 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/merge"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+func TestLastWriteWins(t *testing.T) {
+	c := newCluster(3, 1)
+	p := wantKeys(t, "a=2 b=1 c=1",
+		newDisk(c, 1).with(write("a", "1", dot(1, 1), 1), write("b", "1", dot(1, 2), 2), write("d", "1", dot(1, 3), 3)),
+		newDisk(c, 2).with(write("a", "2", dot(2, 1), 2), write("c", "1", dot(2, 2), 3), write("d", "", dot(2, 3), 9)))
+	wantWarnings(t, p, "shard 1 is missing the data of n3, so its plain writes")
+	if p.Clock <= hlc.At(9000) || p.Report.Keys != 3 || p.Report.Disks[0].Note != "lags behind another disk" {
+		t.Errorf("got the clock %v and %+v", p.Clock, p.Report)
+	}
+	wantWarnings(t, wantKeys(t, "", newDisk(c, 1)), "n2 and n3, so its writes, even with a quorum,")
+}
+
+// updated returns a counter or set that one write has created.
+func updated(key string, d causal.Dot, second int64, update func(*merge.State, merge.Mark)) store.Version {
+	v, s := write(key, "0", d, second), merge.State{Writes: causal.Vector{d}}
+	update(&s, merge.Mark{Author: d.Replica, Seq: d.Seq})
+	v.SetState(&s, nil)
+	return v
+}
+
+func add(n int64) func(*merge.State, merge.Mark) {
+	return func(s *merge.State, by merge.Mark) { s.Add(by, n) }
+}
+
+func TestCountersAndSetsMerge(t *testing.T) {
+	insert := func(text string) func(*merge.State, merge.Mark) {
+		return func(s *merge.State, by merge.Mark) { s.Amend(by, [][]byte{[]byte(text)}, nil) }
+	}
+	c, five := newCluster(3, 1), updated("n", dot(1, 1), 1, add(5))
+	wantKeys(t, "n=7 s=[1,2]",
+		newDisk(c, 1).with(five, updated("s", dot(1, 2), 2, insert("1"))),
+		newDisk(c, 2).with(updated("n", dot(2, 1), 1, add(2)), updated("s", dot(2, 2), 2, insert("2"))),
+		newDisk(c, 3).with(five))
+}
+
+func TestCollectedTombstones(t *testing.T) {
+	c := newCluster(3, 1)
+	old := func() *testDisk { return newDisk(c, 1).with(write("k", "1", dot(1, 1), 1)) }
+	t.Run("deleted", func(t *testing.T) { wantKeys(t, "", old(), newDisk(c, 2).collected(5, dot(1, 1))) })
+	t.Run("not replicated", func(t *testing.T) { wantKeys(t, "k=1", old(), newDisk(c, 2).collected(5)) })
+	t.Run("reused sequence number", func(t *testing.T) {
+		wantKeys(t, "k=1 other=1", old(), newDisk(c, 2).with(write("other", "1", dot(1, 1), 1)))
+	})
+	t.Run("incomplete copy", func(t *testing.T) {
+		learner := newDisk(c, 2).collected(5, dot(1, 1))
+		learner.copying = true
+		wantKeys(t, "k=1", old(), learner)
+	})
+	t.Run("new counter", func(t *testing.T) {
+		wantKeys(t, "n=2", newDisk(c, 1).with(updated("n", dot(1, 1), 1, add(5))),
+			newDisk(c, 2).collected(5, dot(1, 1)).with(updated("n", dot(2, 2), 6, add(2))))
+	})
+}
+
+func TestRetiredReplicas(t *testing.T) {
+	c := newCluster(3, 1)
+	later := withoutNode1(t, c)
+	former := func() *testDisk {
+		return newDisk(c, 1).with(write("deleted", "1", dot(1, 1), 1), write("kept", "1", dot(1, 2), 2), write("last", "1", dot(1, 3), 3), write("logged", "1", dot(4, 1), 1))
+	}
+	survivor := func(node int, watermark int64) *testDisk {
+		d := newDisk(later, node).with(write("kept", "1", dot(1, 2), 2)).collected(watermark)
+		d.applied = nil
+		return d
+	}
+	wantWarnings(t, wantKeys(t, "kept=1 last=1", former(), survivor(2, 2), survivor(3, 2)))
+	wantWarnings(t, wantKeys(t, "kept=1 last=1", former(), survivor(2, 9), survivor(3, 9)), `1 key from the disks of former members may have been deleted`)
+}
+
+func TestUnappliedEntries(t *testing.T) {
+	c := newCluster(3, 1)
+	entry := func(key string, term, index uint64) store.Version {
+		return write(key, "1", dot(4, term*wire.IDsPerTerm+index), int64(10*term+index))
+	}
+	a, b, replacing := entry("a", 1, 1), entry("b", 1, 2), entry("c", 2, 1)
+	if p := wantKeys(t, "a=1 b=1", newDisk(c, 1).logged(a, b), newDisk(c, 2).logged(a), newDisk(c, 3)); p.Clock <= b.Clock() {
+		t.Errorf("the clock is %v, but an entry has the time %v", p.Clock, b.Clock())
+	}
+	wantKeys(t, "a=1 c=1", newDisk(c, 1).logged(a, b), newDisk(c, 2).logged(a, replacing))
+	wantKeys(t, "a=1 c=1", newDisk(c, 1).logged(a, b), newDisk(c, 2).with(a, replacing))
+	wantKeys(t, "", newDisk(c, 1).logged(a), newDisk(c, 2).collected(99, b.Dot))
+}
+
+func TestTransactions(t *testing.T) {
+	c := newCluster(2, 2) // the logs are 3 and 4
+	keyIn := func(s *view.Shard, prefix string) string {
+		for i := 0; ; i++ {
+			if key := fmt.Sprint(prefix, i); s.Slots.Has(shard.SlotOf(key)) {
+				return key
+			}
+		}
+	}
+	a, b := keyIn(&c.Shards[0], "a"), keyIn(&c.Shards[1], "b")
+	attempt := hidden.Attempt{Decision: hidden.DecisionKey(a, hidden.ID{1}), Time: hlc.At(1000), Nonce: 7, Arbiter: hidden.ByLog}
+	table := func(key string, d causal.Dot, content store.TransactionTable) store.Version {
+		return write(store.TransactionTableKey(shard.SlotOf(key)), string(content.Encode()), d, 2)
+	}
+	notes := store.Metadata{Joint: attempt.Nonce}.Encode()
+	encoded := (&hidden.Intent{Attempt: attempt, Writes: true, Next: store.Version{Value: []byte("2"), Notes: notes}}).Encode()
+	locked := table(b, dot(4, 1), store.TransactionTable{Open: []store.Version{write(hidden.IntentKey(b, 7), string(encoded), dot(4, 1), 1)}})
+	written := write(a, "1", dot(3, 1), 2, dot(4, 1))
+	written.Notes = notes
+	commit := hidden.Decision{Final: true, Verdict: hidden.Committed, Attempt: attempt, Context: written.Context.Unpack(), Keys: []string{b}}
+	decided := table(a, dot(3, 2), store.TransactionTable{Open: []store.Version{write(attempt.Decision, string(hidden.AppendDecision(nil, &commit)), dot(3, 1), 2)}})
+	overwritten := write(a, "3", dot(1, 1), 3)
+	outcome := write(hidden.KeyOfKind(store.KindOutcome, attempt.Decision), string(hidden.AppendDecision(nil, &commit)), dot(3, 3), 2)
+
+	home, other := func() *testDisk { return newDisk(c, 1) }, func() *testDisk { return newDisk(c, 2) }
+	for _, test := range []struct {
+		name, keys, incomplete string
+		disks                  []*testDisk
+	}{
+		{"open decision", a + "=3 " + b + "=2", "", []*testDisk{home().with(overwritten, decided), other().with(locked)}},
+		{"unapplied entries", a + "=3 " + b + "=2", "", []*testDisk{home().with(overwritten).logged(decided), other().logged(locked)}},
+		{"finished decision", a + "=3 " + b + "=2", "", []*testDisk{home().with(overwritten, outcome), other().with(locked)}},
+		{"expired decision", a + "=1 " + b + "=2", "", []*testDisk{home().with(written), other().with(locked)}},
+		{"later write", a + "=1 " + b + "=4", "", []*testDisk{home().with(written, decided), other().with(locked, write(b, "4", dot(2, 1), 5))}},
+		{"aborted", "", "", []*testDisk{home().with(table(a, dot(3, 1), store.TransactionTable{Floor: attempt.Time})), other().with(locked)}},
+		{"lost decision", "", "false [] [" + b + "]", []*testDisk{other().with(locked)}},
+		{"lost shard", a + "=1", "true [" + a + "] [" + b + "]", []*testDisk{home().with(written, decided)}},
+		{"older snapshot", a + "=1", "true [" + a + "] []", []*testDisk{home().with(written), other()}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			got := ""
+			for _, one := range wantKeys(t, test.keys, test.disks...).Report.Transactions {
+				got += fmt.Sprint(one.Committed, one.Recovered, one.Missing)
+			}
+			if got != test.incomplete {
+				t.Errorf("the incomplete transactions are %q, want %q", got, test.incomplete)
+			}
+		})
+	}
+	wantWarnings(t, wantKeys(t, a+"=1", home().with(written), other()), "the disks of shard 2 lag")
+	wantWarnings(t, wantKeys(t, a+"=1", home().with(written)), "shard 2 has no complete replica on these disks, so up to 50% of all keys")
+	wantKeys(t, "", home().with(write(b, "1", dot(1, 1), 1)), other()) // a record of a dropped slot
+}
+
+func TestDamagedDisk(t *testing.T) {
+	c := newCluster(2, 1)
+	a, b, z := write("a", "1", dot(1, 1), 1), write("b", "1", dot(1, 2), 2), write("z", "1", dot(1, 3), 3)
+	damaged := newDisk(c, 1).with(a, b, z).collected(9)
+	damaged.damagedAt = "b"
+	wantWarnings(t, wantKeys(t, "a=1 b=1", damaged, newDisk(c, 2).with(b)), "disk1 is corrupt", "missing the data of n1")
+	if p := wantKeys(t, "a=1", damaged); len(p.Report.MissingShards) != 1 {
+		t.Errorf("a damaged disk counts as a complete replica: %+v", p.Report)
+	}
+}
+
+func TestUnfinishedRestore(t *testing.T) {
+	d := newDisk(newCluster(1, 1), 1).with(write("a", "1", dot(1, 1), 5), write("b", "1", dot(1, 2), 1))
+	for i, key := range []string{"c", "b", "a"} {
+		r := core.ImportRecord(uint64(i+1), &core.BackupEntry{Key: key, Value: []byte("2"), Time: hlc.At(2000)})
+		d.records[string(r.Key)] = r.Value
+	}
+	wantKeys(t, "a=1 b=2 c=2", d)
+}
+
+func TestExpiryTimeIsKept(t *testing.T) {
+	v, expires := write("k", "1", dot(1, 1), 10), hlc.At(12_500)
+	v.SetExpiry(v.Clock(), expires)
+	if e, ok := (&mergedKey{version: &v}).entry(); !ok || e.Time+hlc.At(1000*int64(e.TTL)) != expires {
+		t.Errorf("got %+v, want the expiry time %v", e, expires)
+	}
+	c := newCluster(2, 1)
+	wantKeys(t, "", newDisk(c, 1).with(v), newDisk(c, 2).with(*v.ExpiryTombstone()))
+}
+
+func TestUnusableDirectories(t *testing.T) {
+	one, other, newer := newDisk(newCluster(2, 1), 1).database(), newDisk(newCluster(3, 1), 2).database(), newDisk(newCluster(2, 1), 2)
+	newer.records["a"] = codec.AppendUint(nil, 99)
+	for want, directories := range map[error][]Directory{
+		ErrMixedClusters: {{one}, {other}}, ErrNoData: {{}}, core.ErrRecords: {{one}, {newer.database()}}, nil: {{one, other}},
+	} {
+		if _, err := NewPlan(t.Context(), directories, func() {}); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}
