@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
@@ -18,6 +19,7 @@ type nodeOptions struct {
 	inMemory                          bool
 	debugAddress, logFormat, logLevel string
 	securityDir, openPaths            string
+	excludedClusters                  []string
 }
 
 // settingGroup is a section of kvnode --help.
@@ -49,6 +51,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"region", &o.Machine.Location.Region, "`NAME` of this node's region; each shard is spread over the regions first, and then over their zones"},
 			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
 			{"require-quorum", &o.RequireQuorum, "treat every request as if it had quorum=true: reads are linearizable, and nothing is served without a quorum; use the same value on all nodes"},
+			{excludeCluster, &o.excludedClusters, "never join the clusters with these comma-separated `IDS`, as printed by kvnode recover; use the same value on all nodes"},
 		}},
 		{"Storage", []setting{
 			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},
@@ -111,6 +114,7 @@ const (
 	tlsCA         = "tls-ca"
 
 	idempotencyWindow = "idempotency-window"
+	excludeCluster    = "exclude-cluster"
 )
 
 // clusterSecret is the setting that has a variable but no flag, which would show in the process list.
@@ -127,6 +131,13 @@ func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	}
 	if o.Recording.Again && o.Recording.Dir == "" {
 		return nil, usagef("--record-rotate requires --record DIR")
+	}
+	for _, text := range o.excludedClusters {
+		id, err := strconv.ParseUint(text, 16, 64)
+		if err != nil || len(text) != 16 {
+			return nil, s.invalidValueError(excludeCluster, "cluster ids of 16 hexadecimal digits are expected")
+		}
+		o.ExcludedClusters = append(o.ExcludedClusters, id)
 	}
 	o.Recording.Program = version.String()
 	o.MaxMemory = cmp.Or(o.MaxMemory, containerMemoryLimit())
