@@ -24,6 +24,7 @@ RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=1" -gcf
 	-gcflags='github.com/cockroachdb/pebble/v2/sstable=-l' -gcflags='github.com/cockroachdb/pebble/v2/wal=-l' \
 	-gcflags='github.com/cockroachdb/pebble/v2/vfs/...=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/compact=-l' \
 	-gcflags='./core/view=-l' -gcflags='./httpnode/disk=-l' -gcflags='./core/internal/transfer=-l' \
+	-gcflags='./internal/recovery=-l' -gcflags='./internal/base/timestamp=-l' -gcflags='./internal/auth=-l' \
 	-o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors
 

@@ -39,7 +39,7 @@ func (m *Machine) abandonIdentityAfterDataLoss(known causal.Dot) {
 	m.probe(ProbeRollback)
 	own := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
 	m.refusal = fmt.Sprintf("The disk of %s lost writes that it had reported as durable: its last one is %v, others have %v; "+
-		"it discards its data and rejoins: try again", m.identity.Address, own, known)
+		"it starts over and rejoins: try again", m.identity.Address, own, known)
 	if known == (causal.Dot{}) {
 		m.refusal = m.describeLostConfigLog()
 	}
@@ -53,5 +53,5 @@ func (m *Machine) abandonIdentityAfterDataLoss(known causal.Dot) {
 
 func (m *Machine) describeLostConfigLog() string {
 	return fmt.Sprintf("The disk of %s lost entries of the configuration log that it had reported as durable; "+
-		"it discards its data and rejoins: try again", m.identity.Address)
+		"it starts over and rejoins: try again", m.identity.Address)
 }

@@ -173,7 +173,7 @@ func (m *Machine) abandonWaitingRequests() {
 // unfinished backup imports carry over.
 func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	if !m.stage.hasEnded() {
-		m.refusal = fmt.Sprintf("%s has discarded its data and is rejoining: try again", m.identity.Address)
+		m.refusal = fmt.Sprintf("%s has started over and is rejoining: try again", m.identity.Address)
 	}
 	m.abandonWaitingRequests()
 	m.config.addToView(memberAddresses(c))
@@ -190,7 +190,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.persistMemberAddresses()
 	m.imports.persistUnfinishedImports()
 	m.startSeekingCluster(view.BootstrapProposal{})
-	m.log("%s discarded its data and is rejoining as a new incarnation", m.identity.Address)
+	m.log("%s started over and is rejoining as a new incarnation", m.identity.Address)
 }
 
 // receiveFirstConfiguration handles a cluster configuration that is sent to a node that has none. The node may be, or

@@ -47,6 +47,18 @@ func (e *engine) requestSync(position core.Position) {
 // disk.Log.NoteReady.
 type setAsideLog interface {
 	NoteReady(servesShard bool)
+	SetAsideProblem(isFull bool) string
+}
+
+// problemDataSetAside is the kind of problem of a node whose earlier data needs the operator's attention.
+const problemDataSetAside core.ProblemKind = "data-set-aside"
+
+// setAsideProblem describes that problem, or returns "". The caller holds the mutex.
+func (e *engine) setAsideProblem() string {
+	if log, ok := e.log.(setAsideLog); ok {
+		return log.SetAsideProblem(e.space.full)
+	}
+	return ""
 }
 
 // reportReadinessToLog notifies a setAsideLog if the node is ready. It holds the mutex, so no new incarnation can begin

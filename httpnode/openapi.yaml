@@ -1324,8 +1324,8 @@ components:
         kind:
           type: string
           description: >-
-            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag and
-            restore-too-large. Later releases may add kinds.
+            One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
+            restore-too-large and data-set-aside. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags."}
         shard-id: {type: string, description: "The shard that has no quorum, or whose commands fail."}
         text: {type: string, description: A description for the operator.}

@@ -17,7 +17,7 @@ type ProblemStatus struct {
 // problemKinds lists the kinds whose metrics are exported even while they are zero.
 var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
-	core.ProblemLag, problemRestoreTooLarge,
+	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
 }
 
 // problemsOf returns the problems that m observes.
@@ -38,7 +38,7 @@ func lacksQuorum(problems []ProblemStatus) bool {
 }
 
 // collectProblemMetrics sends the number of problems of each kind, and one series for each problem. A node has at most
-// two problems for each member, one for each shard, and three of its own.
+// two problems for each member, one for each shard, and four of its own.
 func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 	counts := make(map[core.ProblemKind]int, len(problemKinds))
 	for _, kind := range problemKinds {

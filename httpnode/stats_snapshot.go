@@ -63,6 +63,9 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if text := e.restore.shortage; text != "" {
 			s.problems = append(s.problems, ProblemStatus{Kind: problemRestoreTooLarge, Text: text})
 		}
+		if text := e.setAsideProblem(); text != "" {
+			s.problems = append(s.problems, ProblemStatus{Kind: problemDataSetAside, Text: text})
+		}
 		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()
 		if configuration == nil {

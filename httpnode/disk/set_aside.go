@@ -26,12 +26,14 @@ type setAsideState struct {
 	readyAt      core.Position // the position at which this incarnation was first ready with a shard, or 0
 	loggedSpare  bool
 	loggedFull   bool
+	kept         string // the name of a copy that has not been replaced, although the node is ready, or ""
+	checking     bool   // a goroutine is checking whether that copy still exists
 }
 
 // beginIncarnation voids everything that is known about the previous incarnation.
 func (s *setAsideState) beginIncarnation() {
 	s.incarnations++
-	s.waiting, s.readyAt, s.loggedSpare, s.loggedFull = false, 0, false, false
+	s.waiting, s.readyAt, s.loggedSpare, s.loggedFull, s.kept = false, 0, false, false, ""
 }
 
 func incarnationNumber(name string) int {
@@ -68,7 +70,7 @@ func (l *Log) resumeSetAside() error {
 func (l *Log) setRecordsAside() error {
 	l.aside.files.Lock()
 	defer l.aside.files.Unlock()
-	if contentOf(l.store) != noKeys {
+	if mayHoldKeys(l.store) {
 		if err := l.checkpoint(); err != nil {
 			return fmt.Errorf("the node must rejoin as a new incarnation, but cannot set its old data aside, which is unchanged: %w", err)
 		}
@@ -99,23 +101,14 @@ func (l *Log) checkpoint() error {
 	return syncDirectory(l.fs, l.dir)
 }
 
-// limitCopies keeps at most two copies, and logs them. One is the oldest, for which all later incarnations were meant
-// as replacements. The other is the newest whole replica among the rest or, without one, the newest copy.
+// limitCopies removes the partial copies between the oldest and the newest copy, and logs the rest.
 func (l *Log) limitCopies() {
 	copies, err := l.listCopies()
-	if len(copies) > 2 {
-		best, bestContent := "", noKeys
-		for _, name := range copies[1:] {
-			if content := l.contentOfCopy(name); content >= bestContent {
-				best, bestContent = name, content
-			}
+	for i := len(copies) - 2; i > 0; i-- {
+		if l.isPartialCopy(copies[i]) {
+			err = errors.Join(err, l.removeCopy(copies[i]))
+			copies = slices.Delete(copies, i, i+1)
 		}
-		for _, name := range copies[1:] {
-			if name != best {
-				err = errors.Join(err, l.removeCopy(name))
-			}
-		}
-		copies = []string{copies[0], best}
 	}
 	if err != nil {
 		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
@@ -150,7 +143,11 @@ func (l *Log) NoteReady(servesShard bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch s := &l.aside; {
-	case !s.waiting || l.closing:
+	case l.closing:
+	case s.kept != "" && !s.checking:
+		s.checking = true
+		l.reading.Go(l.noticeRemovalOfKeptCopies)
+	case !s.waiting:
 	case !servesShard:
 		if !s.loggedSpare {
 			s.loggedSpare = true
@@ -193,10 +190,49 @@ func (l *Log) removeReplacedCopies(incarnation int) {
 		case replaced:
 			l.logger.Info("removed the data that was set aside, because this node has copied its shard again", "directory", l.path(name))
 		default:
-			l.logger.Error("this node serves its shard without the keys that were set aside, which may be their last copy; "+
-				"save them with kvnode backup --data-dir and this directory, or delete the directory if they are obsolete", "directory", l.path(name))
+			l.logger.Error(keptCopyText, "directory", l.path(name))
+		}
+		if !replaced {
+			l.mu.Lock()
+			if l.aside.incarnations == incarnation {
+				l.aside.kept = name
+			}
+			l.mu.Unlock()
 		}
 	}
+}
+
+const (
+	keptCopyText = "keys that were set aside are missing from this node's shard, and this may be their last copy; " +
+		"save them with kvnode backup --allow-missing-shards --data-dir and this directory, then delete it"
+	fullDiskText = "the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, " +
+		"or delete it if the other replicas are healthy"
+)
+
+// noticeRemovalOfKeptCopies ends the problem with a kept copy once the operator has removed all copies.
+func (l *Log) noticeRemovalOfKeptCopies() {
+	copies, err := l.listCopies()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.aside.checking = false; err == nil && !slices.Contains(copies, l.aside.kept) && l.aside.kept != "" {
+		if l.aside.kept = ""; len(copies) > 0 {
+			l.aside.kept = copies[0]
+		}
+	}
+}
+
+// SetAsideProblem describes what the operator has to do about data that is set aside, or returns "". isFull says whether
+// the disk is full. It does not block.
+func (l *Log) SetAsideProblem(isFull bool) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.aside.kept != "":
+		return l.path(l.aside.kept) + ": " + keptCopyText
+	case l.aside.waiting && isFull:
+		return l.path(incarnationPrefix+"*") + ": " + fullDiskText
+	}
+	return ""
 }
 
 // warnIfCopiesFillDisk is called while the disk is full.
@@ -205,7 +241,6 @@ func (l *Log) warnIfCopiesFillDisk() {
 	defer l.mu.Unlock()
 	if l.aside.waiting && !l.aside.loggedFull {
 		l.aside.loggedFull = true
-		l.logger.Error("the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, "+
-			"or delete it if the other replicas are healthy", "directory", l.path(incarnationPrefix+"*"))
+		l.logger.Error(fullDiskText, "directory", l.path(incarnationPrefix+"*"))
 	}
 }

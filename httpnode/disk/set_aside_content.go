@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 
@@ -10,15 +9,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
-)
-
-// replicaContent is how much of its shard a database holds. A higher value is more worth keeping.
-type replicaContent int
-
-const (
-	noKeys   replicaContent = iota
-	someKeys                // also for records that cannot be read
-	wholeShard
 )
 
 // readState reads the records that precede the versions of keys, and reports whether there is any version.
@@ -34,33 +24,28 @@ func readState(s *pebbleStore) (state core.StoredState, hasVersions bool, err er
 	return state, false, nil
 }
 
-func contentOf(s *pebbleStore) replicaContent {
+// mayHoldKeys reports whether s has a version or a log entry, or cannot be read.
+func mayHoldKeys(s *pebbleStore) bool {
 	state, hasVersions, err := readState(s)
-	isCopying := func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target }
-	switch {
-	case err != nil:
-		return someKeys
-	case !hasVersions && len(state.Entries) == 0:
-		return noKeys
-	case state.Configuration == nil || state.Complete.IsEmpty() || slices.ContainsFunc(state.Configuration.AssignmentsOf(state.Incarnation), isCopying):
-		return someKeys
-	}
-	return wholeShard
+	return err != nil || hasVersions || len(state.Entries) > 0
 }
 
-func (l *Log) contentOfCopy(name string) replicaContent {
+// isPartialCopy reports whether the named copy is known to hold less than a whole shard.
+func (l *Log) isPartialCopy(name string) bool {
 	s, err := openPebbleStore(l, name, forReading)
 	if err != nil {
-		return someKeys
+		return false
 	}
 	defer func() { _ = s.close() }() // nothing was written
-	return contentOf(s)
+	state, _, err := readState(s)
+	isCopying := func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target }
+	return err == nil && (state.Configuration == nil || state.Complete.IsEmpty() ||
+		slices.ContainsFunc(state.Configuration.AssignmentsOf(state.Incarnation), isCopying))
 }
 
-// isReplaced reports whether the store has taken over from the named copy. A node can also become ready without the
-// old keys: if all replicas of a shard have ended, it starts empty, and if all members have, they bootstrap another
-// cluster. A missing key alone does not show that, since it may have been deleted. So the copy counts as replaced
-// unless the store is missing some of its keys, and has none of them unchanged.
+// isReplaced reports whether the cluster has taken over from the named copy. A node can also become ready without the
+// old keys: if all replicas of a shard have ended, it starts empty or from partial copies, and if all members have, they
+// bootstrap another cluster. So for each live key, either another owner must have survived, or the store must have it.
 func (l *Log) isReplaced(name string) (bool, error) {
 	current, _, err := readState(l.store)
 	if err != nil {
@@ -75,7 +60,7 @@ func (l *Log) isReplaced(name string) (bool, error) {
 	if err != nil || old.Configuration != nil && (current.Configuration == nil || current.Configuration.Cluster != old.Configuration.Cluster) {
 		return false, err
 	}
-	missing := false
+	survived := survivingSlots(&old, current.Configuration)
 	for record, err := range s.recordsFrom(core.VersionRecordKey("")) {
 		if err != nil {
 			return false, err
@@ -86,24 +71,37 @@ func (l *Log) isReplaced(name string) (bool, error) {
 			return false, err
 		case l.isClosing():
 			return false, ErrClosed
-		case v == nil || v.Deleted || v.TTL != 0 || shard.IsSystemKey(v.Key) || !current.Complete.Has(shard.SlotOf(v.Key)):
+		case v == nil || v.Deleted || v.ExpiredBy(current.Clock) || shard.IsSystemKey(v.Key) || survived.Has(shard.SlotOf(v.Key)):
 			continue
 		}
-		switch same, err := l.store.has(record); {
-		case errors.Is(err, pebble.ErrNotFound):
-			missing = true
-		case err != nil || same:
-			return err == nil, err
+		if found, err := l.store.has(record.Key); !found {
+			return false, err
 		}
 	}
-	return !missing, nil
+	return true, nil
 }
 
-// has reports whether the database has the given record. It returns pebble.ErrNotFound if it has none with that key.
-func (s *pebbleStore) has(record core.Record) (bool, error) {
-	value, closer, err := s.db.Get(record.Key)
-	if err != nil {
+// survivingSlots returns the slots that had another owner than old, which has not ended in the later configuration.
+func survivingSlots(old *core.StoredState, later *view.Configuration) (slots shard.Set) {
+	if old.Configuration == nil {
+		return slots
+	}
+	for i := range old.Configuration.Assignments {
+		if a := &old.Configuration.Assignments[i]; a.Stage == view.Serving && a.Life != old.Incarnation && !later.HasEnded(a.Life) {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
+// has reports whether the database has a record with the given key.
+func (s *pebbleStore) has(key []byte) (bool, error) {
+	_, closer, err := s.db.Get(key)
+	switch {
+	case errors.Is(err, pebble.ErrNotFound):
+		return false, nil
+	case err != nil:
 		return false, err
 	}
-	return bytes.Equal(value, record.Value), closer.Close()
+	return true, closer.Close()
 }

@@ -91,7 +91,7 @@ func TestIncarnationsInARow(t *testing.T) {
 		aside string
 	}{
 		{replica(true, "a", "b"), "[]"}, {replica(false), "[[a b]]"}, {replica(false, "c"), "[[a b]]"}, {replica(false, "d"), "[[a b] [c]]"},
-		{replica(true, "a", "e"), "[[a b] [d]]"}, {replica(false, "f"), "[[a b] [a e]]"}, {replica(true, "a"), "[[a b] [a e]]"},
+		{replica(true, "a", "e"), "[[a b] [d]]"}, {replica(true, "f"), "[[a b] [a e]]"}, {replica(true, "a", "b", "e", "f"), "[[a b] [a e] [f]]"},
 	} {
 		must(t, log.startOver(step.next))
 		wantAside(t, log, step.aside)
@@ -100,7 +100,7 @@ func TestIncarnationsInARow(t *testing.T) {
 	log, _, _ = open(t, fs)
 	defer mustClose(t, log)
 	log.becomeReady(false)
-	wantAside(t, log, "[[a b] [a e]]")
+	wantAside(t, log, "[[a b] [a e] [f]]")
 	log.becomeReady(true)
 	if names := files(t, fs, dir); !slices.Equal(names, []string{lockName, watermarkName, markerName, storeName}) {
 		t.Errorf("after the replacement, the directory has %v", names)
@@ -111,9 +111,32 @@ func TestReplacementWithoutTheKeys(t *testing.T) {
 	log, _, _ := open(t, vfs.NewMem())
 	defer mustClose(t, log)
 	must(t, log.startOver(replica(true, "a", "b")))
-	must(t, log.startOver(replica(true, "c"))) // the shard has started empty
+	must(t, log.startOver(replica(true, "a", "c"))) // the shard has started from a partial copy
+	if log.SetAsideProblem(false) != "" || log.SetAsideProblem(true) == "" {
+		t.Error("a copy that waits must be a problem only if the disk is full")
+	}
 	log.becomeReady(true)
 	wantAside(t, log, "[[a b]]")
+	if text := log.SetAsideProblem(false); !strings.Contains(text, incarnationPrefix+"1") {
+		t.Errorf("the problem is %q, want the name of the copy", text)
+	}
+	must(t, log.fs.RemoveAll(log.path(incarnationPrefix+"1")))
+	if log.becomeReady(true); log.SetAsideProblem(false) != "" {
+		t.Error("the problem outlasts the copy")
+	}
+}
+
+// If a sibling has survived, a missing key has been deleted.
+func TestReplacementFromSibling(t *testing.T) {
+	log, _, _ := open(t, vfs.NewMem())
+	defer mustClose(t, log)
+	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "m", Life: 1}, {Address: "n", Life: 2}}})
+	for _, records := range [][]core.Record{replica(true, "a", "b"), replica(true, "c")} {
+		records[0].Value = view.AppendConfiguration(nil, c)
+		must(t, log.startOver(records))
+	}
+	log.becomeReady(true)
+	wantAside(t, log, "[]")
 }
 
 func TestUnsyncedRecordsAreSetAside(t *testing.T) {

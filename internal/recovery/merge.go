@@ -143,8 +143,11 @@ func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
 		case j == i || v.Clock() > other.Watermark || !other.whole.Has(shard.SlotOf(v.Key)):
 		case current == nil && !v.Deleted:
 			result = max(result, other.hasSeen(v, source))
-		case current != nil && source.hasSeen(current, other) == unseen && other.hasSeen(v, source) == seen:
+		case current == nil || source.hasSeen(current, other) != unseen:
+		case other.hasSeen(v, source) == seen:
 			return seen
+		case v.IsCounterOrSet():
+			result = max(result, other.hasSeen(v, source))
 		}
 	}
 	return result
@@ -152,6 +155,13 @@ func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
 
 // mergeOptional merges v into merged, which may be nil. The tombstone of an expired write wins against its value.
 func mergeOptional(merged, v *store.Version) *store.Version {
+	if merged != nil && v.Dot.Replica == merged.Dot.Replica && v.Clock() != merged.Clock() && !v.IsCounterOrSet() && !merged.IsCounterOrSet() {
+		// A node that was rolled back has reused sequence numbers, so only the timestamps order its writes.
+		if v.Clock() > merged.Clock() {
+			return v
+		}
+		return merged
+	}
 	if merged == nil || v.Deleted && v.Dot == merged.Dot && !v.IsCounterOrSet() && !merged.IsCounterOrSet() {
 		return v
 	}

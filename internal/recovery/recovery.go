@@ -74,7 +74,7 @@ func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Pl
 			return nil, err
 		}
 	}
-	if p.newest == nil && len(p.imports) == 0 {
+	if p.addImports(); p.newest == nil && len(p.imports) == 0 {
 		return nil, p.noDataError()
 	}
 	p.addLogEntries()
@@ -116,13 +116,29 @@ func (p *Plan) addDirectory(directory Directory, tick func() error) error {
 			}
 		}
 		p.replicas, p.Clock = append(p.replicas, r), max(p.Clock, r.Clock)
+	}
+	return nil
+}
+
+// addImports adds the keys that restores have yet to import.
+func (p *Plan) addImports() {
+	isRestoring := func(c *view.Configuration, life view.IncarnationID) bool {
+		return c.MemberOf(life) >= 0 && c.Members[c.MemberOf(life)].Restoring
+	}
+	for _, r := range p.replicas {
+		switch {
+		case len(r.imports) == 0 || p.newest == nil:
+		case r.Configuration == nil:
+			p.Report.warn("%s holds a restored backup, and has never joined the cluster; its keys are included, so omit it if it is unrelated", r.Path)
+		case isRestoring(r.Configuration, r.Incarnation) && p.newest.MemberOf(r.Incarnation) >= 0 && !isRestoring(p.newest, r.Incarnation):
+			continue // the restore has ended since, and its keys may have been deleted
+		}
 		for _, e := range r.imports {
 			if e.Time > p.imports[e.Key].Time {
 				p.imports[e.Key] = e
 			}
 		}
 	}
-	return nil
 }
 
 func (p *Plan) firstMember() *replica {

@@ -29,6 +29,14 @@ func TestLastWriteWins(t *testing.T) {
 	wantWarnings(t, wantKeys(t, "", newDisk(c, 1)), "n2 and n3, so its writes, even with a quorum,")
 }
 
+// A node was rolled back, and has written a key again under a lower sequence number, or the same one.
+func TestWriteAfterRollback(t *testing.T) {
+	c := newCluster(2, 1)
+	wantKeys(t, "a=2 b=2",
+		newDisk(c, 1).with(write("a", "2", dot(1, 1), 8), write("b", "2", dot(1, 2), 9)),
+		newDisk(c, 2).with(write("b", "1", dot(1, 2), 2), write("a", "1", dot(1, 5), 3)))
+}
+
 // updated returns a counter or set that one write has created.
 func updated(key string, d causal.Dot, second int64, update func(*merge.State, merge.Mark)) store.Version {
 	v, s := write(key, "0", d, second), merge.State{Writes: causal.Vector{d}}

@@ -138,7 +138,7 @@ func (r *replica) hasSeen(v *store.Version, source *replica) certainty {
 		case r.Applied.At(slot).Covers(dot):
 		case !r.whole.Has(slot) || !r.hasRetired(dot.Replica):
 			return unseen
-		case !r.latest.Covers(dot) && source.mayHaveBeenLost(dot.Replica, slot, r.Configuration):
+		case !source.hasSurvivingOwner(slot, r.Configuration), !r.latest.Covers(dot) && source.mayHaveBeenLost(dot.Replica, r.Configuration):
 			result = possiblySeen
 		}
 	}
@@ -149,17 +149,19 @@ func (r *replica) hasRetired(id causal.ReplicaID) bool {
 	return r.Configuration != nil && r.Configuration.Retired(id, r.Configuration.Epoch)
 }
 
+// hasSurvivingOwner reports whether an owner of the slot, as r knows them, has not ended in the later configuration.
+// Otherwise the shard may have started empty, or from partial copies.
+func (r *replica) hasSurvivingOwner(slot shard.Slot, later *view.Configuration) bool {
+	return slices.ContainsFunc(r.Configuration.Assignments, func(a view.Assignment) bool {
+		return a.Stage == view.Serving && a.Slots.Has(slot) && !later.HasEnded(a.Life)
+	})
+}
+
 // mayHaveBeenLost reports whether the cluster may have lost writes of the replica id that r has, before it retired that
 // id in the later configuration. Owners have all writes of a retired id, except those that only ended incarnations had
 // (SPEC §13).
-func (r *replica) mayHaveBeenLost(id causal.ReplicaID, slot shard.Slot, later *view.Configuration) bool {
+func (r *replica) mayHaveBeenLost(id causal.ReplicaID, later *view.Configuration) bool {
 	c := r.Configuration
-	hasSurvived := func(a view.Assignment) bool {
-		return a.Stage == view.Serving && a.Slots.Has(slot) && !later.HasEnded(a.Life)
-	}
-	if !slices.ContainsFunc(c.Assignments, hasSurvived) { // the shard may have started empty
-		return true
-	}
 	if log := c.Log(id); log != nil {
 		return 2*len(slices.DeleteFunc(slices.Clone(log.Voters), later.HasEnded)) < len(log.Voters)
 	}

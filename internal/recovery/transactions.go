@@ -90,7 +90,7 @@ func (t *transactionResolver) resolve(v *store.Version) {
 	}
 	// The floor aborts an attempt that has no decision, unless that may have been finished and has expired (SPEC §24).
 	table := store.TransactionTableOf(p.lookup(store.TransactionTableKey(shard.SlotOf(intent.Decision))))
-	aborted := intent.Time <= table.Floor && intent.Time > table.Finished.Clock
+	aborted := intent.Arbiter == hidden.ByLog && intent.Time <= table.Floor && intent.Time > table.Finished.Clock
 	for _, d := range decisions {
 		if d.Commits(&intent.Attempt) {
 			t.commit(v, d.Context)
