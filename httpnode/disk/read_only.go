@@ -117,7 +117,7 @@ func (d *ReadOnlyDirectory) add(db *Database, err error) error {
 // isDamage reports whether err comes from the stored data, so that trying again with other permissions or limits would
 // not help.
 func isDamage(err error) bool {
-	return !errors.As(err, new(syscall.Errno)) || errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO)
+	return !errors.As(err, new(syscall.Errno)) || errors.Is(err, os.ErrNotExist) || errno.Is(err, errno.BadDevice)
 }
 
 // Records returns the records whose keys are at least from, in the order of their keys. Each is valid until the next.

@@ -16,12 +16,14 @@ type Class struct{ posix, windows []syscall.Errno }
 const (
 	errorInvalidFunction    = 1
 	errorWriteProtect       = 19
+	errorCRC                = 23
 	errorSharingViolation   = 32
 	errorLockViolation      = 33
 	errorHandleDiskFull     = 39
 	errorNotSupported       = 50
 	errorNetnameDeleted     = 64
 	errorDiskFull           = 112
+	errorIODevice           = 1117
 	errorConnectionRefused  = 1225
 	errorNetworkUnreachable = 1231
 	errorHostUnreachable    = 1232
@@ -41,6 +43,8 @@ var (
 	NoSpace = Class{numbers{syscall.ENOSPC, syscall.EDQUOT}, numbers{errorDiskFull, errorHandleDiskFull, errorDiskQuotaExceeded}}
 	// Locked means that another process holds the lock of a file.
 	Locked = Class{numbers{syscall.EAGAIN}, numbers{errorSharingViolation, errorLockViolation}}
+	// BadDevice means that a disk has failed to read or write.
+	BadDevice = Class{numbers{syscall.EIO}, numbers{errorCRC, errorIODevice}}
 	// CannotSync means that a file system is read-only, or does not support syncing the file.
 	CannotSync = Class{numbers{syscall.EROFS, syscall.EINVAL, syscall.ENOTSUP}, numbers{errorWriteProtect, errorInvalidFunction, errorNotSupported}}
 )
