@@ -25,6 +25,15 @@ RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=1" -gcf
 	-gcflags='github.com/cockroachdb/pebble/v2/vfs/...=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/compact=-l' \
 	-gcflags='./core/view=-l' -gcflags='./httpnode/disk=-l' -gcflags='./core/internal/transfer=-l' \
 	-gcflags='./internal/recovery=-l' -gcflags='./internal/base/timestamp=-l' -gcflags='./internal/auth=-l' \
+	-gcflags='encoding/json=-l' -gcflags='log/...=-l' -gcflags='fmt=-l' -gcflags='net/http/pprof=-l' -gcflags='os/exec=-l' \
+	-gcflags='crypto/ecdsa=-l' -gcflags='crypto/rsa=-l' -gcflags='crypto/hpke=-l' -gcflags='crypto/internal/fips140/rsa=-l' \
+	-gcflags='vendor/golang.org/x/crypto/cryptobyte/...=-l' -gcflags='vendor/golang.org/x/net/idna=-l' -gcflags='net=-l' \
+	-gcflags='github.com/klauspost/compress/huff0=-l' -gcflags='github.com/klauspost/compress/fse=-l' -gcflags='runtime/debug=-l' \
+	-gcflags='github.com/cockroachdb/tokenbucket=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/treeprinter=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/internal/binfmt=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/genericcache=-l' \
+	-gcflags='github.com/cockroachdb/pebble/v2/internal/overlap=-l' -gcflags='github.com/RaduBerinde/...=-l' \
+	-gcflags='reflect=-l' -gcflags='os=-l' -gcflags='crypto/internal/fips140/nistec=-l' -gcflags='net/url=-l' \
+	-gcflags='github.com/klauspost/compress/s2=-l' -gcflags='github.com/cockroachdb/pebble/v2/sstable/block=-l' \
 	-o /image/kvnode ./cmd/kvnode \
 	&& mkdir /image/data /image/doors
 

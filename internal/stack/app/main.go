@@ -84,6 +84,8 @@ func (a *app) run(call *remote.Call) *remote.Reply {
 		err = s.backup(ctx, reply)
 	case remote.Write:
 		err = a.write(ctx, s, call, log, reply)
+	default:
+		must(fmt.Errorf("unknown method %q", call.Method))
 	}
 	if err != nil {
 		reply.Code, reply.Error = client.Unavailable, err.Error()
