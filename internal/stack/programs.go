@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 
@@ -37,7 +38,8 @@ func Build(ctx context.Context, flags ...string) *Programs {
 }
 
 func build(ctx context.Context, pkg string, flags ...string) (*program.Program, error) {
-	wasm, err := compile.Program(ctx, pkg, flags...)
+	// The version includes the state of the checkout, and would change the digests.
+	wasm, err := compile.Program(ctx, pkg, append(slices.Clip(flags), "-buildvcs=false")...)
 	if err != nil {
 		return nil, err
 	}

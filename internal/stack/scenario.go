@@ -73,6 +73,9 @@ func (s Scenario) Name() string { return s.name }
 
 // String describes the scenario in one line.
 func (s Scenario) String() string {
+	if s.name == patternsName {
+		return fmt.Sprintf("%s: %d kvnode processes, and concurrent uses of the Go client", s.name, s.nodes)
+	}
 	text := fmt.Sprintf("%s: %d kvnode processes, %d per shard, and %d Go clients", s.name, s.nodes, s.nodes/s.shards, workload.Clients)
 	if s.procedure != "" {
 		text += fmt.Sprintf("; the operator runs the procedure %q", s.procedure)
