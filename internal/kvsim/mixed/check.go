@@ -143,8 +143,10 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index && newest.adoptedAt[s.Index] == 0 {
 			newest.adoptedAt[s.Index] = now
 		}
-	} else if len(r.layouts) == 1 && len(r.layouts[0].adoptedAt) == 1 && r.layouts[0].adoptedAt[s.Index] != 0 {
-		r.layouts = nil // the only node that knew of the bootstrap has crashed before its sync
+	} else if len(r.layouts) == 1 { // a node that crashes before its sync forgets the bootstrap
+		if delete(r.layouts[0].adoptedAt, s.Index); len(r.layouts[0].adoptedAt) == 0 {
+			r.layouts = nil
+		}
 	}
 	if known := r.voters[s.Index]; len(s.Log.Voters) > 0 && (len(known) == 0 || !slices.Equal(known[len(known)-1].ids, s.Log.Voters)) {
 		r.voters[s.Index] = append(known, timedVoters{ids: slices.Clone(s.Log.Voters), since: now, applied: s.Log.Applied})
