@@ -37,7 +37,7 @@ func (d *disk) update(c *Config, now time.Duration, durable uint64) {
 	if d.position != 0 {
 		d.sample(c, now, durable >= d.position)
 	}
-	if d.level > 0 && now-d.confirmedAt > 2*c.SuspectAfter {
+	if d.level > 0 && d.position == 0 && now-d.confirmedAt > 2*c.SuspectAfter { // a write in flight may yet confirm the level
 		if d.latest >= d.level { // there has been no write since
 			d.latest = 0
 		}
