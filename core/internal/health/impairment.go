@@ -61,7 +61,8 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 				impairment = int(p.report.Impairment)
 			}
 			// One lucky message does not make a sibling healthy: its report may show that it still is impaired.
-			if (!p.hasGoodPath() || p.Sibling && p.owesReport) && !(m.cutOff && p.isBeyondLossyLinks()) {
+			// But a node with bad links of its own does not blame a sibling that is well connected.
+			if (!p.hasGoodPath() || p.Sibling && p.owesReport) && !((m.cutOff || !isDirect) && p.isBeyondLossyLinks()) {
 				impairment = max(impairment, lossy)
 			}
 		case m.memoryShort:
