@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -16,6 +17,12 @@ import (
 func isPartOfLargerWrite(o *harness.Observation) bool {
 	v := o.Accepted.Made
 	return v != nil && (shard.IsSystemKey(v.Key) || v.Metadata().Joint != 0)
+}
+
+// isTransactionTable reports whether w is the write of such a table. A resolved intent has the timestamp of its commit,
+// but its context includes the later write that removes it from the table.
+func isTransactionTable(w *harness.Write) bool {
+	return w != nil && w.Key == store.TransactionTableKey(w.Slot)
 }
 
 var _ = define(harness.SessionsRules, harness.Rule{
@@ -49,7 +56,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 			if !ok {
 				return fmt.Errorf("the write %s depends on %s, which was never written", dot, past)
 			}
-			if context.Clock <= clock {
+			if context.Clock <= clock && !isTransactionTable(r.Known.LookupWrite(past)) {
 				return fmt.Errorf("the write %s has the timestamp %s, but depends on %s, which has the timestamp %s", dot, context.Clock, past, clock)
 			}
 		}
