@@ -151,9 +151,6 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 	if known := r.voters[s.Index]; len(s.Log.Voters) > 0 && (len(known) == 0 || !slices.Equal(known[len(known)-1].ids, s.Log.Voters)) {
 		r.voters[s.Index] = append(known, timedVoters{ids: slices.Clone(s.Log.Voters), since: now, applied: s.Log.Applied})
 	}
-	if len(r.Output.Records) > 0 {
-		r.diskWrites = append(r.diskWrites, diskWrite{now, r.hostOf(s.Index)})
-	}
 	if r.Backups != nil {
 		r.restores.update(s, now)
 	}

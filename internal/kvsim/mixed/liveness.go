@@ -104,7 +104,6 @@ func (r *run) mustSucceed(calls []int) bool {
 		return false
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
-	damage.Surprising = damage.Surprising || r.hasIdleSlowDisk(first.At)
 	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
 		return false
 	}
@@ -135,28 +134,6 @@ func (r *run) mustSucceed(calls []int) bool {
 		return damage.None() || !r.concernNeedsBrokenNodes(last, broken) && !slices.ContainsFunc(calls, func(call int) bool {
 			return r.tokenNeedsBrokenNodes(call, broken, true) || r.readsDependencyOnBrokenNodes(call, broken)
 		})
-	})
-}
-
-// diskWrite is a step with records.
-type diskWrite struct {
-	at   netsim.Time
-	host netsim.NodeID
-}
-
-// hasIdleSlowDisk reports whether a disk is slow at a time, but has not been written to for long enough to show it.
-func (r *run) hasIdleSlowDisk(at netsim.Time) bool {
-	return slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool {
-		if f.Effect.Kind != netsim.SlowSync || !impact.Overlaps(&f, at, at) {
-			return false
-		}
-		idle := f.Effect.Nodes
-		for _, w := range r.diskWrites {
-			if f.Began <= w.at && w.at+f.Effect.Amount <= at {
-				idle &^= netsim.Nodes(w.host)
-			}
-		}
-		return idle != 0
 	})
 }
 

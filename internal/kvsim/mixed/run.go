@@ -33,7 +33,6 @@ type run struct {
 	voters       [][]timedVoters      // by node, in time order
 	disksAtCall  [][]causal.Coverage  // by call and node: the writes on disk when an atomic call or a token was sent
 	systemWrites []harness.Write      // in time order, committed or not
-	diskWrites   []diskWrite          // in time order
 	restores     restoreTimes
 }
 
