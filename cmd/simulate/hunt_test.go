@@ -17,7 +17,7 @@ func TestHunt(t *testing.T) {
 	if code == command.ExitUsage {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	expect(t, stdout, `^scenario +seeds +failed +undecided +in \d+s$`, `^standard +[1-9][\d,]* +\d`, `^membership +[1-9][\d,]* +\d`,
+	expect(t, stdout, `^scenario +seeds +failed +undecided +in (\d+m)?\d+s$`, `^standard +[1-9][\d,]* +\d`, `^membership +[1-9][\d,]* +\d`,
 		`^swarm +[1-9][\d,]* +\d`, `^  pairs +\d+ of`)
 
 	dir := t.TempDir()
