@@ -220,11 +220,12 @@ func (m *Monitor) Wrote(now time.Duration, position, durable uint64) {
 	m.siblingSlowed = m.siblingSlowed && position <= durable
 }
 
-// NeedsWrite reports whether this node should write a record, to learn how slow its idle disk is. That matters if the
-// disk was slow, or if a sibling's has just become slow: the cause may be a common one.
+// NeedsWrite reports whether this node should write a record, to learn how slow its idle disk is before a client's
+// write depends on it. That is urgent if the disk was slow, or if a sibling's has just become slow: the cause may be a
+// common one.
 func (m *Monitor) NeedsWrite(now time.Duration) bool {
 	d := &m.disk
-	return d.position == 0 && (m.siblingSlowed || d.excess > 0 && d.excessLevel >= Margin ||
+	return d.position == 0 && (now-d.writtenAt >= 2*m.config.SuspectAfter || m.siblingSlowed || d.excess > 0 && d.excessLevel >= Margin ||
 		d.level >= Margin && d.latest >= Margin && now-d.confirmedAt >= m.config.SuspectAfter)
 }
 
