@@ -52,8 +52,8 @@ type Input struct {
 	// Busy holds back new ranges, because the disk has yet to sync much of the installed data. A transfer still gets
 	// its first pull.
 	Busy bool
-	// Fragmented holds back the new ranges of long transfers while a repair has ranges left. That repair brings the ranges that were
-	// installed at different times to one applied vector.
+	// Fragmented holds back the new ranges of long transfers, except the last window of a full one, while a repair has
+	// ranges left. That repair brings the ranges that were installed at different times to one applied vector.
 	Fragmented bool
 }
 

@@ -39,7 +39,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 		}
 		for !t.todo.IsEmpty() {
 			l := r.linkTo(t.Source, in.Now)
-			isHeld := in.Busy || isFull || in.Fragmented && t.Kind != Repair && r.transfers[Repair].hasRangesLeft()
+			isHeld := in.Busy || isFull || in.Fragmented && t.Kind != Repair && r.transfers[Repair].hasRangesLeft() && !r.isFinishing(t)
 			if t.density.isKnown() && (isHeld || len(t.flights) > 0 && !l.HasRoom() || len(t.flights) >= r.config.Pulls) {
 				break
 			}
@@ -55,6 +55,12 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 // a round trip each, and leave the link idle.
 func (t *transfer) hasRangesLeft() bool {
 	return t != nil && (!t.todo.IsEmpty() || slices.ContainsFunc(t.flights, func(f *flight) bool { return f.staged == nil }))
+}
+
+// isFinishing reports whether t is a full transfer whose remaining slots fit into one window. Finishing it adds few
+// applied vectors, whereas a repair under steady writes could delay it for a long time.
+func (r *Receiver) isFinishing(t *transfer) bool {
+	return t.Kind == Full && t.density.slotsFor(r.config.WindowBytes, t.todo.Len()) == t.todo.Len()
 }
 
 // partSize returns the size of a part that is one of parts in the window of l.
