@@ -39,7 +39,8 @@ func Exemptions() []oracle.Rule {
 			"or if three or more new faults in a row use up more than half of its timeout before the nodes can suspect them",
 	}, oracle.Rule{
 		Name:        "waits-for-distant-locks",
-		Description: "in a cluster with regions, a transaction without an idempotency key may time out after 2 s while others compete for its keys",
+		Description: "in a cluster with regions, where a transaction can hold its locks for a second, a command may time out if three earlier transactions or strong reads of its keys " +
+			"complete while it waits, and a transaction without an idempotency key may time out after 2 s while others compete for its keys",
 	})
 }
 
@@ -95,7 +96,7 @@ func (r *run) isPatient(operation int) bool {
 func (r *run) mustSucceed(calls []int) bool {
 	first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 	from, to := first.At-recoveryTime, netsim.Time(r.log.Calls[last].Returned)
-	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) ||
+	if !r.isPatient(first.Operation) || r.layoutAt(to).Configuration == nil || r.gaveUpOnLocks(last) || r.waitedInLongQueue(calls) ||
 		r.restores.delays(first.Request, from) || r.isAfterFalseSync(to.Duration()) || r.hasLowLimits() {
 		return false
 	}
@@ -199,6 +200,25 @@ func (r *run) gaveUpOnLocks(i int) bool {
 	return slices.ContainsFunc(r.log.Calls, func(other oracle.Call) bool {
 		return other.Name != call.Name && len(other.Changes) > 1 && other.Invoked < call.Returned && call.Invoked < other.Returned && writesAny(&other, own)
 	})
+}
+
+// waitedInLongQueue reports whether the command that consists of calls had at least three turns ahead of it between
+// distant regions, which can take its whole timeout in any order of service. A turn counts only if it was requested
+// before the last attempt and has ended, so the command must still not starve, nor wait for a lock that is stuck.
+func (r *run) waitedInLongQueue(calls []int) bool {
+	first, last := &r.log.Calls[calls[0]], &r.log.Calls[calls[len(calls)-1]]
+	if r.Regions == 0 || last.Status.Definite() || !first.Strong && !first.IsCommand() {
+		return false
+	}
+	own, turns := first.AllKeys(), 0
+	for i := range r.log.Calls {
+		other := &r.log.Calls[i]
+		competes := len(other.Changes) > 1 && writesAny(other, own) || other.Strong && len(other.Keys) > 1 && writesAny(first, other.Keys)
+		if competes && other.Status.Definite() && other.Invoked < last.Invoked && first.Invoked < other.Returned && other.Returned < last.Returned {
+			turns++
+		}
+	}
+	return turns >= 3
 }
 
 func writesAny(call *oracle.Call, keys []string) bool {
