@@ -146,6 +146,15 @@ func (m *Machine) announceHealth() {
 	}
 }
 
+// reportIn returns the report in a member's heartbeat. A member that has missed the upgrade to release 0.6.0 reports
+// nothing, so one that keeps ignoring this node's configuration is presumed not to hear it.
+func (m *Machine) reportIn(from int, heartbeat *wire.Heartbeat) *wire.Health {
+	if heartbeat.Health != nil || heartbeat.Full || m.mono-m.peers[from].behindSince <= m.config.SuspectAfter {
+		return heartbeat.Health
+	}
+	return &wire.Health{Links: []wire.Link{{Peer: m.identity.Life, In: wire.LinkSilent}}}
+}
+
 // receiveHealth records a member's report from its current boot, unless a newer one has arrived.
 func (m *Machine) receiveHealth(from int, serial wire.Serial, report *wire.Health) {
 	if p := &m.peers[from]; m.monitor != nil && serial.Counter >= p.healthCounter {

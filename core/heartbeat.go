@@ -92,7 +92,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 		return
 	}
 	p.applyHeartbeat(heartbeat)
-	m.receiveHealth(from, heartbeat.Serial, heartbeat.Health)
+	m.receiveHealth(from, heartbeat.Serial, m.reportIn(from, heartbeat))
 	m.confirmer.recheck = true
 	m.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))

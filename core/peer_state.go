@@ -15,6 +15,7 @@ import (
 type peerState struct {
 	epoch        uint64        // highest epoch that it is known to have
 	nextConfigAt time.Duration // earliest time to send it the configuration again
+	behindSince  time.Duration // since when its messages have had the same old epoch, although it was sent the configuration
 	nextFinalsAt time.Duration // the same for shareFinalsOfLogs
 	nextPongAt   time.Duration // earliest time to respond to its next ping
 	nextPingAt   time.Duration // earliest time to ping it because of a message
