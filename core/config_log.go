@@ -249,17 +249,6 @@ func (l *configLog) reconcileVoters() {
 	}
 }
 
-// mustKeepVote reports whether a leaving member stays a voter for now, because another voter is shutting down. The log
-// counts that one as alive until it has been silent for a while, but it may return without its disk.
-func (l *configLog) mustKeepVote(leaving view.IncarnationID) bool {
-	voters := l.Status().Voters
-	isStopping := func(id consensus.ID) bool {
-		i := l.configuration.MemberOf(view.IncarnationID(id))
-		return i >= 0 && i != l.self && !l.configuration.Members[i].Leaving && l.peers[i].stopping && l.mono-l.peers[i].stopsAt < 5*l.config.SuspectAfter
-	}
-	return slices.Contains(voters, consensus.ID(leaving)) && l.isVoterAvailable(l.configuration.MemberOf(leaving)) && slices.ContainsFunc(voters, isStopping)
-}
-
 // mayBeRestoringBackup reports whether a member is still importing a backup, or has yet to report whether it is. A
 // member does not leave before its imports are done.
 func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {

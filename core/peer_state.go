@@ -40,6 +40,7 @@ type peerState struct {
 	latestWall        uint64        // wall clock in the last notice
 	stopping          bool          // it is shutting down, and accepts no new requests
 	stopsAt           time.Duration // when a notice last changed stopping
+	keepsVoteUntil    time.Duration // if it is leaving, the end of its wait for the promotion of another member; see awaitsPromotion
 	unverified        bool          // heard from again after a shutdown, but has sent no notice since
 	ackedStop         bool          // it knows that this node is shutting down, and awaits no reply
 	knowsUs           bool          // it has received a notice from this process
