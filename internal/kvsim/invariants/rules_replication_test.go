@@ -3,7 +3,6 @@ package invariants
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
@@ -41,10 +40,10 @@ var _ = injectDuringRun("write.is_of_a_known_epoch", func(r *run, o *harness.Obs
 		return nil
 	}
 	if b, ok := r.Received.Body.(*wire.Batch); ok && len(b.Writes) > 0 {
-		if v := o.Server.Machine.Lookup(b.Writes[0].Key); v != nil && v.Dot == b.Writes[0].Dot {
-			later := b.Writes[0]
-			later.Context = causal.Pack(causal.Context{Epoch: 1 << 40, Vector: causal.Vector{later.Dot}})
-			return replace(&b.Writes, []store.Version{later})
+		if v := o.Server.Machine.Lookup(b.Writes[0].Key); v != nil && v.Dot == b.Writes[0].Dot && v.Context.Epoch() > 0 {
+			earlier := *o.Server.Adopted
+			earlier.Epoch = v.Context.Epoch() - 1
+			return replace(&o.Server.Adopted, &earlier)
 		}
 	}
 	return nil

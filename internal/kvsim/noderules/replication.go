@@ -24,7 +24,8 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 			if w.Context.Epoch() <= o.Server.Adopted.Epoch {
 				continue
 			}
-			if v := o.Server.Machine.Lookup(w.Key); v != nil && v.Dot == w.Dot {
+			// After a false sync, the dot alone may name an earlier write.
+			if v := o.Server.Machine.Lookup(w.Key); v != nil && v.Dot == w.Dot && v.Context.Epoch() >= w.Context.Epoch() {
 				return fmt.Errorf("%s applied the write %s of epoch %d, but only knows epoch %d", r.Names[o.Server.Index], w.Dot, w.Context.Epoch(), o.Server.Adopted.Epoch)
 			}
 		}
