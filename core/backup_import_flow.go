@@ -33,7 +33,8 @@ type importFlow struct {
 
 type ownerWindow struct {
 	transfer.Window
-	owner view.IncarnationID // zero for this node
+	owner      view.IncarnationID // zero for this node
+	isMeasured bool               // a sample has waited for all replicas
 }
 
 type importSample struct {
@@ -67,7 +68,7 @@ func (f *importFlow) windowFor(owner view.IncarnationID) *ownerWindow {
 	if at := slices.IndexFunc(f.windows, func(w *ownerWindow) bool { return w.owner == owner }); at >= 0 {
 		return f.windows[at]
 	}
-	w := &ownerWindow{transfer.NewWindow(leastImportChunks*f.config.ChunkBytes, f.config.Limits.WindowBytes, f.config.CopyPause), owner}
+	w := &ownerWindow{Window: transfer.NewWindow(leastImportChunks*f.config.ChunkBytes, f.config.Limits.WindowBytes, f.config.CopyPause), owner: owner}
 	f.windows = append(f.windows, w)
 	return w
 }
@@ -83,6 +84,10 @@ func (f *importFlow) finish(id RequestID, status Status) {
 	case status == wire.StatusAnswered: // the key had a newer version, so the import may not have waited for any replica
 		s.window.Acknowledge(s.bytes, max(roundTrip, s.window.BaseRoundTrip()))
 	case status.Succeeded():
+		if !s.window.isMeasured { // next to the earlier round trips, its own would look like a queue
+			s.window.ForgetRoundTrips()
+			s.window.isMeasured = true
+		}
 		s.window.Acknowledge(s.bytes, roundTrip)
 	default:
 		s.window.Remove(s.bytes)

@@ -66,6 +66,9 @@ func (w *Window) measure(roundTrip time.Duration, bytes int) {
 	}
 }
 
+// ForgetRoundTrips discards the measurements so far, and leaves the size as it is.
+func (w *Window) ForgetRoundTrips() { w.smoothed, w.base = 0, 0 }
+
 // TimedOut halves the size, because a request has had no response.
 func (w *Window) TimedOut() { w.resize(w.size / 2) }
 
