@@ -35,9 +35,9 @@ func newWaitingCalls() waitingCalls {
 type waitingCallTotals struct{ calls, size int }
 
 // hasRoomFor reports whether the request c can wait too without exceeding the limits on the number and size of waiting
-// requests.
+// requests. A single request may have any size, or a transaction could take locks that it can never release.
 func (l *waitingCallTotals) hasRoomFor(c *call, config *Config) bool {
-	return l.calls < config.MaxWaiting && l.size+c.payloadBytes() <= config.MaxWaitingBytes
+	return l.calls == 0 || l.calls < config.MaxWaiting && l.size+c.payloadBytes() <= config.MaxWaitingBytes
 }
 
 // totalsForState returns the counters that track c while it waits in the given state. Requests waiting for

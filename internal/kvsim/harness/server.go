@@ -97,7 +97,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 		config.Location = r.Cluster.Locations[boot.ID]
 	}
 	if config.MaxWaitingBytes != 0 {
-		config.MaxWaitingBytes += 2 * r.LongKeyBytes // otherwise no request for the longest key could wait
+		config.MaxWaitingBytes += 2 * r.LongKeyBytes // otherwise a request for the longest key could only wait alone
 	}
 	config.ReshardPatience = cmp.Or(config.ReshardPatience, 30*time.Second) // the rules need the default too
 	restored := r.restoreAgainIfNeeded(&boot)
