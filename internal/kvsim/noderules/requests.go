@@ -68,7 +68,7 @@ func pageWaitsForDisk(r *harness.Run, s *harness.Server, c *harness.Call) bool {
 var _ = define(harness.RequestsRules, harness.Rule{
 	Name: "wait.ends_in_time", Spec: 7, Scenario: "listing", At: harness.AtBusy,
 	Description: "A node responds to a request before its timeout, and sets its timer to fire by then. " +
-		"A page gets more time for each query for changes, but only for the first 16.",
+		"A page gets more time for each query for changes, but only for the first 16. A watch's wait for a change and its page each count as one request.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		w := &o.Server.Waits
 		w.Open = slices.DeleteFunc(w.Open, func(request harness.WaitingRequest) bool { return request.Call.Replies > 0 })
@@ -77,7 +77,7 @@ var _ = define(harness.RequestsRules, harness.Rule{
 			if request.Call.Request.Copies != core.CopiesOne {
 				limit += o.Server.Settings.ForwardTimeout
 			}
-			since := request.Since
+			since := max(request.Since, o.Server.Pages.WaitEnded(request.Call.ID).Duration())
 			if queries, at := o.Server.Pages.Progress(request.Call.ID); queries > 0 {
 				// The limit applies from the last response of a shard, but the page as a whole is bounded too.
 				if whole := limit + timeForQueries(r, queries); since+whole < at.Duration()+limit {

@@ -66,6 +66,7 @@ type pendingPage struct {
 	resumes    netsim.Time      // when the page restarts; zero if no restart is pending
 	failure    *core.Response
 	waits      []core.RequestID // by source, the requests for the next change; the page starts when one returns
+	waitEnded  netsim.Time      // when the wait for the next change ended, or zero
 	changed    bool             // one of them has returned
 	reading    *core.Response   // the response to readWithQuorum
 	restarted  bool             // it is for a watcher that starts again after missing deletions
@@ -88,6 +89,17 @@ func (ps *Pages) Progress(id core.RequestID) (queries int, at netsim.Time) {
 		}
 	}
 	return 0, 0
+}
+
+// WaitEnded returns when the wait of a watch for the next change ended, and its page began. It returns zero for any other
+// request.
+func (ps *Pages) WaitEnded(id core.RequestID) netsim.Time {
+	for _, p := range ps.pending {
+		if p.request.ID == id {
+			return p.waitEnded
+		}
+	}
+	return 0
 }
 
 // PausesCollection reports whether the node must delay tombstone collection, for a snapshot or for a watcher that
@@ -219,6 +231,9 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 		ps.cancelParts(now, out, p.waits...)
 		if p.waits = nil; p.failure != nil || p.isStrongRead() {
 			return true
+		}
+		if p.snapshot == nil && p.request.Watch != nil {
+			p.waitEnded = now.Mono
 		}
 		ps.restart(p)
 	}
