@@ -54,6 +54,9 @@ type Config struct {
 	KeepTombstones bool
 	// HoldImports keeps the machine from importing a backup until it gets InputStartImports.
 	HoldImports bool
+	// AcceptedRestores lists the ids of backups that the cluster may serve even if parts of them are missing. Setting it on
+	// one node affects the whole cluster.
+	AcceptedRestores []uint64
 
 	// MaxRelease is the highest minimum release that the node supports for its cluster; release.Formats. The replay of
 	// a recording lowers it to act like the release that was recorded.

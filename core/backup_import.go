@@ -29,10 +29,13 @@ type backupImporter struct {
 	pacer  *backgroundPacer
 	submit func(id RequestID, e BackupEntry, isSample bool) *call // see Machine.importKey
 
+	part view.BackupPart // zero if the records do not identify their backup
+
 	inProgress       bool   // all import records were written, and some imports are not done
 	total            uint64 // number of keys in the restore; a snapshot begins with further imports
 	snapshot         bool   // the backup is of a whole cluster
-	awaited          bool   // this member is Restoring in the configuration; the restore stays in progress until that ends
+	awaited          bool   // the configuration waits for this member's imports; the restore stays in progress until that ends
+	held             bool   // the configuration does not let this member import its part yet
 	needsAllReplicas bool   // the cluster serves no keys yet, so an import is done only once all replicas have it
 	pending          []pendingImport
 	failed           []pendingImport // to be retried
@@ -57,7 +60,7 @@ func (i *backupImporter) remainingCount() uint64 {
 // canStartImports reports whether a backup is being restored, and this node may start writing more of its keys into the
 // cluster now.
 func (i *backupImporter) canStartImports() bool {
-	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping && (!i.config.HoldImports || len(i.pending) == 0)
+	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping && !i.held && (!i.config.HoldImports || len(i.pending) == 0)
 }
 
 // nextImportTime returns the time from which startImportBatch can start an import. ok is false if that depends on
@@ -149,6 +152,10 @@ func (i *backupImporter) persistUnfinishedImports() {
 		i.requireSchema(shardLogSchema)
 		count = codec.AppendBool(count, true)
 	}
+	if i.part.Count > 0 {
+		i.requireSchema(namesSchema)
+		count = view.AppendBackupPart(count, i.part)
+	}
 	i.addRecord(recordImport, nil, count)
 }
 
@@ -160,23 +167,6 @@ func importTiebreaker(value []byte) uint64 {
 		return 0
 	}
 	return uint64(crc32.ChecksumIEEE(value)) + 1
-}
-
-// reportRestored proposes that the cluster stop waiting for this node's imports, once they are durable. A node
-// that has lost its disk has no restore in progress, so the cluster keeps waiting.
-func (l *configLog) reportRestored() {
-	if l.imports.awaited && l.imports.areAllImportsDone() {
-		l.proposeAnywhere(view.Restored{Life: l.identity.Life})
-	}
-}
-
-// updateRestoreWait derives restoreWait from a new configuration.
-func (m *Machine) updateRestoreWait() {
-	m.imports.awaited, m.restoreWait = m.configuration.Members[m.self].Restoring, ""
-	if address := m.configuration.RestoringMember(); address != "" {
-		m.restoreWait = "The cluster serves no keys until " + address + " has restored its backup"
-	}
-	m.imports.needsAllReplicas = m.restoreWait != ""
 }
 
 // RestoringMember returns the address of a member that is known to be importing a backup, or "" if there is none.
@@ -307,7 +297,7 @@ func (r Record) RedactValues(hide func(value []byte) []byte) Record {
 		}
 	case kind == recordImport && len(r.Key) > 1:
 		if s := ReadBackupEntry(&reader); reader.Close() == nil {
-			s.Value = hide(s.Value)
+			s.Value = hidden.Mask(hide).Version(store.Version{Key: s.Key, Value: s.Value}).Value
 			r.Value = AppendBackupEntry(nil, &s)
 		}
 	}

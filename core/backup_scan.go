@@ -79,7 +79,7 @@ func (b *BackupScanner) mergeLoggedWrites(applied causal.Coverage) {
 // addKey emits the key in a record, if it has one.
 func (b *BackupScanner) addKey(record Record) error {
 	entry, ok, err := BackupEntryOf(record)
-	if !ok || record.Key[0] == recordVersion && b.dropped.Has(shard.SlotOf(entry.Key)) {
+	if !ok || entry.IsIdempotencyRecord() || record.Key[0] == recordVersion && b.dropped.Has(shard.SlotOf(entry.Key)) {
 		return err
 	}
 	if logged := b.unapplied[entry.Key]; logged != nil && record.Key[0] == recordVersion {

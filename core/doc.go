@@ -112,6 +112,8 @@
 //	durability_report.go       the reports that advance the watermark and confirm writes
 //	backup_import.go           the keys of a backup, and their import
 //	backup_import_flow.go      how many imports are in flight
+//	backup_parts.go            reporting this node's part of a backup, and waiting for the others
+//	backup_records.go          the idempotency records of a snapshot
 //	backup_scan.go             turning a node's disk records into a backup
 //	full_disk_or_memory.go     a full or hanging disk, and full memory
 //	data_loss_detection.go     detecting that the disk has lost durable writes

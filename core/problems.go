@@ -31,6 +31,8 @@ const (
 	ProblemNoQuorum        ProblemKind = "no-quorum"        // this node cannot reach a quorum of its shard
 	ProblemFailingCommands ProblemKind = "failing-commands" // all recent commands for a shard have failed at this node
 	ProblemLag             ProblemKind = "lag"              // this node has long been missing writes that another replica has
+
+	ProblemRestoreIncomplete ProblemKind = "restore-incomplete" // parts of a backup are missing, or two backups conflict
 )
 
 // Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
@@ -71,7 +73,7 @@ type problemSubject struct {
 }
 
 func (s problemSubject) String() string {
-	if s.member != "" {
+	if s.shard == 0 {
 		return s.what + s.member
 	}
 	return s.what + s.shard.String()
@@ -104,6 +106,7 @@ func (t *problemTracker) look() {
 	t.open, t.spare = t.spare[:0], before
 	t.findProblemsOfMembers()
 	t.findProblemsOfShards()
+	t.findIncompleteRestores()
 	if t.lag.lasting {
 		t.add(problemSubject{what: "the lag of ", member: t.config.Address}, ProblemLag, 0, t.lag.describe())
 	}

@@ -36,7 +36,7 @@ const (
 	expiringSchema  = 3 // keys expire
 	metadataSchema  = 5 // system keys or version metadata
 	shardLogSchema  = 6 // the configuration has shard logs
-	namesSchema     = 7 // the minimum release is 0.6.0, so slots may list the names of clients
+	namesSchema     = 7 // the minimum release is 0.6.0, so slots may list the names of clients; or imports identify their backup
 	newestSchema    = namesSchema
 )
 

@@ -166,6 +166,9 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		if len(record.Key) == 1 {
 			m.imports.inProgress, m.imports.total = true, r.Uint()
 			m.imports.snapshot = r.Remaining() > 0 && r.Bool()
+			if m.imports.snapshot && r.Remaining() > 0 {
+				m.imports.part = view.ReadBackupPart(&r)
+			}
 		} else {
 			m.imports.pending = append(m.imports.pending, pendingImport{number: id.Fixed64(), BackupEntry: ReadBackupEntry(&r)})
 		}

@@ -77,6 +77,10 @@ func (m *Machine) importKey(id RequestID, s BackupEntry, isSample bool) *call {
 	if s.Deleted {
 		m.current.op = wire.OpDelete
 	}
+	if s.IsIdempotencyRecord() && !m.hasStreams() { // some members may not know its format
+		m.respond(&m.current, callResult{status: wire.StatusAnswered})
+		return nil
+	}
 	m.routeCall(&m.current)
 	return m.waiting.byRequestID[id]
 }
@@ -177,7 +181,7 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 		status = wire.StatusCreated
 	}
 	notes := store.Metadata{Receipts: m.evaluator.inheritedReceipts(current)}
-	if c.isImport() && m.configuration.HasShardLogs() {
+	if c.isImport() && m.configuration.HasShardLogs() && !shard.IsSystemKey(c.key) {
 		notes.Joint = importTiebreaker(c.value)
 	}
 	v, position := m.createVersion(c, store.Version{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: notes.Encode()})

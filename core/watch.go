@@ -84,6 +84,9 @@ func (l *keyLister) addChangesOfShard(a *watchResponseBuilder, cursor uint64, sc
 			from = l.store.FirstUnseenArrival(since.Vector)
 		}
 		next, last = l.store.Changes(cursor, slots, from, min(scale, limits.PartScale)*limits.Changes, func(v *store.Version) bool {
+			if a.q.Records && shard.IsSystemKey(v.Key) {
+				return !v.HasWrite(a.isUnseen) || l.addRecords(a, v)
+			}
 			return !v.HasWrite(a.isUnseen) || a.addVersion(v)
 		})
 		if !last || since.Epoch == 0 {

@@ -52,14 +52,17 @@ func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, withTag bool) []
 
 // prefersTags reports whether r has the header "Prefer: tags" (RFC 7240). It is not a query parameter because release
 // 0.4.0 rejects unknown ones, and not the default because it costs a hash of each value for each watcher.
-func prefersTags(r *http.Request) bool {
+func prefersTags(r *http.Request) bool { return prefers(r, "tags") }
+
+// prefers reports whether the header Prefer of r has the given preference.
+func prefers(r *http.Request, want string) bool {
 	for _, list := range r.Header["Prefer"] {
 		for list != "" {
 			var preference string
 			preference, list = cutListElement(list)
 			preference, _, _ = strings.Cut(preference, ";") // parameters are ignored
 			name, value, _ := strings.Cut(preference, "=")
-			if value = strings.TrimSpace(value); strings.EqualFold(strings.TrimSpace(name), "tags") && (value == "" || value == `""`) {
+			if value = strings.TrimSpace(value); strings.EqualFold(strings.TrimSpace(name), want) && (value == "" || value == `""`) {
 				return true
 			}
 		}

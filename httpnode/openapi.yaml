@@ -719,6 +719,12 @@ paths:
       security: [{secret: [read]}, {}]
       parameters:
         - {name: prefix, in: query, description: Only keys with this prefix., schema: {type: string}}
+        - name: Prefer
+          in: header
+          description: >-
+            With idempotency-records and without a prefix, the stream includes those records and has format 4, once all
+            members run 0.6.0.
+          schema: {type: string}
       responses:
         "200":
           description: A stream in the backup format, in which the last entry of each key counts.
@@ -1325,7 +1331,7 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            restore-too-large and data-set-aside. Later releases may add kinds.
+            restore-too-large, restore-incomplete and data-set-aside. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags."}
         shard-id: {type: string, description: "The shard that has no quorum, or whose commands fail."}
         text: {type: string, description: A description for the operator.}

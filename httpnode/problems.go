@@ -18,6 +18,7 @@ type ProblemStatus struct {
 var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
+	core.ProblemRestoreIncomplete,
 }
 
 // problemsOf returns the problems that m observes.
@@ -38,7 +39,7 @@ func lacksQuorum(problems []ProblemStatus) bool {
 }
 
 // collectProblemMetrics sends the number of problems of each kind, and one series for each problem. A node has at most
-// two problems for each member, one for each shard, and four of its own.
+// two problems for each member, one for each shard, and five of its own.
 func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 	counts := make(map[core.ProblemKind]int, len(problemKinds))
 	for _, kind := range problemKinds {

@@ -41,6 +41,7 @@ type clusterSnapshot struct {
 	engine        *engine
 	configuration *view.Configuration
 	prefix        string
+	withRecords   bool           // also read the idempotency records
 	start         causal.Context // the snapshot includes at least these writes
 }
 
@@ -112,6 +113,8 @@ func (e *engine) checkNoRestore() (err error) {
 	e.inspectMachine(func(m stateMachine) {
 		if address := m.RestoringMember(); address != "" {
 			err = fmt.Errorf("%s is restoring a backup, so a snapshot would be incomplete; wait until that node is ready", address)
+		} else if c := m.Configuration(); c != nil && c.AwaitsRestore() {
+			err = errors.New(m.NotReadyReason())
 		}
 	})
 	return err
@@ -128,6 +131,7 @@ func (s *clusterSnapshot) readRound(ctx context.Context, p *page.Page) (scanning
 		}
 		// The snapshot is complete only after a round that outruns the writers, so these rounds use large parts.
 		query := p.NextQuery(source)
+		query.Records = s.withRecords && !query.Decisions
 		query.Limit = max(scanPartScale, catchUpRoundScale/len(p.Sources))
 		if query.Since.Epoch == 0 && !query.Decisions {
 			query.Limit, scanning = scanPartScale, true

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/auth"
@@ -70,6 +71,8 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	header := backup.Header{
 		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
 		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true,
+		// A record does not name its key, so it needs the permission to read all of them.
+		WithRecords: prefix == "" && c.MinRelease >= release.V060 && prefers(r, backup.PreferRecords),
 	}
 	stats := e.snapshotStats()
 	keys := stats.Keys * uint64(len(c.Shards))
@@ -79,7 +82,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	if keys > largeSnapshotKeys && stats.Tombstones > 0 {
 		sleepUnlessDone(ctx, watermarkSettleTime)
 	}
-	snapshot := clusterSnapshot{engine: e, configuration: c, prefix: prefix}
+	snapshot := clusterSnapshot{engine: e, configuration: c, prefix: prefix, withRecords: header.WithRecords}
 	if err := snapshot.runBarriers(ctx); err != nil {
 		header.Stale = err.Error()
 	}

@@ -28,7 +28,7 @@ const stdioName = "-"
 
 const backupHelp = `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
 ADDRESS can be any node. The snapshot has all of a transaction or none, and every write that a quorum acknowledged
-before the backup began. Use kvnode restore to restore it.
+before the backup began, with its idempotency record. Use kvnode restore to restore it.
 
 Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
 works in any state of the cluster, but the backups of two shards are not consistent with each other.

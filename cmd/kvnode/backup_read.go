@@ -22,7 +22,8 @@ type backupFileReport struct {
 	backup.Header
 	backup.Summary
 
-	newest hlc.Time // the latest timestamp of an entry
+	newest   hlc.Time // the latest timestamp of an entry
+	checksum uint64   // of the whole file
 }
 
 func (r *backupFileReport) summaryLine() string {
@@ -72,11 +73,11 @@ func readBackup(ctx context.Context, env environment, path string, sink entrySin
 	bar := newProgressBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
 	defer bar.finish()
 	for newest := hlc.Time(0); ; bar.increment() {
-		e, err := reader.Next()
+		e, err := reader.NextWithRecords()
 		restarted := errors.Is(err, backup.ErrRestarted)
 		switch newest = max(newest, e.Time); {
 		case errors.Is(err, io.EOF):
-			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary, newest: newest}, nil
+			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary, newest: newest, checksum: reader.Checksum()}, nil
 		case err != nil && !restarted:
 			return nil, fmt.Errorf("%s: %w", path, err)
 		case ctx.Err() != nil:

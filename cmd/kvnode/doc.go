@@ -27,6 +27,7 @@
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
 //	backup_fetch.go             downloading the backup of one node
 //	backup_read.go              reading, validating and describing a backup file
+//	restore_parts.go            --part, and the id by which the parts of a backup recognize each other
 //	restore_records.go          converting backups to the records that a node imports
 //	recover.go                  kvnode recover
 //	stopped_nodes.go            reading the directories of stopped nodes, for recover and backup --data-dir

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/recovery"
@@ -33,6 +32,7 @@ new cluster, which serves keys once all are imported. kvnode restore --help expl
 type recoverReport struct {
 	Directory string `json:"directory,omitempty"` // empty with --check
 	Part      string `json:"part,omitempty"`      // I/N; empty for all keys
+	Backup    string `json:"backup-id,omitempty"` // empty with --check
 	Entries   uint64 `json:"entries"`
 	*recovery.Report
 }
@@ -102,14 +102,9 @@ func (o *recoverOptions) run(ctx context.Context, env environment, settings sett
 	if o.part.count > 1 {
 		report.Part = o.part.String()
 	}
-	report.Entries, err = fillDirectory(report.Directory, o.part, memory, "recover", func(w *importWriter) error {
-		if err := w.addClockMarkers(nodes.plan.Clock); err != nil {
-			return err
-		}
-		if err := nodes.writeKeys(ctx, env, func(e *core.BackupEntry) error { return w.add(*e) }); err != nil {
-			return err
-		}
-		return w.complete(core.EndOfSnapshotImportRecords)
+	report.Entries, err = fillDirectory(report.Directory, o.part, memory, "recover", func(w *importWriter) (err error) {
+		report.Backup, err = nodes.writeImports(ctx, env, w)
+		return err
 	})
 	return report, err
 }
@@ -121,8 +116,8 @@ func (r *recoverReport) print(to io.Writer) error {
 	}
 	text := fmt.Sprintf("%s is ready, with %s\nstart one node there and the others in empty directories", r.Directory, words.Counted(r.Entries, "key"))
 	if r.Part != "" {
-		text = fmt.Sprintf("%s has only part %s, with %s\nwrite each other part to the directory of another node, and then start the nodes",
-			r.Directory, r.Part, words.Counted(r.Entries, "key"))
+		text = fmt.Sprintf("%s has only part %s of backup %s, with %s\nwrite each other part to the directory of another node, and then start the nodes",
+			r.Directory, r.Part, r.Backup, words.Counted(r.Entries, "key"))
 	}
 	if r.Cluster != "" {
 		text += fmt.Sprintf(", all with %s=%s", envVarName(excludeCluster), r.Cluster)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -20,6 +19,7 @@ import (
 type restoreReport struct {
 	Directory string              `json:"directory,omitempty"` // empty with --check
 	Part      string              `json:"part,omitempty"`      // I/N; empty for the whole backup
+	Backup    string              `json:"backup-id"`           // of all files together
 	Entries   uint64              `json:"entries"`
 	Files     []*backupFileReport `json:"files"`
 }
@@ -42,7 +42,10 @@ all of a --cluster backup.
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into
 each of their directories, with --part 1/N to --part N/N. With --max-memory, restore fails if the node could
-not load its part. Before it imports anything, the node checks that the keys fit into the memory of all members.`,
+not load its part. Before it imports anything, the node checks that the keys fit into the memory of all members.
+
+A new cluster imports and serves nothing while a part is missing, and kvnode status names that part. To serve the
+incomplete data, start any node with --accept-partial-restore and the backup id that restore prints.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("restore requires at least one backup file")
@@ -98,7 +101,7 @@ func (r *restoreReport) print(to io.Writer) error {
 		end = fmt.Sprintf("%s has only part %s, with %s; restore each other part into the directory of another node",
 			r.Directory, r.Part, words.Counted(r.Entries, "key"))
 	}
-	_, err := fmt.Fprintln(to, end)
+	_, err := fmt.Fprintf(to, "the backup id is %s\n%s\n", r.Backup, end)
 	return err
 }
 
@@ -114,6 +117,7 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 		report.Files = append(report.Files, f)
 		report.Entries += f.Keys + f.Deletions
 	}
+	report.Backup = formatBackupID(identifyBackup(report.Files...))
 	return report, nil
 }
 
@@ -199,23 +203,6 @@ func checkNoMixedSnapshots(files []*backupFileReport) error {
 				return usagef("%s holds the whole cluster, and would not be consistent together with %s; restore only one of them", whole.File, other.File)
 			}
 		}
-	}
-	return nil
-}
-
-// restorePart is the value of --part. index counts from 1.
-type restorePart struct{ index, count int }
-
-func (p *restorePart) has(key string) bool { return int(shard.SlotOf(key))%p.count == p.index-1 }
-
-func (p *restorePart) String() string { return fmt.Sprintf("%d/%d", p.index, p.count) }
-
-func (p *restorePart) Type() string { return "part" }
-
-func (p *restorePart) Set(text string) error {
-	_, err := fmt.Sscanf(text, "%d/%d", &p.index, &p.count)
-	if err != nil || p.String() != text || p.index < 1 || p.index > p.count || p.count > shard.Slots {
-		return fmt.Errorf("expected I/N with 1 <= I <= N <= %d, such as 2/3", shard.Slots)
 	}
 	return nil
 }

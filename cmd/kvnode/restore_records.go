@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -17,7 +18,7 @@ type importWriter struct {
 	dir     string
 	part    restorePart
 
-	records  uint64 // entries and clock markers
+	records  uint64 // entries, idempotency records and clock markers
 	entries  uint64
 	expiring bool
 }
@@ -39,8 +40,8 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 		}
 	}
 	end := core.EndOfImportRecords
-	if snapshot {
-		end = core.EndOfSnapshotImportRecords
+	if snapshot || w.part.count > 1 {
+		end = w.part.endRecords(identifyBackup(files...))
 	} else if w.expiring {
 		end = core.EndOfImportRecordsWithTTL
 	}
@@ -84,11 +85,15 @@ func (w *importWriter) writeFile(ctx context.Context, env environment, f *backup
 func (w *importWriter) begin(backup.Header) error { return backup.ErrRestarted }
 
 func (w *importWriter) add(e core.BackupEntry) error {
-	if !w.part.has(e.Key) {
+	switch {
+	case !w.part.has(e.Key):
+		return nil
+	case !e.IsIdempotencyRecord():
+		w.entries++
+		w.expiring = w.expiring || e.TTL != 0
+	case e.Time.Millis()+1000*int64(e.TTL) < time.Now().UnixMilli():
 		return nil
 	}
-	w.entries++
-	w.expiring = w.expiring || e.TTL != 0
 	return w.addRecord(&e)
 }
 

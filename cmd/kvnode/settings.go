@@ -20,6 +20,7 @@ type nodeOptions struct {
 	debugAddress, logFormat, logLevel string
 	securityDir, openPaths            string
 	excludedClusters                  []string
+	acceptedRestores                  []string
 }
 
 // settingGroup is a section of kvnode --help.
@@ -58,6 +59,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{inMemory, &o.inMemory, "keep no data on disk; after a restart the node copies its data from other nodes"},
 			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
 			{"min-free", newByteSizeSetter(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
+			{acceptPartialRestore, &o.acceptedRestores, "let the whole cluster serve the restored backups with these comma-separated `IDS` although parts are missing; kvnode status prints the ids"},
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
@@ -115,6 +117,8 @@ const (
 
 	idempotencyWindow = "idempotency-window"
 	excludeCluster    = "exclude-cluster"
+
+	acceptPartialRestore = "accept-partial-restore"
 )
 
 // clusterSecret is the setting that has a variable but no flag, which would show in the process list.
@@ -132,17 +136,29 @@ func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	if o.Recording.Again && o.Recording.Dir == "" {
 		return nil, usagef("--record-rotate requires --record DIR")
 	}
-	for _, text := range o.excludedClusters {
-		id, err := strconv.ParseUint(text, 16, 64)
-		if err != nil || len(text) != 16 {
-			return nil, s.invalidValueError(excludeCluster, "cluster ids of 16 hexadecimal digits are expected")
-		}
-		o.ExcludedClusters = append(o.ExcludedClusters, id)
+	var ok bool
+	if o.ExcludedClusters, ok = parseIDs(o.excludedClusters); !ok {
+		return nil, s.invalidValueError(excludeCluster, "cluster ids of 16 hexadecimal digits are expected")
+	}
+	if o.Machine.AcceptedRestores, ok = parseIDs(o.acceptedRestores); !ok {
+		return nil, s.invalidValueError(acceptPartialRestore, "backup ids of 16 hexadecimal digits are expected, as kvnode status prints them")
 	}
 	o.Recording.Program = version.String()
 	o.MaxMemory = cmp.Or(o.MaxMemory, containerMemoryLimit())
 	o.storage.maxMemory = o.MaxMemory
 	return o, s.resolveSecuritySettings(o)
+}
+
+// parseIDs parses ids of 16 hexadecimal digits.
+func parseIDs(texts []string) (ids []uint64, ok bool) {
+	for _, text := range texts {
+		id, err := strconv.ParseUint(text, 16, 64)
+		if err != nil || len(text) != 16 {
+			return nil, false
+		}
+		ids = append(ids, id)
+	}
+	return ids, true
 }
 
 // resolveAddresses sets and validates the address and the listen address of a single node.

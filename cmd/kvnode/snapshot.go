@@ -20,12 +20,13 @@ var errInterrupted = errors.New("interrupted")
 
 // snapshotRequest describes the download of a consistent snapshot of a cluster.
 type snapshotRequest struct {
-	env        environment
-	client     *retryingClient
-	nodes      []string // if set, the attempts use these base URLs in turn, instead of the client's
-	prefix     string
-	fallback   string // advice for a node that is too old to serve snapshots
-	allowStale bool   // accept a snapshot that may lack acknowledged writes
+	env         environment
+	client      *retryingClient
+	nodes       []string // if set, the attempts use these base URLs in turn, instead of the client's
+	prefix      string
+	fallback    string // advice for a node that is too old to serve snapshots
+	allowStale  bool   // accept a snapshot that may lack acknowledged writes
+	withRecords bool   // ask for the idempotency records too
 }
 
 // download passes the snapshot to sink as it arrives. After a temporary failure it starts over.
@@ -64,6 +65,9 @@ func (r snapshotRequest) downloadOnce(ctx context.Context, node string, sink ent
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node+"/sequitur/snapshot?prefix="+url.QueryEscape(r.prefix), nil)
 	if err != nil {
 		return invalidRequestError{err}
+	}
+	if r.withRecords { // not a query parameter, because release 0.5.0 rejects unknown ones
+		request.Header.Set("Prefer", backup.PreferRecords)
 	}
 	response, err := r.client.client.Transport.RoundTrip(request) // without the client's limit on the total time
 	if err != nil {
@@ -108,13 +112,15 @@ func (r snapshotRequest) readStream(body io.Reader, sink entrySink) error {
 		return invalidRequestError{err}
 	}
 	bar := newProgressBar(r.env, "reading the cluster", reader.Header.Expected)
-	e, err := reader.Next()
-	for ; err == nil; e, err = reader.Next() {
+	e, err := reader.NextWithRecords()
+	for ; err == nil; e, err = reader.NextWithRecords() {
 		if err = sink.add(e); err != nil {
 			err = invalidRequestError{err}
 			break
 		}
-		bar.increment()
+		if !e.IsIdempotencyRecord() {
+			bar.increment()
+		}
 	}
 	if bar.finish(); !errors.Is(err, io.EOF) {
 		return err
@@ -133,6 +139,7 @@ func warnIfStale(env environment, header backup.Header) {
 func (r snapshotRequest) writeBackup(ctx context.Context, out io.Writer) (*backupFileReport, error) {
 	defer r.client.close()
 	sink := &backupSink{out: out}
+	r.withRecords = true
 	if err := r.download(ctx, sink); err != nil {
 		return nil, fmt.Errorf("no backup was made: %w", err)
 	}
@@ -147,12 +154,14 @@ type backupSink struct {
 }
 
 func (s *backupSink) begin(header backup.Header) (err error) {
+	hadRecords := s.report.WithRecords
 	s.report = backupFileReport{Header: header}
 	if file, ok := s.out.(partialFile); ok {
 		if err := file.clear(); err != nil {
 			return err
 		}
 	} else if s.writer != nil {
+		s.report.WithRecords = hadRecords // the format is already written
 		return s.writer.Restart(header)
 	}
 	s.writer, err = backup.NewWriter(s.out, header)
@@ -160,10 +169,9 @@ func (s *backupSink) begin(header backup.Header) (err error) {
 }
 
 func (s *backupSink) add(e core.BackupEntry) error {
-	if e.Deleted {
-		s.report.Deletions++
-	} else {
-		s.report.Keys++
+	if e.IsIdempotencyRecord() && !s.report.WithRecords {
+		return nil
 	}
+	s.report.Count(&e)
 	return s.writer.Add(&e)
 }

@@ -97,7 +97,7 @@ func (s *entrySorter) openRuns() (runs []func() (core.BackupEntry, error), err e
 		if err != nil {
 			return nil, err
 		}
-		runs, start = append(runs, r.Next), end
+		runs, start = append(runs, r.NextWithRecords), end
 	}
 	slices.SortFunc(s.entries, compareEntries)
 	rest := s.entries

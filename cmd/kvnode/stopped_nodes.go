@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,9 @@ func (n *stoppedNodes) writeKeys(ctx context.Context, env environment, write fun
 	bar := newProgressBar(env, "writing", n.plan.Report.Keys)
 	defer bar.finish()
 	err := n.plan.Keys(ctx, func(e *core.BackupEntry) error {
-		bar.increment()
+		if !e.IsIdempotencyRecord() {
+			bar.increment()
+		}
 		return write(e)
 	})
 	if ctx.Err() != nil {
@@ -86,10 +89,33 @@ func (n *stoppedNodes) writeKeys(ctx context.Context, env environment, write fun
 	return err
 }
 
+// header returns the header of the recovered keys as a backup. It has no warnings, which name the directories.
+func (n *stoppedNodes) header() backup.Header {
+	report := &n.plan.Report
+	return backup.Header{
+		Scope: backup.ScopeCluster, Cluster: report.Cluster, Time: report.Time, Expected: report.Keys, Clock: uint64(n.plan.Clock),
+		Expiring: true, WithRecords: true,
+	}
+}
+
+// writeImports writes the recovered keys to a data directory, and completes it. The identity of the backup is derived
+// from all keys, so parts fit together only if they come from the same data.
+func (n *stoppedNodes) writeImports(ctx context.Context, env environment, w *importWriter) (id string, err error) {
+	checksum, err := backup.NewWriter(io.Discard, n.header())
+	if err := cmp.Or(err, w.addClockMarkers(n.plan.Clock)); err != nil {
+		return "", err
+	}
+	err = n.writeKeys(ctx, env, func(e *core.BackupEntry) error { return cmp.Or(checksum.Add(e), w.add(*e)) })
+	if err := cmp.Or(err, checksum.Close()); err != nil {
+		return "", err
+	}
+	b := identifyBackup(&backupFileReport{Header: n.header(), checksum: checksum.Checksum()})
+	return formatBackupID(b), w.complete(w.part.endRecords(b))
+}
+
 // backupSource returns a source that writes the recovered keys as the backup of a whole cluster.
 func (n *stoppedNodes) backupSource(env environment) backupSource {
-	report := &n.plan.Report
-	header := backup.Header{Scope: backup.ScopeCluster, Cluster: report.Cluster, Time: report.Time, Expected: report.Keys, Clock: uint64(n.plan.Clock), Expiring: true}
+	report, header := &n.plan.Report, n.header()
 	reasons := report.Warnings
 	if len(report.Transactions) > 0 {
 		reasons = append([]string{words.Counted(len(report.Transactions), "transaction") + " may be incomplete"}, reasons...)

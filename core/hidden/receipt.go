@@ -12,6 +12,7 @@
 //	decision.go     the record of whether a transaction commits
 //	step.go         the requests that a coordinating node sends to owners
 //	read.go         the query and the result of a read with a quorum
+//	backup.go       the idempotency records that a backup holds
 //	mask.go         redacting values from all of these, for recordings
 package hidden
 

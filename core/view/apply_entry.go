@@ -36,12 +36,14 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	draft.Assignments = slices.Clone(c.Assignments)
 	draft.Logs = slices.Clone(c.Logs)
 	draft.Reports = slices.Clone(c.Reports)
+	draft.restores = cloneRestores(c.restores)
 	draft.Ended, draft.Retirements = slices.Clip(c.Ended), slices.Clip(c.Retirements) // these only grow
 	outcome := e.apply(draft)
 	if !draft.changed {
 		return c, outcome
 	}
 	draft.applyConsequences()
+	draft.advanceRestores()
 	draft.Index = index
 	if draft.startsEpoch {
 		draft.Epoch = draft.nextEpoch

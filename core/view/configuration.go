@@ -23,6 +23,9 @@
 //	location.go                zones and regions, and spreading each shard over them
 //	promote_retire.go          after every entry: learners become owners (C2), replica ids retire (C4)
 //	shard_log.go               the log of each shard: its voters, its seal, and the upgrade that creates it
+//	restore.go                 the parts of backups that members import, and whether they are complete
+//	restore_messages.go        naming the missing parts
+//	restore_encoding.go        the binary encoding of parts
 //	awaited_reports.go         the reports that the configuration is waiting for
 //	handover.go                when a leaving member may be removed
 //	failure_detector.go        when a silent member counts as down
@@ -87,6 +90,9 @@ type Configuration struct {
 	MinRelease  release.Number     // the oldest release that a member may run; zero in a cluster of release 0.4.0
 	UpgradedAt  hlc.Time           // when the cluster left release 0.4.0; zero if a later release created it
 	Logs        []ShardLog         // unretired shard logs, sorted by replica id
+
+	restores      []restore // in the order of their first reports
+	awaitsRestore bool      // the cluster serves no keys until all restores are complete or accepted
 
 	// Derived from the fields above.
 	Tokens token.Codec

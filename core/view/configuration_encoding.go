@@ -14,10 +14,13 @@ const (
 	shardLogsVersion     = 2 // adds MinRelease, UpgradedAt and Logs
 	locationsVersion     = 3 // adds the locations of the members; used only if there are any
 	restoringVersion     = 4 // adds Member.Restoring; used only while it is set
+	partsVersion         = 5 // adds the parts of backups; used only once a member has reported one
 )
 
 func (c *Configuration) encodingVersion() byte {
 	switch {
+	case len(c.restores) > 0:
+		return partsVersion
 	case c.RestoringMember() != "":
 		return restoringVersion
 	case c.HasLocations():
@@ -74,9 +77,12 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 		buf = appendShardLog(buf, &c.Logs[i])
 	}
 	for i := 0; version >= locationsVersion && i < len(c.Members); i++ {
-		if buf = AppendLocation(buf, c.Members[i].Location); version == restoringVersion {
+		if buf = AppendLocation(buf, c.Members[i].Location); version >= restoringVersion {
 			buf = codec.AppendBool(buf, c.Members[i].Restoring)
 		}
+	}
+	if version >= partsVersion {
+		buf = appendRestores(buf, c)
 	}
 	return buf
 }
@@ -84,7 +90,7 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if version := r.Byte(); version < configurationVersion || version > restoringVersion {
+	if version := r.Byte(); version < configurationVersion || version > partsVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -135,7 +141,10 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 		}
 	}
 	for i := 0; version >= locationsVersion && i < len(c.Members); i++ {
-		c.Members[i].Location, c.Members[i].Restoring = ReadLocation(r), version == restoringVersion && r.Bool()
+		c.Members[i].Location, c.Members[i].Restoring = ReadLocation(r), version >= restoringVersion && r.Bool()
+	}
+	if version >= partsVersion {
+		c.readRestores(r)
 	}
 	if r.Err() == nil && (!c.isConsistent() || version != c.encodingVersion()) {
 		r.Fail()

@@ -8,8 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate or
-// Restored. An entry only records a request or an observation. Configuration.Apply computes the changes that follow.
+// Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate,
+// Restored, PartReport or AcceptRestore. An entry only records a request or an observation. Configuration.Apply computes
+// the changes that follow.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -99,6 +100,9 @@ const (
 	kindUpgrade   = 11
 	kindLocate    = 12
 	kindRestored  = 13
+
+	kindPartReport    = 14
+	kindAcceptRestore = 15
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -139,6 +143,10 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = Upgrade{Release: readRelease(r), Epoch: r.Uint(), Time: hlc.Time(r.Uint())}
 	case kindRestored:
 		e = Restored{Life: IncarnationID(r.Fixed64())}
+	case kindPartReport:
+		e = PartReport{Life: IncarnationID(r.Fixed64()), Part: ReadBackupPart(r), Imported: r.Bool()}
+	case kindAcceptRestore:
+		e = AcceptRestore{Backup: r.Fixed64()}
 	case kindLocate:
 		e = Locate{Life: IncarnationID(r.Fixed64()), Location: ReadLocation(r)}
 	case kindReport:

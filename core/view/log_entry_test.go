@@ -27,7 +27,8 @@ func entries() []view.Entry {
 		view.Enter{Address: "d:80", Life: 1 << 63, Instead: 7},
 		view.VoterRemoved{Life: 1 << 63}, view.Expel{Life: 1<<63 + 1},
 		view.Upgrade{Release: release.V050, Epoch: 1, Time: 1 << 60}, view.Seal{Final: causal.Dot{Replica: 5, Seq: 3e9 + 1}, Time: 1 << 60},
-		view.Restored{Life: 9},
+		view.Restored{Life: 9}, view.AcceptRestore{Backup: 1 << 63},
+		view.PartReport{Life: 9, Part: view.BackupPart{Backup: view.Backup{ID: 1 << 63, Source: 5, Time: "noon"}, Index: 2, Count: 1024}, Imported: true},
 		view.Locate{Life: 9, Location: view.Location{Region: "eu", Zone: "a"}},
 		view.Report{Life: 9, Epoch: 4},
 		view.Report{

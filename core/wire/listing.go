@@ -28,6 +28,9 @@ type Listing struct {
 	// If Decisions is true, Keys holds the system keys of transaction decisions (see package hidden), and the response
 	// lists those that are commits. Since is then ignored.
 	Decisions bool
+
+	// Records adds the idempotency records to the changes of a query with Since and without Keys. It needs release 0.6.0.
+	Records bool
 }
 
 // ChangesSince turns a Listing into a query for changes: it selects the current versions, including deletions, that the
@@ -45,6 +48,7 @@ const (
 	listingSince
 	listingDecisions
 	listingRange
+	listingRecords
 	listingEnd
 )
 
@@ -67,6 +71,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	}
 	if l.End != "" || l.Reverse {
 		more |= listingRange
+	}
+	if l.Records {
+		more |= listingRecords
 	}
 	if more == 0 {
 		return buf
@@ -96,7 +103,7 @@ func ReadListing(data []byte) (l Listing, err error) {
 	if more == 0 || more >= listingEnd {
 		r.Fail()
 	}
-	l.Decisions = more&listingDecisions != 0
+	l.Decisions, l.Records = more&listingDecisions != 0, more&listingRecords != 0
 	if more&listingKeys != 0 {
 		if l.Keys = r.Strings(); len(l.Keys) == 0 {
 			r.Fail()

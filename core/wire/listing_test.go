@@ -28,6 +28,7 @@ func drawListing(t *rapid.T) *wire.Listing {
 			Epoch: rapid.Uint64().Draw(t, "known epoch"), Vector: drawVector(t), Expired: hlc.Time(rapid.Uint64().Draw(t, "expired")),
 			Wait: rapid.Bool().Draw(t, "wait"),
 		}
+		l.Records = rapid.Bool().Draw(t, "records")
 	}
 	return l
 }

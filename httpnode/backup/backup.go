@@ -7,12 +7,15 @@
 // A block consists of a length (4 bytes, big-endian), a payload of that length, and the XXH64 of all preceding bytes
 // of the file (8 bytes). The first byte of a payload is its kind: h for the header (first), e for entries, and
 // t for the summary (once, last). This detects files that are truncated, corrupt or spliced together.
-// In a backup of a cluster, a further header cancels all blocks before it.
+// In a backup of a cluster, a further header cancels all blocks before it. From format 4 on, such a backup
+// also has entries for idempotency records, under their system keys.
 package backup
 
 import (
 	"errors"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
 )
 
 // Format is the newest version of the file format for backups of a node. Each file is written with the oldest version
@@ -21,6 +24,7 @@ const (
 	Format        = 2 // adds expiring keys
 	firstFormat   = 1
 	clusterFormat = 3 // for ScopeCluster, which earlier releases would restore by timestamp
+	recordsFormat = 4 // for ScopeCluster with idempotency records
 )
 
 const magic = "Sequitur backup, format "
@@ -63,6 +67,8 @@ type Header struct {
 	Scope Scope  `json:"scope,omitempty"`
 	Clock uint64 `json:"clock,omitempty,string"` // a hybrid time that the restored cluster's timestamps must exceed, or 0
 	Stale string `json:"stale,omitempty"`        // the reason why a snapshot of a cluster may lack acknowledged writes, or ""
+
+	WithRecords bool `json:"-"` // with ScopeCluster: entries may be idempotency records; encoded in the format number
 }
 
 // Scope specifies what the entries of a backup represent.
@@ -77,8 +83,24 @@ const (
 // ErrorTrailer is the HTTP trailer in which a node explains why a snapshot of the cluster is incomplete.
 const ErrorTrailer = "X-Snapshot-Error"
 
+// PreferRecords is the value of the header Prefer with which a request for a snapshot asks for idempotency records.
+const PreferRecords = "idempotency-records"
+
 // Summary counts the entries of a backup.
 type Summary struct {
 	Keys      uint64 `json:"keys"`
 	Deletions uint64 `json:"deletions"` // tombstones; a deleted key may also have another entry
+	Records   uint64 `json:"idempotency-records,omitempty"`
+}
+
+// Count counts an entry.
+func (s *Summary) Count(e *core.BackupEntry) {
+	switch {
+	case e.IsIdempotencyRecord():
+		s.Records++
+	case e.Deleted:
+		s.Deletions++
+	default:
+		s.Keys++
+	}
 }

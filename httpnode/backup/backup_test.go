@@ -164,7 +164,7 @@ func TestRefused(t *testing.T) {
 	}{
 		{"", backup.ErrForeign, `begins with ""`},
 		{"PK\x03\x04 and so on, a long text", backup.ErrForeign, `begins with "PK`},
-		{"Sequitur backup, format 4\n", backup.ErrNewer, "format 4, this release reads format 3"},
+		{"Sequitur backup, format 5\n", backup.ErrNewer, "format 5, this release reads format 4"},
 		{"Sequitur backup, format x\n", backup.ErrForeign, "first line"},
 		{"Sequitur backup, format 1\n\xFF\xFF\xFF\xFFh", backup.ErrDamaged, "4294967295 bytes"},
 		{"Sequitur backup, format 1\n\x00\x00", backup.ErrDamaged, "ends after 0 entries"},

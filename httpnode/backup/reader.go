@@ -47,20 +47,32 @@ func NewReader(from io.Reader) (*Reader, error) {
 	switch {
 	case err != nil || format < 1:
 		return nil, fmt.Errorf("%w: the first line is %q", ErrForeign, first)
-	case format > clusterFormat:
-		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, clusterFormat)
+	case format > recordsFormat:
+		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, recordsFormat)
 	}
 	kind, payload, err := r.readBlock()
 	if err == nil && (kind != headerBlock || json.Unmarshal(payload, &r.Header) != nil) {
 		err = damagedErrorf("the header block is missing or is not valid JSON")
 	}
-	r.Header.Expiring = format > firstFormat
+	r.Header.Expiring, r.Header.WithRecords = format > firstFormat, format >= recordsFormat
 	return r, err
 }
 
 // Next returns the next entry, or io.EOF after the last entry of an intact backup. Other errors are ErrRestarted,
-// ErrDamaged and read errors.
+// ErrDamaged and read errors. It skips idempotency records.
 func (r *Reader) Next() (core.BackupEntry, error) {
+	for {
+		if e, err := r.NextWithRecords(); err != nil || !e.IsIdempotencyRecord() {
+			return e, err
+		}
+	}
+}
+
+// Checksum returns the checksum of all blocks read so far. After io.EOF, it identifies the file.
+func (r *Reader) Checksum() uint64 { return r.sum.Sum64() }
+
+// NextWithRecords is like Next, but also returns idempotency records.
+func (r *Reader) NextWithRecords() (core.BackupEntry, error) {
 	for r.rest.Remaining() == 0 {
 		kind, payload, err := r.readBlock()
 		switch {
@@ -69,7 +81,7 @@ func (r *Reader) Next() (core.BackupEntry, error) {
 		case kind == entriesBlock:
 			r.rest = codec.NewReader(payload)
 		case kind == headerBlock && r.Header.Scope == ScopeCluster:
-			r.Header, r.Summary = Header{Expiring: true}, Summary{}
+			r.Header, r.Summary = Header{Expiring: true, WithRecords: r.Header.WithRecords}, Summary{}
 			if json.Unmarshal(payload, &r.Header) != nil || r.Header.Scope != ScopeCluster {
 				return core.BackupEntry{}, damagedErrorf("a header block is not valid")
 			}
@@ -84,11 +96,7 @@ func (r *Reader) Next() (core.BackupEntry, error) {
 	if r.rest.Err() != nil {
 		return core.BackupEntry{}, damagedErrorf("a key-value entry cannot be decoded")
 	}
-	if s.Deleted {
-		r.Summary.Deletions++
-	} else {
-		r.Summary.Keys++
-	}
+	r.Summary.Count(&s)
 	return s, nil
 }
 
@@ -133,7 +141,7 @@ func (r *Reader) readBlock() (kind byte, payload []byte, err error) {
 // wrapUnexpectedEOF returns an ErrDamaged error if err is an unexpected end of file, and otherwise returns err.
 func (r *Reader) wrapUnexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return damagedErrorf("the file ends after %d entries", r.Summary.Keys+r.Summary.Deletions)
+		return damagedErrorf("the file ends after %d entries", r.Summary.Keys+r.Summary.Deletions+r.Summary.Records)
 	}
 	return err
 }

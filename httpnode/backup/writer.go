@@ -23,7 +23,9 @@ type Writer struct {
 func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	w := &Writer{to: to, sum: xxhash.New()}
 	format := firstFormat
-	if header.Scope == ScopeCluster {
+	if header.Scope == ScopeCluster && header.WithRecords {
+		format = recordsFormat
+	} else if header.Scope == ScopeCluster {
 		format = clusterFormat
 	} else if header.Expiring {
 		format = Format
@@ -40,7 +42,7 @@ func NewWriter(to io.Writer, header Header) (*Writer, error) {
 }
 
 // Restart cancels all entries so far, and replaces the header. It is for output that cannot be truncated, and requires
-// ScopeCluster.
+// ScopeCluster. It cannot change Header.WithRecords.
 func (w *Writer) Restart(header Header) error {
 	err := w.writeJSONBlock(headerBlock, header)
 	w.beginBlock(entriesBlock)
@@ -51,11 +53,7 @@ func (w *Writer) Restart(header Header) error {
 // Add appends an entry.
 func (w *Writer) Add(s *core.BackupEntry) error {
 	w.block = core.AppendBackupEntry(w.block, s)
-	if s.Deleted {
-		w.summary.Deletions++
-	} else {
-		w.summary.Keys++
-	}
+	w.summary.Count(s)
 	if len(w.block) < blockSize {
 		return nil
 	}
@@ -79,6 +77,9 @@ func (w *Writer) Close() error {
 	}
 	return w.writeJSONBlock(summaryBlock, w.summary)
 }
+
+// Checksum returns the checksum of all bytes written so far.
+func (w *Writer) Checksum() uint64 { return w.sum.Sum64() }
 
 func (w *Writer) writeJSONBlock(kind byte, value any) error {
 	text, err := json.Marshal(value)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -41,7 +42,11 @@ func redactMessage(message *wire.Message) *wire.Message {
 		}
 	case *wire.Forward:
 		b := *body
-		b.Value = hidden.Mask(redactValue).Request(b.Op, b.Value)
+		if b.Op == wire.OpPut { // a restore also imports idempotency records
+			b.Value = hidden.Mask(redactValue).Version(store.Version{Key: b.Key, Value: b.Value}).Value
+		} else {
+			b.Value = hidden.Mask(redactValue).Request(b.Op, b.Value)
+		}
 		masked.Body = &b
 	case *wire.Reply:
 		b := *body

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// mergedKey is the state of a client's key on all disks together.
+// mergedKey is the state of a key on all disks together.
 type mergedKey struct {
 	key      string
 	version  *store.Version   // nil if there is none
@@ -37,8 +37,8 @@ func (k *mergedKey) entry() (e core.BackupEntry, ok bool) {
 	return e, !v.Deleted
 }
 
-// forEachKey calls yield for each client's key on any disk, in byte order.
-func (p *Plan) forEachKey(yield func(*mergedKey) error) error {
+// forEachKey calls yield for each key on any disk, in byte order.
+func (p *Plan) forEachKey(withSystemKeys bool, yield func(*mergedKey) error) error {
 	cursors := make([]cursor, len(p.replicas))
 	for i, r := range p.replicas {
 		next, stop := iter.Pull2(r.versions())
@@ -67,7 +67,7 @@ func (p *Plan) forEachKey(yield func(*mergedKey) error) error {
 				}
 			}
 		}
-		if !shard.IsSystemKey(key) {
+		if withSystemKeys || !shard.IsSystemKey(key) {
 			if err := yield(p.merge(key, copies)); err != nil {
 				return err
 			}

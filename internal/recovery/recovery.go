@@ -19,7 +19,9 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -46,6 +48,10 @@ var (
 // clockMargin is added to the latest time on the disks. If the cluster's hybrid time was ahead of its clocks, it
 // advanced only by counting, so the margin covers about a million leases that no disk has recorded.
 const clockMargin = 1000 // milliseconds
+
+// openDecisionTTL is the time to live of the idempotency record of an unfinished transaction. It is the default window,
+// because the disks do not show the setting.
+const openDecisionTTL = 5 * 60 // seconds
 
 // Plan is the result of examining the disks. Create one with NewPlan.
 type Plan struct {
@@ -80,7 +86,7 @@ func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Pl
 	p.addLogEntries()
 	transactions := p.resolveIntents()
 	found := findings{}
-	err := p.forEachKey(func(k *mergedKey) error {
+	err := p.forEachKey(false, func(k *mergedKey) error {
 		found.add(p, k)
 		transactions.inspect(k.version)
 		return tick()
@@ -130,7 +136,8 @@ func (p *Plan) addImports() {
 		case len(r.imports) == 0 || p.newest == nil:
 		case r.Configuration == nil:
 			p.Report.warn("%s holds a restored backup, and has never joined the cluster; its keys are included, so omit it if it is unrelated", r.Path)
-		case isRestoring(r.Configuration, r.Incarnation) && p.newest.MemberOf(r.Incarnation) >= 0 && !isRestoring(p.newest, r.Incarnation):
+		case p.newest.PartStage(r.Incarnation) == view.PartImported,
+			isRestoring(r.Configuration, r.Incarnation) && p.newest.MemberOf(r.Incarnation) >= 0 && !isRestoring(p.newest, r.Incarnation):
 			continue // the restore has ended since, and its keys may have been deleted
 		}
 		for _, e := range r.imports {
@@ -159,12 +166,24 @@ func (p *Plan) noDataError() error {
 	return ErrNoData
 }
 
-// Keys calls yield with each key that has a value, in byte order. It stops at the first error.
+// Keys calls yield with each key that has a value, in byte order, and with the idempotency records. It stops at the
+// first error.
 func (p *Plan) Keys(ctx context.Context, yield func(*core.BackupEntry) error) error {
-	return p.forEachKey(func(k *mergedKey) error {
+	emit := func(k *mergedKey) error {
 		if e, ok := k.entry(); ok && ctx.Err() == nil {
 			return yield(&e)
 		}
 		return ctx.Err()
+	}
+	return p.forEachKey(true, func(k *mergedKey) error {
+		if k.version == nil || !shard.IsSystemKey(k.key) {
+			return emit(k)
+		}
+		for _, record := range hidden.RecordsForBackup(k.version, func(bool) uint32 { return openDecisionTTL }, p.lookup) {
+			if err := emit(&mergedKey{version: &record}); err != nil {
+				return err
+			}
+		}
+		return p.err
 	})
 }

@@ -152,6 +152,9 @@ func (p *Plan) describe(found *findings) {
 	if address := p.newest.RestoringMember(); address != "" {
 		report.warn("%s had not finished restoring a backup; the keys that it had yet to import are only on its disk and in that backup", address)
 	}
+	if len(p.newest.IncompleteRestores()) > 0 {
+		report.warn("the cluster's restore was incomplete: %s", p.newest.DescribeIncompleteRestores())
+	}
 	if found.doubtful > 0 {
 		report.warn("%s from the disks of former members may have been deleted since, but may also be the only copy; they are recovered, for example %s",
 			words.Counted(found.doubtful, "key"), words.List(found.examples))

@@ -57,6 +57,7 @@ var fixedNumbers = []struct {
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
 	{"a share of the window of a transfer, whose size is a limit", []string{"internal/transfer/pull.go partsPerWindow", "internal/transfer/window.go measure 8"}},
 	{"the precision of a figure for the operator, on which no decision depends", []string{"lag.go lagResolution", "lag.go describe *", "progress.go *"}},
+	{"the length of a list in a message for the operator", []string{"view/restore_messages.go shown"}},
 	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
 	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }

@@ -1,0 +1,37 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A snapshot reads the idempotency records in the same pass as the keys. A record is stored atomically with its write,
+// so the snapshot has both or neither, and a restored cluster applies a retried write once (§27).
+
+// IsIdempotencyRecord reports whether e holds an idempotency record instead of a client's key. Its value is then not
+// JSON text.
+func (e *BackupEntry) IsIdempotencyRecord() bool { return shard.IsSystemKey(e.Key) }
+
+// addRecords appends the idempotency records in v, the version of a system key, to the response to a query for
+// changes. It returns false if the response is full.
+func (l *keyLister) addRecords(a *watchResponseBuilder, v *store.Version) bool {
+	if a.count > 0 && len(a.part)+len(v.Key)+len(v.Value) > a.limit {
+		return false
+	}
+	ttl := func(brief bool) uint32 { return secondsOf(l.recordWindow(brief)) }
+	lookup := func(key string) *store.Version {
+		found, _ := l.store.Lookup(key)
+		return found
+	}
+	for _, record := range hidden.RecordsForBackup(v, ttl, lookup) {
+		if record.ExpiredBy(a.now) {
+			continue
+		}
+		a.part = wire.AppendChange(a.part, &wire.Entry{Key: []byte(record.Key), Value: record.Value, Expires: record.Expires(), Clock: record.Clock(), Dot: record.Dot})
+		a.count++
+		record.Context.MergeInto(&a.context)
+	}
+	return a.addVersion(v) // for its timestamp
+}
