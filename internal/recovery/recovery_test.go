@@ -131,6 +131,11 @@ func TestTransactions(t *testing.T) {
 	decided := table(a, dot(3, 2), store.TransactionTable{Open: []store.Version{write(attempt.Decision, string(hidden.AppendDecision(nil, &commit)), dot(3, 1), 2)}})
 	overwritten := write(a, "3", dot(1, 1), 3)
 	outcome := write(hidden.KeyOfKind(store.KindOutcome, attempt.Decision), string(hidden.AppendDecision(nil, &commit)), dot(3, 3), 2)
+	// The floor proves no abort if the decision may have expired, or if no log decides the attempt.
+	finished := store.TransactionTable{Floor: attempt.Time, Finished: causal.Context{Epoch: 1, Clock: attempt.Time}}
+	plain := hidden.Intent{Attempt: attempt, Writes: true, Next: store.Version{Value: []byte("2")}}
+	plain.Arbiter = 1
+	alone := write(hidden.IntentKey(b, 7), string(plain.Encode()), dot(2, 1), 1)
 
 	home, other := func() *testDisk { return newDisk(c, 1) }, func() *testDisk { return newDisk(c, 2) }
 	for _, test := range []struct {
@@ -143,6 +148,8 @@ func TestTransactions(t *testing.T) {
 		{"expired decision", a + "=1 " + b + "=2", "", []*testDisk{home().with(written), other().with(locked)}},
 		{"later write", a + "=1 " + b + "=4", "", []*testDisk{home().with(written, decided), other().with(locked, write(b, "4", dot(2, 1), 5))}},
 		{"aborted", "", "", []*testDisk{home().with(table(a, dot(3, 1), store.TransactionTable{Floor: attempt.Time})), other().with(locked)}},
+		{"floor above a finished commit", "", "false [] [" + b + "]", []*testDisk{home().with(table(a, dot(3, 1), finished)), other().with(locked)}},
+		{"floor without a quorum", "", "false [] [" + b + "]", []*testDisk{home().with(table(a, dot(3, 1), store.TransactionTable{Floor: attempt.Time})), other().with(alone)}},
 		{"lost decision", "", "false [] [" + b + "]", []*testDisk{other().with(locked)}},
 		{"lost shard", a + "=1", "true [" + a + "] [" + b + "]", []*testDisk{home().with(written, decided)}},
 		{"older snapshot", a + "=1", "true [" + a + "] []", []*testDisk{home().with(written), other()}},
@@ -180,6 +187,61 @@ func TestUnfinishedRestore(t *testing.T) {
 		d.records[string(r.Key)] = r.Value
 	}
 	wantKeys(t, "a=1 b=2 c=2", d)
+}
+
+// The disk of n1 is older than the end of its restore, after which the key may have been deleted.
+func TestEndedRestore(t *testing.T) {
+	marked := newCluster(2, 1)
+	marked.Members[0].Restoring = true
+	part := view.BackupPart{Index: 1, Count: 1}
+	for _, test := range []struct {
+		before *view.Configuration
+		entry  view.Entry
+		want   string
+	}{
+		{marked, view.Restored{Life: 1}, ""},
+		{marked, view.PartReport{Life: 1, Part: part, Imported: true}, ""},
+		{newCluster(2, 1), view.PartReport{Life: 1, Part: part, Imported: true}, ""},
+		{marked, view.PartReport{Life: 1, Part: part}, "k=1"},
+		{marked, view.Enter{Address: "n1", Life: 9, Instead: 1}, "k=1"},
+	} {
+		later, _ := test.before.Apply(2, test.entry)
+		old, r := newDisk(test.before, 1), core.ImportRecord(1, &core.BackupEntry{Key: "k", Value: []byte("1"), Time: 1})
+		old.records[string(r.Key)] = r.Value
+		wantKeys(t, test.want, old, newDisk(later, 2))
+	}
+}
+
+func TestIncompleteRestore(t *testing.T) {
+	c, _ := newCluster(1, 1).Apply(2, view.PartReport{Life: 1, Part: view.BackupPart{Index: 1, Count: 2}, Imported: true})
+	wantWarnings(t, wantKeys(t, "", newDisk(c, 1)), "is missing part 2/2")
+}
+
+// All replicas have started over, so the shard has started empty. Its later disks do not show that a key was deleted,
+// even if they have a later write of the same replica id.
+func TestSlotsWithoutSurvivor(t *testing.T) {
+	c := newCluster(3, 1)
+	emptied := *withoutNode1(t, c)
+	former := func() *testDisk {
+		return newDisk(c, 1).with(write("k", "1", dot(1, 1), 1), updated("n", dot(1, 2), 1, add(5)))
+	}
+	later := func(c *view.Configuration) *testDisk {
+		d := newDisk(c, 2).with(write("last", "1", dot(1, 3), 2), updated("n", dot(2, 1), 3, add(2))).collected(9)
+		d.applied = causal.Vector{dot(2, 1)}
+		return d
+	}
+	wantKeys(t, "last=1 n=2", former(), later(&emptied))
+
+	c.Assignments = c.Assignments[:1] // n1 was the only owner
+	wantWarnings(t, wantKeys(t, "k=1 last=1 n=7", former(), later(&emptied)), "missing the data of n3", "2 keys from the disks of former members")
+}
+
+func TestIdempotencyRecords(t *testing.T) {
+	receipt, names := write(hidden.ReceiptKey(7, hidden.ID{1}), "x", dot(1, 2), 1), write((&hidden.Sender{Credential: 1}).NamesKey(), "x", dot(1, 3), 1)
+	p := wantKeys(t, "k=1 "+receipt.Key+"=x", newDisk(newCluster(1, 1), 1).with(write("k", "1", dot(1, 1), 1), receipt, names))
+	if p.Report.Keys != 1 {
+		t.Errorf("the report counts %d keys, want 1", p.Report.Keys)
+	}
 }
 
 func TestExpiryTimeIsKept(t *testing.T) {
