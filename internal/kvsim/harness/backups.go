@@ -65,7 +65,7 @@ func (s *Cluster) DrawBackups(seed netsim.Seed, keys []string) [][]Import {
 		if draw.Below(3) == 0 {
 			count *= 20 // more than a node imports at a time
 		}
-		for number := range count {
+		for number := uint64(0); number < count || s.RestoresParts && len(backups[node]) == 0; number++ {
 			o := s.generateBackupWrite(seed, int(draw.Below(numBackupWrites)), keys)
 			if o.Server, o.Number = node, int(number)+1; o.Time < newest {
 				backups[node] = append(backups[node], o)
@@ -120,6 +120,9 @@ func (r *Run) RestoredRecords(server int) (steps [][]core.Record) {
 	if r.Cluster.RestoresSnapshot {
 		end = core.EndOfSnapshotImportRecords
 	}
+	if r.Cluster.hasParts() && server < r.Cluster.NumInitialMembers() {
+		return append(steps, core.EndOfPartImportRecords(uint64(len(backup)), r.partOf(server)))
+	}
 	return append(steps, end(uint64(len(backup))))
 }
 
@@ -160,6 +163,7 @@ func (r *Run) restoreAgainIfNeeded(boot *netsim.Boot[shell.Packet]) []byte {
 		r.Impact.RestoredAgain &^= netsim.Nodes(boot.ID)
 		if c == nil || c.MemberAt(r.Names[server]) >= 0 && c.Members[c.MemberAt(r.Names[server])].Restoring {
 			r.Impact.RestoredAgain |= netsim.Nodes(boot.ID)
+			r.Impact.EverRestoredAgain |= netsim.Nodes(boot.ID)
 		}
 	}
 	if boot.Position > 0 || !r.Impact.RestoredAgain.Has(boot.ID) {

@@ -50,6 +50,8 @@ type Cluster struct {
 	Restores netsim.Ratio
 	// RestoresSnapshot makes these backups the parts of a snapshot of a whole cluster.
 	RestoresSnapshot bool
+	// RestoresParts numbers the parts of that snapshot; see backup_parts.go.
+	RestoresParts bool
 	// VariesSettings gives each node different settings, some too low for production, and makes its IO layer reuse
 	// memory and batch messages.
 	VariesSettings bool

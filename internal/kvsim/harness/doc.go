@@ -21,6 +21,7 @@
 //	admin.go, admin_text.go          admin requests, and their syntax in capsules
 //	operator.go                      a client that sends only those
 //	backups.go                       imports from backups
+//	backup_parts.go                  wrong parts of a snapshot, and the operator's remedies
 //
 // Running a case:
 //

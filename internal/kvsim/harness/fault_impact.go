@@ -23,13 +23,15 @@ type faultImpact struct {
 
 	Removed       netsim.NodeSet // the servers that were ever removed from the cluster
 	RestoredAgain netsim.NodeSet // the servers whose current disk began with a second restore of their backup
-	emptied       netsim.NodeSet // the servers that started on an empty disk after a loss, and have not joined since
-	voters        []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
-	VotersChanged netsim.Time
-	EmptyEntryAt  netsim.Time   // when the leader of a shard log last appended an entry without writes
-	tooOld        netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window
-	overloaded    netsim.Time   // when a node last rejected a request because too many were waiting
-	Early         []EarlyExpiry // writes that a single node expired early
+
+	EverRestoredAgain netsim.NodeSet // the servers that have been in RestoredAgain
+	emptied           netsim.NodeSet // the servers that started on an empty disk after a loss, and have not joined since
+	voters            []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
+	VotersChanged     netsim.Time
+	EmptyEntryAt      netsim.Time   // when the leader of a shard log last appended an entry without writes
+	tooOld            netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window
+	overloaded        netsim.Time   // when a node last rejected a request because too many were waiting
+	Early             []EarlyExpiry // writes that a single node expired early
 
 	// DiskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
 	// its peers, it may reuse a dot, be missing data that it revealed, and execute a forwarded request twice. Rules

@@ -100,6 +100,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 		config.MaxWaitingBytes += 2 * r.LongKeyBytes // otherwise a request for the longest key could only wait alone
 	}
 	config.ReshardPatience = cmp.Or(config.ReshardPatience, 30*time.Second) // the rules need the default too
+	config.AcceptedRestores = r.acceptedRestores()
 	restored := r.restoreAgainIfNeeded(&boot)
 	machine := shell.NewMachine(boot, &config)
 	s := &Server{

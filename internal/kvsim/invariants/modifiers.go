@@ -89,6 +89,7 @@ var modifiers = []Modifier{
 	clusterModifier("few-faults", 3),
 	clusterModifier("snapshot", 1),
 	clusterModifier("upgrade", 1),
+	{harness.PartsModifier.Name, harness.PartsModifier.Description, false, 0, func(s *Scenario) { harness.PartsModifier.Apply(&s.Cluster) }},
 }
 
 // clusterModifier returns the modifier of package harness with the given name.

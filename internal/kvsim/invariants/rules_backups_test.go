@@ -41,6 +41,13 @@ var _ = injectDuringRun("restore.precedes_service", func(r *run, o *harness.Obse
 	return replace(&o.Response.Status, wire.StatusNotFound)
 })
 
+var _ = injectDuringRun("restore.needs_all_parts", func(r *run, o *harness.Observation) func() {
+	if r.ServerWithWrongPart() < 0 || !r.plan[o.Response.ID-1].Op.AppliesToKey() {
+		return nil
+	}
+	return replace(&o.Response.Status, wire.StatusNotFound)
+})
+
 var _ = injectAfterRun("restore.ends", leaveImportPending)
 
 // leaveImportPending replaces a member with one that has not finished importing its backup.

@@ -120,3 +120,24 @@ var _ = define(harness.BackupsRules, harness.Rule{
 		return nil
 	},
 })
+
+var _ = define(harness.BackupsRules, harness.Rule{
+	Name: "restore.needs_all_parts", Spec: 27, Scenario: "standard+parts", At: harness.AtReply,
+	Description: "While an initial member has a wrong part of a snapshot, and the operator has not accepted that, the " +
+		"cluster serves no key and imports none.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		wrong := r.ServerWithWrongPart()
+		if wrong < 0 {
+			return nil
+		}
+		if op := o.Call.Request.Op; (op.AppliesToKey() || op == wire.OpChange) && o.Status().Succeeded() {
+			return fmt.Errorf("%s serves keys, although %s has a wrong part", r.Names[o.Server.Index], r.Names[wrong])
+		}
+		for v := range o.Server.Machine.Versions {
+			if !shard.IsSystemKey(v.Key) && r.Cluster.NumInitialMembers() == r.Cluster.Servers { // a later node's backup is not a part
+				return fmt.Errorf("%s has imported %s, although %s has a wrong part", r.Names[o.Server.Index], v.Key, r.Names[wrong])
+			}
+		}
+		return nil
+	},
+})

@@ -140,7 +140,7 @@ var _ = define(harness.StopsRules, harness.Rule{
 	Description: "All members of a settled cluster report that they are ready.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		for i, s := range r.Servers {
-			if why := s.Machine.NotReadyReason(); why != "" && r.IsMember(i) && !r.HasLostQuorumOrShard() &&
+			if why := s.Machine.NotReadyReason(); why != "" && r.IsMember(i) && !r.HasLostQuorumOrShard() && !r.IsRestoreStuck() &&
 				!(strings.HasPrefix(why, "This node has no vote yet") && isReplacingVoters(r)) {
 				return fmt.Errorf("%s is not ready after the cluster has settled: %s", r.Names[i], why)
 			}
