@@ -52,7 +52,7 @@ func (m *Machine) updateRestoreWait() {
 	case !c.AwaitsRestore():
 		m.restoreWait = ""
 	case len(c.IncompleteRestores()) > 0:
-		m.restoreWait = "The cluster serves no keys, because its restore is incomplete; kvnode status names what is missing"
+		m.restoreWait = "The cluster serves no keys, because its restore is incomplete; kvnode status names the missing parts"
 	case c.RestoringMember() != "":
 		m.restoreWait = "The cluster serves no keys until " + c.RestoringMember() + " has restored its backup"
 	default:

@@ -26,7 +26,7 @@ type snapshotRequest struct {
 	prefix      string
 	fallback    string // advice for a node that is too old to serve snapshots
 	allowStale  bool   // accept a snapshot that may lack acknowledged writes
-	withRecords bool   // ask for the idempotency records too
+	withRecords bool   // request the idempotency records too
 }
 
 // download passes the snapshot to sink as it arrives. After a temporary failure it starts over.

@@ -42,7 +42,7 @@ const (
 // restore is the state of the import of one backup. It stays when it is complete, so that a late entry cannot reopen it.
 type restore struct {
 	Backup   Backup
-	Parts    []reportedPart // those of members, and those that are imported
+	Parts    []reportedPart // the pending parts of members, and all imported parts
 	Started  bool           // its keys may be imported
 	Accepted bool           // the operator wants it served, even if it is incomplete or conflicts with another backup
 }
@@ -169,8 +169,8 @@ func (c *Configuration) isIncomplete(r restore) bool {
 	return !r.Accepted && (r.slots() != shard.All() || c.rivalOf(&r) != nil)
 }
 
-// rivalOf returns another snapshot of the same cluster as that of r, or nil. A new cluster would get a state from them
-// that never existed. A cluster that serves has no such promise to keep.
+// rivalOf returns another snapshot of the source cluster of r, or nil. Together they would give a new cluster a state
+// that never existed. A cluster that already serves merges them, like any other imports.
 func (c *Configuration) rivalOf(r *restore) *restore {
 	for i := range c.restores {
 		if other := &c.restores[i]; c.awaitsRestore && r.Backup.Source != 0 && other.Backup.Source == r.Backup.Source && other.Backup.ID != r.Backup.ID {

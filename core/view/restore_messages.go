@@ -19,7 +19,7 @@ func (c *Configuration) IncompleteRestores() (ids []string) {
 	return ids
 }
 
-// DescribeIncompleteRestores says what is wrong with each of the IncompleteRestores, and who has their parts.
+// DescribeIncompleteRestores describes the fault of each of the IncompleteRestores, and the holders of its parts.
 func (c *Configuration) DescribeIncompleteRestores() string {
 	var facts []string
 	for _, r := range c.restores {

@@ -83,7 +83,7 @@ const (
 // ErrorTrailer is the HTTP trailer in which a node explains why a snapshot of the cluster is incomplete.
 const ErrorTrailer = "X-Snapshot-Error"
 
-// PreferRecords is the value of the header Prefer with which a request for a snapshot asks for idempotency records.
+// PreferRecords is the value of the header Prefer that adds idempotency records to a snapshot.
 const PreferRecords = "idempotency-records"
 
 // Summary counts the entries of a backup.

@@ -27,7 +27,7 @@ const (
 // partMistake is the operator's mistake in one seed.
 type partMistake struct {
 	server   int             // -1 if there is no mistake
-	part     view.BackupPart // what that server has instead of its part
+	part     view.BackupPart // the wrong part of that server
 	at       netsim.Time     // when the operator reacts
 	accepted bool            // the reaction is to accept the restore, instead of restoring the server again
 }
