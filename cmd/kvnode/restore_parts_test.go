@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 import (
@@ -202,6 +204,39 @@ func TestRetriesAfterRestore(t *testing.T) {
 	}
 }
 
+// A client that does not request records may be unable to read format 4, and one with a prefix may not see other keys.
+func TestRecordsNeedPreferenceAndAllKeys(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 1)
+	c.request(t, 0, "POST", keysPath+"k", `{"add":1}`, "Idempotency-Key", "once")
+	for _, test := range []struct {
+		prefix, prefer string
+		want           bool
+	}{{"", backup.PreferRecords, true}, {"k", backup.PreferRecords, false}, {"", "tags", false}} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.url(0)+"/sequitur/snapshot?prefix="+test.prefix, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Header.Set("Prefer", test.prefer)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		r, err := backup.NewReader(response.Body)
+		for err == nil {
+			_, err = r.Next()
+		}
+		if !errors.Is(err, io.EOF) {
+			t.Fatalf("%+v: %v", test, err)
+		}
+		if r.Summary.Keys != 1 || r.Header.WithRecords != test.want || (r.Summary.Records > 0) != test.want {
+			t.Errorf("%+v: got %+v and %+v", test, r.Header, r.Summary)
+		}
+	}
+}
+
 // A stream cannot change its format if the snapshot starts over at a node with another minimum release.
 func TestRecordsInRestartedStream(t *testing.T) {
 	for first, want := range map[bool]uint64{false: 0, true: 1} {
@@ -214,7 +249,8 @@ func TestRecordsInRestartedStream(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := backup.NewReader(strings.NewReader(out.String()))
-		for e := (core.BackupEntry{}); err == nil || errors.Is(err, backup.ErrRestarted); {
+		for err == nil || errors.Is(err, backup.ErrRestarted) {
+			var e core.BackupEntry
 			if e, err = r.Next(); e.IsIdempotencyRecord() {
 				t.Error("Next has returned a record")
 			}
