@@ -186,7 +186,7 @@ func (m *Machine) RestoringMember() string {
 // cluster, so any cluster can import it.
 type BackupEntry struct {
 	Key     string
-	Value   []byte // JSON text; nil if Deleted
+	Value   []byte // JSON text, unless IsIdempotencyRecord; nil if Deleted
 	Deleted bool
 	Time    hlc.Time // timestamp of the write; nonzero and less than 1<<63
 	TTL     uint32   // seconds after Time at which the key expires; 0 means never
@@ -221,7 +221,7 @@ func ReadBackupEntry(r *codec.Reader) BackupEntry {
 }
 
 // BackupEntryOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
-// importing may yield a key twice. Errors wrap ErrRecords.
+// importing may yield a key twice, and may yield idempotency records. Errors wrap ErrRecords.
 //
 // It ignores the unapplied entries of shard logs. Use a BackupScanner for a complete backup.
 func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {

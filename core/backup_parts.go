@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -67,11 +68,9 @@ func (t *problemTracker) findIncompleteRestores() {
 	if len(ids) == 0 {
 		return
 	}
-	format, patience := restoreIntoRunningCluster, t.config.SuspectAfter // the initial members report one after another
+	format, patience := restoreIntoRunningCluster, time.Duration(0)
 	if c.AwaitsRestore() {
-		format = restoreIntoNewCluster
-	} else {
-		patience = 0
+		format, patience = restoreIntoNewCluster, t.config.SuspectAfter // the initial members report one after another
 	}
 	t.add(problemSubject{what: "the restore"}, ProblemRestoreIncomplete, patience, func() string {
 		return fmt.Sprintf(format, c.DescribeIncompleteRestores(), strings.Join(ids, ","))
