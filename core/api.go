@@ -52,6 +52,10 @@ type Config struct {
 
 	// KeepTombstones disables the garbage collection of tombstones. Setting it on one node affects the whole cluster.
 	KeepTombstones bool
+	// ReplaceAfter, if positive, is how long a member may be down before the cluster removes it, and gives its place to
+	// a member without a shard. The writes that only it had are lost. All members that are up need this setting, and the
+	// highest value applies.
+	ReplaceAfter time.Duration
 	// HoldImports keeps the machine from importing a backup until it gets InputStartImports.
 	HoldImports bool
 	// AcceptedRestores lists the ids of backups that the cluster may serve even if parts of them are missing. Setting it on

@@ -29,7 +29,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	}
 	m.restored = nil
 	if next.MemberOf(m.identity.Life) < 0 {
-		if next.MemberAt(m.identity.Address) >= 0 { // the address is still a member, so a new incarnation can join
+		if next.MemberAt(m.identity.Address) >= 0 || next.WasEvicted(m.identity.Life) { // a new incarnation may join
 			m.restartAsNewIncarnation(next)
 		} else {
 			m.handleOwnDeletion(next)

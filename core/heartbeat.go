@@ -33,6 +33,7 @@ func (m *Machine) sendHeartbeats() {
 	m.contests.forget()
 	m.lag.measure(m.isCopyingOwnShard())
 	m.restoreEstimate.observe(m.mono, m.imports.remainingCount())
+	m.replacer.measureAbsences()
 	m.problems.look()
 	m.rerouteListings()
 	if m.readOnly {
@@ -64,6 +65,7 @@ func (m *Machine) sendHeartbeats() {
 	m.administration.removeLeavingMembersBlockedByDownPeers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavingMembers()
+	m.replacer.pollIfNeeded()
 }
 
 // newHeartbeat returns this node's heartbeat. The version vector in it names only durable writes, so the message need

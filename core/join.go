@@ -169,7 +169,7 @@ func (m *Machine) abandonWaitingRequests() {
 }
 
 // restartAsNewIncarnation discards this node's data and begins a new incarnation. In the configuration c the old
-// incarnation has ended or must end, but the node's address is still a member. Only the members' addresses and the
+// incarnation has ended or must end, but the node has not been deleted. Only the members' addresses and the
 // unfinished backup imports carry over.
 func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	if !m.stage.hasEnded() {

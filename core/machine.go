@@ -38,6 +38,7 @@ type Machine struct {
 	// Machine.reset passes to it.
 	raft           configLog
 	administration adminHandler
+	replacer       memberReplacer
 	discovery      peerDiscovery
 	clocks         clockTracker
 	logs           *shardlog.Logs
@@ -139,6 +140,7 @@ func (m *Machine) reset(e nodeEnv) {
 		nodeEnv:        e,
 		raft:           configLog{replicaState: state, imports: &m.imports},
 		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
+		replacer:       memberReplacer{placement: placement, raft: &m.raft},
 		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
 		clocks:         clockTracker{replicaState: state},
 		evaluator:      changeEvaluator{replicaState: state, collector: &m.collector, clocks: &m.clocks},
@@ -155,7 +157,7 @@ func (m *Machine) reset(e nodeEnv) {
 		recoverer:      recoverer{replicaState: state, errands: &m.tasks, open: make(map[string]openRecord), running: make(map[string]bool)},
 		counters:       requestNumberAllocator{journal: journal},
 		dedup:          forwardDeduplicator{journal: journal},
-		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag},
+		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag, replacer: &m.replacer},
 		lag:            lagTracker{replicaState: state},
 		waiting:        newWaitingCalls(),
 	}

@@ -12,6 +12,7 @@ import (
 // have lost their data, and from other non-members. Such a sender learns its status from the response to its next
 // Hello.
 func (m *Machine) receiveMessage(message *wire.Message) {
+	m.replacer.hear(message.From)
 	if m.relay(message) {
 		return
 	}
@@ -96,6 +97,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveNotice(from, body)
 	case *wire.Release:
 		m.raft.receiveRelease(from, body)
+	case *wire.Absences:
+		m.replacer.receiveAbsences(from, message.Epoch, body)
 	case shardlog.Message:
 		m.commands.receive(message.From, message.Epoch, body)
 	case *wire.Raft:

@@ -14,8 +14,8 @@ import (
 // Problem is a lasting fault that a node observes, and that an operator should look into.
 type Problem struct {
 	Kind   ProblemKind
-	Member string   // the address of the other end of a link, or of the node with a slow disk or lag
-	Shard  shard.ID // for ProblemNoQuorum and ProblemFailingCommands
+	Member string   // the address of the other end of a link, or of the node that is slow, lags or is down
+	Shard  shard.ID // for ProblemNoQuorum, ProblemFailingCommands and ProblemMissingReplica
 	Text   string   // a description for the operator
 }
 
@@ -32,7 +32,9 @@ const (
 	ProblemFailingCommands ProblemKind = "failing-commands" // all recent commands for a shard have failed at this node
 	ProblemLag             ProblemKind = "lag"              // this node has long been missing writes that another replica has
 
-	ProblemRestoreIncomplete ProblemKind = "restore-incomplete" // parts of a backup are missing, or two backups conflict
+	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing, or two backups conflict
+	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
+	ProblemMissingReplica     ProblemKind = "missing-replica"     // no spare has taken the place of an evicted member
 )
 
 // Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
@@ -50,6 +52,7 @@ type problemTracker struct {
 	*placement
 	commands *commandQueue
 	lag      *lagTracker
+	replacer *memberReplacer
 
 	open    []openProblem
 	spare   []openProblem // reused by look
@@ -107,6 +110,7 @@ func (t *problemTracker) look() {
 	t.findProblemsOfMembers()
 	t.findProblemsOfShards()
 	t.findIncompleteRestores()
+	t.findProblemsOfReplacements()
 	if t.lag.lasting {
 		t.add(problemSubject{what: "the lag of ", member: t.config.Address}, ProblemLag, 0, t.lag.describe())
 	}

@@ -100,6 +100,9 @@ func (m *Machine) LiveKeys() uint64 { return m.store.LiveKeyCount() }
 // SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys.
 func (m *Machine) SlotBytes() [shard.Slots]uint64 { return m.store.SlotBytes() }
 
+// TombstoneBytes returns the part of SlotBytes that tombstones take, in all slots together.
+func (m *Machine) TombstoneBytes() uint64 { return m.store.TombstoneBytes() }
+
 // PendingImports calls yield for each key of a backup whose import has not begun, until yield returns false. The caller
 // must not modify or retain the entries.
 func (m *Machine) PendingImports(yield func(*BackupEntry) bool) {

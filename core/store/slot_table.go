@@ -10,17 +10,18 @@ import (
 
 // slotTable holds the versions of one slot. The zero value is empty.
 type slotTable struct {
-	entries  hashTable
-	live     int       // number of keys that are not deleted
-	bytes    uint64    // memory of the entries, except for system keys
-	order    []arrival // the current versions in order of arrival, with holes for superseded ones
-	holes    int       // number of holes in order
-	floor    uint64    // nothing in the table is durable before this log position
-	keyIndex keyIndex  // the sorted keys, while they are being listed
-	deleted  []*entry  // all tombstones, and some keys that have been written again since
-	expiring expiryQueue
-	system   systemKeys
-	gone     int // keys removed since memory was last released
+	entries        hashTable
+	live           int       // number of keys that are not deleted
+	bytes          uint64    // memory of the entries, except for system keys
+	tombstoneBytes uint64    // the part of bytes that tombstones take
+	order          []arrival // the current versions in order of arrival, with holes for superseded ones
+	holes          int       // number of holes in order
+	floor          uint64    // nothing in the table is durable before this log position
+	keyIndex       keyIndex  // the sorted keys, while they are being listed
+	deleted        []*entry  // all tombstones, and some keys that have been written again since
+	expiring       expiryQueue
+	system         systemKeys
+	gone           int // keys removed since memory was last released
 }
 
 // arrival is an element of a slot table's arrival order. The store numbers versions as it receives them, so that state
@@ -96,6 +97,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 	} else {
 		s.keyIndex.add(e)
 		s.bytes += e.memory()
+		s.tombstoneBytes += e.tombstoneMemory()
 	}
 	s.live += oneIfLive(v.Deleted)
 	s.trackTombstone(e)
@@ -105,7 +107,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 
 // replace makes v the current version of the existing entry e, and updates the table's counts and indexes.
 func (s *slotTable) replace(e *entry, v *Version, position uint64) {
-	isSystem, before := shard.IsSystemKey(v.Key), e.memory()
+	isSystem, before, inTombstones := shard.IsSystemKey(v.Key), e.memory(), e.tombstoneMemory()
 	if isSystem {
 		s.system.update(e, v, false, !e.deleted)
 	}
@@ -113,6 +115,7 @@ func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	e.setVersion(v, position)
 	if !isSystem {
 		s.bytes += e.memory() - before
+		s.tombstoneBytes += e.tombstoneMemory() - inTombstones
 	}
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
@@ -207,7 +210,7 @@ func (s *slotTable) all(yield func(*entry) bool) {
 
 // checkInvariants returns an error if the table's counts and indexes are inconsistent with its entries.
 func (s *slotTable) checkInvariants() error {
-	live, holes, listed, bytes := 0, 0, 0, uint64(0)
+	live, holes, listed, bytes, inTombstones := 0, 0, 0, uint64(0), uint64(0)
 	for i, a := range s.order {
 		e := a.entry
 		switch {
@@ -225,7 +228,7 @@ func (s *slotTable) checkInvariants() error {
 		}
 		live += oneIfLive(e.deleted)
 		if !shard.IsSystemKey(e.key()) {
-			bytes += e.memory()
+			bytes, inTombstones = bytes+e.memory(), inTombstones+e.tombstoneMemory()
 		}
 	}
 	for _, e := range s.deleted {
@@ -242,6 +245,8 @@ func (s *slotTable) checkInvariants() error {
 		return fmt.Errorf("count of live keys is %d, want %d", s.live, live)
 	case s.bytes != bytes:
 		return fmt.Errorf("count of bytes is %d, want %d", s.bytes, bytes)
+	case s.tombstoneBytes != inTombstones:
+		return fmt.Errorf("count of bytes in tombstones is %d, want %d", s.tombstoneBytes, inTombstones)
 	case 2*s.gone > keys:
 		return fmt.Errorf("a slot's table of %d keys should have been shrunk after %d removals", keys, s.gone)
 	case len(s.deleted) != listed:

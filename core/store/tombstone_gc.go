@@ -40,6 +40,22 @@ func (s *Store) Watermark() (epoch uint64, clock hlc.Time) {
 // Tombstones returns the number of tombstones in the store.
 func (s *Store) Tombstones() uint64 { return uint64(s.keys - s.live) }
 
+// TombstoneBytes returns the approximate memory of the tombstones, excluding system keys.
+func (s *Store) TombstoneBytes() (bytes uint64) {
+	for _, st := range s.tables.all {
+		bytes += st.tombstoneBytes
+	}
+	return bytes
+}
+
+// tombstoneMemory returns the memory of e if it is a tombstone, and otherwise zero.
+func (e *entry) tombstoneMemory() uint64 {
+	if !e.deleted {
+		return 0
+	}
+	return e.memory()
+}
+
 // CollectTombstones drops the tombstones of the given epoch or earlier, up to the given time, and calls dropped for
 // each. It starts at the slot from, and stops after the slot in which the total of examined tombstones reaches limit.
 // If more is true, the next call should start at next.
@@ -90,6 +106,7 @@ func (s *slotTable) remove(e *entry) {
 		s.system.records.remove(e)
 	} else {
 		s.bytes -= e.memory()
+		s.tombstoneBytes -= e.tombstoneMemory()
 	}
 	s.entries.remove(e)
 	s.order[e.index].entry = nil

@@ -176,6 +176,7 @@ func (o AddMember) execute(c *pendingConfig) Outcome {
 	case c.Reshard.Phase == Copying:
 		return Outcome{Result: Busy}
 	}
+	c.fillNearestVacancy(o.Shard, c.Members[i].Location)
 	return Outcome{Result: Done, Replica: c.assignShard(incarnation, o.Shard, c.Layout)}
 }
 

@@ -27,8 +27,12 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		}
 	}
 	for i := range old.Members {
-		if address := old.Members[i].Address; next.MemberAt(address) < 0 {
-			addf("%s was deleted from the view", address)
+		switch m := &old.Members[i]; {
+		case next.MemberAt(m.Address) >= 0:
+		case next.WasEvicted(m.Life):
+			addf("%s was removed from the view because it has been down for too long; writes that only it had are lost", m.Address)
+		default:
+			addf("%s was deleted from the view", m.Address)
 		}
 	}
 	return append(lines, describeReshard(old, next)...)

@@ -28,6 +28,7 @@
 //	restore_encoding.go        the binary encoding of parts
 //	awaited_reports.go         the reports that the configuration is waiting for
 //	handover.go                when a leaving member may be removed
+//	replacement.go             evicting a dead member, and giving its place to a spare
 //	failure_detector.go        when a silent member counts as down
 //	configuration_encoding.go  the binary encoding of a configuration
 //	change_messages.go         log messages about configuration changes
@@ -56,6 +57,7 @@ type Member struct {
 	Leaving     bool          // it will be removed once it has handed over its data and has no vote
 	Restoring   bool          // the cluster was created from a snapshot, which this member has yet to import
 	Unseated    bool          // it is Leaving, and no longer votes in the log
+	Substituted bool          // a spare has joined its shard to take its place
 	LastRequest uint64        // number of this incarnation's last administrative request
 	LastOutcome Outcome       // outcome of that request
 
@@ -90,6 +92,8 @@ type Configuration struct {
 	MinRelease  release.Number     // the oldest release that a member may run; zero in a cluster of release 0.4.0
 	UpgradedAt  hlc.Time           // when the cluster left release 0.4.0; zero if a later release created it
 	Logs        []ShardLog         // unretired shard logs, sorted by replica id
+	Evicted     []IncarnationID    // the sorted incarnations of Ended whose nodes rejoin without an invitation
+	Vacancies   []Vacancy          // oldest first
 
 	restores      []restore // in the order of their first reports
 	awaitsRestore bool      // the cluster serves no keys until all restores are complete or accepted

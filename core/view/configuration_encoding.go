@@ -14,12 +14,12 @@ const (
 	shardLogsVersion     = 2 // adds MinRelease, UpgradedAt and Logs
 	locationsVersion     = 3 // adds the locations of the members; used only if there are any
 	restoringVersion     = 4 // adds Member.Restoring; used only while it is set
-	partsVersion         = 5 // adds the parts of backups; used only once a member has reported one
+	partsVersion         = 5 // adds the parts of backups, and evictions and substitutions; used only if there are any
 )
 
 func (c *Configuration) encodingVersion() byte {
 	switch {
-	case len(c.restores) > 0:
+	case len(c.restores) > 0 || c.hasReplacements():
 		return partsVersion
 	case c.RestoringMember() != "":
 		return restoringVersion
@@ -82,7 +82,7 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 		}
 	}
 	if version >= partsVersion {
-		buf = appendRestores(buf, c)
+		buf = appendReplacements(appendRestores(buf, c), c)
 	}
 	return buf
 }
@@ -145,6 +145,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	if version >= partsVersion {
 		c.readRestores(r)
+		c.readReplacements(r)
 	}
 	if r.Err() == nil && (!c.isConsistent() || version != c.encodingVersion()) {
 		r.Fail()

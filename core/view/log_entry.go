@@ -9,8 +9,8 @@ import (
 )
 
 // Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate,
-// Restored, PartReport or AcceptRestore. An entry only records a request or an observation. Configuration.Apply computes
-// the changes that follow.
+// Restored, PartReport, AcceptRestore, Evict or Substitute. An entry only records a request or an observation.
+// Configuration.Apply computes the changes that follow.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -103,6 +103,8 @@ const (
 
 	kindPartReport    = 14
 	kindAcceptRestore = 15
+	kindEvict         = 16
+	kindSubstitute    = 17
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -119,6 +121,8 @@ func (e Seal) kind() byte         { return kindSeal }
 func (e Upgrade) kind() byte      { return kindUpgrade }
 func (e Locate) kind() byte       { return kindLocate }
 func (e Restored) kind() byte     { return kindRestored }
+func (e Evict) kind() byte        { return kindEvict }
+func (e Substitute) kind() byte   { return kindSubstitute }
 
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
@@ -149,6 +153,10 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = AcceptRestore{Backup: r.Fixed64()}
 	case kindLocate:
 		e = Locate{Life: IncarnationID(r.Fixed64()), Location: ReadLocation(r)}
+	case kindEvict:
+		e = Evict{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Down: readIncarnations(r)}
+	case kindSubstitute:
+		e = Substitute{Spare: IncarnationID(r.Fixed64()), For: IncarnationID(r.Fixed64()), Epoch: r.Uint()}
 	case kindReport:
 		e = readReport(r)
 	default:
@@ -228,6 +236,14 @@ func (e Restored) append(buf []byte) []byte { return codec.AppendFixed64(buf, ui
 
 func (e Locate) append(buf []byte) []byte {
 	return AppendLocation(codec.AppendFixed64(buf, uint64(e.Life)), e.Location)
+}
+
+func (e Evict) append(buf []byte) []byte {
+	return appendIncarnations(codec.AppendUint(codec.AppendFixed64(buf, uint64(e.Life)), e.Epoch), e.Down)
+}
+
+func (e Substitute) append(buf []byte) []byte {
+	return codec.AppendUint(codec.AppendFixed64(codec.AppendFixed64(buf, uint64(e.Spare)), uint64(e.For)), e.Epoch)
 }
 
 func (e Report) append(buf []byte) []byte {

@@ -195,5 +195,6 @@ func (c *pendingConfig) switchToTargetLayout() bool {
 			a.Target = false
 		}
 	}
+	c.forgetVacancies()
 	return true
 }

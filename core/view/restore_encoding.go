@@ -70,4 +70,7 @@ func (c *Configuration) readRestores(r *codec.Reader) {
 		}
 		c.restores = append(c.restores, one)
 	}
+	if c.awaitsRestore && len(c.restores) == 0 {
+		r.Fail()
+	}
 }

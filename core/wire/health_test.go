@@ -72,6 +72,10 @@ func healthExamples() []healthExample {
 		{"heartbeat with a report", message(nil, health), "01 1e" + exampleHeader + serial + report + rest},
 		{"change of health", change(health), "01 20" + exampleHeader + "04 05 01" + report},
 		{"recovery", change(nil), "01 20" + exampleHeader + "04 05 00"},
+		{
+			"response to a poll of absences", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Absences{Poll: wire.Serial{Boot: 4, Counter: 5}, Overdue: []view.IncarnationID{9}}},
+			"01 22" + exampleHeader + "04 05 00 01 0000000000000009",
+		},
 		{"relayed heartbeat", message(route, health), "01 1f" + exampleHeader + "02 0000000000000008 0000000000000009 1e " + serial + report + rest},
 	}
 }
@@ -120,7 +124,7 @@ func TestMalformedHealthAndRoutes(t *testing.T) {
 		{"more relays than bytes", relayed + "ffffffff0f 1a" + body, codec.ErrMalformed},
 		{"route without a kind", relayed + relay + "00" + body, codec.ErrMalformed},
 		{"two routes", relayed + relay + "1f" + relay + "1a" + body, codec.ErrMalformed},
-		{"route with a kind of a later release", relayed + relay + "22" + body, wire.ErrUnknownKind},
+		{"route with a kind of a later release", relayed + relay + "23" + body, wire.ErrUnknownKind},
 	} {
 		if _, err := wire.Decode(fromHex(t, test.encoded)); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, err, test.want)

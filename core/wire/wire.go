@@ -86,8 +86,9 @@ const (
 	kindRelayed         kind = 31 // the header is followed by a Route, and then by the type of the body
 	kindHealthChange    kind = 32
 	kindSizedPull       kind = 33
+	kindAbsences        kind = 34
 
-	kindEnd kind = 34
+	kindEnd kind = 35
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -147,6 +148,8 @@ func newBody(k kind) Body {
 		return &Heartbeat{Serial: numbered(), Health: new(Health)}
 	case kindHealthChange:
 		return new(HealthChange)
+	case kindAbsences:
+		return new(Absences)
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
 	case kindNumberedReport:

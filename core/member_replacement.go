@@ -1,0 +1,231 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// memberReplacer evicts the members that have been down for Config.ReplaceAfter, and fills their places with spares
+// (§12). Every node measures absences, and the leader of the configuration log acts on them. One node's view proves
+// little, so the leader polls all members that are up. They must be a majority, and must all agree.
+type memberReplacer struct {
+	*placement
+	raft *configLog
+
+	absences   []absence
+	measuredAt time.Duration
+	poll       absencePoll
+	loggedIn   uint64 // the epoch of the last proposal that was logged
+}
+
+// absence is the time for which a member has been down, without any message, while this node has reached a majority.
+type absence struct {
+	life   view.IncarnationID
+	length time.Duration
+}
+
+// absencePoll is the leader's latest poll.
+type absencePoll struct {
+	serial    wire.Serial
+	epoch     uint64
+	until     time.Duration        // later responses are too old to count
+	responded []view.IncarnationID // includes the leader
+	overdue   []view.IncarnationID // the members that all responses list
+}
+
+// hear ends the absence of a message's sender. Any message counts, even from a member that is down because it is deaf:
+// it still replicates its clients' writes, which would be lost from its eviction on.
+func (r *memberReplacer) hear(sender view.IncarnationID) {
+	if len(r.absences) > 0 {
+		r.absences = slices.DeleteFunc(r.absences, func(a absence) bool { return a.life == sender })
+	}
+}
+
+// measureAbsences is called in each heartbeat interval. A pause of this node, or a time without a majority, is no
+// evidence about the others. If it counted, the first members to meet after an outage would evict the rest.
+func (r *memberReplacer) measureAbsences() {
+	if r.config.ReplaceAfter <= 0 {
+		return
+	}
+	down, elapsed := r.downIncarnations(), min(r.mono-r.measuredAt, r.config.HeartbeatInterval)
+	if r.measuredAt = r.mono; !r.isMajority(len(r.others) + 1 - len(down)) {
+		elapsed = 0
+	}
+	before := r.absences
+	r.absences = nil
+	for _, life := range down {
+		a := absence{life: life}
+		if at := slices.IndexFunc(before, func(b absence) bool { return b.life == life }); at >= 0 {
+			a.length = before[at].length + elapsed
+		}
+		r.absences = append(r.absences, a)
+	}
+}
+
+// isMajority reports whether count is more than half of the members that have joined.
+func (r *memberReplacer) isMajority(count int) bool { return 2*count > len(r.others)+1 }
+
+// overdue returns the members that have been absent for Config.ReplaceAfter.
+func (r *memberReplacer) overdue() (members []view.IncarnationID) {
+	for _, a := range r.absences {
+		if a.length >= r.config.ReplaceAfter && r.configuration.MemberOf(a.life) >= 0 {
+			members = append(members, a.life)
+		}
+	}
+	return members
+}
+
+// evictable returns the members that this node agrees to evict.
+func (r *memberReplacer) evictable() []view.IncarnationID {
+	return slices.DeleteFunc(r.overdue(), r.wasImporting)
+}
+
+// wasImporting reports whether a member had keys of a backup left in its last heartbeat. The configuration does not know
+// all imports. An eviction would hide that they are missing, and drop the tombstones that must outlast them.
+func (r *memberReplacer) wasImporting(life view.IncarnationID) bool {
+	return r.peers[r.configuration.MemberOf(life)].restoring
+}
+
+// unavailable returns the sorted members that cannot take part in a quorum.
+func (r *memberReplacer) unavailable() (members []view.IncarnationID) {
+	for _, i := range r.others {
+		if !r.canPeerAcceptWrites(i) {
+			members = append(members, r.incarnationOf(i))
+		}
+	}
+	slices.Sort(members)
+	return members
+}
+
+// isInCharge reports whether this node decides on replacements.
+func (r *memberReplacer) isInCharge() bool {
+	return r.config.ReplaceAfter > 0 && r.raft.Log != nil && r.raft.IsLeader() && !r.readOnly && !r.stopRequested
+}
+
+// nextEntry returns the entry that advances the eviction of one of the given members, or else one that fills a vacancy,
+// or nil.
+func (r *memberReplacer) nextEntry(overdue []view.IncarnationID) view.Entry {
+	for _, life := range overdue {
+		if entry, _ := r.configuration.PlanEviction(life, r.unavailable()); entry != nil {
+			return entry
+		}
+	}
+	for _, place := range r.configuration.Vacancies {
+		if entry := r.configuration.PlanSubstitute(place, r.unavailable()); entry != nil {
+			return entry
+		}
+	}
+	return nil
+}
+
+// pollIfNeeded starts or repeats a poll if this node would propose an entry by its own observations.
+func (r *memberReplacer) pollIfNeeded() {
+	if !r.isInCharge() || r.nextEntry(r.evictable()) == nil {
+		return
+	}
+	if !r.isPollOpen() {
+		r.poll = absencePoll{
+			serial: r.nextSerial(), epoch: r.configuration.Epoch, until: r.mono + r.config.SuspectAfter,
+			responded: []view.IncarnationID{r.identity.Life}, overdue: r.evictable(),
+		}
+	}
+	for _, member := range r.awaited() {
+		r.sendToMember(member, 0, &wire.Absences{Poll: r.poll.serial, Asked: true})
+	}
+}
+
+func (r *memberReplacer) isPollOpen() bool {
+	return r.poll.epoch == r.configuration.Epoch && r.mono < r.poll.until
+}
+
+// awaited returns the members that are up, and have not responded to the latest poll.
+func (r *memberReplacer) awaited() []int {
+	return slices.DeleteFunc(slices.Clone(r.others), func(i int) bool {
+		return !r.isPeerAvailable(i) || slices.Contains(r.poll.responded, r.incarnationOf(i))
+	})
+}
+
+// receiveAbsences handles a poll or a response. A node without the setting does not respond, and so prevents all
+// replacements. Neither does one whose location is not in the configuration yet, since it may be the chosen spare.
+func (r *memberReplacer) receiveAbsences(from int, epoch uint64, message *wire.Absences) {
+	switch sender := r.incarnationOf(from); {
+	case r.config.ReplaceAfter <= 0 || epoch != r.configuration.Epoch || r.configuration.Members[r.self].Location != r.config.Location:
+	case message.Asked:
+		r.sendToMember(from, 0, &wire.Absences{Poll: message.Poll, Overdue: r.evictable()})
+	case message.Poll == r.poll.serial && r.isPollOpen() && !slices.Contains(r.poll.responded, sender):
+		r.poll.responded = append(r.poll.responded, sender)
+		r.narrowPoll(message.Overdue)
+		r.proposeIfAgreed()
+	}
+}
+
+func (r *memberReplacer) narrowPoll(overdue []view.IncarnationID) {
+	r.poll.overdue = slices.DeleteFunc(r.poll.overdue, func(life view.IncarnationID) bool { return !slices.Contains(overdue, life) })
+}
+
+// proposeIfAgreed ends the poll once it is complete, and proposes the entry that its result allows.
+func (r *memberReplacer) proposeIfAgreed() {
+	if !r.isInCharge() || len(r.awaited()) > 0 || !r.isMajority(len(r.poll.responded)) {
+		return
+	}
+	r.poll.until = r.mono
+	r.narrowPoll(r.evictable()) // a member may have returned meanwhile
+	entry := r.nextEntry(r.poll.overdue)
+	if entry == nil || !r.raft.proposeEntry(entry) {
+		return
+	}
+	if s, ok := entry.(view.Substitute); ok && r.loggedIn != s.Epoch {
+		r.loggedIn = s.Epoch
+		r.log("assigning the spare %s to the shard of a member that has been down for too long", r.addressOf(r.configuration.MemberOf(s.Spare)))
+	}
+}
+
+// describeDelay explains why an overdue member has not been evicted.
+func (r *memberReplacer) describeDelay(life view.IncarnationID) string {
+	entry, obstacle := r.configuration.PlanEviction(life, r.unavailable())
+	switch {
+	case entry == nil:
+	case r.wasImporting(life):
+		obstacle = "it has yet to import a backup"
+	default:
+		obstacle = "not all members that are up agree: one of them still hears it, has started recently, or has another --replace-after"
+	}
+	return fmt.Sprintf("%s has been down for more than %v, but cannot be removed: %s", r.addressOf(r.configuration.MemberOf(life)), r.config.ReplaceAfter, obstacle)
+}
+
+// describeVacancy explains why a vacancy has not been filled.
+func (r *memberReplacer) describeVacancy(place view.Vacancy) string {
+	text := fmt.Sprintf("shard %s has lost a member", place.Shard)
+	if place.Location != (view.Location{}) {
+		text += " in " + place.Location.String()
+	}
+	switch {
+	case r.configuration.Reshard.Phase == view.Copying:
+		return text + ", and a reshard is in progress"
+	case r.configuration.PlanSubstitute(place, r.unavailable()) != nil:
+		return text + ", and a spare can take its place only once all members that are up have --replace-after"
+	}
+	return text + ", and no suitable spare is up; start a node without a shard, or reshard to accept the smaller cluster"
+}
+
+// findProblemsOfReplacements adds the replacements that the leader of the configuration log cannot complete.
+func (t *problemTracker) findProblemsOfReplacements() {
+	r, patience := t.replacer, t.config.SuspectAfter+t.config.HeartbeatInterval // longer than a poll
+	if !r.isInCharge() {
+		return
+	}
+	for _, life := range r.overdue() {
+		subject, text := problemSubject{what: "the replacement of ", member: t.addressOf(t.configuration.MemberOf(life))}, r.describeDelay(life)
+		t.add(subject, ProblemReplacementBlocked, patience, func() string { return text })
+	}
+	for i, place := range t.configuration.Vacancies {
+		if !slices.ContainsFunc(t.configuration.Vacancies[:i], func(v view.Vacancy) bool { return v.Shard == place.Shard }) {
+			text := r.describeVacancy(place)
+			t.add(problemSubject{what: "the missing replica of shard ", shard: place.Shard}, ProblemMissingReplica, patience, func() string { return text })
+		}
+	}
+}
