@@ -116,6 +116,8 @@ func (c Config) Check() error {
 		return fmt.Errorf("httpnode: the maximum key length is %d bytes; it must be between 0 and %d to fit into a request", c.MaxKeyLength, LargestMaxKeyLength)
 	case c.Machine.RepeatWindow != 0 && c.Machine.RepeatWindow < minRepeatWindow:
 		return fmt.Errorf("httpnode: the idempotency window must be at least one minute, got %v", c.Machine.RepeatWindow)
+	case c.Machine.ReplaceAfter != 0 && c.Machine.ReplaceAfter < time.Second:
+		return fmt.Errorf("httpnode: the time after which a member is replaced must be at least one second, or 0 for never, got %v", c.Machine.ReplaceAfter)
 	case !isLocationName(c.Machine.Location.Zone) || !isLocationName(c.Machine.Location.Region):
 		return fmt.Errorf("httpnode: the zone and the region must each have at most %d bytes of printable text, got %.300q", maxLocationName, c.Machine.Location)
 	case shards < 0:

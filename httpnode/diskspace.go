@@ -93,6 +93,7 @@ func (e *engine) monitorDiskAndMemory() {
 		case <-ticker.C:
 			e.checkDiskSpace()
 			e.checkMemory()
+			e.inspectMachine(e.checkTombstones)
 			e.reportReadinessToLog()
 		case <-e.ended:
 			return

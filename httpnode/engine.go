@@ -56,8 +56,9 @@ type engine struct {
 	space         diskSpace
 	memory        memoryMonitor
 	restore       restoreCheck
-	snapshots     atomic.Int32 // see pauseTombstoneCollection
-	lagging       atomic.Bool  // see core.Output.Lagging
+	tombstones    *ProblemStatus // see checkTombstones; nil if there is no problem
+	snapshots     atomic.Int32   // see pauseTombstoneCollection
+	lagging       atomic.Bool    // see core.Output.Lagging
 
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone

@@ -184,3 +184,4 @@ func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }
 func (*fakeMachine) RestoringMember() string { return "" }
 
 func (*fakeMachine) SlotBytes() (bytes [shard.Slots]uint64) { return bytes }
+func (*fakeMachine) TombstoneBytes() uint64                 { return 0 }

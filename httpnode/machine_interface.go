@@ -18,6 +18,7 @@ type stateMachine interface {
 	NotReadyReason() string
 	RestoringMember() string
 	SlotBytes() [shard.Slots]uint64
+	TombstoneBytes() uint64
 	CanExit() bool
 	UnreplicatedWarning() string
 	RejoinWarning() string

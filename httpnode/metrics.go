@@ -171,6 +171,7 @@ func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot
 	sendCounter(out, "proxied_total", s.proxied, "Waiting reads that were proxied to another replica.")
 	sendCounter(out, "forwarded_total", s.forwarded, "Requests forwarded to a replica of their key, including retries.")
 	sendGauge(out, "epoch", s.epoch, "Version of the cluster configuration; 0 until the cluster has bootstrapped.")
+	sendGauge(out, "replace_after_seconds", m.node.config.Machine.ReplaceAfter.Seconds(), "How long a member may be down before it is replaced; 0 means never.")
 	sendGauge(out, "keys", s.Keys, "Keys on this node, excluding deleted ones.")
 	sendGauge(out, "tombstones", s.Tombstones, "Tombstones of deleted keys on this node.")
 	sendGauge(out, "held_writes", s.Held, "Replicated writes waiting for their causal dependencies.")

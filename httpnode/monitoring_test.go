@@ -89,7 +89,7 @@ func TestMetrics(t *testing.T) {
 		`waiting_requests 4`, `waiting_bytes 100`, `parked_requests 3`, `held_writes 6`, `copying 1`,
 		`peer_up{peer="a:1"} 0`, `peer_up{peer="b:1"} 1`, `tombstones_kept_for{peer="a:1"} 0`, `tombstones_kept_for{peer="b:1"} 1`, `replication_lag{peer="a:1"} 10`, `replication_lag{peer="b:1"} 20`,
 		`members{state="serving"} 3`, `members{state="learning"} 0`, `members{state="unassigned"} 0`, `members{state="invited"} 0`, `members{state="leaving"} 0`,
-		`voters 3`, `voters_up 2`, `leader 1`, `clock_lead_seconds 90`,
+		`voters 3`, `voters_up 2`, `leader 1`, `clock_lead_seconds 90`, `replace_after_seconds 0`,
 		`reshard_phase{phase="idle"} 0`, `reshard_phase{phase="copying"} 1`, `reshard_phase{phase="switched"} 0`, `reshard_keys_moved 8`, `reshard_keys_to_move 11`,
 		`requests_total{operation="administration",outcome="declined"} 0`, `requests_total{operation="administration",outcome="answered"} 0`,
 	)

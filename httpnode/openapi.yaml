@@ -1263,6 +1263,7 @@ components:
         unready: {type: string, description: Why the node is not ready.}
         in-memory: {type: boolean, description: The node stores nothing on disk.}
         require-quorum: {type: boolean, description: The node treats every request as if it had `quorum=true`.}
+        replace-after-seconds: {type: number, description: How long a member may be down before it is replaced; 0 means never.}
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
         epoch: {type: integer, description: The version of the configuration.}
         leader: {type: string, description: The leader of the configuration log. Empty if unknown.}
@@ -1331,9 +1332,10 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            restore-too-large, restore-incomplete and data-set-aside. Later releases may add kinds.
-        member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags."}
-        shard-id: {type: string, description: "The shard that has no quorum, or whose commands fail."}
+            tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete and
+            data-set-aside. Later releases may add kinds.
+        member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
+        shard-id: {type: string, description: "The shard that has no quorum or misses a replica, or whose commands fail."}
         text: {type: string, description: A description for the operator.}
     MemberStatus:
       type: object

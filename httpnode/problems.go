@@ -9,8 +9,8 @@ import (
 // ProblemStatus is a lasting fault of a link, a disk, a shard or the node itself, as the reporting node observes it.
 type ProblemStatus struct {
 	Kind   core.ProblemKind `json:"kind"`
-	Member string           `json:"member,omitempty"`   // the other end of a link, the node of a disk, or the node that lags
-	Shard  string           `json:"shard-id,omitempty"` // the shard that has no quorum, or whose commands fail
+	Member string           `json:"member,omitempty"`   // the other end of a link, the node of a disk, or the node that lags or is down
+	Shard  string           `json:"shard-id,omitempty"` // the shard that has no quorum or misses a replica, or whose commands fail
 	Text   string           `json:"text"`
 }
 
@@ -18,7 +18,7 @@ type ProblemStatus struct {
 var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
-	core.ProblemRestoreIncomplete,
+	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
 }
 
 // problemsOf returns the problems that m observes.
@@ -39,7 +39,7 @@ func lacksQuorum(problems []ProblemStatus) bool {
 }
 
 // collectProblemMetrics sends the number of problems of each kind, and one series for each problem. A node has at most
-// two problems for each member, one for each shard, and five of its own.
+// two problems for each member, two for each shard, and six of its own.
 func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 	counts := make(map[core.ProblemKind]int, len(problemKinds))
 	for _, kind := range problemKinds {

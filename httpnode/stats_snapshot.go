@@ -66,6 +66,10 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if text := e.setAsideProblem(); text != "" {
 			s.problems = append(s.problems, ProblemStatus{Kind: problemDataSetAside, Text: text})
 		}
+		e.checkTombstones(m) // a node without a disk and a memory limit has no periodic check
+		if e.tombstones != nil {
+			s.problems = append(s.problems, *e.tombstones)
+		}
 		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()
 		if configuration == nil {

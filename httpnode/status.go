@@ -25,7 +25,8 @@ type Status struct {
 	Unready  string  `json:"unready"`  // why the node is not ready; see GET /readyz
 	Volatile bool    `json:"in-memory"`
 
-	RequiresQuorum bool `json:"require-quorum"` // see Config.RequireQuorum
+	RequiresQuorum bool    `json:"require-quorum"`        // see Config.RequireQuorum
+	ReplaceAfter   float64 `json:"replace-after-seconds"` // see core.Config.ReplaceAfter; 0 means never
 
 	Cluster string            `json:"cluster"` // 16 hexadecimal digits; "" before bootstrap
 	Epoch   uint64            `json:"epoch"`
@@ -121,6 +122,7 @@ func (n *Node) Status() Status {
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
+	status.ReplaceAfter = n.config.Machine.ReplaceAfter.Seconds()
 	status.PlacementMistakes = slices.Clone(n.placement.current())
 	status.PlacementRisks = append(status.PlacementRisks, status.PlacementMistakes...)
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}

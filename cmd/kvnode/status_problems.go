@@ -58,14 +58,19 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 // problemMixedSettings is the kind of problem that settingProblems finds. No single node can observe it.
 const problemMixedSettings core.ProblemKind = "mixed-settings"
 
-// settingProblems returns a problem if only some of the nodes require a quorum. The others then accept plain writes,
-// from which no command is isolated.
+// settingProblems returns a problem for each setting that only some of the nodes have. Those without --require-quorum
+// accept plain writes, from which no command is isolated. Those without --replace-after prevent all replacements.
 func settingProblems(nodes []nodeStatus) []clusterProblem {
+	return append(mixedSetting(nodes, "--require-quorum", func(s *httpnode.Status) bool { return s.RequiresQuorum }),
+		mixedSetting(nodes, "--replace-after", func(s *httpnode.Status) bool { return s.ReplaceAfter > 0 })...)
+}
+
+func mixedSetting(nodes []nodeStatus, flag string, isSet func(*httpnode.Status) bool) []clusterProblem {
 	var with, without []string
 	for _, n := range nodes {
 		switch {
 		case n.Status == nil:
-		case n.Status.RequiresQuorum:
+		case isSet(n.Status):
 			with = append(with, n.Address)
 		default:
 			without = append(without, n.Address)
@@ -74,7 +79,7 @@ func settingProblems(nodes []nodeStatus) []clusterProblem {
 	if with == nil || without == nil {
 		return nil
 	}
-	text := fmt.Sprintf("--require-quorum is set on %s, but not on %s; use the same value on all nodes", strings.Join(with, ", "), strings.Join(without, ", "))
+	text := fmt.Sprintf("%s is set on %s, but not on %s; use the same value on all nodes", flag, strings.Join(with, ", "), strings.Join(without, ", "))
 	return []clusterProblem{{httpnode.ProblemStatus{Kind: problemMixedSettings, Text: text}, without}}
 }
 

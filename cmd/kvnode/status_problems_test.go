@@ -138,3 +138,12 @@ func TestStatusWarnsOfMixedQuorumSettings(t *testing.T) {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
+
+func TestStatusWarnsOfMissingReplaceAfter(t *testing.T) {
+	s := &clusterStatus{Nodes: []nodeStatus{{Address: "a:1", Status: &httpnode.Status{ReplaceAfter: 60}}, {Address: "b:1", Status: new(httpnode.Status)}}}
+	s.aggregateNodeReports()
+	const want = "problem (mixed-settings): --replace-after is set on a:1, but not on b:1; use the same value on all nodes"
+	if len(s.Problems) != 1 || s.Problems[0].line() != want {
+		t.Errorf("got %v, want %s", s.Problems, want)
+	}
+}

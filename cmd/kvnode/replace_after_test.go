@@ -1,0 +1,87 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
+)
+
+// untilStatusCommand runs kvnode status at node 0 until it exits with code, and prints text.
+func (c *cluster) untilStatusCommand(t *testing.T, code int, text string) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); ; pause(100 * time.Millisecond) {
+		got, stdout, _ := execute(t.Context(), nil, "status", c.addresses[0])
+		if got == code && strings.Contains(stdout, text) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("kvnode status exits with %d, want %d and %q:\n%s", got, code, text, stdout)
+		}
+	}
+}
+
+func TestDeadNodeIsReplaced(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	all := loopbackAddresses(t, 4)
+	c := &cluster{owner: t, addresses: all[:3], processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
+	c.variables = []string{"VIEW=" + strings.Join(c.addresses, ","), "REPLACE_AFTER=1s"}
+	for i := range c.addresses {
+		c.start(t, i)
+	}
+	c.waitReady(t)
+	c.write(t, 2, http.MethodPut, keysPath+"kept", `{"value":1,"w":"all"}`)
+	c.write(t, 2, http.MethodPut, keysPath+"deleted", `{"value":1,"w":"all"}`)
+
+	if got := c.metrics(t, 0)["sequitur_replace_after_seconds"]; got != 1 {
+		t.Errorf("replace_after_seconds is %v, want 1", got)
+	}
+
+	c.processes[2].kill()
+	c.write(t, 0, http.MethodDelete, keysPath+"deleted", "")
+	c.untilStatusCommand(t, 1, "problem (missing-replica): shard 1 has lost a member")
+	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
+
+	c.addresses = all
+	c.start(t, 3)
+	c.until(t, 30*time.Second, 3, "/sequitur/status", func(a api.Response) bool { s := statusOf(t, a); return s.Shard == "1" && s.Keys == 1 })
+	c.untilStatusCommand(t, 0, all[3])
+
+	c.start(t, 2)
+	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool {
+		return slices.ContainsFunc(statusOf(t, a).Members, func(m httpnode.MemberStatus) bool { return m.Address == all[2] && m.State == "unassigned" })
+	})
+	c.untilStatusCommand(t, 0, all[2])
+	if a := c.request(t, 2, http.MethodGet, keysPath+"deleted", ""); a.Status != http.StatusNotFound {
+		t.Errorf("the deleted key is back: %v", a)
+	}
+	if !c.hasSetAside(2) {
+		t.Error("the node that returned has not kept its old data")
+	}
+}
+
+func TestBlockedTombstonesFailStatus(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 3, "MAX_MEMORY=96MiB")
+	c.waitReady(t)
+	c.processes[2].kill()
+	for i := range 5000 { // about an eighth of the threshold
+		c.write(t, 0, http.MethodPut, fmt.Sprint(keysPath, strings.Repeat("k", 1000), i), `{"value":1,"ttl":1}`)
+	}
+	c.untilStatusCommand(t, 1, "problem (tombstones-blocked): while "+c.addresses[2]+" is down")
+	if got := c.metrics(t, 0); got[`sequitur_problems{kind="tombstones-blocked"}`] != 1 {
+		t.Errorf("the metrics do not have the problem: %v", got)
+	}
+	c.write(t, 0, http.MethodPut, keysPath+"more", `{"value":1}`)
+	c.start(t, 2)
+	c.untilStatusCommand(t, 0, "")
+}
