@@ -174,7 +174,7 @@ func (r *Run) adminSubjectAddress(o *AdminOperation) (address string, ok bool) {
 	if o.Member == deadNode {
 		var dead []string
 		for i := range r.Servers {
-			if r.IsDead(i) && r.Known.Newest != nil && r.Known.Newest.MemberAt(r.Names[i]) >= 0 {
+			if r.IsDead(i) && r.Known.Newest != nil && r.Known.Newest.MemberAt(r.Names[i]) >= 0 && !r.mustBeEvicted(i) {
 				dead = append(dead, r.Names[i])
 			}
 		}

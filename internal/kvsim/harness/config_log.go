@@ -111,6 +111,14 @@ func StaleEntryReason(c *view.Configuration, entry view.Entry) string {
 		if !leaving(e.Life) {
 			return "the incarnation is not being removed"
 		}
+	case view.Evict:
+		if e.Epoch != c.Epoch {
+			return "the members agreed to it in another epoch"
+		}
+	case view.Substitute:
+		if e.Epoch != c.Epoch {
+			return "the members agreed to it in another epoch"
+		}
 	case view.Report:
 		if last := LastReportOf(c, e.Life); c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch || last != nil && e.Epoch < last.Epoch {
 			return "the incarnation is not a member, or its report is from the wrong epoch"

@@ -18,6 +18,7 @@
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
 //	upgrade.go                       upgrades from the formats of the previous release
+//	auto_replace.go                  dead members that the cluster replaces by itself
 //	admin.go, admin_text.go          admin requests, and their syntax in capsules
 //	operator.go                      a client that sends only those
 //	backups.go                       imports from backups

@@ -87,7 +87,11 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 		if r.Known.Newest.MemberAt(m.Address) < 0 {
 			r.Impact.Removed |= netsim.Nodes(server)
 		}
-		if requested := r.removalRequestedAt(m.Address); requested != 0 && len(before.AssignmentsOf(m.Life)) > 0 && r.Exempt(RemovedWithoutHandover, requested) {
+		requested := r.removalRequestedAt(m.Address)
+		if r.Known.Newest.WasEvicted(m.Life) {
+			requested = 1 // the entry may commit long after the faults; the rules for evictions check them
+		}
+		if requested != 0 && len(before.AssignmentsOf(m.Life)) > 0 && r.Exempt(RemovedWithoutHandover, requested) {
 			r.Impact.Expelled = true
 			r.recordLoss(m.Life, r.World.Now())
 		}

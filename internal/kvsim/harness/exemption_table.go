@@ -46,7 +46,7 @@ var (
 	RemovedWithoutHandover = defineExemption(Exemption{
 		Name: "deleted-without-handover", faults: slices.Concat(disruptions, kinds{netsim.Stop, netsim.Replace}),
 		condition: "a false sync", holds: func(r *Run) bool { return r.Impact.DiskLied },
-		description: "If an operator removes a member that cannot hand over its writes, those that only it had are lost.",
+		description: "If an operator or an eviction removes a member that cannot hand over its writes, those that only it had are lost.",
 	})
 	configRolledBack = defineExemption(Exemption{
 		Name: "decision-is-taken-back", faults: crashFaults, permanent: true,

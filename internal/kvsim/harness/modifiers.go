@@ -98,6 +98,7 @@ var Modifiers = []Modifier{
 	{"upgrade", "the cluster starts with the formats of the previous release, and its nodes are upgraded during the other faults", func(s *Cluster) {
 		s.Upgrades = true
 	}},
+	{AutoReplace, "the cluster replaces members that stay down; a spare joins late, and nodes die, or fail for long and return", enableAutoReplace},
 }
 
 // Shorthands for the scenario tables.

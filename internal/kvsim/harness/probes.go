@@ -163,6 +163,7 @@ var probeDetectors = []probeDetector{
 		})
 	}},
 	{ProbeRestores, func(s *Server, _ *core.Output) bool { return s.IsRestoring() }},
+	{probePolled, respondsToPoll},
 }
 
 // areAllKnownPeersDead reports whether all other nodes in a node's VIEW are dead.
@@ -191,6 +192,7 @@ func (r *Run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 	when(len(now.Members) > len(before.Members), ProbeMemberJoined)
 	when(len(now.Members) < len(before.Members), ProbeMemberLeft)
 	when(len(now.Retirements) > len(before.Retirements), ProbeRetired)
+	r.reportEvictionProbes(before, now, when)
 	var learns, serves, killed, sealed, complete, below bool
 	for a := range PointersTo(now.Assignments) {
 		was := before.Assignment(a.Replica)

@@ -146,7 +146,7 @@ func (r *Run) markDisorderly() {
 // over, and may return and accept writes before it learns of its removal.
 func (r *Run) observeRemovalsDuringRestart() {
 	c := r.Known.Newest
-	if !r.Rolling.Orderly || !r.Rolling.Begun || c == nil || r.Cluster.Administration.Clients == 0 {
+	if !r.Rolling.Orderly || !r.Rolling.Begun || c == nil || r.Cluster.Administration.Clients == 0 && r.Cluster.Core.ReplaceAfter == 0 {
 		return
 	}
 	for a := range PointersTo(c.Assignments) {

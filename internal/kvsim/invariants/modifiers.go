@@ -90,6 +90,7 @@ var modifiers = []Modifier{
 	clusterModifier("snapshot", 1),
 	clusterModifier("upgrade", 1),
 	{harness.PartsModifier.Name, harness.PartsModifier.Description, false, 0, func(s *Scenario) { harness.PartsModifier.Apply(&s.Cluster) }},
+	clusterModifier(harness.AutoReplace, 0),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.
@@ -144,11 +145,11 @@ func (s *Scenario) applyModifiers(names []string) error {
 // checkModifier returns an error if the named modifier cannot be applied to s.
 func (s *Scenario) checkModifier(name string) error {
 	switch {
-	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses"}, name):
+	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses", harness.AutoReplace}, name):
 		return fmt.Errorf("kvsim: scenario %s has one node, but modifier %s needs at least two", s.Name, name)
 	case name == "stalls" && s.ChaosEnd < 20*second:
 		return fmt.Errorf("kvsim: the fault phase of scenario %s is too short for modifier %s, which needs 20 s", s.Name, name)
-	case s.HasFixedSchedule && slices.Contains([]string{"haste", "administration", "few-faults"}, name):
+	case s.HasFixedSchedule && slices.Contains([]string{"haste", "administration", "few-faults", harness.AutoReplace}, name):
 		return fmt.Errorf("kvsim: scenario %s has a fixed schedule of node failures, which modifier %s would change", s.Name, name)
 	}
 	return nil

@@ -42,7 +42,9 @@ func (s Scenario) checkModifiers() error {
 }
 
 // hasLateNode reports whether the last node is not an initial member.
-func (s Scenario) hasLateNode() bool { return slices.Contains(s.Modifiers, "administration") }
+func (s Scenario) hasLateNode() bool {
+	return slices.Contains(s.Modifiers, "administration") || slices.Contains(s.Modifiers, harness.AutoReplace)
+}
 
 // founders returns the number of initial members.
 func (s Scenario) founders() int {

@@ -13,12 +13,13 @@ import (
 var _ = define(harness.AdminRules, harness.Rule{
 	Name: "admin.decision_is_valid", Spec: 16, Scenario: "membership", At: harness.AtEntry,
 	Description: "An admin request is declined only for a valid reason, and then has no effect. Otherwise it takes " +
-		"effect. No member leaves without a request.",
+		"effect. No member leaves without a request or an eviction.",
 	Check: func(_ *harness.Run, o *harness.Observation) error {
 		request, _ := o.Entry.(view.Request)
 		remove, _ := request.Operation.(view.Remove)
+		evict, _ := o.Entry.(view.Evict)
 		for m := range harness.PointersTo(o.Before.Members) {
-			if !m.Leaving && m.Address != remove.Address && !IsStaying(o.After, m.Address) {
+			if !m.Leaving && m.Address != remove.Address && (m.Life == 0 || m.Life != evict.Life) && !IsStaying(o.After, m.Address) {
 				return fmt.Errorf("log entry %d removes %s without a request", o.After.Index, m.Address)
 			}
 		}

@@ -144,6 +144,8 @@ func isEndedByEntry(entry view.Entry, incarnation view.IncarnationID, c *view.Co
 	switch e := entry.(type) {
 	case view.Enter:
 		return at >= 0 && e.Address == c.Members[at].Address
+	case view.Evict:
+		return e.Life == incarnation
 	case view.Expel:
 		return e.Life == incarnation
 	case view.Request:

@@ -19,5 +19,6 @@
 //	config_reports.go  the members' reports in that log
 //	admin.go           linearizability of admin requests
 //	members.go         joins, removals, deaths
+//	evictions.go       the automatic replacement of dead members
 //	owners.go          reshards and handovers
 package noderules

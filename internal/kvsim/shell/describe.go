@@ -93,6 +93,8 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("notice, clock %d ms, wants reply %t, stopping %t, acknowledges shutdown %t", b.Wall, b.Asked, b.Stopping, b.Parted)
 	case *wire.Release:
 		return fmt.Sprintf("release %d, wants reply %t", b.Number, b.Asked)
+	case *wire.Absences:
+		return fmt.Sprintf("poll of absences, wants reply %t, overdue %v", b.Asked, b.Overdue)
 	case *wire.Ping:
 		return fmt.Sprintf("ping, roll call %t", b.RollCall)
 	case *wire.BootstrapVote:
