@@ -96,6 +96,7 @@ type Input struct {
 	// Full reports that the disk is full or nearly full. The step then produces no records. The machine keeps serving
 	// reads and informs its peers.
 	Full   bool
+	Disk   DiskPressure // for a disk that is low on space, but not Full
 	Memory MemoryPressure
 	// Records determines which writes may add an idempotency record. Stats.Records has the memory that these use.
 	Records RecordPressure

@@ -65,6 +65,7 @@ type node struct {
 	syncEnd  time.Duration
 
 	memory  core.MemoryPressure
+	space   core.DiskPressure
 	budget  core.RecordPressure
 	log     [][]core.Record
 	before  [][]core.Record // the log before the last wipe
@@ -198,6 +199,7 @@ func (c *cluster) step(name string, input core.Input) {
 	input.Mono = c.now
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
 	input.Durable, input.Full, input.Memory, input.Records = n.durable, n.full, n.memory, n.budget
+	input.Disk = n.space
 	n.machine.Step(input, &c.output)
 	if c.steps++; c.steps%64 == 0 && !c.unchecked { // Check is slow
 		if err := n.machine.Check(); err != nil {

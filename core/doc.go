@@ -116,6 +116,7 @@
 //	backup_records.go          the idempotency records of a snapshot
 //	backup_scan.go             turning a node's disk records into a backup
 //	full_disk_or_memory.go     a full or hanging disk, and full memory
+//	low_disk.go                a disk that has room only for deletions
 //	data_loss_detection.go     detecting that the disk has lost durable writes
 //	clock_skew.go              wrong wall clocks: the time that a node uses, and the alarms
 //

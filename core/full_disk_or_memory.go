@@ -127,8 +127,11 @@ func (m *Machine) rejectWriteDiskFull(c *call, member int) {
 }
 
 // resultForLowMemory rejects a write because memory is short. If a member delays the removal of tombstones, the message
-// begins with it, because deleting keys would then free little memory.
+// begins with it, because deleting keys would then free little memory. A low disk has the same effect.
 func (c *tombstoneCollector) resultForLowMemory() callResult {
+	if c.lowDisk {
+		return c.resultForLowDisk(c.self)
+	}
 	reason := c.describeOutOfSpace(c.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
 	if address, why := c.findDelayingMember(); address != "" {
 		reason = fmt.Sprintf("While %s %s, %s cannot remove %s. %s",
@@ -147,7 +150,7 @@ func (pl *placement) describeOutOfSpace(member int) string {
 	switch {
 	case address != pl.config.Address:
 		state = "is full, or hangs"
-	case !pl.readOnly:
+	case !pl.readOnly && !pl.lowDisk:
 		what = "memory"
 	case pl.diskHangs:
 		state = "hangs"
@@ -162,6 +165,8 @@ func (pl *placement) describeMembersOutOfSpace() string {
 		switch {
 		case pl.isDiskFull(i):
 			full = append(full, pl.describeOutOfSpace(i))
+		case pl.hasLowDisk(i):
+			full = append(full, describeLowDisk(pl.addressOf(i)))
 		case pl.monitor != nil && pl.detector.Up(i) && pl.monitor.IsShortOfMemory(i):
 			full = append(full, fmt.Sprintf("The memory of %s is full: raise its --max-memory, or delete keys", pl.addressOf(i)))
 		}

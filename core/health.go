@@ -96,6 +96,7 @@ func (m *Machine) measureHealth() {
 	if m.monitor == nil {
 		return
 	}
+	m.monitor.SetLowDisk(m.lowDisk)
 	m.monitor.Measure(m.mono, uint64(m.durable), m.memory != MemoryFree)
 	m.updateHealth()
 }

@@ -189,11 +189,11 @@ func (m *Machine) generateIncarnation() {
 func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
 	m.out = output
-	m.mono, m.durable, m.memory = input.Mono, input.Durable, input.Memory
+	m.mono, m.durable = input.Mono, input.Durable
 	m.records, m.collector.paused = input.Records, input.Snapshotting
 	m.detectPause(input.Wall)
 	m.clocks.updateWallTime(input.Wall)
-	m.updateReadOnlyState(input.Full)
+	m.updateSpace(&input)
 	if m.incarnationUnsaved && !m.readOnly {
 		m.persistIncarnation()
 	}

@@ -27,9 +27,10 @@ type nodeEnv struct {
 	wall      int64 // wall time for timestamps; see clockTracker
 	mono      time.Duration
 	durable   Position
-	readOnly  bool // no records may be written: the disk is full (see Input.Full) or hangs
-	diskHangs bool // the disk has made nothing durable for a while
-	memory    MemoryPressure
+	readOnly  bool           // no records may be written: the disk is full (see Input.Full) or hangs
+	diskHangs bool           // the disk has made nothing durable for a while
+	lowDisk   bool           // see Input.Disk
+	memory    MemoryPressure // includes the effect of a low disk
 	records   RecordPressure
 	out       *Output
 }

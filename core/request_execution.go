@@ -118,6 +118,9 @@ func (m *Machine) routeCall(c *call) {
 		}
 		m.parkForDependency(c, causal.Dot{})
 	case m.servesSlot(c.slot):
+		if m.forwardsToSiblingWithSpace(c) {
+			return
+		}
 		if c.op.Writes() && !c.isImport() && !m.canAcceptWrites() {
 			m.postponeCall(c, m.config.RetryInterval)
 			return

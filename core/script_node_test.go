@@ -149,6 +149,15 @@ func (s *script) cmdMemory(d directive) {
 	}
 }
 
+// space short|scarce|free NODE…: sets the disk pressure.
+func (s *script) cmdSpace(d directive) {
+	words := d.words()
+	for _, name := range words[1:] {
+		s.nodes[name].space = map[string]core.DiskPressure{"free": core.DiskFree, "short": core.DiskShort, "scarce": core.DiskScarce}[words[0]]
+		s.step(name, core.Input{Kind: core.InputWake})
+	}
+}
+
 // room NODE…: frees space on the disk.
 func (s *script) cmdRoom(d directive) { s.setFull(d, false) }
 

@@ -101,7 +101,7 @@ type script struct {
 func (s *script) handlers() map[string]func(directive) {
 	return map[string]func(directive){
 		"cluster": s.cmdCluster, "boot": s.cmdBoot, "crash": s.cmdCrash, "restart": s.cmdRestart, "wipe": s.cmdWipe,
-		"disk": s.cmdDisk, "sync": s.cmdSync, "full": s.cmdFull, "room": s.cmdRoom, "memory": s.cmdMemory, "stop": s.cmdStop, "ends": s.cmdEnds, "unready": s.cmdUnready, "clock": s.cmdClock, "advance": s.cmdAdvance, "await": s.cmdAwait,
+		"disk": s.cmdDisk, "sync": s.cmdSync, "full": s.cmdFull, "room": s.cmdRoom, "memory": s.cmdMemory, "space": s.cmdSpace, "stop": s.cmdStop, "ends": s.cmdEnds, "unready": s.cmdUnready, "clock": s.cmdClock, "advance": s.cmdAdvance, "await": s.cmdAwait,
 		"pause": s.cmdPause, "resume": s.cmdResume, "eject": s.cmdEject, "insert": s.cmdInsert,
 
 		"hold": s.cmdHold, "release": s.cmdRelease, "cut": s.cmdCut, "heal": s.cmdHeal, "deliver": s.cmdDeliver, "drop": s.cmdDrop,

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// SpaceLimitedLog is a Log with limited space. The node becomes read-only while the free space is below the log's
-// minimum, which leaves room for the writes in progress.
+// SpaceLimitedLog is a Log with limited space. Below the log's minimum of free space, the node rejects new values,
+// and keeps the rest for deletions. Below a quarter of that minimum, it is read-only.
 type SpaceLimitedLog interface {
 	Log
 	// Space returns the free bytes and the minimum that must stay free. It is called several times a second after
@@ -23,17 +23,43 @@ const checkInterval = 250 * time.Millisecond
 // recordOverhead is the approximate size in bytes of a record, excluding its key and value.
 const recordOverhead = 32
 
+// diskLevel is how full the disk is.
+type diskLevel uint8
+
+// The levels. From diskShort on, the operator is told that the disk is full.
+const (
+	diskFree      diskLevel = iota
+	diskShort               // below the minimum: client values are rejected
+	diskScarce              // below half of it: replicated values are dropped too
+	diskExhausted           // below a quarter: the node is read-only
+)
+
 // diskSpace tracks the free disk space.
 type diskSpace struct {
 	log           SpaceLimitedLog // nil if the log is unbounded
 	free, minFree uint64
-	left          int64 // bytes that may be appended before the next check
-	full          bool
+	left          int64 // free, minus the bytes that were appended since the last check
+	level         diskLevel
 	unknown       bool // the last attempt to measure the free space failed
 }
 
-// checkDiskSpace measures the free disk space, and switches read-only mode on or off accordingly. It runs once before
-// the state machine starts, and then periodically.
+func (space *diskSpace) isFull() bool { return space.level != diskFree }
+
+// levelAt returns the level for the given free space.
+func (space *diskSpace) levelAt(free int64) (level diskLevel) {
+	for limit := int64(min(space.minFree, 1<<62)); level < diskExhausted && free < limit; limit /= 2 {
+		level++
+	}
+	return level
+}
+
+// setInput tells the machine the level.
+func (space *diskSpace) setInput(input *core.Input) {
+	input.Full, input.Disk = space.level == diskExhausted, core.DiskPressure(min(space.level, diskScarce))
+}
+
+// checkDiskSpace measures the free disk space, and updates the level. It runs once before the state machine starts, and
+// then periodically.
 func (e *engine) checkDiskSpace() {
 	if e.space.log == nil {
 		return
@@ -49,28 +75,29 @@ func (e *engine) checkDiskSpace() {
 		space.unknown, space.left = true, math.MaxInt64
 		return
 	}
-	space.unknown, space.free, space.minFree, space.left = false, free, least, int64(min(free, 1<<62))-int64(min(least, 1<<62))
-	switch {
-	case space.left < 0:
-		e.setDiskFull(true)
-	case space.left >= int64(least/4): // require a margin, to avoid flapping
-		e.setDiskFull(false)
-	}
+	space.unknown, space.free, space.minFree, space.left = false, free, least, int64(min(free, 1<<62))
+	withMargin := space.levelAt(space.left - space.left/5) // the level falls only 25% above its limit, to avoid flapping
+	e.setDiskLevel(max(space.levelAt(space.left), min(space.level, withMargin)))
 }
 
-// setDiskFull switches read-only mode on or off. The caller holds the mutex.
-func (e *engine) setDiskFull(full bool) {
+// setDiskLevel logs a change of the level, and passes it to the machine. The caller holds the mutex.
+func (e *engine) setDiskLevel(level diskLevel) {
 	space := &e.space
-	if space.full == full {
+	if space.level == level {
 		return
 	}
-	space.full = full
-	if full {
-		e.logger.Warn("the disk is full: the node is read-only until space is freed", "free", space.free, "least", space.minFree)
-	} else {
+	if space.level = level; level == diskFree {
 		e.logger.Info("disk space is available again: the node accepts writes", "free", space.free, "least", space.minFree)
+	} else {
+		e.logger.Warn("the disk is full: the node "+diskLevelEffects[level], "free", space.free, "least", space.minFree)
 	}
 	e.stepAndFlush(core.Input{Kind: core.InputWake})
+}
+
+var diskLevelEffects = [...]string{
+	diskShort:     "rejects new values until keys are deleted or space is freed",
+	diskScarce:    "rejects new values, including replicated ones, until keys are deleted or space is freed",
+	diskExhausted: "is read-only until space is freed",
 }
 
 // subtractRecordSizes lowers the estimate of the free disk space by the size of records that were appended to the log.

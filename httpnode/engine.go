@@ -26,6 +26,7 @@ import (
 // the timer. It holds back each response and peer message until the log is durable up to the position in that output's
 // After field.
 type engine struct {
+	address       string
 	log           Log
 	logger        *slog.Logger
 	send          func(to string, message *wire.Message) // queues a message for a peer; must not block
@@ -304,7 +305,8 @@ func (e *engine) stepMachine(input core.Input) {
 	now := time.Now()
 	input.Wall = now.UnixMilli()
 	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
-	input.Durable, input.Full, input.Memory = e.durable, e.space.full, e.memory.state
+	input.Durable, input.Memory = e.durable, e.memory.state
+	e.space.setInput(&input)
 	input.Records, input.Snapshotting = e.memory.recordPressure, e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
@@ -355,8 +357,8 @@ func (e *engine) stepMachine(input core.Input) {
 	}
 	e.signalLifecycleChanges(input.Message != nil)
 	e.armTimer(input.Mono, out.WakeAt)
-	if e.space.log != nil && e.space.left < 0 {
-		e.setDiskFull(true)
+	if e.space.log != nil {
+		e.setDiskLevel(max(e.space.level, e.space.levelAt(e.space.left)))
 	}
 }
 

@@ -56,7 +56,7 @@ const problemDataSetAside core.ProblemKind = "data-set-aside"
 // setAsideProblem describes that problem, or returns "". The caller holds the mutex.
 func (e *engine) setAsideProblem() string {
 	if log, ok := e.log.(setAsideLog); ok {
-		return log.SetAsideProblem(e.space.full)
+		return log.SetAsideProblem(e.space.isFull())
 	}
 	return ""
 }

@@ -62,7 +62,7 @@ func New(config Config) (*Node, error) {
 	n.lifetime, n.cancel = context.WithCancel(context.Background())
 	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
-	n.engine.memory = newMemoryMonitor(config.MaxMemory)
+	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
 	n.broadcaster = newWatchBroadcaster(n.engine, config.MaxConnections)
 	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
 	n.clients.setLimits(&config)

@@ -1313,6 +1313,7 @@ components:
         log-position: {type: integer}
         log-durable: {type: integer}
         disk-full: {type: boolean}
+        disk-accepts-deletions: {type: boolean, description: "Present if the disk is full, but the node is not read-only."}
         disk-free-bytes: {type: integer}
         disk-least-bytes: {type: integer, description: The free space required for writing.}
         slowest-sync-seconds: {type: number, description: The longest sync of the last 10 s. Zero if there was none.}
@@ -1332,8 +1333,8 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete and
-            data-set-aside. Later releases may add kinds.
+            tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
+            data-set-aside, disk-full and memory-full. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
         shard-id: {type: string, description: "The shard that has no quorum or misses a replica, or whose commands fail."}
         text: {type: string, description: A description for the operator.}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // ProblemStatus is a lasting fault of a link, a disk, a shard or the node itself, as the reporting node observes it.
@@ -19,6 +20,34 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
+	problemDiskFull, problemMemoryFull,
+}
+
+// The kinds of problem of a node that rejects new values.
+const (
+	problemDiskFull   core.ProblemKind = "disk-full"
+	problemMemoryFull core.ProblemKind = "memory-full"
+)
+
+// spaceProblems returns the problems of the node at address, if its disk or its memory is full.
+func (s *statsSnapshot) spaceProblems(address string) (problems []ProblemStatus) {
+	if s.space.isFull() {
+		level := s.space.level
+		if !s.acceptsOnlyDeletions() {
+			level = diskExhausted
+		}
+		problems = append(problems, ProblemStatus{Kind: problemDiskFull, Member: address, Text: "the disk of " + address + " is full: the node " + diskLevelEffects[level]})
+	}
+	if s.memory.state != core.MemoryFree {
+		text := "the memory of " + address + " is full: the node rejects new values until keys are deleted or --max-memory is raised"
+		problems = append(problems, ProblemStatus{Kind: problemMemoryFull, Member: address, Text: text})
+	}
+	return problems
+}
+
+// acceptsOnlyDeletions reports whether the disk is full, but the node is not read-only.
+func (s *statsSnapshot) acceptsOnlyDeletions() bool {
+	return s.space.isFull() && s.space.level < diskExhausted && s.MinRelease >= release.V060
 }
 
 // problemsOf returns the problems that m observes.
@@ -39,7 +68,7 @@ func lacksQuorum(problems []ProblemStatus) bool {
 }
 
 // collectProblemMetrics sends the number of problems of each kind, and one series for each problem. A node has at most
-// two problems for each member, two for each shard, and six of its own.
+// two problems for each member, two for each shard, and a few of its own.
 func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 	counts := make(map[core.ProblemKind]int, len(problemKinds))
 	for _, kind := range problemKinds {

@@ -70,6 +70,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if e.tombstones != nil {
 			s.problems = append(s.problems, *e.tombstones)
 		}
+		s.problems = append(s.problems, s.spaceProblems(e.address)...)
 		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()
 		if configuration == nil {

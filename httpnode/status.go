@@ -65,9 +65,11 @@ type Status struct {
 	ToRestore  uint64 `json:"keys-to-restore"`     // keys to restore from a backup; 0 once done
 	Position   uint64 `json:"log-position"`
 	Durable    uint64 `json:"log-durable"`
-	Full       bool   `json:"disk-full"`        // the node is read-only
+	Full       bool   `json:"disk-full"`        // the node rejects new values, or is read-only
 	Free       uint64 `json:"disk-free-bytes"`  // free space at the last check; 0 for an in-memory node
-	Least      uint64 `json:"disk-least-bytes"` // free space needed to write; 0 for an in-memory node
+	Least      uint64 `json:"disk-least-bytes"` // free space needed for new values; 0 for an in-memory node
+
+	AcceptsDeletions bool `json:"disk-accepts-deletions,omitempty"` // the disk is full, but the node is not read-only
 
 	RestoreLeft float64 `json:"restore-seconds-left"` // estimated; 0 if unknown, or if no restore is running
 
@@ -115,7 +117,7 @@ func (n *Node) Status() Status {
 		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(true), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
-		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
+		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.isFull(), Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
 		RecordBytes: s.Records.Total(), RecordBudget: s.memory.recordBudget(),
 		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{}, PlacementRisks: placementRisks(s.members, s.shards),
@@ -123,6 +125,7 @@ func (n *Node) Status() Status {
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
 	status.ReplaceAfter = n.config.Machine.ReplaceAfter.Seconds()
+	status.AcceptsDeletions = s.acceptsOnlyDeletions()
 	status.PlacementMistakes = slices.Clone(n.placement.current())
 	status.PlacementRisks = append(status.PlacementRisks, status.PlacementMistakes...)
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}

@@ -59,7 +59,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},
 			{inMemory, &o.inMemory, "keep no data on disk; after a restart the node copies its data from other nodes"},
 			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
-			{"min-free", newByteSizeSetter(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
+			{"min-free", newByteSizeSetter(&o.storage.minFree), "reject new values when free disk space is below `SIZE`, and all writes below a quarter of it (default 256 MiB, or 5% of the disk if that is less)"},
 			{acceptPartialRestore, &o.acceptedRestores, "let the whole cluster serve the restored backups with these comma-separated `IDS` although parts are missing; kvnode status prints the ids"},
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},

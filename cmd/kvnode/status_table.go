@@ -228,7 +228,9 @@ func (n *nodeStatus) noteColumnText(leader string) string {
 			notes = append(notes, restoreNote(n.Status))
 		}
 		notes = append(notes, n.problemNotes()...)
-		if n.Status.Full {
+		if n.Status.AcceptsDeletions {
+			notes = append(notes, "disk full: no new values")
+		} else if n.Status.Full {
 			notes = append(notes, "disk full: read-only")
 		}
 		if n.Status.Short {

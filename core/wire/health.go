@@ -17,7 +17,11 @@ type Health struct {
 	Impairment  uint8         // how badly it would serve requests and lead a log; zero if nothing is wrong
 	Outranked   bool          // another owner of its shard is clearly less impaired
 	Isolated    bool          // it has no paths of good links to a majority of its shard
+	LowDisk     bool          // it rejects values, because its disk is low on space
 }
+
+// lowDiskFlag is the bit of Health.LowDisk, beside those of Outranked (1) and Isolated (2).
+const lowDiskFlag = 4
 
 // HealthChange announces a new Health before the next Heartbeat does. Unlike a heartbeat, it does not measure the link.
 type HealthChange struct {
@@ -63,7 +67,11 @@ func (h *Health) append(buf []byte) []byte {
 	for _, l := range h.Links {
 		buf = append(codec.AppendFixed64(buf, uint64(l.Peer)), byte(l.In), byte(l.Out))
 	}
-	return appendFlags(append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment), h.Outranked, h.Isolated)
+	buf = appendFlags(append(codec.AppendUint(buf, uint64(h.SyncLatency)), h.Impairment), h.Outranked, h.Isolated)
+	if h.LowDisk {
+		buf[len(buf)-1] |= lowDiskFlag
+	}
+	return buf
 }
 
 func (h *Health) read(r *codec.Reader) {
@@ -75,7 +83,8 @@ func (h *Health) read(r *codec.Reader) {
 		h.Links[i] = Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()}
 	}
 	h.SyncLatency, h.Impairment = time.Duration(r.UintMax(math.MaxInt64)), r.Byte()
-	h.Outranked, h.Isolated = readFlags(r)
+	flags := r.UintMax(2*lowDiskFlag - 1)
+	h.Outranked, h.Isolated, h.LowDisk = flags&1 != 0, flags&2 != 0, flags&lowDiskFlag != 0
 }
 
 // incarnationBytes is the size of an encoded incarnation id.

@@ -100,6 +100,7 @@ func (l *Log) commit(g *commitGroup, position core.Position, batch *pebble.Batch
 	if err := l.commitAndSync(batch, position, pacer); err != nil {
 		return err
 	}
+	l.reclaim.noteCommitted(g.records)
 	batch.Reset()
 	return nil
 }

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -53,11 +54,15 @@ func (s *pebbleStore) onBackgroundError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	if c.err == nil || now.Sub(c.last) > failureTimeout { // unrelated to the previous failure
+	isAborted := errors.Is(err, errNoRoomToCompact) // never fatal, and no sign of an exhausted quota
+	if isAborted && errno.Is(c.err, errno.NoSpace) {
+		err = c.err // a flush is still failing
+	}
+	if c.err == nil || isAborted || now.Sub(c.last) > failureTimeout { // unrelated to the previous failure
 		c.since = now
 	}
 	c.err, c.last = err, now
-	if !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
+	if !isAborted && !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
 		s.fail(err)
 		return
 	}

@@ -17,6 +17,8 @@
 //	pebble.go             Pebble's options, fatal errors and error messages
 //	pebble_filesystem.go  failed writes and syncs of Pebble's write-ahead log and manifest
 //	compaction_errors.go  failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
+//	compaction_room.go    aborting a compaction before it takes the last free space
+//	reclaim.go            compacting on a full disk, to free the space of deleted values
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore
 //	read_only.go          reading the directory of a stopped node; its lock: read_lock_unix.go, read_lock_other.go

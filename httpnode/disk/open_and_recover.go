@@ -2,6 +2,7 @@ package disk
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -33,8 +34,8 @@ type Options struct {
 	// and the node starts empty. Otherwise loading the data fails.
 	SetAside bool
 
-	// MinFree is the free space, in bytes, below which the node starts no new writes. If 0, it is DefaultMinFree or a
-	// twentieth of the file system, whichever is less.
+	// MinFree is the free space, in bytes, below which the node accepts no new values. If 0, it is DefaultMinFree or a
+	// twentieth of the file system, whichever is less. A value below DefaultMinFree shrinks Pebble's tables.
 	MinFree uint64
 
 	// MaxMemory is the memory limit of the process in bytes, or 0 for none. A low limit shrinks Pebble's memtables.
@@ -65,8 +66,9 @@ type Log struct {
 	written     chan struct{}       // closed when the writer exits; nil before Start
 
 	committing chan struct{}  // semaphore, held from the start of a commit until it is synced
-	reading    sync.WaitGroup // open snapshots, and removeReplacedCopies
+	reading    sync.WaitGroup // open snapshots, removeReplacedCopies and runReclaimLoop
 	aside      setAsideState
+	reclaim    reclaimer
 
 	restored     atomic.Uint64 // records read by Restore
 	lastProgress time.Time     // when Restore last logged its progress
@@ -95,7 +97,7 @@ func Open(dir string, options Options) (*Log, error) {
 
 func newLog(dir string, options Options) *Log {
 	l := &Log{dir: dir, fs: options.FS, logger: options.Logger, setsAside: options.SetAside, minFree: options.MinFree, maxMemory: options.MaxMemory, committing: make(chan struct{}, 1)}
-	l.work.L = &l.mu
+	l.work.L, l.reclaim.wanted = &l.mu, make(chan struct{}, 1)
 	if l.fs == nil {
 		l.fs = vfs.Default
 	}
@@ -251,13 +253,17 @@ func (l *Log) Start(advanced func(core.Position, error)) {
 	l.postponeTimer = time.AfterFunc(maxPostpone, l.Hurry)
 	go l.runCommitLoop()
 	go l.reportFailure()
+	ctx, stop := context.WithCancel(context.Background())
+	l.reclaim.stop = stop
+	l.reading.Go(func() { l.runReclaimLoop(ctx) })
 }
 
-// DefaultMinFree is the default of Options.MinFree on a large disk. It leaves room for one second of appends and for
-// Pebble's compactions.
+// DefaultMinFree is the default of Options.MinFree on a large disk. It leaves room for deletions, and for the
+// compactions that free their space.
 const DefaultMinFree = 256 << 20 // bytes
 
-// Space returns the free bytes of the file system and the minimum that must stay free. It may block.
+// Space returns the free bytes of the file system and the minimum that must stay free. Near that minimum, it starts
+// to free the space of deleted values in the background. It may block.
 func (l *Log) Space() (free, minFree uint64, err error) {
 	usage, err := l.fs.GetDiskUsage(l.dir)
 	if err != nil {
@@ -266,8 +272,11 @@ func (l *Log) Space() (free, minFree uint64, err error) {
 	if usage.TotalBytes == 0 { // for example ramfs and some network file systems
 		return 0, 0, fmt.Errorf("disk: the file system of %s does not report its size", l.dir)
 	}
-	if free, minFree = usage.AvailBytes, l.minFree; minFree == 0 {
-		minFree = min(DefaultMinFree, usage.TotalBytes/20)
+	if free, minFree = usage.AvailBytes, l.minFreeOf(usage); free >= minFree/4 {
+		free += l.store.room.borrowed.Load() // the compaction returns that space, whether or not it succeeds
+	}
+	if free/5*4 <= minFree {
+		l.reclaim.request()
 	}
 	if l.store.isOutOfSpace() {
 		free = 0
@@ -276,6 +285,10 @@ func (l *Log) Space() (free, minFree uint64, err error) {
 		l.warnIfCopiesFillDisk()
 	}
 	return free, minFree, nil
+}
+
+func (l *Log) minFreeOf(usage vfs.DiskUsage) uint64 {
+	return cmp.Or(l.minFree, min(DefaultMinFree, usage.TotalBytes/20))
 }
 
 // reportFailure reports a fatal database error to the callback that was passed to Start. It runs in its own goroutine,
@@ -306,6 +319,9 @@ func (l *Log) closeStore() error {
 		return nil
 	}
 	l.storeClosed = true
+	if l.reclaim.stop != nil {
+		l.reclaim.stop()
+	}
 	_ = l.store.runUntilFatalError(func() error { // reportFailure reports the error
 		if l.written != nil {
 			<-l.written

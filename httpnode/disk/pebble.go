@@ -42,6 +42,7 @@ type pebbleStore struct {
 	open  atomic.Bool // pebble.Open has returned
 	ready atomic.Bool // openStore has succeeded
 
+	room       compactionRoom
 	background compactionErrorState
 	slow       logLimiter // for slow-disk warnings
 }
@@ -57,6 +58,7 @@ const (
 func openPebbleStore(l *Log, name string, readOnly bool) (*pebbleStore, error) {
 	s := &pebbleStore{logger: l.logger, watermark: l.watermark, checkpoint: l.path(scratchName), failed: make(chan struct{}), ending: make(chan struct{})}
 	s.background.noSpaceIsFatal = l.filling
+	s.room.fs, s.room.dir, s.room.tableSize = l.fs, l.dir, l.diskTableSize()
 	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
 	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowDiskThreshold, nil, s.onDiskSlow)
@@ -147,21 +149,34 @@ func (s *pebbleStore) readAllRecords(limit *loadLimit, onRecord func()) (records
 	return records, position, nil
 }
 
+// diskTableSize returns the largest size of a table that suits the minimum free space.
+func (l *Log) diskTableSize() uint64 {
+	usage, err := l.fs.GetDiskUsage(l.dir)
+	if err != nil || usage.TotalBytes == 0 {
+		return memTableSize
+	}
+	return min(memTableSize, max(l.minFreeOf(usage)/tablesInMinFree, memTableSize/16))
+}
+
 func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options {
-	tableSize := uint64(memTableSize)
+	tableSize := s.room.tableSize
 	if memory > 0 {
 		tableSize = min(tableSize, max(memory/64, memTableSize/16))
 	}
 	options := &pebble.Options{
 		FS: monitoredFS{fs, s}, ReadOnly: readOnly, Logger: s, CacheSize: cacheSize, MemTableSize: tableSize,
 		L0StopWritesThreshold: maxSublevels,
+		LBaseMaxBytes:         4 * int64(s.room.tableSize), // as by default; one compaction may rewrite that whole level
 		// This format distinguishes a torn final write from corruption, so corruption is never mistaken for the end
 		// of the log.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.onBackgroundError,
 			FlushEnd:        func(info pebble.FlushInfo) { s.onBackgroundDone(info.Err) },
-			CompactionEnd:   func(info pebble.CompactionInfo) { s.onBackgroundDone(info.Err) },
+			CompactionEnd: func(info pebble.CompactionInfo) {
+				s.room.borrowed.Store(0)
+				s.onBackgroundDone(info.Err)
+			},
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				s.fail(fmt.Errorf("%s: %w", info.Path, info.Details))
 			},

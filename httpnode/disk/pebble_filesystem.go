@@ -42,6 +42,9 @@ func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.F
 		fs.store.throttleRetry()
 	}
 	f, err := fs.FS.Create(name, category)
+	if err == nil && category == compactionCategory && !fs.store.background.noSpaceIsFatal {
+		return compactionOutput{f, &fs.store.room}, nil
+	}
 	return fs.wrapWAL(name, f, err)
 }
 

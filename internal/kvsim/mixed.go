@@ -72,7 +72,7 @@ func pickMixed(seed, oneIn uint64) lab.System {
 
 // pickModifiers returns one to three modifiers for a mixed scenario, in table order.
 func pickModifiers(draw *netsim.Stream) []string {
-	names := slices.DeleteFunc(mixed.Modifiers(), func(name string) bool { return name == harness.AutoReplace })
+	names := slices.DeleteFunc(mixed.Modifiers(), func(name string) bool { return name == harness.AutoReplace || name == "low-disks" }) // only on request
 	for count := 1 + int(draw.Below(3)); len(names) > count; {
 		at := int(draw.Below(uint64(len(names))))
 		names = slices.Delete(names, at, at+1)

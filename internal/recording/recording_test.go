@@ -328,7 +328,7 @@ func TestWholeInput(t *testing.T) {
 		}
 	}
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
-	in := core.Input{Kind: core.InputRequest, Full: true, Snapshotting: true, Memory: core.MemoryFull, Records: core.RecordsFull, Request: request}
+	in := core.Input{Kind: core.InputRequest, Full: true, Snapshotting: true, Memory: core.MemoryFull, Records: core.RecordsFull, Disk: core.DiskScarce, Request: request}
 	n.step(core.Input{Kind: core.InputStop})
 	n.step(in)
 	n.close()

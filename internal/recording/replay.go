@@ -156,16 +156,16 @@ func (p *Replayer) Step() (err error) {
 // decodeInput decodes an input that Writer.RecordInput encoded, into p.Input.
 func (p *Replayer) decodeInput(payload []byte) error {
 	r := codec.NewReader(payload)
-	first, records := r.Byte(), core.RecordsFree
+	first, second := r.Byte(), byte(0)
 	if first&inputRecords != 0 {
-		records = core.RecordPressure(r.Byte())
+		second = r.Byte()
 	}
 	p.last.mono += time.Duration(r.Uint())
 	p.last.wall += unzigzag(r.Uint())
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
 		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
-		Snapshotting: first&inputSnapshotting != 0, Records: records,
+		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << diskShift)), Disk: core.DiskPressure(second >> diskShift),
 		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
 	}
 	switch p.Input.Kind {

@@ -86,8 +86,10 @@ const (
 	inputDiskFull     = 1 << 7
 	memoryShift       = 5
 	inputSnapshotting = 1 << 4
-	inputRecords      = 1 << 3 // Input.Records is not zero, and follows
+	inputRecords      = 1 << 3 // Input.Records or Input.Disk is not zero, and a byte with both follows
 	kindMask          = inputRecords - 1
+
+	diskShift = 4 // in that second byte
 )
 
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
@@ -101,8 +103,8 @@ func (w *Writer) RecordInput(in *core.Input) {
 		first |= inputDiskFull
 	}
 	b := append(w.item[:0], first)
-	if in.Records != core.RecordsFree {
-		b = append(w.item[:0], first|inputRecords, byte(in.Records))
+	if in.Records != core.RecordsFree || in.Disk != core.DiskFree {
+		b = append(w.item[:0], first|inputRecords, byte(in.Records)|byte(in.Disk)<<diskShift)
 	}
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
 	b = codec.AppendUint(b, zigzag(in.Wall-w.last.wall))

@@ -68,6 +68,8 @@ type Cluster struct {
 	RollingRestarts netsim.Ratio
 	// Upgrades starts the cluster with the formats of the previous release; see upgrade.go.
 	Upgrades bool
+	// LowDisks makes the memory faults of the schedule lower the disk space instead.
+	LowDisks bool
 	// FewFaults keeps at most two of a run's other faults.
 	FewFaults bool
 

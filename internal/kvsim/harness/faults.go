@@ -134,6 +134,13 @@ func memoryFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
+// lowDiskFaults lowers the disk space of single nodes, and once that of all nodes together; see Cluster.LowDisks.
+func lowDiskFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
+	draw := seed.Stream("low disks")
+	all := netsim.Fault{Kind: netsim.ShortMemory, Nodes: netsim.FirstNodes(s.Servers), At: draw.Between(s.ChaosEnd/4, s.ChaosEnd/2), For: s.ChaosEnd / 6}
+	return append(memoryFaults(s, netsim.Seed(seed.Draw("low disks"))), all)
+}
+
 // DiskHangFaults makes one disk at a time hang. Each sync is delayed by the length of the fault, so it completes when
 // the fault ends.
 func DiskHangFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {

@@ -99,6 +99,9 @@ var Modifiers = []Modifier{
 		s.Upgrades = true
 	}},
 	{AutoReplace, "the cluster replaces members that stay down; a spare joins late, and nodes die, or fail for long and return", enableAutoReplace},
+	{"low-disks", "disks run low on space, so that nodes accept deletions but no values; memory faults have this effect instead", func(s *Cluster) {
+		s.LowDisks, s.ExtraFaults = true, append(s.ExtraFaults, lowDiskFaults)
+	}},
 }
 
 // Shorthands for the scenario tables.

@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
@@ -30,7 +31,8 @@ type Server struct {
 	memory          ruleStates
 	selfObservation Observation // an observation with only server set
 
-	LeaverSilence time.Duration // LongestLeaverSilence when the latest step began
+	lowDiskWasFull bool          // lowDiskIsFull when the latest step began
+	LeaverSilence  time.Duration // LongestLeaverSilence when the latest step began
 
 	// The state after the latest step.
 	Stepped    bool
@@ -170,6 +172,15 @@ func (s *Server) step(now netsim.Clock, input core.Input, outbox *shell.Outbox) 
 	s.Input.Request = core.Request{}
 }
 
+// HasFullDisk reports whether the latest step had to be read-only for lack of disk space.
+func (s *Server) HasFullDisk() bool { return s.Input.Full || s.lowDiskWasFull && s.lowDiskIsFull() }
+
+// lowDiskIsFull reports whether the disk is low on space, and the node is not a member of an upgraded cluster (§3).
+func (s *Server) lowDiskIsFull() bool {
+	c := s.Machine.Configuration()
+	return s.Input.Disk != core.DiskFree && (c == nil || c.MinRelease < release.V060)
+}
+
 // stepWith is like step for an input without a request. It avoids copies of the input, which is large.
 func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.Message, outbox *shell.Outbox) {
 	r, input, out := s.Run, &s.Input, &s.Run.Output
@@ -177,6 +188,10 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 	input.Kind, input.Message, r.Received, r.Outbox = kind, message, message, outbox
 	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.Durable, outbox.DiskFull(), shell.MemoryOf(outbox)
+	if r.Cluster.LowDisks {
+		input.Disk, input.Memory = core.DiskPressure(input.Memory), core.MemoryFree
+		s.lowDiskWasFull = s.lowDiskIsFull()
+	}
 	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
 	s.Machine.Step(*input, out)
 	s.transmitRelayed(out, outbox)

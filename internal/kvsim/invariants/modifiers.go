@@ -91,6 +91,7 @@ var modifiers = []Modifier{
 	clusterModifier("upgrade", 1),
 	{harness.PartsModifier.Name, harness.PartsModifier.Description, false, 0, func(s *Scenario) { harness.PartsModifier.Apply(&s.Cluster) }},
 	clusterModifier(harness.AutoReplace, 0),
+	clusterModifier("low-disks", 0),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.

@@ -76,6 +76,22 @@ func writeOnFullDisk(keys ...string) injector {
 	}
 }
 
+var _ = injectDuringRun("disk.low_keeps_deleting", func(r *run, o *harness.Observation) func() {
+	send := findSend[*wire.Heartbeat](r, -1)
+	if send == nil {
+		return nil
+	}
+	return keepIfDetected("disk.low_keeps_deleting", r, o,
+		undoAll(replace(&o.Server.Input.Disk, core.DiskShort), replace(&send.Message.Body.(*wire.Heartbeat).Full, true)))
+})
+
+var _ = injectDuringRun("disk.low_rejects_no_deletion", func(_ *run, o *harness.Observation) func() {
+	if o.Call == nil || o.Call.Request.Op != wire.OpDelete {
+		return nil
+	}
+	return undoAll(replace(&o.Response.Status, wire.StatusFull), replace(&o.Response.Reason, "Reading and deleting go on"))
+})
+
 var _ = injectDuringRun("disk.is_blamed_rightly", reportRollback)
 
 // reportRollback makes a node report that its disk has lost durable records.

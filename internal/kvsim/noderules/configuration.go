@@ -137,8 +137,8 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, now, kept := o.Server, &o.Server.Log, harness.ProcessState[PreviousLogStatus](o.Server)
 		before := *kept
-		*kept = PreviousLogStatus{len(now.Voters) > 0, s.Input.Full, now.Applied, now.Snapshot}
-		if s.Input.Full || s.Adopted == nil || !before.Open || now.Snapshot != before.Snapshot {
+		*kept = PreviousLogStatus{len(now.Voters) > 0, s.HasFullDisk(), now.Applied, now.Snapshot}
+		if s.HasFullDisk() || s.Adopted == nil || !before.Open || now.Snapshot != before.Snapshot {
 			return nil
 		}
 		if length, limit := before.Applied-before.Snapshot, uint64(cmp.Or(s.Settings.Limits.Entries, 1024)); length >= limit {

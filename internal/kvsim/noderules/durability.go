@@ -3,9 +3,11 @@ package noderules
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -17,7 +19,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 	Description: "A node with a full disk writes no records except reservations of counters for forwarded requests. " +
 		"A step writes one reservation, and more only if it uses that up.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if !o.Server.Input.Full || writesOnlyReservations(r, o.Server) {
+		if !o.Server.HasFullDisk() || writesOnlyReservations(r, o.Server) {
 			return nil
 		}
 		return fmt.Errorf("%s has a full disk but wrote %s, the first with key %q", r.Names[o.Server.Index],
@@ -39,6 +41,38 @@ func writesOnlyReservations(r *harness.Run, s *harness.Server) bool {
 }
 
 var _ = define(harness.DurabilityRules, harness.Rule{
+	Name: "disk.low_keeps_deleting", Spec: 3, At: harness.AtSend,
+	Description: "In an upgraded cluster, a node whose disk is only low on space does not become read-only, which would " +
+		"stop deletions, expiry and the collection of tombstones.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s := o.Server
+		if s.Input.Disk == core.DiskFree || s.Input.Full || s.Durable < s.Position { // in the last case the disk may hang
+			return nil
+		}
+		if c := s.Machine.Configuration(); c == nil || c.MinRelease < release.V060 {
+			return nil
+		}
+		for _, heartbeat := range harness.SentBodies[*wire.Heartbeat](r) {
+			if heartbeat.Full {
+				return fmt.Errorf("%s has room for deletions, but reports that it is read-only", r.Names[s.Index])
+			}
+		}
+		return nil
+	},
+})
+
+var _ = define(harness.DurabilityRules, harness.Rule{
+	Name: "disk.low_rejects_no_deletion", Spec: 3, At: harness.AtReply,
+	Description: "A node never rejects a deletion with the advice to delete keys.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		if o.Call != nil && o.Call.Request.Op == wire.OpDelete && o.Response.Status == wire.StatusFull && strings.Contains(o.Response.Reason, "deleting go on") {
+			return fmt.Errorf("%s rejected %s: %s", r.Names[o.Server.Index], r.NameOf(o.Call), o.Response.Reason)
+		}
+		return nil
+	},
+})
+
+var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "disk.is_blamed_rightly", Spec: 8, At: harness.AtProbe, NeedsHonestDisk: true,
 	Description: "A node discards its data because of lost durable records only if its disk has falsely reported a " +
 		"sync.",
@@ -53,9 +87,9 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 
 var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "memory.full_takes_no_values", Spec: 3, At: harness.AtRecord,
-	Description: "A node whose memory is full also stores no value that it receives from other nodes.",
+	Description: "A node whose memory is full, or whose disk space is scarce, also stores no value that it receives from other nodes.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if o.Server.Input.Memory != core.MemoryFull || r.Received == nil {
+		if o.Server.Input.Memory != core.MemoryFull && o.Server.Input.Disk != core.DiskScarce || r.Received == nil {
 			return nil
 		}
 		var received []store.Version
@@ -73,7 +107,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 			reader := codec.NewReader(record.Value)
 			v := store.ReadVersion(&reader)
 			if !v.Deleted && slices.ContainsFunc(received, func(other store.Version) bool { return other.Dot == v.Dot }) {
-				return fmt.Errorf("the memory of %s is full, but it stored the replicated write %s of %s", r.Names[o.Server.Index], v.Dot, v.Key)
+				return fmt.Errorf("%s is out of space, but stored the replicated write %s of %s", r.Names[o.Server.Index], v.Dot, v.Key)
 			}
 		}
 		return nil

@@ -36,7 +36,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 			q.Pending = slices.DeleteFunc(q.Pending, func(address string) bool { return address == send.To })
 		}
 		heartbeat := netsim.Time(s.Settings.HeartbeatInterval)
-		if o.Server.Input.Full || s.Times.Gap > 2*heartbeat {
+		if o.Server.HasFullDisk() || s.Times.Gap > 2*heartbeat {
 			q.Since = now
 		}
 		if len(q.Pending) > 0 {

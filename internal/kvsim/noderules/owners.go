@@ -111,7 +111,7 @@ var _ = define(harness.OwnersRules, harness.Rule{
 		last := harness.ProcessState[ReshardProgress](o.Server)
 		s, now, heartbeat := o.Server, r.World.Now(), netsim.Time(o.Server.Settings.HeartbeatInterval)
 		if s.Adopted == nil || s.Adopted.Reshard.Phase != view.Copying || !s.Leads ||
-			s.Input.Full || s.Machine.IsMemberDiskFull(s.Adopted.MemberOf(s.Life)) || // a hanging disk counts as full
+			s.HasFullDisk() || s.Machine.IsMemberDiskFull(s.Adopted.MemberOf(s.Life)) || // a hanging disk counts as full
 			slices.Contains(r.Output.Probes, core.ProbeReshardGivenUp) {
 			*last = ReshardProgress{Since: now}
 			return nil

@@ -38,6 +38,7 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
 		justResumed := s.Waits.Awake != 0 && s.Waits.Now < s.Waits.Awake+s.Settings.HeartbeatInterval/4
 		full := c != nil && s.Machine.IsMemberDiskFull(c.MemberOf(s.Life)) // also true if the disk hangs
+		full = full || s.Input.Disk != core.DiskFree && request.Op != wire.OpDelete
 		writes := request.Op.Writes() && (full || justResumed || s.Waits.Now < s.Waits.First+s.Settings.HeartbeatInterval)
 		mayMeetIntent := r.Known.Posted[request.Key] && (request.Op != wire.OpGet || len(need.Vector) > 0)
 		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || mayMeetIntent ||

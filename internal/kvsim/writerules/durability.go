@@ -63,9 +63,9 @@ func differOnlyInReceiver(a, b *core.OutgoingMessage) bool {
 
 var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "memory.short_makes_no_values", Spec: 3, At: harness.AtNewWrite | harness.AtImport,
-	Description: "A node that is low on memory writes no value for a client.",
+	Description: "A node that is low on memory or disk space writes no value for a client.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if o.Server.Input.Memory == core.MemoryFree || o.NewWrite.Deleted || isPartOfLargerWrite(o) { // it must still finish transactions
+		if o.Server.Input.Memory == core.MemoryFree && o.Server.Input.Disk == core.DiskFree || o.NewWrite.Deleted || isPartOfLargerWrite(o) { // it must still finish transactions
 			return nil
 		}
 		if v := o.Accepted.Made; v != nil && (v.TTL != 0 || bytes.HasPrefix(v.Value, []byte("["))) {
@@ -74,7 +74,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 		if c := o.NewWrite.Call; c != nil && c.Request.TTL != 0 && slices.Equal(c.Request.If.Tags, []wire.Tag{wire.TagOf(c.Request.Value)}) && !c.Request.If.Not {
 			return nil // the renewal of a lease replaces a value with itself
 		}
-		return fmt.Errorf("%s is low on memory but wrote a value of %s", r.Names[o.Server.Index], o.NewWrite.Key)
+		return fmt.Errorf("%s is low on space but wrote a value of %s", r.Names[o.Server.Index], o.NewWrite.Key)
 	},
 })
 
