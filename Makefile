@@ -63,7 +63,7 @@ lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients
 
-test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes or histories
+test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes, alerts or histories
 	./scripts/test-with $(WHAT)
 
 test-releases: ## check compatibility with each release: WHAT=names (Go API, flags, commands), upgrade (clusters of real processes) or clients (needs Python and Node); default: the first two

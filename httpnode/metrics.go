@@ -164,6 +164,8 @@ func sendHistogram(out metricSink, name string, h *durationHistogram, help strin
 
 func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot) {
 	sendGauge(out, "serving", boolToInt(s.notServing == ""), "1 while the node serves clients, else 0.")
+	sendGauge(out, "ready", boolToInt(m.node.notReadyReason(false) == ""), "1 while the node is ready, else 0; see /readyz.")
+	sendGauge(out, "require_quorum", boolToInt(m.node.config.RequireQuorum), "1 if the node requires a quorum for every request, else 0.")
 	sendGauge(out, "waiting_requests", s.Waiting, "Requests waiting for causal dependencies or other nodes.")
 	sendGauge(out, "waiting_bytes", s.WaitingBytes, "Size of the keys and values of waiting requests.")
 	sendGauge(out, "parked_requests", s.Parked, "Requests waiting for causal dependencies.")

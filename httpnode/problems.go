@@ -79,6 +79,6 @@ func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 		sendGauge(out, "problem_info", 1, "1 for each problem that this node observes, with the member or shard that it concerns.", "kind", string(p.Kind), "member", p.Member, "shard", p.Shard)
 	}
 	for kind, count := range counts {
-		sendGauge(out, "problems", count, "Problems of links, disks, shards and lag that this node observes, by kind.", "kind", string(kind))
+		sendGauge(out, "problems", count, "Problems that this node observes, by kind.", "kind", string(kind))
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -143,18 +142,18 @@ func fingerprints(t *testing.T, dirs []string) map[string]string {
 	return all
 }
 
-// runbook returns the arguments of the three commands under "Disaster recovery" in the manual.
+// runbook returns the arguments of the runbook's three commands for a disaster, which the manual repeats.
 func runbook(t *testing.T) (recovery, node, status string) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/store/operations.md")
-	found := regexp.MustCompile("(?s)\n## Disaster recovery\n.*?```\nkvnode (.*?)\nkvnode (.*?)\nkvnode (.*?)\n```").FindStringSubmatch(string(page))
-	if found == nil {
-		t.Fatal("the manual has no commands for disaster recovery", err)
+	commands := runbookCommands(t, disasterEntry)
+	if len(commands) != 3 || !strings.Contains(readText(t, "../../docs/store/operations.md"), strings.Join(commands, "\n")) {
+		t.Fatalf("the runbook must have the manual's three commands, but has %q", commands)
 	}
-	return found[1], found[2], found[3]
+	args := func(i int) string { return strings.TrimPrefix(commands[i], "kvnode ") }
+	return args(0), args(1), args(2)
 }
 
-// recoverAt follows the manual to recover dirs into a cluster at the given addresses, and checks its data. It returns
+// recoverAt follows the runbook to recover dirs into a cluster at the given addresses, and checks its data. It returns
 // that cluster and the warnings.
 func (d *disaster) recoverAt(t *testing.T, addresses, dirs []string, afterFirstStart func()) (*cluster, string) {
 	t.Helper()
@@ -215,6 +214,7 @@ func TestRecoverLostMajority(t *testing.T) {
 	d := newDisaster(t, 3)
 	d.stop(1, 2)
 	d.put(t, 0, "alone", "")
+	d.wantDisasterNoticed(t, "SequiturMajorityLost", "down ")
 	_, refusal := command(t, exitUsage, "recover", "--check", d.dataDir(0))
 	wantText(t, refusal, "in use", "stop its node")
 	c, warnings := d.recoverAt(t, d.addresses[:2], d.stop(0), func() {})
@@ -245,7 +245,9 @@ func TestRecoverLostRegion(t *testing.T) {
 		inRegion(i)
 	}
 	d.waitReady(t)
-	d.stop(1, 2, 3)
+	d.stop(2, 3)
+	d.wantDisasterNoticed(t, "SequiturMajorityLost", "down ")
+	d.stop(1)
 	d.write(t, 0, "POST", keysPath+"counter", `{"add":1}`)
 	d.write(t, 0, "POST", keysPath+"set", `{"insert":["b"]}`)
 	d.stop(0)
@@ -294,6 +296,7 @@ func TestRecoverVolumeSnapshots(t *testing.T) {
 		d.start(t, i)
 	}
 	waitFor(t, "two nodes have started over", func() bool { return d.hasSetAside(0) && d.hasSetAside(1) })
+	d.wantDisasterNoticed(t, "SequiturMajorityLost", "")
 	dirs := d.stop(0, 1, 2)
 
 	file := filepath.Join(t.TempDir(), "backup")
@@ -310,6 +313,7 @@ func TestRecoverAtNewAddresses(t *testing.T) {
 	_, warning := command(t, exitOK, "backup", d.addresses[0], "-")
 	wantText(t, warning, "not of the whole cluster")
 	dirs, target := d.stop(0, 1, 2, 3), filepath.Join(t.TempDir(), "new")
+	d.wantDisasterNoticed(t, "SequiturClusterDown", "connection refused")
 
 	_, refusal := command(t, exitUsage, "recover", dirs[0], dirs[1], "--data-dir", target)
 	wantText(t, refusal, "shard 2 has no complete replica", "may be incomplete; recovered: \"account", "--allow-missing-shards")

@@ -1,0 +1,101 @@
+# Tests of the rules' delays and thresholds, for "promtool test rules". TestRunbook in cmd/kvnode checks the rules
+# against the metrics of real failures.
+rule_files: [prometheus-alerts.yaml]
+evaluation_interval: 30s
+tests:
+  - name: a restart and brief problems fire nothing
+    interval: 30s
+    input_series:
+      - {series: 'up{job="sequitur", instance="a"}', values: 1x4 0x5 1x60}
+      - {series: 'up{job="sequitur", instance="b"}', values: 1x70}
+      - {series: 'up{job="other", instance="c"}', values: 0x70}
+      - {series: 'sequitur_peer_up{job="sequitur", instance="b", peer="a"}', values: 1x4 0x5 1x60}
+      - {series: 'sequitur_ready{job="sequitur", instance="a"}', values: 1x10 0x5 1x54}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="lag"}', values: 0x10 1x5 0x54}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="lossy-link"}', values: 0x4 1x2 0x63}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="memory-full"}', values: 0x4 1 0x65}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[35m])', eval_time: 35m, exp_samples: []}
+
+  - name: problems that come and go, or change their kind, fire
+    interval: 30s
+    input_series:
+      - {series: 'up{job="sequitur", instance="a"}', values: 1x12}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="disk-full"}', values: 1 0 1 0 1 0 1 0 1 0 1 0 1}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="lossy-link"}', values: 1x3 0x8}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="broken-link"}', values: 0x3 1x8}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="SequiturDiskFull"}', value: 1}
+          - {labels: '{alertname="SequiturBadLink"}', value: 1}
+
+  - name: a node that is not ready fires only without progress
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sequitur", instance="stuck"}', values: 1x10}
+      - {series: 'sequitur_ready{job="sequitur", instance="copying"}', values: 0x10}
+      - {series: 'sequitur_transfer_bytes{job="sequitur", instance="copying"}', values: 0+1000x10}
+      - {series: 'sequitur_ready{job="sequitur", instance="restoring"}', values: 0x10}
+      - {series: 'sequitur_restore_keys_restored{job="sequitur", instance="restoring"}', values: 0+1000x10}
+      - {series: 'sequitur_ready{job="sequitur", instance="stuck"}', values: 0x10}
+      - {series: 'sequitur_transfer_bytes{job="sequitur", instance="stuck"}', values: 1000x10}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SequiturNodeNotReady", instance="stuck"}', value: 1}
+
+  - name: half of the voters are no majority, but one isolated node is no disaster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sequitur-half", instance="a"}', values: 1x3}
+      - {series: 'sequitur_voters{job="sequitur-half", instance="a"}', values: 4x3}
+      - {series: 'sequitur_voters_up{job="sequitur-half", instance="a"}', values: 2x3}
+      - {series: 'sequitur_voters{job="sequitur-split", instance="b"}', values: 3x3}
+      - {series: 'sequitur_voters_up{job="sequitur-split", instance="b"}', values: 1x3}
+      - {series: 'sequitur_voters{job="sequitur-split", instance="c"}', values: 3x3}
+      - {series: 'sequitur_voters_up{job="sequitur-split", instance="c"}', values: 2x3}
+    alert_rule_test:
+      - alertname: SequiturMajorityLost
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: sequitur-half, severity: critical}
+            exp_annotations:
+              summary: No node of sequitur-half reaches a majority of the voters
+              runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
+
+  - name: the early warnings ignore nodes without limits, and memory that idempotency records will release
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sequitur", instance="tight"}', values: 1x11}
+      - {series: 'sequitur_disk_free_bytes{job="sequitur", instance="tight"}', values: 199x11}
+      - {series: 'sequitur_disk_least_bytes{job="sequitur", instance="tight"}', values: 100x11}
+      - {series: 'sequitur_memory_live_bytes{job="sequitur", instance="tight"}', values: 90x11}
+      - {series: 'sequitur_memory_most_bytes{job="sequitur", instance="tight"}', values: 100x11}
+      - {series: 'sequitur_idempotency_record_bytes{job="sequitur", instance="tight"}', values: 0x11}
+      - {series: 'sequitur_memory_live_bytes{job="sequitur", instance="busy"}', values: 90x11}
+      - {series: 'sequitur_memory_most_bytes{job="sequitur", instance="busy"}', values: 100x11}
+      - {series: 'sequitur_idempotency_record_bytes{job="sequitur", instance="busy"}', values: 50x11}
+      - {series: 'sequitur_disk_free_bytes{job="sequitur", instance="unlimited"}', values: 0x11}
+      - {series: 'sequitur_disk_least_bytes{job="sequitur", instance="unlimited"}', values: 0x11}
+      - {series: 'sequitur_memory_live_bytes{job="sequitur", instance="unlimited"}', values: 90x11}
+      - {series: 'sequitur_memory_most_bytes{job="sequitur", instance="unlimited"}', values: 0x11}
+      - {series: 'sequitur_idempotency_record_bytes{job="sequitur", instance="unlimited"}', values: 0x11}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="SequiturDiskNearlyFull", instance="tight"}', value: 1}
+          - {labels: '{alertname="SequiturMemoryNearlyFull", instance="tight"}', value: 1}
+
+  - name: a job with another name is noticed
+    interval: 1m
+    input_series:
+      - {series: 'up{job="store", instance="a"}', values: 1x3}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="SequiturClusterDown"}', value: 1}

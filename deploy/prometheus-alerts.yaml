@@ -1,0 +1,163 @@
+# Prometheus alert rules for Sequitur. Add this file to rule_files, and scrape each cluster as one job whose name
+# begins with "sequitur". docs/store/runbook.md has an entry for each alert.
+#
+# The delays outlast the restart of a node. Rules with max_over_time also fire for a problem that comes and goes.
+groups:
+  - name: sequitur
+    rules:
+      - alert: SequiturClusterDown
+        expr: max by (job) (up{job=~"sequitur.*"}) == 0 or absent(up{job=~"sequitur.*"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node responds to Prometheus"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
+
+      - alert: SequiturMajorityLost
+        expr: max by (job) (sequitur_voters_up / (sequitur_voters > 0)) <= 0.5
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} reaches a majority of the voters"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
+
+      - alert: SequiturNodeDown
+        expr: up{job=~"sequitur.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to Prometheus"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#node-down
+
+      - alert: SequiturMemberDown
+        expr: count by (job, peer) (sequitur_peer_up == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Other members cannot reach {{ $labels.peer }}"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#node-down
+
+      - alert: SequiturNodeNotReady
+        expr: |
+          sequitur_ready == 0
+            unless changes(sequitur_transfer_bytes[2m]) > 0
+            unless changes(sequitur_restore_keys_restored[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready, and is not receiving data"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#node-not-ready
+
+      - alert: SequiturNoQuorum
+        expr: sequitur_problems{kind="no-quorum"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no quorum of its shard"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#no-quorum
+
+      - alert: SequiturCommandsFailing
+        expr: max_over_time(sequitur_problems{kind="failing-commands"}[1m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "All commands for a shard fail at {{ $labels.instance }}"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#no-quorum
+
+      - alert: SequiturBadLink
+        expr: max by (job, instance) (max_over_time(sequitur_problems{kind=~"one-way-link|broken-link|lossy-link"}[1m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A link of {{ $labels.instance }} is down or loses messages"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#bad-link
+
+      - alert: SequiturSlowDisk
+        expr: count by (job, member) (max_over_time(sequitur_problem_info{kind="slow-disk"}[1m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.member }} is slow"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#slow-disk
+
+      - alert: SequiturLag
+        expr: sequitur_problems{kind="lag"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stays behind the other replicas"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lag
+
+      - alert: SequiturDiskFull
+        expr: max_over_time(sequitur_problems{kind="disk-full"}[1m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects new values, because its disk is full"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#disk-full
+
+      - alert: SequiturDiskNearlyFull
+        expr: sequitur_disk_free_bytes < 2 * sequitur_disk_least_bytes unless sequitur_disk_full == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has less than twice its --min-free left"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#disk-full
+
+      - alert: SequiturMemoryFull
+        expr: max_over_time(sequitur_problems{kind="memory-full"}[1m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects new values, because its memory is full"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#memory-full
+
+      - alert: SequiturMemoryNearlyFull
+        expr: |
+          sequitur_memory_live_bytes - sequitur_idempotency_record_bytes > 0.85 * (sequitur_memory_most_bytes > 0)
+            unless sequitur_memory_full == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used 85% of its memory for data"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#memory-full
+
+      - alert: SequiturRestoreTooLarge
+        expr: sequitur_problems{kind="restore-too-large"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The restore at {{ $labels.instance }} does not fit into memory"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#restore-too-large
+
+      - alert: SequiturDataSetAside
+        expr: sequitur_problems{kind="data-set-aside"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} keeps old data that needs a decision"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-set-aside
+
+      - alert: SequiturMixedSettings
+        expr: max by (job) (sequitur_require_quorum) != min by (job) (sequitur_require_quorum)
+        for: 30m
+        labels: {severity: warning, kind: mixed-settings}
+        annotations:
+          summary: "Only some nodes of {{ $labels.job }} have --require-quorum"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#mixed-settings
+
+      - alert: SequiturPlacementRisk
+        expr: max by (job) (sequitur_placement_risks) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} depends on one zone or region, or has a misspelled one"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#placement-risk
+
+      - alert: SequiturCertificateExpiring
+        expr: (sequitur_certificate_end_timestamp_seconds > 0) - time() < 14 * 24 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 14 days"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#certificate-expiring
