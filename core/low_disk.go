@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Deleting a key takes disk space before it frees any. So a node whose disk runs low first treats that like a lack of
-// memory: it stops accepting values, and keeps the rest of its space for deletions and expiry (§3).
+// Deleting a key takes disk space before it frees any. So a node whose disk runs low first acts as if its memory were
+// short: it stops accepting values, and keeps the rest of its space for deletions and expiry (§3).
 
 // DiskPressure is how low the disk of a node is on space, as long as the node can still write.
 type DiskPressure uint8

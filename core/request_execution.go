@@ -118,11 +118,11 @@ func (m *Machine) routeCall(c *call) {
 		}
 		m.parkForDependency(c, causal.Dot{})
 	case m.servesSlot(c.slot):
-		if m.forwardsToSiblingWithSpace(c) {
-			return
-		}
 		if c.op.Writes() && !c.isImport() && !m.canAcceptWrites() {
 			m.postponeCall(c, m.config.RetryInterval)
+			return
+		}
+		if m.forwardsToSiblingWithSpace(c) {
 			return
 		}
 		if c.condition.Asked && m.forwardsToLeader(c) || !c.condition.Asked && c.step != nil && c.step.Kind == hidden.Decide && m.forwardsToArbiter(c) {

@@ -26,7 +26,7 @@ const recordOverhead = 32
 // diskLevel is how full the disk is.
 type diskLevel uint8
 
-// The levels. From diskShort on, the operator is told that the disk is full.
+// The levels. From diskShort on, the status reports a full disk.
 const (
 	diskFree      diskLevel = iota
 	diskShort               // below the minimum: client values are rejected
@@ -53,7 +53,7 @@ func (space *diskSpace) levelAt(free int64) (level diskLevel) {
 	return level
 }
 
-// setInput tells the machine the level.
+// setInput adds the level to an input of the machine.
 func (space *diskSpace) setInput(input *core.Input) {
 	input.Full, input.Disk = space.level == diskExhausted, core.DiskPressure(min(space.level, diskScarce))
 }

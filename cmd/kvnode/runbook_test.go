@@ -62,7 +62,7 @@ func runbookCommands(t *testing.T, anchor string) (commands []string) {
 	return commands
 }
 
-// drill is the state of an operator who follows one entry.
+// drill is a test that runs the commands of one entry.
 type drill struct {
 	*cluster
 	commands []string // those that have not been run

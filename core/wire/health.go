@@ -20,7 +20,7 @@ type Health struct {
 	LowDisk     bool          // it rejects values, because its disk is low on space
 }
 
-// lowDiskFlag is the bit of Health.LowDisk, beside those of Outranked (1) and Isolated (2).
+// lowDiskFlag is the bit of Health.LowDisk. Outranked has bit 1, and Isolated bit 2.
 const lowDiskFlag = 4
 
 // HealthChange announces a new Health before the next Heartbeat does. Unlike a heartbeat, it does not measure the link.

@@ -66,7 +66,7 @@ type Log struct {
 	written     chan struct{}       // closed when the writer exits; nil before Start
 
 	committing chan struct{}  // semaphore, held from the start of a commit until it is synced
-	reading    sync.WaitGroup // open snapshots, removeReplacedCopies and runReclaimLoop
+	reading    sync.WaitGroup // open snapshots, and removeReplacedCopies
 	aside      setAsideState
 	reclaim    reclaimer
 
@@ -255,7 +255,7 @@ func (l *Log) Start(advanced func(core.Position, error)) {
 	go l.reportFailure()
 	ctx, stop := context.WithCancel(context.Background())
 	l.reclaim.stop = stop
-	l.reading.Go(func() { l.runReclaimLoop(ctx) })
+	l.reclaim.running.Go(func() { l.runReclaimLoop(ctx) })
 }
 
 // DefaultMinFree is the default of Options.MinFree on a large disk. It leaves room for deletions, and for the
@@ -327,6 +327,7 @@ func (l *Log) closeStore() error {
 			<-l.written
 		}
 		l.reading.Wait()
+		l.reclaim.running.Wait()
 		return nil
 	})
 	return l.store.close()

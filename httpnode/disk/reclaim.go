@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,6 +29,7 @@ type reclaimer struct {
 	isClean atomic.Bool        // no key has changed since the last pass began
 	wanted  chan struct{}      // holds a request for a pass
 	stop    context.CancelFunc // nil before Start
+	running sync.WaitGroup
 }
 
 var versionPrefix = core.VersionRecordKey("")
@@ -39,7 +41,7 @@ func (r *reclaimer) noteCommitted(records []core.Record) {
 	}
 }
 
-// request asks for a pass, if one may free anything. It does not block.
+// request schedules a pass, if one may free anything. It does not block.
 func (r *reclaimer) request() {
 	if !r.isClean.Load() {
 		select {

@@ -134,7 +134,7 @@ func memoryFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
-// lowDiskFaults lowers the disk space of single nodes, and once that of all nodes together; see Cluster.LowDisks.
+// lowDiskFaults lowers the disk space at single nodes, and once at all nodes together; see Cluster.LowDisks.
 func lowDiskFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("low disks")
 	all := netsim.Fault{Kind: netsim.ShortMemory, Nodes: netsim.FirstNodes(s.Servers), At: draw.Between(s.ChaosEnd/4, s.ChaosEnd/2), For: s.ChaosEnd / 6}

@@ -172,7 +172,7 @@ func (s *Server) step(now netsim.Clock, input core.Input, outbox *shell.Outbox) 
 	s.Input.Request = core.Request{}
 }
 
-// HasFullDisk reports whether the latest step had to be read-only for lack of disk space.
+// HasFullDisk reports whether the latest step had to be read-only, because the disk was full.
 func (s *Server) HasFullDisk() bool { return s.Input.Full || s.lowDiskWasFull && s.lowDiskIsFull() }
 
 // lowDiskIsFull reports whether the disk is low on space, and the node is not a member of an upgraded cluster (§3).
