@@ -351,9 +351,10 @@ var table = []packagePolicy{
 	},
 	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/words"}, never: portable},
 	{
-		packages:  "./cmd/kvnode/...",
-		allow:     append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
-		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording"},
+		packages: "./cmd/kvnode/...",
+		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		// Its tests read the alert rules, and simulate a slow disk.
+		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
 	},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
