@@ -27,6 +27,7 @@ type compactionErrorState struct {
 	err      error     // error of the last flush or compaction; nil if it succeeded
 	since    time.Time // first failure in the current series
 	last     time.Time // latest failure
+	aborted  time.Time // when a compaction was last aborted for lack of room, which is not a failure
 	logLimit logLimiter
 }
 
@@ -54,17 +55,20 @@ func (s *pebbleStore) onBackgroundError(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	isAborted := errors.Is(err, errNoRoomToCompact) // never fatal, and no sign of an exhausted quota
-	if isAborted && errno.Is(c.err, errno.NoSpace) {
-		err = c.err // a flush is still failing
+	if now.Sub(c.last) > failureTimeout { // the previous failure has not recurred
+		c.err = nil
 	}
-	if c.err == nil || isAborted || now.Sub(c.last) > failureTimeout { // unrelated to the previous failure
-		c.since = now
-	}
-	c.err, c.last = err, now
-	if !isAborted && !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
-		s.fail(err)
-		return
+	if errors.Is(err, errNoRoomToCompact) {
+		c.aborted = now
+	} else {
+		if c.err == nil {
+			c.since = now
+		}
+		c.err, c.last = err, now
+		if !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
+			s.fail(err)
+			return
+		}
 	}
 	if c.logLimit.allow() {
 		s.logger.Warn("background maintenance of the data directory failed; retrying", "error", err)
@@ -92,13 +96,17 @@ func (s *pebbleStore) isOutOfSpace() bool {
 }
 
 // throttleRetry slows down Pebble's retries of a failed flush or compaction, by sleeping until retryInterval has passed
-// since the last failure. It must be called where Pebble holds no lock.
-func (s *pebbleStore) throttleRetry() {
+// since the last failure. An aborted compaction delays only compactions, because writes wait for flushes. It must be
+// called where Pebble holds no lock.
+func (s *pebbleStore) throttleRetry(category vfs.DiskWriteCategory) {
 	c := &s.background
 	c.mu.Lock()
 	wait := time.Duration(0)
 	if c.err != nil {
 		wait = time.Until(c.last.Add(retryInterval))
+	}
+	if category == compactionCategory {
+		wait = max(wait, time.Until(c.aborted.Add(retryInterval)))
 	}
 	c.mu.Unlock()
 	if wait <= 0 {

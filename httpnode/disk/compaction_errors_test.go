@@ -139,7 +139,7 @@ func TestThrottleAfterClose(t *testing.T) {
 			s.background.err, s.background.last = syscall.EIO, time.Now()
 			s.stuck.Store(stuck)
 			close(s.ending)
-			s.throttleRetry()
+			s.throttleRetry(compactionCategory)
 			if waited := time.Since(s.background.last); waited != want {
 				t.Errorf("abandoned: %t: waited %v, want %v", stuck, waited, want)
 			}

@@ -43,8 +43,6 @@ func (r *compactionRoom) hasRoomFor(tables uint64) bool {
 	return !known || free >= tables*r.tableSize
 }
 
-func (r *compactionRoom) allowsFlush() bool { return r.hasRoomFor(spareTables + 1) }
-
 // compactionOutput is a table that a compaction writes.
 type compactionOutput struct {
 	vfs.File

@@ -39,7 +39,7 @@ func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.F
 		return fs.createManifest(name, base, category)
 	}
 	if strings.HasSuffix(name, ".sst") {
-		fs.store.throttleRetry()
+		fs.store.throttleRetry(category)
 	}
 	f, err := fs.FS.Create(name, category)
 	if err == nil && category == compactionCategory && !fs.store.background.noSpaceIsFatal {

@@ -24,9 +24,12 @@ const (
 	maxReclaimPause    = time.Minute
 )
 
+// reclaimFlushInterval is the time between flushes while a pass is running.
+const reclaimFlushInterval = 10 * time.Second
+
 // reclaimer frees the space of deleted and overwritten values.
 type reclaimer struct {
-	isClean atomic.Bool        // no key has changed since the last pass began
+	isClean atomic.Bool        // no key has changed since the last pass began, or flushed
 	wanted  chan struct{}      // holds a request for a pass
 	stop    context.CancelFunc // nil before Start
 	running sync.WaitGroup
@@ -62,7 +65,7 @@ func (l *Log) runReclaimLoop(ctx context.Context) {
 		begin := time.Now()
 		if l.store.db.Metrics().Snapshots.Count == 0 && !l.reclaim.isClean.Swap(true) { // a backup would keep the old values
 			before, _ := l.store.room.free()
-			err := l.store.compactInRanges(ctx)
+			err := l.runReclaimPass(ctx)
 			after, _ := l.store.room.free()
 			l.logger.Debug("compacted the data directory to free space", "before", before, "after", after, "error", err)
 			if err != nil && (after > before || errors.Is(err, errNoRoomToFlush)) { // another attempt may get further
@@ -73,6 +76,27 @@ func (l *Log) runReclaimLoop(ctx context.Context) {
 		case <-time.After(min(max(reclaimPauseFactor*time.Since(begin), minReclaimPause), maxReclaimPause)):
 		case <-ctx.Done():
 			return
+		}
+	}
+}
+
+// runReclaimPass compacts the store, and meanwhile flushes new tombstones. Pebble runs its own compactions first, and
+// retries an aborted one forever, so the pass may wait until enough tombstones are flushed for that one to fit.
+func (l *Log) runReclaimPass(ctx context.Context) error {
+	done := make(chan error, 1)
+	go func() { done <- l.store.compactInRanges(ctx) }()
+	for hasFlushed := false; ; {
+		select {
+		case err := <-done:
+			if hasFlushed { // the pass may have missed those tombstones
+				l.reclaim.isClean.Store(false)
+			}
+			return err
+		case <-time.After(reclaimFlushInterval):
+			if l.store.canFlush() && !l.reclaim.isClean.Swap(true) {
+				hasFlushed = true
+				_, _ = l.store.db.AsyncFlush() // onBackgroundError gets the errors of the flush
+			}
 		}
 	}
 }
@@ -91,7 +115,7 @@ func (s *pebbleStore) compactInRanges(ctx context.Context) (last error) {
 		if bytes.Compare(start, end) >= 0 {
 			continue
 		}
-		if !s.room.allowsFlush() { // Compact starts a file of the write-ahead log, and a failure there is fatal
+		if !s.canFlush() { // Compact begins with a flush
 			return errNoRoomToFlush
 		}
 		if err := s.db.Compact(ctx, start, end, false); ctx.Err() != nil {
@@ -102,6 +126,12 @@ func (s *pebbleStore) compactInRanges(ctx context.Context) (last error) {
 		start = end
 	}
 	return last
+}
+
+// canFlush reports whether an extra flush is safe. It starts a file of the write-ahead log, where a failure is fatal. It
+// also adds a sublevel, which stays for as long as compactions are aborted.
+func (s *pebbleStore) canFlush() bool {
+	return s.room.hasRoomFor(spareTables+1) && !s.isOutOfSpace() && s.sublevels() < maxSublevels-unpacedSublevels
 }
 
 // rangeEnds returns the last key of each table in the lowest level, and the end of all records.

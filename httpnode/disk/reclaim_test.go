@@ -1,9 +1,12 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,8 +107,8 @@ func (fs *crampedFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: fs.free.Load(), TotalBytes: 1 << 30}, nil
 }
 
-// TestCompactionLeavesRoom lets compactions run out of space for a minute. They must neither halt the log nor hide the
-// space that is left for deletions.
+// TestCompactionLeavesRoom lets compactions run out of space for a minute. They must not halt the log, hide the
+// space that is left for deletions, or delay the flushes for which writes wait.
 func TestCompactionLeavesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := &crampedFS{FS: vfs.NewMem()}
@@ -124,10 +127,113 @@ func TestCompactionLeavesRoom(t *testing.T) {
 		if free, _, err := a.Space(); err != nil || free != 1<<20 || a.store.err() != nil || a.store.sublevels() < 2 {
 			t.Errorf("%d bytes free, %d sublevels, errors %v and %v", free, a.store.sublevels(), err, a.store.err())
 		}
+		a.Append(false, []core.Record{{Key: []byte("key"), Value: value}}, 5)
+		must(t, a.wait(5))
+		began := time.Now()
+		if must(t, a.store.db.Flush()); time.Since(began) > 0 {
+			t.Errorf("a flush took %v", time.Since(began))
+		}
 		fs.free.Store(1 << 29)
 		time.Sleep(time.Minute)
 		if n := a.store.sublevels(); n > 1 {
 			t.Errorf("%d sublevels are left with enough space", n)
+		}
+		mustClose(t, a)
+	})
+}
+
+// TestAbortsAndOtherErrors aborts compactions while flushes fail, and afterwards. That must neither hide a lasting
+// failure, nor prolong one that has ended.
+func TestAbortsAndOtherErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		repeat := func(s *pebbleStore, errs ...error) {
+			for range 2 * failureTimeout / retryInterval {
+				for _, err := range errs {
+					s.onBackgroundError(err)
+				}
+				time.Sleep(retryInterval)
+			}
+		}
+		s := &pebbleStore{logger: slog.New(slog.DiscardHandler), failed: make(chan struct{})}
+		s.ready.Store(true)
+		if repeat(s, syscall.ENOSPC, errNoRoomToCompact); !s.isOutOfSpace() {
+			t.Error("an aborted compaction hides an exhausted quota")
+		}
+		if repeat(s, errNoRoomToCompact); s.isOutOfSpace() || s.err() != nil {
+			t.Errorf("after aborted compactions alone, out of space: %t, fatal error: %v", s.isOutOfSpace(), s.err())
+		}
+		if repeat(s, syscall.EIO, errNoRoomToCompact); !errors.Is(s.err(), syscall.EIO) {
+			t.Errorf("the fatal error is %v, want %v", s.err(), syscall.EIO)
+		}
+	})
+}
+
+// abortingFS aborts every compaction, until allows is set.
+type abortingFS struct {
+	vfs.FS
+	allows atomic.Bool
+}
+
+func (fs *abortingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == compactionCategory && !fs.allows.Load() {
+		return nil, errNoRoomToCompact
+	}
+	return fs.FS.Create(name, category)
+}
+
+// TestReclaimBacklog fills a disk faster than Pebble compacts, so that its next compaction does not fit and is retried
+// forever. Keys that are deleted later must still free their space.
+func TestReclaimBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const minFree, keys = 8 << 20, 100
+		fs := &abortingFS{FS: &smallFS{FS: vfs.NewMem(), size: 24 << 20}}
+		log, err := Open(dir, Options{FS: fs, MinFree: minFree})
+		must(t, err)
+		a, _, position := begin(t, log)
+		writeAll := func(value []byte) {
+			for i := range keys {
+				position++
+				a.Append(false, []core.Record{{Key: core.VersionRecordKey(fmt.Sprint(i * 37 % keys)), Value: value}}, position)
+				must(t, a.wait(position))
+			}
+		}
+		freeAfter := func(seconds int) (free uint64) {
+			for range seconds {
+				time.Sleep(time.Second)
+				free, _, err = a.Space()
+				must(t, err)
+			}
+			return free
+		}
+		value := make([]byte, 160_000)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(value) // never fails
+		writeAll(value)
+		fs.allows.Store(true)
+		if free := freeAfter(5); free >= minFree || a.store.sublevels() < 4 {
+			t.Fatalf("before the deletions, %d bytes are free, with %d sublevels", free, a.store.sublevels())
+		}
+		writeAll([]byte("tombstone"))
+		if free := freeAfter(90); free < 2*minFree {
+			t.Errorf("after the deletions, %d bytes are free", free)
+		}
+		mustClose(t, a)
+	})
+}
+
+// TestReclaimStopsFlushing checks that passes which cannot compact do not flush until Pebble stops all writes.
+func TestReclaimStopsFlushing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, err := Open(dir, Options{FS: &abortingFS{FS: vfs.NewMem()}, MaxMemory: 64 << 20})
+		must(t, err)
+		a, _, position := begin(t, log)
+		for a.store.sublevels() < maxSublevels-8 {
+			position++
+			a.Append(false, []core.Record{{Key: []byte("key"), Value: []byte("tombstone")}}, position)
+			must(t, a.wait(position))
+			must(t, a.store.db.Flush())
+		}
+		if err := a.store.compactInRanges(t.Context()); !errors.Is(err, errNoRoomToFlush) {
+			t.Errorf("the pass returns %v, want %v", err, errNoRoomToFlush)
 		}
 		mustClose(t, a)
 	})
