@@ -124,3 +124,12 @@ func TestRestoreSkipsDownReplica(t *testing.T) {
 		t.Errorf("the restore took %v, want little more than one ForwardTimeout", took)
 	}
 }
+
+// Nor does it wait for a replica that drops the imported values, because its disk is low on space.
+func TestRestoreSkipsLowDisk(t *testing.T) {
+	l := startRestore(t, 1000, 1000, core.EndOfImportRecords, func(_, _ string) time.Duration { return 40 * time.Millisecond })
+	l.nodes["n2"].space = core.DiskScarce
+	if took := l.finishRestore(func() {}); took > 7*time.Second {
+		t.Errorf("the restore took %v, want little more than one ForwardTimeout", took)
+	}
+}

@@ -88,7 +88,7 @@ func (cf *writeConcernTracker) countedReplicas(c *call) []int {
 	replicas, members := cf.replicaMembersFor(c), cf.configuration.Members
 	if c.copies == copiesReachable {
 		owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
-		return slices.DeleteFunc(slices.Clone(owners), func(i int) bool { return !cf.detector.Up(i) || cf.isDiskFull(i) })
+		return slices.DeleteFunc(slices.Clone(owners), func(i int) bool { return !cf.detector.Up(i) || cf.isDiskFull(i) || cf.hasLowDisk(i) })
 	}
 	if c.copies == CopiesLocal {
 		isRemote := func(i int) bool { return members[i].Location.Region != members[cf.self].Location.Region }
