@@ -47,6 +47,25 @@ tests:
         exp_samples:
           - {labels: '{alertname="SequiturNodeNotReady", instance="stuck"}', value: 1}
 
+  - name: lag fires unless a node that is not ready yet makes progress with its copy
+    interval: 1m
+    input_series:
+      - {series: 'sequitur_problems{job="sequitur", instance="new", kind="lag"}', values: 1x20}
+      - {series: 'sequitur_ready{job="sequitur", instance="new"}', values: 0x20}
+      - {series: 'sequitur_transfer_slots_done{job="sequitur", instance="new"}', values: 0+10x20}
+      - {series: 'sequitur_problems{job="sequitur", instance="stuck", kind="lag"}', values: 1x20}
+      - {series: 'sequitur_ready{job="sequitur", instance="stuck"}', values: 0x20}
+      - {series: 'sequitur_transfer_slots_done{job="sequitur", instance="stuck"}', values: 10x20}
+      - {series: 'sequitur_problems{job="sequitur", instance="serving", kind="lag"}', values: 1x20}
+      - {series: 'sequitur_ready{job="sequitur", instance="serving"}', values: 1x20}
+      - {series: 'sequitur_transfer_slots_done{job="sequitur", instance="serving"}', values: 0+10x20}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SequiturLag", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{instance="stuck"}', value: 1}
+          - {labels: '{instance="serving"}', value: 1}
+
   - name: half of the voters are no majority, but one isolated node is no disaster
     interval: 1m
     input_series:

@@ -81,7 +81,10 @@ groups:
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#slow-disk
 
       - alert: SequiturLag
-        expr: sequitur_problems{kind="lag"} > 0
+        # A new node also lags while it copies its shard, which can take longer than this rule waits.
+        expr: |
+          sequitur_problems{kind="lag"} > 0
+            unless on (job, instance) (sequitur_ready == 0 and delta(sequitur_transfer_slots_done[5m]) > 0)
         for: 10m
         labels: {severity: warning}
         annotations:

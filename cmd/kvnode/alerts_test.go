@@ -167,13 +167,17 @@ func wantStatus(t *testing.T, address string, code int, texts ...string) {
 	t.Helper()
 	for begin := time.Now(); ; pause(200 * time.Millisecond) {
 		got, stdout, stderr := execute(t.Context(), nil, "status", address)
-		if got == code && !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(stdout+stderr, text) }) {
+		if got == code && containsAll(stdout+stderr, texts) {
 			return
 		}
 		if time.Since(begin) > time.Minute {
 			t.Fatalf("kvnode status exits with %d, want %d and %q:\n%s%s", got, code, texts, stdout, stderr)
 		}
 	}
+}
+
+func containsAll(text string, parts []string) bool {
+	return !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) })
 }
 
 // wantDisasterNoticed checks that kvnode status fails with the text, and that the alert fires.

@@ -93,7 +93,8 @@ func (d *drill) next(t *testing.T) string {
 	return line
 }
 
-// run runs the next command in a shell, and checks its exit code and its output.
+// run runs the next command in a shell, and checks its exit code and its output. It repeats kvnode status until both are
+// right, because a busy test machine causes brief problems of its own.
 func (d *drill) run(t *testing.T, code int, want ...string) {
 	t.Helper()
 	path, err := binary()
@@ -101,13 +102,17 @@ func (d *drill) run(t *testing.T, code int, want ...string) {
 		t.Fatal(err)
 	}
 	line := d.next(t)
-	shell := exec.CommandContext(t.Context(), "sh", "-c", line)
-	shell.Dir, shell.Env = d.dir, []string{"HOME=" + d.dir, "PATH=" + filepath.Dir(path) + ":" + os.Getenv("PATH")}
-	output, err := shell.CombinedOutput()
-	if shell.ProcessState.ExitCode() != code {
-		t.Fatalf("%s: %v, want exit code %d\n%s", line, err, code, output)
+	for begin := time.Now(); ; pause(200 * time.Millisecond) {
+		shell := exec.CommandContext(t.Context(), "sh", "-c", line)
+		shell.Dir, shell.Env = d.dir, []string{"HOME=" + d.dir, "PATH=" + filepath.Dir(path) + ":" + os.Getenv("PATH")}
+		output, err := shell.CombinedOutput()
+		if shell.ProcessState.ExitCode() == code && containsAll(string(output), want) {
+			return
+		}
+		if !strings.HasPrefix(line, "kvnode status ") || time.Since(begin) > time.Minute {
+			t.Fatalf("%s: %v, want exit code %d and %q\n%s", line, err, code, want, output)
+		}
 	}
-	wantText(t, string(output), want...)
 }
 
 // restart stops the nodes in turn, and starts each with the next command and its usual settings.
@@ -157,13 +162,13 @@ func drillNodeNotReady(t *testing.T, d *drill) {
 func drillNoQuorum(t *testing.T, d *drill) {
 	d.begin(t, 2)
 	d.stop(1)
-	for begin := time.Now(); ; pause(200 * time.Millisecond) {
+	waitFor(t, "the node reports failing commands", func() bool {
 		d.request(t, 0, "PUT", keysPath+"k?quorum=true", `{"value":1}`)
-		if strings.Contains(d.request(t, 0, "GET", "/sequitur/status", "").Text, "failing-commands") || time.Since(begin) > time.Minute {
-			break
-		}
-	}
-	d.wantNoticed(t, "problem (no-quorum)", "SequiturNoQuorum", "SequiturCommandsFailing")
+		s := scrapeNodes(t, d.addresses) // at once, because the problem ends soon after the last command
+		return s[`sequitur_problems{job="sequitur",instance="`+d.addresses[0]+`",kind="failing-commands"}`] > 0 &&
+			evaluateAlerts(t, []scrape{s}, "SequiturCommandsFailing") == nil
+	})
+	d.wantNoticed(t, "problem (no-quorum)", "SequiturNoQuorum")
 	d.run(t, exitFailed, "unavailable: "+d.addresses[1])
 	d.start(t, 1)
 	d.waitReady(t)
