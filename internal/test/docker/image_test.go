@@ -4,8 +4,10 @@ package docker
 
 import (
 	"archive/tar"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -130,17 +132,20 @@ func TestSecuredNode(t *testing.T) {
 	rig.docker(t, "exec", rig.name("closed"), "/kvnode", "healthcheck")
 }
 
-// TestFullDisk writes to a node until its disk is full, and checks that it still serves reads.
+// TestFullDisk writes to a node until its disk is full, and checks that it still serves reads. Deleting the keys must
+// then make room for new values.
 func TestFullDisk(t *testing.T) {
 	const room, reserve = 128 << 20, 48 << 20
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "full", "-p", port+":8085", "-e", fmt.Sprintf("MIN_FREE=%d", reserve), "--tmpfs", fmt.Sprintf("/data:size=%d,uid=%d,gid=%d", room, user, user), rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
 	c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
-	value := `{"value":"` + strings.Repeat("x", 64<<10) + `"}`
+	random := make([]byte, 48<<10) // the node would compress a regular value
+	_, _ = rand.Read(random)       // never fails
+	value := `{"value":"` + base64.StdEncoding.EncodeToString(random) + `"}`
 	path := func(i int) string { return fmt.Sprintf("%s%d", api.KeysPath, i) }
 	written, refused := 0, ""
-	for ; refused == "" && written < 10*room>>16; written++ {
+	for ; refused == "" && written < 2*room>>16; written++ {
 		a, err := c.Send(url, "PUT", path(written), value)
 		if err != nil {
 			t.Fatalf("after %d values: %v", written, err)
@@ -159,6 +164,15 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 	t.Logf("%d values of 64 KiB fit", written)
+	for i := range written {
+		if a, err := c.Send(url, "DELETE", path(i), ""); err != nil || a.Status != 200 {
+			t.Fatalf("deleting value %d of %d: %v %v", i, written, a, err)
+		}
+	}
+	c.PollUntil(t, waitTimeout, url, "/sequitur/status", func(a api.Response) bool { return a.Members["disk-full"] == false })
+	if a, err := c.Send(url, "PUT", path(0), value); err != nil || a.Status != 201 {
+		t.Errorf("a new value after the deletions: %v %v", a, err)
+	}
 }
 
 // TestWrongSettings checks that invalid settings produce exit code 2 and an explanation.
