@@ -109,12 +109,13 @@ func (cmd *command) read(key string) *store.Version {
 // rejectIfMemoryShort rejects the command if memory or disk space is too short for a change, and reports whether it did.
 func (cmd *command) rejectIfMemoryShort(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
 	cmd.addsData = cmd.addsData || addsData(change, current, effect)
+	if member := cmd.lowDiskInQuorum(); member >= 0 && cmd.addsData {
+		cmd.reject(cmd.resultForLowQuorum(member))
+		return true
+	}
 	lacks := cmd.lacksMemoryFor(cmd.call, change, current, effect)
 	if lacks {
 		cmd.reject(cmd.collector.resultForLowMemory())
-	} else if member := cmd.lowDiskInQuorum(); member >= 0 && cmd.addsData {
-		cmd.reject(cmd.resultForLowDisk(member))
-		return true
 	}
 	return lacks
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -45,22 +46,43 @@ func (pl *placement) hasLowDisk(member int) bool {
 	return report != nil && report.LowDisk
 }
 
-// forwardsToSiblingWithSpace forwards a local client's plain write of a value if this owner's disk is low and another's
-// is not, and reports whether it did.
+// siblingWithSpace returns the owner that takes over the write c because this owner's disk is low, or -1.
+func (pl *placement) siblingWithSpace(c *call) int {
+	if !pl.lowDisk {
+		return -1
+	}
+	owner, _ := pl.pickOwner(c, 0)
+	if owner < 0 || pl.hasLowDisk(owner) {
+		return -1
+	}
+	return owner
+}
+
+// forwardsToSiblingWithSpace forwards a local client's plain write if this owner's disk is low and another's is not, and
+// reports whether it did. That includes the later steps of a transaction, because this node may drop the intents and the
+// decision that they depend on. Only the decision is left to its arbiter.
 func (m *Machine) forwardsToSiblingWithSpace(c *call) bool {
-	if !m.lowDisk || c.condition.Asked || c.isForwardedByMember() {
+	if !m.lowDisk || !c.op.Writes() || c.condition.Asked || c.isForwardedByMember() || c.step != nil && c.step.Kind == hidden.Decide {
 		return false
 	}
-	if c.op != wire.OpPut && (c.step == nil || c.step.Kind != hidden.Apply || c.step.Change.Action == wire.Delete) {
-		return false
-	}
-	target, _ := m.pickOwner(c, 0)
-	if target < 0 || m.hasLowDisk(target) {
+	target := m.siblingWithSpace(c)
+	if target < 0 || m.canDeleteLocally(c) {
 		return false
 	}
 	m.probe(ProbeFullAvoided)
 	m.forwardToMember(c, target, false)
 	return true
+}
+
+// canDeleteLocally reports whether c deletes one key, and needs no value that this node may have dropped. A local
+// deletion frees space at once, while a sibling's would wait behind the dropped values.
+func (m *Machine) canDeleteLocally(c *call) bool {
+	if c.op != wire.OpDelete && (c.step == nil || c.step.Kind != hidden.Apply || c.step.Change.Action != wire.Delete) {
+		return false
+	}
+	current, _ := m.store.Lookup(c.key)
+	_, waits := m.configuration.Missing(c.slot, m.store.Applied().At(c.slot), c.context.Vector)
+	return m.memory != MemoryFull || current != nil && !current.Deleted && !waits
 }
 
 // lowDiskInQuorum returns an owner of this node's shard whose disk is low, if no quorum can do without such an owner.
@@ -89,6 +111,16 @@ func (pl *placement) lowDiskInQuorum() int {
 func (pl *placement) resultForLowDisk(member int) callResult {
 	return callResult{status: wire.StatusFull, reason: describeLowDisk(pl.addressOf(member)) +
 		"; nothing was written. Reading and deleting go on: delete keys, or enlarge the disk"}
+}
+
+// resultForLowQuorum rejects a command because each quorum includes a low disk, such as that of member. If some owner
+// has space, it reports a missing quorum, so that a write which needs none continues as a plain write.
+func (pl *placement) resultForLowQuorum(member int) callResult {
+	r := pl.resultForLowDisk(member)
+	if slices.ContainsFunc(pl.servedShard.Serving, func(i int) bool { return pl.isVoterAvailable(i) && !pl.hasLowDisk(i) }) {
+		r.status = wire.StatusNoMajority
+	}
+	return r
 }
 
 func describeLowDisk(address string) string { return "The disk of " + address + " is full" }

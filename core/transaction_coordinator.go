@@ -134,8 +134,9 @@ func (pl *placement) groupKeys(count int, keyAt func(int) string, singly bool) (
 
 // arbiterOf picks a replica of a slot that can write. It returns zero if none is up.
 func (pl *placement) arbiterOf(slot shard.Slot) causal.ReplicaID {
-	owner, _ := pl.pickOwner(&call{op: wire.OpStep, slot: slot, shard: pl.configuration.Layout.Owner(slot)}, 0)
-	if pl.servesSlot(slot) && !pl.readOnly {
+	c := &call{op: wire.OpStep, slot: slot, shard: pl.configuration.Layout.Owner(slot)}
+	owner, _ := pl.pickOwner(c, 0)
+	if pl.servesSlot(slot) && !pl.readOnly && pl.siblingWithSpace(c) < 0 {
 		owner = pl.self
 	}
 	if owner < 0 {
