@@ -1,0 +1,31 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"testing"
+)
+
+// TestSiblingTakesOverFromLowDisk sends writes that need no quorum to the one of two replicas whose disk is low: first
+// below --min-free, then below half of it.
+func TestSiblingTakesOverFromLowDisk(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	for _, share := range []float64{0.7, 0.35} {
+		d := new(drill)
+		d.begin(t, 2)
+		d.restartWith(t, 0, d.minFreeFor(t, share))
+		d.waitReady(t)
+		wantStatus(t, d.addresses[1], exitFailed, "disk full: no new values")
+		waitFor(t, "the nodes have exchanged their state", func() bool {
+			return d.request(t, 0, "PUT", keysPath+"k", `{"value":1}`).Status/100 == 2
+		})
+		for i, query := range []string{"?w=1", ""} {
+			key := fmt.Sprint("k", i)
+			d.write(t, 0, "POST", transactionsPath+query, `{"changes":[{"key":"`+key+`","value":1},{"key":"other","value":1}]}`)
+			d.write(t, 1, "GET", keysPath+key, "")
+		}
+		command(t, exitOK, "put", "default", "1", "--endpoints", d.addresses[0], "--session-dir", t.TempDir())
+	}
+}
