@@ -118,3 +118,84 @@ tests:
         eval_time: 3m
         exp_samples:
           - {labels: '{alertname="SequiturClusterDown"}', value: 1}
+
+  - name: the problems of restores and dead members fire after their delays, even if the leader changes
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sequitur", instance="a"}', values: 1x10}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="tombstones-blocked"}', values: 1x10}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="restore-incomplete"}', values: 1x10}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="restore-incomplete"}', values: 1x10}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="replacement-blocked"}', values: 1x2 0x7}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="replacement-blocked"}', values: 0x2 1x7}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="missing-replica"}', values: 1x2 0x7}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="missing-replica"}', values: 0x2 1x7}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="SequiturTombstonesBlocked"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="SequiturTombstonesBlocked"}', value: 1}
+          - {labels: '{alertname="SequiturRestoreIncomplete"}', value: 1}
+          - {labels: '{alertname="SequiturReplacementBlocked"}', value: 1}
+      - expr: count(ALERTS{alertname="SequiturMissingReplica", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{}', value: 1}
+
+  - name: nodes may differ in the time of --replace-after, but not in having it
+    interval: 1m
+    input_series:
+      - {series: 'sequitur_replace_after_seconds{job="sequitur-mixed", instance="a"}', values: 600x30}
+      - {series: 'sequitur_replace_after_seconds{job="sequitur-mixed", instance="b"}', values: 0x30}
+      - {series: 'sequitur_replace_after_seconds{job="sequitur-on", instance="a"}', values: 600x30}
+      - {series: 'sequitur_replace_after_seconds{job="sequitur-on", instance="b"}', values: 900x30}
+      - {series: 'sequitur_replace_after_seconds{job="sequitur-off", instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SequiturMixedSettings", alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{job="sequitur-mixed"}', value: 1}
+
+  - name: an upgrade may take hours, but not a day
+    interval: 5m
+    input_series:
+      - {series: 'sequitur_member_release{job="sequitur-stuck", instance="a", member="a", release="0.6.0"}', values: 1x290}
+      - {series: 'sequitur_member_release{job="sequitur-stuck", instance="a", member="b", release="0.5.0"}', values: 1x290}
+      - {series: 'sequitur_member_release{job="sequitur-done", instance="a", member="a", release="0.6.0"}', values: 1x290}
+      - {series: 'sequitur_member_release{job="sequitur-done", instance="a", member="b", release="0.5.0"}', values: 1x200}
+      - {series: 'sequitur_member_release{job="sequitur-done", instance="a", member="b", release="0.6.0"}', values: _x200 1x90}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SequiturUpgradeIncomplete", alertstate="firing"})
+        eval_time: 12h
+        exp_samples: []
+      - expr: count by (job) (ALERTS{alertname="SequiturUpgradeIncomplete", alertstate="firing"})
+        eval_time: 24h5m
+        exp_samples:
+          - {labels: '{job="sequitur-stuck"}', value: 1}
+
+  - name: a wrong clock fires for an hour, and a lead while it lasts
+    interval: 1m
+    input_series:
+      - {series: 'up{job="sequitur", instance="right"}', values: 1x90}
+      - {series: 'sequitur_situations_total{job="sequitur", instance="right", name="clock.wrong"}', values: 0x90}
+      - {series: 'sequitur_situations_total{job="sequitur", instance="right", name="key.expired"}', values: 0+1x90}
+      - {series: 'sequitur_situations_total{job="sequitur", instance="started", name="clock.wrong"}', values: 1x90}
+      - {series: 'sequitur_situations_total{job="sequitur", instance="jumped", name="clock.wrong"}', values: 0x69 1x20}
+      - {series: 'sequitur_clock_lead_seconds{job="sequitur", instance="right"}', values: 600x20 59x69}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="SequiturClockWrong", instance="started"}', value: 1}
+          - {labels: '{alertname="SequiturClockBehindWrites"}', value: 1}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="SequiturClockWrong", instance="jumped"}', value: 1}

@@ -37,6 +37,32 @@ groups:
           summary: "Other members cannot reach {{ $labels.peer }}"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#node-down
 
+      - alert: SequiturTombstonesBlocked
+        expr: sequitur_problems{kind="tombstones-blocked"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Tombstones fill the memory of {{ $labels.instance }} while a member is down"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#node-down
+
+      - alert: SequiturReplacementBlocked
+        # Only the leader of the voters reports this, and it may change.
+        expr: max by (job) (sequitur_problems{kind="replacement-blocked"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} cannot replace a member that is down"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#node-down
+
+      - alert: SequiturMissingReplica
+        # Only the leader of the voters reports this, and it may change.
+        expr: max by (job) (sequitur_problems{kind="missing-replica"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.job }} has lost a member, and no spare has replaced it"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#missing-replica
+
       - alert: SequiturNodeNotReady
         expr: |
           sequitur_ready == 0
@@ -133,6 +159,14 @@ groups:
           summary: "The restore at {{ $labels.instance }} does not fit into memory"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#restore-too-large
 
+      - alert: SequiturRestoreIncomplete
+        expr: max by (job) (sequitur_problems{kind="restore-incomplete"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The restore of {{ $labels.job }} is missing parts of its backup"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#restore-incomplete
+
       - alert: SequiturDataSetAside
         expr: sequitur_problems{kind="data-set-aside"} > 0
         for: 2m
@@ -142,12 +176,42 @@ groups:
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-set-aside
 
       - alert: SequiturMixedSettings
-        expr: max by (job) (sequitur_require_quorum) != min by (job) (sequitur_require_quorum)
+        expr: |
+          max by (job) (sequitur_require_quorum) != min by (job) (sequitur_require_quorum)
+            or (max by (job) (sequitur_replace_after_seconds) > 0 and min by (job) (sequitur_replace_after_seconds) == 0)
         for: 30m
         labels: {severity: warning, kind: mixed-settings}
         annotations:
-          summary: "Only some nodes of {{ $labels.job }} have --require-quorum"
+          summary: "Only some nodes of {{ $labels.job }} have --require-quorum or --replace-after"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#mixed-settings
+
+      - alert: SequiturUpgradeIncomplete
+        # An upgrade may pause to watch a canary.
+        expr: count by (job) (count by (job, release) (sequitur_member_release)) > 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "The members of {{ $labels.job }} have run different releases for a day"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#mixed-settings
+
+      - alert: SequiturClockWrong
+        # A node counts only the moment at which its clock goes wrong, which may precede its first scrape.
+        expr: |
+          sequitur_situations_total{name="clock.wrong"} > 0
+            unless sequitur_situations_total == sequitur_situations_total offset 1h
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} was off by 10 s or more within the last hour"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#wrong-clock
+
+      - alert: SequiturClockBehindWrites
+        expr: max by (job) (sequitur_clock_lead_seconds) >= 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest write of {{ $labels.job }} is a minute or more ahead of the clocks"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#wrong-clock
 
       - alert: SequiturPlacementRisk
         expr: max by (job) (sequitur_placement_risks) > 0

@@ -1,0 +1,311 @@
+//go:build linux
+
+package main
+
+import (
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/httpnode/disk"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
+)
+
+func drillNodeDown(t *testing.T, d *drill) {
+	d.begin(t, 4, "SHARD_COUNT=2", "REPLACE_AFTER=1s") // a shard of two keeps its members unless there is a spare
+	d.stop(2)
+	d.wantNoticed(t, "problem (replacement-blocked)", "SequiturReplacementBlocked")
+	d.start(t, 2)
+	wantStatus(t, d.addresses[0], exitOK)
+	d.stop(0, 1, 2, 3)
+
+	d.begin(t, 3, "MAX_MEMORY=96MiB")
+	d.stop(2)
+	for i := range 5000 {
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, strings.Repeat("k", 1000), i), `{"value":1,"ttl":1}`)
+	}
+	d.wantNoticed(t, "problem (tombstones-blocked)", "SequiturNodeDown", "SequiturMemberDown", "SequiturTombstonesBlocked")
+	d.run(t, exitFailed, "down ")
+	d.restart(t, 2)
+	wantStatus(t, d.addresses[0], exitOK)
+	d.stop(2)
+	wantStatus(t, d.addresses[0], exitFailed, "down ")
+	d.run(t, exitOK)
+	d.addresses = d.addresses[:2]
+}
+
+func drillMissingReplica(t *testing.T, d *drill) {
+	d.begin(t, 3, "REPLACE_AFTER=1s")
+	d.stop(2)
+	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
+	d.run(t, exitFailed, "no suitable spare")
+	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
+	d.addresses[2] = d.spare
+}
+
+func drillNodeNotReady(t *testing.T, d *drill) {
+	d.begin(t, 3, "CLUSTER_SECRET="+auth.NewSecret())
+	d.restartWith(t, 0, "CLUSTER_SECRET="+auth.NewSecret())
+	d.wantNoticed(t, "rejected by", "SequiturNodeNotReady")
+	d.run(t, exitOK, "rejected by")
+	d.restartWith(t, 0)
+}
+
+func drillNoQuorum(t *testing.T, d *drill) {
+	d.begin(t, 2)
+	d.stop(1)
+	waitFor(t, "the node reports failing commands", func() bool {
+		d.request(t, 0, "PUT", keysPath+"k?quorum=true", `{"value":1}`)
+		s := scrapeNodes(t, d.addresses) // at once, because the problem ends soon after the last command
+		return s[`sequitur_problems{job="sequitur",instance="`+d.addresses[0]+`",kind="failing-commands"}`] > 0 &&
+			evaluateAlerts(t, []scrape{s}, "SequiturCommandsFailing") == nil
+	})
+	d.wantNoticed(t, "problem (no-quorum)", "SequiturNoQuorum")
+	d.run(t, exitFailed, "unavailable: "+d.addresses[1])
+	d.start(t, 1)
+	d.waitReady(t)
+	waitFor(t, "a command succeeds", func() bool {
+		return d.request(t, 0, "PUT", keysPath+"k?quorum=true", `{"value":1}`).Status/100 == 2
+	})
+}
+
+// beginInProcess starts nodes in this process, so that their connections and disks can fail.
+func (d *drill) beginInProcess(t *testing.T, nodes int, config httpnode.Config) {
+	config.Machine, config.Stop.Within = core.Config{ShardCount: 1}, 50*time.Millisecond
+	d.cluster = &cluster{client: newClient(t)}
+	_, d.addresses = startConfiguredCluster(t, nodes, config)
+}
+
+func drillBadLink(t *testing.T, d *drill) {
+	network := new(firewall)
+	d.beginInProcess(t, 3, httpnode.Config{Dialer: network})
+	network.blocked.Store(d.addresses[0])
+	wantStatus(t, d.addresses[1], exitFailed, "problem (one-way-link)")
+	wantAlerts(t, d.addresses, "SequiturBadLink")
+	d.run(t, exitFailed, "to "+d.addresses[0]+" is down")
+	network.blocked.Store("")
+	d.run(t, exitOK, "OK")
+}
+
+func drillSlowDisk(t *testing.T, d *drill) {
+	var delay atomic.Int64
+	log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSyncData {
+			time.Sleep(time.Duration(delay.Load()))
+		}
+		return nil
+	}))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.beginInProcess(t, 1, httpnode.Config{Log: log})
+	delay.Store(int64(300 * time.Millisecond))
+	for range 5 {
+		d.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)
+	}
+	d.wantNoticed(t, "problem (slow-disk)", "SequiturSlowDisk")
+	d.run(t, exitOK, "sequitur_sync_duration_seconds_bucket")
+	delay.Store(0)
+}
+
+// minFreeFor returns the setting with which the free space is the given share of --min-free.
+func (d *drill) minFreeFor(t *testing.T, share float64) string {
+	return fmt.Sprintf("MIN_FREE=%.0f", float64(statusOf(t, d.request(t, 0, "GET", "/sequitur/status", "")).Free)/share)
+}
+
+func drillLag(t *testing.T, d *drill) {
+	d.begin(t, 3)
+	d.restartWith(t, 0, d.minFreeFor(t, 0.35))
+	d.waitReady(t)
+	d.write(t, 1, "PUT", keysPath+"k", `{"value":1}`)
+	d.wantNoticed(t, "problem (lag)", "SequiturLag")
+	d.run(t, exitFailed, "lag ", "disk full")
+	d.restartWith(t, 0)
+}
+
+// drillDiskFull deletes keys with the default client while all disks are full.
+func drillDiskFull(t *testing.T, d *drill) {
+	d.begin(t, 3)
+	for i := range 10 {
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, "cache/", i, "?w=all"), `{"value":1}`)
+	}
+	minFree := d.minFreeFor(t, 0.7)
+	for i := range 3 {
+		d.restartWith(t, i, minFree)
+	}
+	d.waitReady(t)
+	d.wantNoticed(t, "disk full: no new values", "SequiturDiskFull")
+	if r := d.request(t, 0, "PUT", keysPath+"k", `{"value":1}`); r.Status != 503 || !strings.Contains(r.Text, "delete keys, or enlarge the disk") {
+		t.Errorf("a new value: %v", r)
+	}
+	waitFor(t, "a command deletes a key", func() bool {
+		return d.request(t, 1, "DELETE", keysPath+"cache/0?quorum=true", "", "Idempotency-Key", "once").Status == 200
+	})
+	d.run(t, exitOK, d.dataDir(0))
+	d.run(t, exitOK)
+	for i := range 3 {
+		d.until(t, time.Minute, i, "/sequitur/status", func(r api.Response) bool { s := statusOf(t, r); return s.Keys+s.Tombstones == 0 })
+	}
+	d.restart(t, 0, 1, 2)
+}
+
+// fillCache writes 35 MB.
+func (d *drill) fillCache(t *testing.T) {
+	value := `{"value":"` + strings.Repeat("v", 350_000) + `"}`
+	for i := range 100 {
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, "cache/", i), value)
+	}
+}
+
+func drillMemoryFull(t *testing.T, d *drill) {
+	d.begin(t, 1)
+	d.fillCache(t)
+	d.restartWith(t, 0, "MAX_MEMORY=72MiB")
+	d.waitReady(t)
+	d.wantNoticed(t, "problem (memory-full)", "SequiturMemoryFull")
+	d.run(t, exitFailed, "memory full")
+	d.run(t, exitOK)
+	wantStatus(t, d.addresses[0], exitOK)
+	d.restart(t, 0)
+}
+
+func drillRestoreTooLarge(t *testing.T, d *drill) {
+	d.begin(t, 1)
+	d.fillCache(t)
+	path := filepath.Join(d.dir, "backup")
+	command(t, exitOK, "backup", "--cluster", d.addresses[0], path)
+	d.data = t.TempDir()
+	command(t, exitOK, "restore", "--data-dir", d.dataDir(0), path)
+	d.restartWith(t, 0, "MAX_MEMORY=64MiB")
+	d.wantNoticed(t, "problem (restore-too-large)", "SequiturRestoreTooLarge")
+	d.run(t, exitFailed, "--max-memory")
+	d.restart(t, 0)
+}
+
+// drillRestoreIncomplete restores only one part of two, once for each remedy.
+func drillRestoreIncomplete(t *testing.T, d *drill) {
+	d.begin(t, 3)
+	path := filepath.Join(d.dir, "saved.backup")
+	command(t, exitOK, "backup", "--cluster", d.addresses[0], path)
+	restoreHalf := func() (id string) {
+		d.restoreInto(t, 0, path, "--part=1/2")
+		d.restoreInto(t, 1)
+		d.restoreInto(t, 2)
+		for i := range 3 {
+			d.start(t, i)
+		}
+		d.wantNoticed(t, "problem (restore-incomplete)", "SequiturRestoreIncomplete")
+		return strings.TrimPrefix(d.awaitIncompleteRestore(t, "is missing part 2/2"), "ACCEPT_PARTIAL_RESTORE=")
+	}
+	restoreHalf()
+	d.run(t, exitFailed, "is missing part 2/2")
+	d.run(t, exitOK)
+	d.restart(t, 1)
+	wantStatus(t, d.addresses[0], exitOK)
+	d.commands[0] = strings.Replace(d.commands[0], "ID", restoreHalf(), 1)
+	d.restart(t, 2)
+}
+
+// drillDataSetAside gives a node that has started empty its earlier store as the copy.
+func drillDataSetAside(t *testing.T, d *drill) {
+	d.begin(t, 1)
+	d.write(t, 0, "PUT", keysPath+"old", `{"value":1}`)
+	old := filepath.Join(d.dataDir(0), "store")
+	d.data = t.TempDir()
+	d.restartWith(t, 0)
+	d.waitReady(t)
+	if err := os.Rename(old, filepath.Join(d.stop(0)[0], "set-aside-incarnation-1")); err != nil {
+		t.Fatal(err)
+	}
+	d.start(t, 0)
+	d.wantNoticed(t, "problem (data-set-aside)", "SequiturDataSetAside")
+	d.run(t, exitOK)
+	d.run(t, exitOK)
+	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
+	d.client.PollUntil(t, time.Minute, "http://"+d.spare, "/readyz", func(r api.Response) bool { return r.Status == 200 })
+	d.run(t, exitOK)
+	d.run(t, exitOK)
+	d.write(t, 0, "GET", keysPath+"old", "")
+}
+
+func drillMixedSettings(t *testing.T, d *drill) {
+	d.begin(t, 2)
+	d.restartWith(t, 1, "REQUIRE_QUORUM=true")
+	d.wantNoticed(t, "problem (mixed-settings)", "SequiturMixedSettings")
+	d.run(t, exitFailed, "but not on "+d.addresses[0])
+	d.restart(t, 0)
+	wantStatus(t, d.addresses[0], exitOK)
+	d.restartWith(t, 0)
+	d.restartWith(t, 1, "REPLACE_AFTER=10m")
+	d.wantNoticed(t, "--replace-after is set on "+d.addresses[1], "SequiturMixedSettings")
+	d.restart(t, 0)
+}
+
+// drillWrongClock restores a write of a node whose clock was an hour ahead.
+func drillWrongClock(t *testing.T, d *drill) {
+	var content strings.Builder
+	w, err := backup.NewWriter(&content, backup.Header{Scope: backup.ScopeCluster})
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry := core.BackupEntry{Key: "k", Value: []byte("1"), Time: hlc.At(time.Now().Add(time.Hour).UnixMilli())}
+	if err := errors.Join(w.Add(&entry), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	d.begin(t, 1)
+	d.restoreInto(t, 0, file(t, "backup", content.String()))
+	d.start(t, 0)
+	d.run(t, exitOK, "behind the newest write")
+	wantAlerts(t, d.addresses, "SequiturClockBehindWrites")
+	d.run(t, exitOK)
+	d.begin(t, 1)
+	d.spare = d.addresses[0]
+	d.run(t, exitOK)
+	d.write(t, 0, "GET", keysPath+"k", "")
+}
+
+func drillPlacementRisk(t *testing.T, d *drill) {
+	d.begin(t, 3, "ZONE=north")
+	d.restartWith(t, 2, "ZONE=south")
+	wantStatus(t, d.addresses[0], exitOK, "warning: ")
+	wantAlerts(t, d.addresses, "SequiturPlacementRisk")
+	d.run(t, exitOK, "warning: ")
+	d.restart(t, 1)
+	wantStatus(t, d.addresses[0], exitOK, "west")
+	d.run(t, exitOK)
+}
+
+func drillCertificateExpiring(t *testing.T, d *drill) {
+	certs := filepath.Join(d.dir, "certs")
+	command(t, exitOK, "certs", certs, "localhost")
+	ca, caErr := tls.LoadX509KeyPair(certs+"/ca.crt", certs+"/ca.key")
+	own, err := tls.LoadX509KeyPair(certs+"/tls.crt", certs+"/tls.key")
+	if err = errors.Join(caErr, err); err != nil {
+		t.Fatal(err)
+	}
+	own.Leaf.NotAfter = time.Now().Add(7 * 24 * time.Hour)
+	der, err := x509.CreateCertificate(rand.Reader, own.Leaf, ca.Leaf, own.Leaf.PublicKey, ca.PrivateKey)
+	if err = errors.Join(err, os.WriteFile(certs+"/tls.crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	d.begin(t, 1, "TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_OPTIONAL=true")
+	wantAlerts(t, d.addresses, "SequiturCertificateExpiring")
+	d.run(t, exitOK)
+}
