@@ -15,6 +15,9 @@ func (pl *placement) rebuildMonitor() {
 	if pl.configuration.MinRelease < release.V060 {
 		return
 	}
+	if pl.monitor == nil {
+		pl.monitorEpoch = pl.configuration.Epoch
+	}
 	members := make([]health.Member, len(pl.configuration.Members))
 	for i := range members {
 		members[i] = health.Member{
@@ -150,7 +153,8 @@ func (m *Machine) announceHealth() {
 // reportIn returns the report in a member's heartbeat. A member that has missed the upgrade to release 0.6.0 reports
 // nothing, so one that keeps ignoring this node's configuration is presumed not to hear it.
 func (m *Machine) reportIn(from int, heartbeat *wire.Heartbeat) *wire.Health {
-	if heartbeat.Health != nil || heartbeat.Full || m.mono-m.peers[from].behindSince <= m.config.SuspectAfter {
+	p := &m.peers[from]
+	if heartbeat.Health != nil || heartbeat.Full || p.epoch >= m.monitorEpoch || m.mono-p.behindSince <= m.config.SuspectAfter {
 		return heartbeat.Health
 	}
 	return &wire.Health{Links: []wire.Link{{Peer: m.identity.Life, In: wire.LinkSilent}}}

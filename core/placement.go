@@ -33,6 +33,7 @@ type placement struct {
 	peers         []peerState        // by member index
 	detector      *view.Detector
 	monitor       *health.Monitor // nil until all members run release 0.6.0
+	monitorEpoch  uint64          // the first epoch in which this process had a monitor
 	serial        wire.Serial     // this node's boot number, and the last counter that it used
 }
 
