@@ -84,7 +84,7 @@ func (f *importFlow) finish(id RequestID, status Status) {
 	case status == wire.StatusAnswered: // the key had a newer version, so the import may not have waited for any replica
 		s.window.Acknowledge(s.bytes, max(roundTrip, s.window.BaseRoundTrip()))
 	case status.Succeeded():
-		if !s.window.isMeasured { // next to the earlier round trips, its own would look like a queue
+		if !s.window.isMeasured { // earlier samples returned early, so this one would be mistaken for queueing delay
 			s.window.ForgetRoundTrips()
 			s.window.isMeasured = true
 		}

@@ -127,6 +127,7 @@
 //	discovery.go           finding nodes that were away or deleted, or have the disk of another cluster
 //	config_log.go          running Raft, proposals, compaction
 //	config_log_fitness.go  replacing an unfit or departing leader of that log
+//	leaving_voters.go      when a leaving member gives up its vote
 //	config_apply.go        adopting a new configuration, and rerouting calls
 //	location.go            this node's zone and region; choosing the nearest replica, and the region of leaders
 //	upgrade.go             the upgrade from release 0.4.0, and what that release leaves behind

@@ -109,7 +109,7 @@ func (m *Machine) timeWrites() {
 	if m.monitor == nil {
 		return
 	}
-	if !m.dirty && !m.readOnly && !m.config.Volatile && m.monitor.NeedsWrite(m.mono) {
+	if !m.dirty && !m.readOnly && !m.stopping && !m.config.Volatile && m.monitor.NeedsWrite(m.mono) {
 		m.persistReplicaState()
 	}
 	m.monitor.Wrote(m.mono, uint64(m.latestPosition()), uint64(m.durable))

@@ -25,7 +25,7 @@ func (l *configLog) isRestarting(voter consensus.ID) bool {
 }
 
 // awaitsPromotion reports whether another member is about to become a voter in place of the member leaving. Otherwise
-// three voters would briefly be two, and the loss of either would end the quorum for good.
+// three voters would briefly be two, and the loss of either would lose the quorum permanently.
 func (l *configLog) awaitsPromotion(leaving int, voters []consensus.ID) bool {
 	isCandidate := func(i int) bool {
 		m := &l.configuration.Members[i]

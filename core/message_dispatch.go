@@ -113,7 +113,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 func (m *Machine) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
 	p := &m.peers[from]
 	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
-	if epoch > p.epoch || epoch >= m.configuration.Epoch || m.durable < m.adoptedAt || m.mono-p.nextConfigAt > m.config.SuspectAfter {
+	if epoch > p.epoch || epoch >= m.configuration.Epoch || m.durable < m.adoptedAt || p.diskFull || m.mono-p.nextConfigAt > m.config.SuspectAfter {
 		p.behindSince = m.mono
 	}
 	p.epoch = max(p.epoch, epoch)

@@ -15,8 +15,8 @@ import (
 type peerState struct {
 	epoch        uint64        // highest epoch that it is known to have
 	nextConfigAt time.Duration // earliest time to send it the configuration again
-	behindSince  time.Duration // since when its messages have had the same old epoch, although it was sent the configuration
 	nextFinalsAt time.Duration // the same for shareFinalsOfLogs
+	behindSince  time.Duration // since when its messages have had the same old epoch, although it was sent the configuration
 	nextPongAt   time.Duration // earliest time to respond to its next ping
 	nextPingAt   time.Duration // earliest time to ping it because of a message
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch

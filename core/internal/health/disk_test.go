@@ -109,7 +109,8 @@ func TestDiskLevelChangesRarely(t *testing.T) {
 	}
 }
 
-// An idle node tests its slow disk, so that it stays impaired while the disk is slow, and no longer.
+// An idle node tests its disk regularly, and a slow one more often, so that it stays impaired while the disk is slow,
+// and no longer.
 func TestIdleDiskIsTested(t *testing.T) {
 	d := newDisk()
 	idle := func(latency time.Duration) (writes int) {
@@ -124,14 +125,14 @@ func TestIdleDiskIsTested(t *testing.T) {
 		}
 		return writes
 	}
-	if writes := idle(ms); writes != 0 {
-		t.Errorf("a fast disk gets %d writes", writes)
+	if writes := idle(ms); writes != 5 {
+		t.Errorf("a fast disk gets %d writes in 20s, want 5", writes)
 	}
 	d.sync(2, 300*ms)
 	if writes := idle(300 * ms); writes != 10 {
 		t.Errorf("a slow disk gets %d writes in 20s, want 10", writes)
 	}
-	if writes := idle(ms); writes != 1 || d.HasSlowDisk(0) {
+	if writes := idle(ms); writes != 5 || d.HasSlowDisk(0) {
 		t.Errorf("a disk that has recovered gets %d writes; slow: %t", writes, d.HasSlowDisk(0))
 	}
 }

@@ -293,3 +293,26 @@ func TestPullOnLossyLinkIsRepeatedAfterTwoRoundTrips(t *testing.T) {
 		p.now += roundTrip
 	}
 }
+
+// While a repair merges the installed ranges, a full transfer pulls no further slots, unless they fit into one window.
+func TestFragmentedTransferFinishes(t *testing.T) {
+	for window, wantPulls := range map[int]bool{20_000: false, 400_000: true} {
+		p := newPair(transfer.Config{ChunkBytes: 1000, PartBytes: 1000, WindowBytes: window, Pulls: 8})
+		for slot := range shard.Slot(shard.Slots) {
+			p.write(keyIn(slot, 0), 100)
+		}
+		p.receiver.Start(p.now, transfer.Request{Kind: transfer.Full, Slots: shard.All()})
+		p.advance()
+		p.respond(p.pulls[0])
+		p.receiver.Receive(p.now, 0, p.parts[0], noneRetired)
+		p.receiver.Start(p.now, transfer.Request{Kind: transfer.Repair, Source: 1, Slots: shard.All()})
+
+		hasPulled := false
+		p.receiver.Pulls(transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, Fragmented: true}, func(pull transfer.Pull) {
+			hasPulled = hasPulled || pull.Body.Full && pull.Body.Cursor == 0
+		})
+		if hasPulled != wantPulls {
+			t.Errorf("with a window of %d bytes, the full transfer pulls further slots: %t, want %t", window, hasPulled, wantPulls)
+		}
+	}
+}

@@ -39,8 +39,8 @@ func Exemptions() []oracle.Rule {
 			"or if three or more new faults in a row use up more than half of its timeout before the nodes can suspect them",
 	}, oracle.Rule{
 		Name:        "waits-for-distant-locks",
-		Description: "in a cluster with regions, where a transaction can hold its locks for a second, a command may time out if three earlier transactions or strong reads of its keys " +
-			"complete while it waits, and a transaction without an idempotency key may time out after 2 s while others compete for its keys",
+		Description: "in a cluster with regions, where a transaction can hold its locks for a second, a command may time out if three slow transactions or strong reads of its keys " +
+			"began before its last attempt and complete while it waits, and a transaction without an idempotency key may time out after 2 s while others compete for its keys",
 	})
 }
 
@@ -202,23 +202,25 @@ func (r *run) gaveUpOnLocks(i int) bool {
 	})
 }
 
-// waitedInLongQueue reports whether the command that consists of calls had at least three turns ahead of it between
-// distant regions, which can take its whole timeout in any order of service. A turn counts only if it was requested
-// before the last attempt and has ended, so the command must still not starve, nor wait for a lock that is stuck.
+// waitedInLongQueue reports whether the command that consists of calls timed out, or found its keys locked, behind at
+// least three slow lock holders. Between distant regions, these can take its whole timeout, whatever order they run in.
+// A holder counts only if it began before the last attempt and has ended, so a lock that is stuck excuses nothing.
 func (r *run) waitedInLongQueue(calls []int) bool {
-	first, last := &r.log.Calls[calls[0]], &r.log.Calls[calls[len(calls)-1]]
-	if r.Regions == 0 || last.Status.Definite() || !first.Strong && !first.IsCommand() {
+	const slow = 20 * regionLatency
+	first, last, response := &r.log.Calls[calls[0]], &r.log.Calls[calls[len(calls)-1]], r.log.Attempts[calls[len(calls)-1]].Response
+	if r.Regions == 0 || response != nil && response.Status != wire.StatusBusy || !first.Strong && !first.IsCommand() {
 		return false
 	}
-	own, turns := first.AllKeys(), 0
+	own, holders := first.AllKeys(), 0
 	for i := range r.log.Calls {
 		other := &r.log.Calls[i]
 		competes := len(other.Changes) > 1 && writesAny(other, own) || other.Strong && len(other.Keys) > 1 && writesAny(first, other.Keys)
-		if competes && other.Status.Definite() && other.Invoked < last.Invoked && first.Invoked < other.Returned && other.Returned < last.Returned {
-			turns++
+		if competes && other.Status.Definite() && other.Returned-other.Invoked >= slow.Duration() &&
+			other.Invoked < last.Invoked && first.Invoked < other.Returned && other.Returned < last.Returned {
+			holders++
 		}
 	}
-	return turns >= 3
+	return holders >= 3
 }
 
 func writesAny(call *oracle.Call, keys []string) bool {
