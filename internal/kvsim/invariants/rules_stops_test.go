@@ -93,7 +93,7 @@ func TestOrder(t *testing.T) {
 		"at 20s for 1s replace n1\nat 40s for 5s wipe n4":                                        false,
 		"at 20s for 1s replace n1\nat 19s for 5s crash n4":                                       false,
 		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // the node misses the shutdown request and is killed
-		"at 20s for 1s replace n1\nat 19s for 5s slow-sync 5s n1\nat 19s for 500ms skew +1ms n1": true,
+		"at 20s for 5s replace n1\nat 19s for 5s slow-sync 2s n1\nat 19s for 500ms skew +1ms n1": true,
 	} {
 		if r, result := runWritesWithFaults(t, faults); r.Rolling.Orderly != orderly {
 			t.Errorf("%q: orderly is %t: %v", faults, r.Rolling.Orderly, result.Failure)

@@ -102,8 +102,8 @@ func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 			continue // peers are down, and cannot be removed
 		case "loss.has_a_cause":
 			continue // the kills are a cause
-		case "restore.ends", "restore.brings_everything", "settled.is_upgraded":
-			continue // this scenario has no backups and no upgrade
+		case "restore.ends", "restore.brings_everything", "settled.is_upgraded", "settled.evicted_are_replaced":
+			continue // this scenario has no backups, no upgrade and no automatic replacement
 		}
 		s := Standard()
 		s.Audits = 0 // check the state as it was when the cluster settled
