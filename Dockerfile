@@ -5,7 +5,8 @@ WORKDIR /src
 COPY . .
 # There is no "go mod download" step, because it would also fetch the modules of
 # tests and tools. Inlining is disabled in packages whose speed does not matter,
-# and functions get no padding, which keeps the image below 22 MB.
+# and functions get no padding, which keeps the image below 22 MB. Rarely used code
+# sorts with package sort, because slices.SortFunc adds about 24 kB for each type.
 RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=1" -gcflags=all=-dwarf=false \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -gcflags='github.com/prometheus/...=-l' -gcflags='github.com/vbauerster/...=-l' \
@@ -32,6 +33,8 @@ RUN CGO_ENABLED=0 GOGC=400 go build -trimpath -ldflags="-s -w -funcalign=1" -gcf
 	-gcflags='github.com/cockroachdb/tokenbucket=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/treeprinter=-l' \
 	-gcflags='github.com/cockroachdb/pebble/v2/internal/binfmt=-l' -gcflags='github.com/cockroachdb/pebble/v2/internal/genericcache=-l' \
 	-gcflags='github.com/cockroachdb/pebble/v2/internal/overlap=-l' -gcflags='github.com/RaduBerinde/...=-l' \
+	-gcflags='crypto/internal/fips140/mlkem=-l' -gcflags='crypto/internal/fips140/ecdh=-l' -gcflags='crypto/ecdh=-l' \
+	-gcflags='flag=-l' -gcflags='encoding/csv=-l' -gcflags='github.com/pkg/errors=-l' -gcflags='github.com/mattn/...=-l' \
 	-gcflags='reflect=-l' -gcflags='os=-l' -gcflags='crypto/internal/fips140/nistec=-l' -gcflags='net/url=-l' \
 	-gcflags='github.com/klauspost/compress/s2=-l' -gcflags='github.com/cockroachdb/pebble/v2/sstable/block=-l' \
 	-o /image/kvnode ./cmd/kvnode \

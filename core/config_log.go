@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -226,7 +227,8 @@ func (l *configLog) reconcileVoters() {
 	}
 	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
 	if !slices.IsSortedFunc(members, bySeniority) {
-		members = slices.SortedStableFunc(slices.Values(members), bySeniority)
+		members = slices.Clone(members)
+		sort.SliceStable(members, func(i, j int) bool { return bySeniority(members[i], members[j]) < 0 })
 	}
 	desired := make([]consensus.ID, 0, len(members))
 	for i := range members {

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -265,7 +266,7 @@ func (d *peerDiscovery) addForeignPeer(address string, c *view.Configuration) {
 	before := d.wrongClusterMessage()
 	d.forgetForeignPeer(address)
 	d.foreignPeers = append(d.foreignPeers, met)
-	slices.SortFunc(d.foreignPeers, func(a, b foreignPeer) int { return strings.Compare(a.address, b.address) })
+	sort.Slice(d.foreignPeers, func(i, j int) bool { return d.foreignPeers[i].address < d.foreignPeers[j].address })
 	switch after := d.wrongClusterMessage(); {
 	case after == "":
 		d.alarm("%s belongs to cluster %016x, but this node belongs to cluster %016x, so they drop each other's messages. "+

@@ -14,7 +14,10 @@ import (
 
 // fingerprintOf returns a checksum and a digest of changes that do not depend on their order.
 func fingerprintOf(changes []wire.Change) (uint32, hidden.Digest) {
-	sorted := slices.SortedFunc(slices.Values(changes), compareKeys)
+	sorted := make([]wire.Change, len(changes))
+	for at, i := range indexesByKey(changes) {
+		sorted[at] = changes[i]
+	}
 	return hidden.PrintOf(sorted), hidden.DigestOf(sorted)
 }
 

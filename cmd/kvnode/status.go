@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sort"
 	"strconv"
 	"sync"
 	"time"
@@ -184,7 +185,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 		}
 		s.Serving = s.Serving && node.isServingAndReady()
 	}
-	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
+	sort.SliceStable(s.Nodes, func(i, j int) bool { return s.Nodes[i].shardSortKey() < s.Nodes[j].shardSortKey() })
 	s.Problems = append(mergeProblems(s.Nodes), settingProblems(s.Nodes)...)
 }
 

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -51,7 +51,7 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 			}
 		}
 	}
-	slices.SortStableFunc(merged, func(a, b clusterProblem) int { return cmp.Compare(a.Kind, b.Kind) })
+	sort.SliceStable(merged, func(i, j int) bool { return merged[i].Kind < merged[j].Kind })
 	return merged
 }
 

@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -168,7 +169,7 @@ func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapPr
 			proposal.MinRelease = min(proposal.MinRelease, earlier)
 		}
 	}
-	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
+	sort.Slice(proposal.Founders, func(i, j int) bool { return proposal.Founders[i].Address < proposal.Founders[j].Address })
 	own := &f.peers[f.self]
 	replaced = len(own.vote.Founders) > 0
 	fresh = !own.vote.Equal(proposal)

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -95,9 +96,11 @@ func spreadShards(locations []Location, homes []shard.ID, up, count int) {
 // evenly. It reports whether the first up members are divided evenly as well, and moves them only in that case.
 func dealShards(locations []Location, homes []shard.ID, up, count int) bool {
 	places, reachable := make(map[Location][]shard.ID), make([]int, count)
-	for i, l := range slices.SortedFunc(slices.Values(locations), func(a, b Location) int {
-		return cmp.Or(strings.Compare(a.Region, b.Region), strings.Compare(a.Zone, b.Zone))
-	}) {
+	sorted := slices.Clone(locations)
+	sort.Slice(sorted, func(i, j int) bool {
+		return cmp.Or(strings.Compare(sorted[i].Region, sorted[j].Region), strings.Compare(sorted[i].Zone, sorted[j].Zone)) < 0
+	})
+	for i, l := range sorted {
 		places[l] = append(places[l], shard.ID(i%count+1))
 		reachable[i%count]++
 	}

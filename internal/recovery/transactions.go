@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -150,8 +151,9 @@ func (t *transactionResolver) finish() []Transaction {
 		slices.Sort(one.Missing)
 		all = append(all, one)
 	}
-	slices.SortFunc(all, func(a, b Transaction) int {
-		return cmp.Or(b.Time.Compare(a.Time), slices.Compare(a.Recovered, b.Recovered), slices.Compare(a.Missing, b.Missing))
+	sort.Slice(all, func(i, j int) bool {
+		a, b := &all[i], &all[j]
+		return cmp.Or(b.Time.Compare(a.Time), slices.Compare(a.Recovered, b.Recovered), slices.Compare(a.Missing, b.Missing)) < 0
 	})
 	return all
 }
