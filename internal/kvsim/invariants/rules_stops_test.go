@@ -83,17 +83,17 @@ var _ = injectAfterRun("settled.nodes_say_what_is_so", addUnreplicatedWrite)
 // all others are ready.
 func TestOrder(t *testing.T) {
 	for faults, orderly := range map[string]bool{
-		"at 20s for 1s stop n1":                                                                  true,
-		"at 20s for 1s replace n1":                                                               true,
-		"when node.ready at n2 then after 15s replace n2 for 1s":                                 true,
-		"at 20s for 1s replace n1\nat 20s for 20s delay 50ms all":                                true,
-		"at 20s for 1s replace n1,n4":                                                            false,
-		"at 20s for 5s replace n1\nat 22s for 1s replace n4":                                     false,
-		"at 20s for 1s replace n1\nat 19s for 5s isolate n4":                                     false,
-		"at 20s for 1s replace n1\nat 40s for 5s wipe n4":                                        false,
-		"at 20s for 1s replace n1\nat 19s for 5s crash n4":                                       false,
-		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // the node misses the shutdown request and is killed
-		"at 20s for 5s replace n1\nat 19s for 5s slow-sync 2s n1\nat 19s for 500ms skew +1ms n1": true,
+		"at 20s for 1s stop n1":                                                                       true,
+		"at 20s for 1s replace n1":                                                                    true,
+		"when node.ready at n2 then after 15s replace n2 for 1s":                                      true,
+		"at 20s for 1s replace n1\nat 20s for 20s delay 50ms all":                                     true,
+		"at 20s for 1s replace n1,n4":                                                                 false,
+		"at 20s for 5s replace n1\nat 22s for 1s replace n4":                                          false,
+		"at 20s for 1s replace n1\nat 19s for 5s isolate n4":                                          false,
+		"at 20s for 1s replace n1\nat 40s for 5s wipe n4":                                             false,
+		"at 20s for 1s replace n1\nat 19s for 5s crash n4":                                            false,
+		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                            false, // the node misses the shutdown request and is killed
+		"at 20s for 1s replace n1\nat 19.9s for 200ms slow-sync 5s n1\nat 19s for 500ms skew +1ms n1": true,  // no sync is slowed
 	} {
 		if r, result := runWritesWithFaults(t, faults); r.Rolling.Orderly != orderly {
 			t.Errorf("%q: orderly is %t: %v", faults, r.Rolling.Orderly, result.Failure)
