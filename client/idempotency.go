@@ -103,9 +103,11 @@ func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) 
 		return true
 	case o.id == "" || o.err.Code != Unavailable:
 		return false
+	case needs == needsRelease && c.isUnsupportedByOldNodes(): // the idempotency key need not be the reason
+		return false
 	case needs == needsRelease:
 		c.store.nodes.recordMixedVersions()
-		return !c.isUnsupportedByOldNodes() && c.tryDropIdempotencyKey(ctx)
+		return c.tryDropIdempotencyKey(ctx)
 	case needs != needsQuorum || c.quorum == quorumRequired || c.prefersCommand() || c.fellBack:
 		return false
 	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:

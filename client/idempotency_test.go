@@ -265,6 +265,20 @@ func TestEarlierMemberIsRemembered(t *testing.T) {
 	})
 }
 
+// TestNewerFeatureKeepsIdempotencyKeys checks that later writes still have idempotency keys after the cluster has
+// rejected a write for a feature of a later release.
+func TestNewerFeatureKeepsIdempotencyKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{noRelease, invalid, done}}
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l})
+		wantErr(t, store.Put(t.Context(), "x", 1, client.KeepTTL()), client.Invalid)
+		wantErr(t, store.Put(t.Context(), "x", 1), nil)
+		if last := l.requests[len(l.requests)-1]; !strings.HasPrefix(last, "id") {
+			t.Errorf("the last of the requests %q has no idempotency key", l.requests)
+		}
+	})
+}
+
 // TestTransportDoesNotRetry makes a node receive a write on a reused connection and then exit. If net/http retried
 // the request, the client would see only a refused connection and wrongly report that nothing was written.
 func TestTransportDoesNotRetry(t *testing.T) {
