@@ -109,6 +109,26 @@ func TestReadAtIsolatedNode(t *testing.T) {
 	}
 }
 
+// TestStrandedSessionAffectsNoOther checks that nodes which wait for the dependencies of one session still serve the
+// reads of others.
+func TestStrandedSessionAffectsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := &isolatedTransport{others: "waiting"}
+		store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: nodes})
+		stranded := client.WithSession(t.Context())
+		wantErr(t, errOf(store.Get(client.WithConsistency(stranded, client.Available), "x", nil)), nil)
+		time.Sleep(50 * time.Millisecond) // the discovery has ended, and is too recent to be repeated
+		wantErr(t, errOf(store.Get(stranded, "x", nil)), nil)
+		synctest.Wait()
+
+		nodes.others = "quorum"
+		var value string
+		if wantErr(t, errOf(store.Get(client.WithSession(t.Context()), "x", &value)), nil); value != "current" {
+			t.Errorf("a new session has read %q, want the current value", value)
+		}
+	})
+}
+
 // TestCloseReleasesAbandonedLease closes the client right after an acquisition has timed out, as a command does.
 func TestCloseReleasesAbandonedLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -144,17 +144,25 @@ func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done
 		c.hedgeDelay *= 2
 		return nil, false, nil
 	case <-c.lastResortAt:
-		c.markNodesSlow(c.inFlight)
+		c.markPendingNodesSlow()
 		c.session.markStranded()
 		return c.finish(c.lastResort)
 	case <-ctx.Done():
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
-			c.markNodesSlow(c.inFlight)
+			c.markPendingNodesSlow()
 		}
 		if c.lastResort != nil {
 			return c.finish(c.lastResort)
 		}
 		return nil, true, c.timeoutError(ctx)
+	}
+}
+
+// markPendingNodesSlow marks the nodes that have not responded as slow, unless they may be waiting for a write of the
+// session that only a node without a quorum has.
+func (c *readCall) markPendingNodesSlow() {
+	if c.lastResort == nil || len(c.roundTokens) == 0 {
+		c.markNodesSlow(c.inFlight)
 	}
 }
 
