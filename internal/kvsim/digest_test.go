@@ -20,7 +20,7 @@ func golden(t *testing.T) string {
 	for _, table := range []struct {
 		scenario string
 		seeds    uint64
-	}{{"standard", 10}, {"disks", 5}, {"membership", 5}, {"limited", 2}, {"forgetting", 2}, {"rolling", 2}, {"clocks", 2}} {
+	}{{"standard", 10}, {"disks", 5}, {"membership", 5}, {"limited", 2}, {"forgetting", 2}, {"rolling", 2}, {"clocks", 2}, {"mixed", 2}} {
 		system, err := Find(table.scenario)
 		if err != nil {
 			t.Fatal(err)

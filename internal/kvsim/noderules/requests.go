@@ -1,6 +1,7 @@
 package noderules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -78,7 +79,7 @@ var _ = define(harness.RequestsRules, harness.Rule{
 			if request.Call.Request.Copies != core.CopiesOne {
 				limit += o.Server.Settings.ForwardTimeout
 			}
-			since := max(request.Since, o.Server.Pages.WaitEnded(request.Call.ID).Duration())
+			since := cmp.Or(o.Server.Pages.WaitEnded(request.Call.ID).Duration(), request.Since)
 			if queries, at := o.Server.Pages.Progress(request.Call.ID); queries > 0 {
 				// The limit applies from the last response of a shard, but the page as a whole is bounded too.
 				if whole := limit + timeForQueries(r, queries); since+whole < at.Duration()+limit {
