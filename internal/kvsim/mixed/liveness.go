@@ -38,7 +38,7 @@ func Exemptions() []oracle.Rule {
 			"nor a write that cannot be retried, if the fault is less than 5 s old or hard to detect, and no request if that fault loses messages at random, " +
 			"or if three or more new faults in a row use up more than half of its timeout before the nodes can suspect them",
 	}, oracle.Rule{
-		Name:        "waits-for-distant-locks",
+		Name: "waits-for-distant-locks",
 		Description: "in a cluster with regions, where a transaction can hold its locks for a second, a command may time out if three slow transactions or strong reads of its keys " +
 			"began before its last attempt and complete while it waits, and a transaction without an idempotency key may time out after 2 s while others compete for its keys",
 	})
