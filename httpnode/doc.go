@@ -83,7 +83,7 @@
 //	snapshot.go                 a consistent snapshot of all shards; snapshot_handler.go streams it
 //	stats.go                    request counters and histograms
 //	stats_snapshot.go           a consistent snapshot of all stats
-//	metrics.go                  /metrics
+//	metrics.go                  the metrics; metrics_handler.go serves them at /metrics
 //	status.go                   /sequitur/status and the node list for clients
 //	lag.go                      lag, and the progress of transfers and restores, for operators and clients
 //	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics

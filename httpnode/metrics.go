@@ -1,16 +1,11 @@
 package httpnode
 
 import (
-	"log/slog"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/julienschmidt/httprouter"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -259,22 +254,4 @@ func (m metricsCollector) collectNetworkMetrics(out metricSink) {
 		end = at.Unix()
 	}
 	sendGauge(out, "certificate_end_timestamp_seconds", end, "Expiry of the node's TLS certificate as a Unix time; 0 without a certificate.")
-}
-
-// maxScrapes limits concurrent scrapes, since each one reads all stats.
-const maxScrapes = 4
-
-// newMetricsHandler serves the metrics of a node, of its process and of the Go runtime.
-func (n *Node) newMetricsHandler() httprouter.Handle {
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(metricsCollector{n}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{
-		ErrorHandling:       promhttp.ContinueOnError,
-		ErrorLog:            slog.NewLogLogger(n.logger.Handler(), slog.LevelWarn),
-		MaxRequestsInFlight: maxScrapes,
-	})
-	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-		setNoStore(w.Header())
-		handler.ServeHTTP(w, r)
-	}
 }

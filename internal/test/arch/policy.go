@@ -53,6 +53,7 @@ const (
 	porcupine = "github.com/anishathalye/porcupine"
 	router    = "github.com/julienschmidt/httprouter"
 	metrics   = "github.com/prometheus/client_golang/prometheus/..."
+	expfmt    = "github.com/prometheus/common/expfmt"
 	pebble    = "github.com/cockroachdb/pebble/..."
 	raft      = "go.etcd.io/raft/v3/..."
 	protobuf  = "google.golang.org/protobuf/proto"
@@ -334,7 +335,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics, expfmt},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
@@ -355,6 +356,8 @@ var table = []packagePolicy{
 		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
+		// These packages add too much to the container image.
+		never: []string{"github.com/prometheus/client_golang/prometheus/promhttp", "github.com/vbauerster/mpb/v8/...", "html/template"},
 	},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
