@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"sort"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -27,7 +28,7 @@ func indexesByKey(changes []wire.Change) []int {
 	for i := range indexes {
 		indexes[i] = i
 	}
-	slices.SortFunc(indexes, func(a, b int) int { return compareKeys(changes[a], changes[b]) })
+	sort.Slice(indexes, func(i, j int) bool { return compareKeys(changes[indexes[i]], changes[indexes[j]]) < 0 })
 	return indexes
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -108,7 +109,7 @@ func (e *engine) timeSincePeerContact() (majoritySilence, shardSilence time.Dura
 				all = append(all, m.Silent(i))
 			}
 		}
-		slices.Sort(all)
+		sort.Slice(all, func(i, j int) bool { return all[i] < all[j] })
 		majoritySilence = all[len(all)/2]
 		for i := range c.Shards {
 			if owners := c.Shards[i].Serving; len(owners) > 0 {

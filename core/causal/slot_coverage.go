@@ -2,6 +2,7 @@ package causal
 
 import (
 	"slices"
+	"sort"
 	"strconv"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -202,11 +203,13 @@ next:
 		kept = append(kept, p)
 	}
 	clear(c[len(kept):])
-	slices.SortFunc(kept, func(a, b SlotGroupVector) int {
-		first, _ := a.Slots.First()
-		second, _ := b.Slots.First()
-		return int(first) - int(second)
-	})
+	if len(kept) > 1 { // sort.Slice allocates
+		sort.Slice(kept, func(i, j int) bool {
+			first, _ := kept[i].Slots.First()
+			second, _ := kept[j].Slots.First()
+			return first < second
+		})
+	}
 	return kept
 }
 

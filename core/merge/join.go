@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"sort"
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
@@ -105,6 +106,8 @@ func joinElement(a, b *State, inA, inB Element) Element {
 			e.Marks = append(e.Marks, m)
 		}
 	}
-	slices.SortFunc(e.Marks, func(x, y Mark) int { return cmp.Compare(x.Author, y.Author) })
+	if len(e.Marks) > 1 { // sort.Slice allocates
+		sort.Slice(e.Marks, func(i, j int) bool { return e.Marks[i].Author < e.Marks[j].Author })
+	}
 	return e
 }
