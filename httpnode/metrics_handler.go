@@ -34,7 +34,7 @@ func (n *Node) newMetricsHandler() httprouter.Handle {
 	return metricsHandler{registry, n.logger, make(chan struct{}, maxScrapes)}.serve
 }
 
-// serve responds in the format that the scraper asks for. Parameters called "name[]" select metrics. If a collector
+// serve responds in the format that the scraper requests. Parameters called "name[]" select metrics. If a collector
 // fails, the response has the remaining metrics.
 func (h metricsHandler) serve(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	header := w.Header()
