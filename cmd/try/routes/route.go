@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 )
 
 // Route describes one endpoint of a service.
@@ -109,7 +111,7 @@ func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 
 // Match returns the most specific route for a request, or nil.
 func Match(all []Route, method, path string) (best *Route) {
-	path, _, _ = strings.Cut(path, "?")
+	path, _, _ = strings.Cut(mark.Plain(path), "?")
 	segments := func(path string) []string { return strings.Split(strings.Trim(path, "/"), "/") }
 	for i := range all {
 		r := &all[i]

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -78,9 +79,13 @@ func (s *surveyor) supersedes(w, old writtenValue) bool {
 }
 
 // markPrivateWrites logs in as a second user, and marks the writes whose values that user cannot read as private.
+// Clients without accounts of their own can still differ in the cookies that they keep.
 func (s *surveyor) markPrivateWrites(values []writtenValue) {
 	if !slices.ContainsFunc(s.loginRequests, func(r web.Request) bool { return strings.Contains(r.Body+r.Path, "$client") }) {
-		return
+		withoutCookies := func(w writtenValue) bool { return s.client.vars.Fill(program.Message{Path: w.at.Path}).Header == "" }
+		if values = slices.DeleteFunc(slices.Clone(values), withoutCookies); len(values) == 0 {
+			return
+		}
 	}
 	first := s.client
 	s.client = &clientSession{number: first.number + 1}

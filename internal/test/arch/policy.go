@@ -134,7 +134,7 @@ var table = []packagePolicy{
 		packages: "./netsim/program/outside",
 		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/jackc/pgx/v5/pgtype", "github.com/go-sql-driver/mysql"},
 	},
-	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program"}},
+	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./internal/base/mark"}},
 	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/secret"}},
 	{
 		packages:  "./netsim/program/servers",
@@ -189,6 +189,7 @@ var table = []packagePolicy{
 	},
 	{packages: "./internal/base/words"},
 	{packages: "./internal/base/secret"},
+	{packages: "./internal/base/mark"},
 	{packages: "./internal/base/steptime", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/impact", allow: []string{"./netsim"}, never: portable},
@@ -318,12 +319,13 @@ var table = []packagePolicy{
 	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{packages: "./cmd/tab"},
 	{packages: "./cmd/try", allow: []string{"./internal/try"}}, // a separate program, because it runs WebAssembly
-	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/try/fallback", "./internal/try/project", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
+	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/try/fallback", "./internal/try/project", "./internal/base/lines", "./internal/base/mark", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
+	{packages: "./internal/try/hurl"},
 	{packages: "./internal/try/project", allow: []string{"./internal/base/lines"}},
 	{packages: "./internal/try/fallback", allow: []string{"./internal/try/project", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},

@@ -5,6 +5,7 @@ package web
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -90,6 +91,9 @@ func (r Requests) recordResponse(known *Responses, c *lab.Call) {
 	request, value := r.templateAndValue(&m)
 	if request == nil {
 		request = &Request{Method: m.Method}
+	}
+	if value == 0 && strings.Contains(request.Captures, "=request ") { // it writes no value, but was expanded with one
+		value = (m.ID - 1) / len(r) % retryStride
 	}
 	response, _ := c.Answer.(program.Message) // status 0 if there was no response
 	known.Record(request, value, response)

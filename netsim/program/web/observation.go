@@ -78,9 +78,9 @@ func (r Requests) keyOfCall(request *Request, c *lab.Call, known *Responses) str
 	r.recordResponse(itself, c)
 	key := placeholder.ReplaceAllStringFunc(request.About(), func(name string) string {
 		if request.hasPlaceholder(name) && !isGeneratedPlaceholder(name) { // otherwise its own response identifies the resource
-			return known.expandPlaceholders(name, pathResponseOffset(&m, request), strings.TrimSpace)
+			return known.expandPlaceholders(name, pathResponseOffset(&m, request), forText)
 		}
-		return itself.expandPlaceholders(name, 0, strings.TrimSpace)
+		return itself.expandPlaceholders(name, 0, forText)
 	})
 	switch {
 	case hasResponsePlaceholder(key):

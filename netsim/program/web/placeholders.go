@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -24,7 +25,10 @@ var placeholder = regexp.MustCompile(`\$[A-Za-z]\w*`)
 // name in them. If there is no such member, some names have a special meaning: $cookie is the cookies that a response
 // set, $authorization is that header, $location is the last path element in the Location header or in a one-word
 // response, and $sent and $sentid are the $value and $newid of the request.
-type Responses struct{ all []recordedResponse }
+type Responses struct {
+	all     []recordedResponse
+	cookies cookieJar
+}
 
 // recordedResponse is the response to a successful request.
 type recordedResponse struct {
@@ -35,6 +39,9 @@ type recordedResponse struct {
 
 // Record records the response to a request that was sent with the given value.
 func (t *Responses) Record(r *Request, value int, response program.Message) {
+	if r.KeepsCookies && response.Get("Set-Cookie") != "" {
+		t.cookies = t.cookies.with(t.Fill(r.With(value)).Path, response)
+	}
 	if response.Status != 0 && response.Status < http.StatusBadRequest {
 		t.all = append(t.all, recordedResponse{r, value, response})
 	}
@@ -49,9 +56,29 @@ func Fill(m program.Message, earlier []lab.Call) program.Message {
 // Fill expands the placeholders in m with values from the latest responses. For a read with a message ID, it often uses
 // an older response to a request with Request.As instead, to check that old resources still exist.
 func (t *Responses) Fill(m program.Message) program.Message {
-	m.Path = t.expandPlaceholders(m.Path, responseOffset(&m), url.PathEscape)
-	m.Header, m.Body = t.expandPlaceholders(m.Header, 0, strings.TrimSpace), t.expandPlaceholders(m.Body, 0, strings.TrimSpace)
+	m.Path = mark.Plain(t.expandPlaceholders(m.Path, responseOffset(&m), forPath))
+	m.Header, m.Body = mark.Plain(t.expandPlaceholders(m.Header, 0, forText)), mark.Plain(t.expandPlaceholders(m.Body, 0, forText))
+	m.Header = t.cookies.addTo(m)
 	return m
+}
+
+// notInURL matches the characters that cannot be part of the path or query in a request line.
+var notInURL = regexp.MustCompile(`[^!"$-~]`)
+
+// forPath prepares the value of a placeholder for a path or query. verbatim is Request.Verbatim of its provider.
+func forPath(value string, verbatim bool) string {
+	if verbatim {
+		return notInURL.ReplaceAllStringFunc(value, url.PathEscape)
+	}
+	return url.PathEscape(value)
+}
+
+// forText is like forPath for a header or body.
+func forText(value string, verbatim bool) string {
+	if verbatim {
+		return value
+	}
+	return strings.TrimSpace(value)
 }
 
 // responseOffset chooses which earlier response fills the placeholders in the path of m: 0 is the latest, 1 the one
@@ -64,25 +91,33 @@ func responseOffset(m *program.Message) int {
 	return int(drawn >> 48)
 }
 
-func (t *Responses) expandPlaceholders(text string, back int, escape func(string) string) string {
+// markedPlaceholder matches a placeholder, and the mark that selects how its value is escaped.
+var markedPlaceholder = regexp.MustCompile(placeholder.String() + "(?:" + mark.InJSON + "|" + mark.InQuery + ")?")
+
+func (t *Responses) expandPlaceholders(text string, back int, prepare func(value string, verbatim bool) string) string {
 	if !strings.Contains(text, "$") {
 		return text
 	}
 	if back > 0 && len(placeholder.FindAllString(text, 2)) > 1 { // several placeholders must refer to the same resource
 		back = 0
 	}
-	return placeholder.ReplaceAllStringFunc(text, func(name string) string {
-		if is := t.resolvePlaceholder(name, back); is != "" {
-			return escape(is)
+	return markedPlaceholder.ReplaceAllStringFunc(text, func(match string) string {
+		name := mark.Plain(match)
+		switch is, verbatim := t.resolvePlaceholder(name, back); {
+		case is == "":
+			return match
+		case name != match:
+			return mark.Escape(match[len(name):], is)
+		default:
+			return prepare(is, verbatim)
 		}
-		return name
 	})
 }
 
 // Unresolved returns the first placeholder in text that has no value, or "".
 func (t *Responses) Unresolved(text string) string {
 	for _, name := range placeholder.FindAllString(text, -1) {
-		if !isGeneratedPlaceholder(name) && t.resolvePlaceholder(name, 0) == "" {
+		if is, _ := t.resolvePlaceholder(name, 0); is == "" && !isGeneratedPlaceholder(name) {
 			return name
 		}
 	}
@@ -91,26 +126,26 @@ func (t *Responses) Unresolved(text string) string {
 
 // Makes reports whether the responses to this request provide the value of the placeholder name, because the request
 // captures it or name starts with Request.As: a request with As "notes" provides $notes_id.
-func (r *Request) Makes(name string) bool { return r.queryFor(name) != "" }
+func (r *Request) Makes(name string) bool { return len(r.queriesFor(name)) > 0 }
 
-// queryFor returns the part of the response that a placeholder refers to, or "".
-func (r *Request) queryFor(name string) string {
+// queriesFor returns the parts of the response that a placeholder can refer to, in order of preference.
+func (r *Request) queriesFor(name string) (all []string) {
 	for line := range strings.Lines(r.Captures) {
-		if captured, query, _ := strings.Cut(line, "="); "$"+captured == name {
-			return strings.TrimSpace(query)
+		if captured, query, _ := strings.Cut(line, "="); "$"+captured == name && strings.TrimSpace(query) != "" {
+			all = append(all, strings.TrimSpace(query))
 		}
 	}
-	if field, found := strings.CutPrefix(name, "$"+r.As+"_"); found && r.As != "" {
-		return field
+	if field, found := strings.CutPrefix(name, "$"+r.As+"_"); found && r.As != "" && field != "" && all == nil {
+		return []string{field}
 	}
-	return ""
+	return all
 }
 
-// resolvePlaceholder returns the value of a placeholder, or "". Responses to GET requests are tried last, because they
-// may describe other clients' resources.
-func (t *Responses) resolvePlaceholder(name string, back int) string {
+// resolvePlaceholder returns the value of a placeholder, or "", and whether it is to be inserted verbatim. Responses to
+// GET requests are tried last, because they may describe other clients' resources.
+func (t *Responses) resolvePlaceholder(name string, back int) (value string, verbatim bool) {
 	if isGeneratedPlaceholder(name) {
-		return ""
+		return "", false
 	}
 	var made []*recordedResponse
 	for i := range t.all {
@@ -123,7 +158,12 @@ func (t *Responses) resolvePlaceholder(name string, back int) string {
 			back = 0
 		}
 		if h := made[len(made)-1-(back+i)%len(made)]; h.succeeded() {
-			return h.field(h.request.queryFor(name))
+			for _, query := range h.request.queriesFor(name) {
+				if value = h.field(query); value != "" {
+					break
+				}
+			}
+			return value, h.request.Verbatim
 		}
 	}
 	for _, isGet := range []bool{false, true} {
@@ -131,12 +171,12 @@ func (t *Responses) resolvePlaceholder(name string, back int) string {
 			h := &t.all[i]
 			if method := h.request.Method; isGet == (method == "" || method == http.MethodGet) {
 				if is := h.field(name[1:]); is != "" && h.succeeded() {
-					return is
+					return is, false
 				}
 			}
 		}
 	}
-	return ""
+	return "", false
 }
 
 // succeeded reports whether the effective status is a success. Callers check it last, because it parses the body.
@@ -152,18 +192,35 @@ func (h *recordedResponse) field(name string) string {
 	switch {
 	case strings.HasPrefix(name, "$"):
 		return valueAtPath(h.message.Body, name)
+	case strings.HasPrefix(name, "regex "):
+		return firstGroup(strings.TrimPrefix(name, "regex "), h.message.Body)
 	case strings.HasPrefix(name, "header "):
-		return h.message.Get(strings.TrimPrefix(name, "header "))
+		header, pattern, filtered := strings.Cut(strings.TrimPrefix(name, "header "), " regex ")
+		if filtered {
+			return firstGroup(pattern, h.message.Get(header))
+		}
+		return h.message.Get(header)
 	case name == "cookie":
 		return cookieHeaderValue(h.message.Header)
 	case name == "authorization":
 		return h.message.Get(name)
 	case name == "location":
 		return resourceIDFromURL(&h.message)
-	case name == "sent" && h.value != 0:
+	case (name == "sent" || name == "request "+valueVar) && h.value != 0:
 		return valueText(h.value)
-	case name == "sentid" && h.value != 0:
+	case (name == "sentid" || name == "request "+newIDVar) && h.value != 0:
 		return uuidForValue(h.value)
+	}
+	return ""
+}
+
+// firstGroup returns what the first group of a regular expression, given as a Go string literal, matches in text, or "".
+func firstGroup(quoted, text string) string {
+	pattern, _ := strconv.Unquote(quoted) // the empty pattern has no group
+	if re, err := regexp.Compile(pattern); err == nil {
+		if m := re.FindStringSubmatch(text); len(m) > 1 {
+			return m[1]
+		}
 	}
 	return ""
 }

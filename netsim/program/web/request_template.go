@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -34,8 +35,16 @@ type Request struct {
 	// needs such a placeholder and has no value for it sends this request first.
 	As string
 	// Captures defines placeholders for parts of the response, one "NAME=QUERY" per line. A query is a JSON path such as
-	// $.items[0].id, "header NAME", or a name as described at Responses.
+	// $.items[0].id, "header NAME", or a name as described at Responses. The query `regex "PATTERN"` selects the
+	// pattern's first group in the body, and `header NAME regex "PATTERN"` in a header. "request $value" and
+	// "request $newid" are what the request sent. If several lines have the same name, the first with a value applies.
 	Captures string
+	// Verbatim means that the values which the request provides are inserted unchanged. By default they are trimmed or,
+	// in a path, escaped as one segment.
+	Verbatim bool
+	// KeepsCookies means that a client stores the cookies that the response sets, and adds them to its later requests
+	// with a matching path. A cookie lasts until a response deletes it. A request's own cookie of that name wins.
+	KeepsCookies bool
 	// Opens marks a sign-up or login request, which writes no value. A client sends all such requests in order at its
 	// start, when it has no value for a placeholder that they provide or that is in a header, and after status 401.
 	Opens bool
@@ -109,7 +118,12 @@ func (r *Request) With(value int) program.Message { return r.expand(0, value) }
 
 func (r *Request) expand(id, value int) program.Message {
 	values := strings.NewReplacer(valueVar, valueText(value), numberVar, strconv.Itoa(value))
+	others := 0
 	fill := func(form string) string {
+		for strings.Contains(form, newIDVar+mark.Another) {
+			others++
+			form = strings.Replace(form, newIDVar+mark.Another, nthUUID(others, value), 1)
+		}
 		return placeholder.ReplaceAllStringFunc(values.Replace(form), func(name string) string {
 			switch name {
 			case newIDVar:
@@ -126,7 +140,9 @@ func (r *Request) expand(id, value int) program.Message {
 // valueText returns the expansion of $value.
 func valueText(value int) string { return "v" + strconv.Itoa(value) }
 
-func uuidForValue(value int) string { return fmt.Sprintf("5e900000-0000-4000-8000-%012d", value) }
+func uuidForValue(value int) string { return nthUUID(0, value) }
+
+func nthUUID(n, value int) string { return fmt.Sprintf("5e900000-%04x-4000-8000-%012d", n, value) }
 
 // valuesPerClient is the number of requests with unique values that a client can send.
 const valuesPerClient = 10_000
@@ -185,5 +201,5 @@ func (r Requests) templateAndValue(m *program.Message) (request *Request, value 
 
 // String formats the request as users write it: "PUT /value $value".
 func (r Request) String() string {
-	return strings.TrimSpace(fmt.Sprintf("%s %s %s", cmp.Or(r.Method, http.MethodGet), r.Path, r.Body))
+	return mark.Plain(strings.TrimSpace(fmt.Sprintf("%s %s %s", cmp.Or(r.Method, http.MethodGet), r.Path, r.Body)))
 }
