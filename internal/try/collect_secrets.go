@@ -11,6 +11,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -58,7 +59,7 @@ func (t *serviceCommand) collectFlagSecrets() {
 // includes the contents of files that curl commands refer to.
 func (c console) collectRequestSecrets(origin string, requests web.Requests) {
 	for _, r := range requests {
-		c.secrets.AddRequest(origin, r.Path, r.Header, r.Body)
+		c.secrets.AddRequest(origin, mark.Plain(r.Path), mark.Plain(r.Header), mark.Plain(r.Body))
 	}
 }
 

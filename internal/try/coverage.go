@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
@@ -25,7 +26,7 @@ func (t *serviceCommand) routeName(r web.Request) string {
 	if route := routes.Match(t.routes, r.Method, r.Path); route != nil {
 		return nameOfRoute(route)
 	}
-	path, _, _ := strings.Cut(r.Path, "?")
+	path, _, _ := strings.Cut(mark.Plain(r.Path), "?")
 	return r.Method + " " + path
 }
 

@@ -119,7 +119,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 // testService tests the programs after the discovery of their workload, which has returned the error unusable.
 func (t *serviceCommand) testService(ctx context.Context, unusable error) error {
 	if t.drafting && len(t.script)+len(t.survey.Rejected) > 0 {
-		return t.writeDraft()
+		return t.writeDraft(ctx)
 	}
 	if t.drafting || unusable != nil && t.crash == nil {
 		return t.reportUndecided(cmp.Or(unusable, errors.New("found no request to write to a scenario file")))

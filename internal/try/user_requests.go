@@ -16,6 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -38,14 +39,17 @@ func (t *serviceCommand) readScenario() error {
 	case err != nil:
 		return fmt.Errorf("reading the scenario: %w", err)
 	}
-	t.scenario, err = scenario.Parse(data, func(name string) (string, bool) {
-		value, found := os.LookupEnv("HURL_" + name)
-		t.secrets.AddSetting("the environment", "HURL_"+name, value)
+	t.scenario, err = scenario.Parse(t.scenarioPath(), data, func(name string) (string, bool) {
+		value, found := os.LookupEnv(name)
+		if found {
+			t.secrets.AddSetting("the environment", name, value)
+		}
 		return value, found
 	})
 	if err != nil {
-		return fmt.Errorf("%s: %w", t.scenarioPath(), err)
+		return err
 	}
+	t.warn(t.scenario.Warnings...)
 	for _, e := range t.scenario.Entries {
 		if t.collectRequestSecrets(t.scenarioPath(), web.Requests{e.Request}); e.Login {
 			t.login = append(t.login, e.Request)
@@ -94,19 +98,45 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 		}
 		known.Record(r, value, response)
 		t.validated = append(t.validated, survey.Trait{Request: r.String(), Status: web.Status(response)})
-		for line := range strings.Lines(r.Captures) {
-			if name, _, _ := strings.Cut(line, "="); known.Unresolved("$"+name) != "" {
-				return fmt.Errorf("%s:%d: cannot capture %s from the response: %s", t.scenarioPath(), e.Line, name, formatResponse(response))
+		var latest web.Responses // an earlier response may have a member with the name of a capture
+		latest.Record(r, value, response)
+		for _, c := range e.Captured {
+			if latest.Unresolved(c.Placeholder) != "" {
+				return fmt.Errorf("%s:%d: cannot capture %s from the response: %s", t.scenarioPath(), e.Line, c.Name, formatResponse(response))
 			}
 		}
 	}
 	return nil
 }
 
+// scriptResponses sends the script once from top to bottom, and returns the responses up to the first error.
+func (t *serviceCommand) scriptResponses(ctx context.Context) (all []program.Message) {
+	s, _, err := t.startWithTables(ctx)
+	if err != nil {
+		return nil
+	}
+	defer s.Close()
+	var known web.Responses
+	for i := range t.script {
+		r, value := &t.script[i], 10_000+i
+		response, err := s.Ask(known.Fill(r.With(value)))
+		if cmp.Or(err, s.Wait(t.pace)) != nil {
+			break
+		}
+		known.Record(r, value, response)
+		all = append(all, response)
+	}
+	return all
+}
+
 // writeDraft implements "try init".
-func (t *serviceCommand) writeDraft() error {
+func (t *serviceCommand) writeDraft(ctx context.Context) error {
+	responses := t.scriptResponses(ctx)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	secrets := &generatedTestSecrets{set: t.secrets}
-	text := scenario.Draft(t.script, t.survey.Rejected, t.checkFlags, secrets.replaceSecretsWithEnvRefs)
+	text := scenario.Draft(t.script, t.survey.Rejected, responses, t.checkFlags, secrets.replaceSecretsWithEnvRefs)
 	if err := output.CreateFile(t.scenarioPath(), text, t.secrets); err != nil {
 		return err
 	}
@@ -115,7 +145,7 @@ func (t *serviceCommand) writeDraft() error {
 		t.printLine("warning", "%s", oneLine(w))
 	}
 	for _, v := range secrets.used {
-		t.printLine("", "set HURL_%s to the secret from %s", v.Variable, v.Origin)
+		t.printLine("", "set HURL_SECRET_%s to the secret from %s", v.Variable, v.Origin)
 	}
 	return nil
 }
