@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"

@@ -61,12 +61,11 @@ func oneLineEscape(text string) (string, int) {
 
 // multiline parses what follows an opening fence.
 func (p *parser) multiline(b *Body) {
-	language, _, _ := strings.Cut(p.take(len(p.line())), "#")
-	b.Kind, b.Language = Multiline, strings.TrimSpace(language)
-	if strings.Contains(language, "`") {
-		p.fail(b.Pos, "want a new line after ```; write a one-line string between single backquotes")
+	if b.Kind = Multiline; !strings.Contains(p.line(), fence) { // early releases of Hurl allowed both fences on one line
+		language, _, _ := strings.Cut(p.take(len(p.line())), "#")
+		b.Language = strings.TrimSpace(language)
+		p.accept("\n")
 	}
-	p.accept("\n")
 	closes := func(rest string) bool { return strings.HasPrefix(rest, fence) && endsLine(rest[len(fence):]) }
 	switch b.Language {
 	case "raw":

@@ -5,7 +5,7 @@
 //
 //   - [Captures] without a status line above it
 //   - a body in balanced brackets that is not valid JSON, or that has comments
-//   - an unknown language after ```
+//   - an unknown language after ```, and a block on one line
 //   - Go's escapes and an unescaped backquote in a one-line string
 //   - an unknown escape, and {{ that begins no placeholder, both of which stand for themselves
 package hurl

@@ -82,6 +82,7 @@ var meanings = []struct{ text, want string }{
 	{"GET /a\n[Captures]\nn: jsonpath \"$..id\" nth 0\nHTTP 200\nGET /{{n}}", "GET /41\n"},
 	{"POST /a\n{a: 1000{{client}},\n# \"\nb: \"{{\"}", "POST /a\n" + typed + "{a: 10001,\n\nb: \"{{\"}"},
 	{"POST /a\nA: \\d\n~\\x41\\u00e9~b~", "POST /a\nA: \\d\nAé~b"},
+	{"POST /a\n~~~a # b~~~", "POST /a\na # b"},
 	{"POST /a\n~~~text\na\n~~~", "POST /a\na\n"},
 }
 
