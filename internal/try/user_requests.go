@@ -95,6 +95,9 @@ func (t *serviceCommand) validateScenario(ctx context.Context) error {
 		if e.Status != 0 && response.Status != e.Status {
 			return fmt.Errorf("%s:%d: want status %d, got %s", t.scenarioPath(), e.Line, e.Status, formatResponse(response))
 		}
+		if !e.KeepsCookies && !e.Login && response.Get("Set-Cookie") != "" {
+			t.warn(t.scenarioPath() + " is a draft of release 0.5.0, so only the login's cookies are sent; delete its first comment to keep all cookies, as Hurl does")
+		}
 		known.Record(r, value, response)
 		t.validated = append(t.validated, survey.Trait{Request: r.String(), Status: web.Status(response)})
 		var latest web.Responses // an earlier response may have a member with the name of a capture

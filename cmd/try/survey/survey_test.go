@@ -177,3 +177,33 @@ func TestNoGuessedReadOfAnotherRoute(t *testing.T) {
 		t.Errorf("got %v, want only the write; error %v", r.Requests, err)
 	}
 }
+
+// cartService stores one value for each session cookie.
+type cartService struct {
+	notesService
+	carts    map[string]string
+	sessions int
+}
+
+func (s *cartService) Reset() error { clear(s.carts); return nil }
+
+func (s *cartService) Ask(m program.Message) (program.Message, error) {
+	switch m.Method {
+	case http.MethodPost:
+		s.sessions++
+		return program.Message{Status: http.StatusOK, Header: fmt.Sprintf("Set-Cookie: s=%d\n", s.sessions)}, nil
+	case http.MethodPut:
+		s.carts[m.Get("Cookie")] = m.Body
+	}
+	return program.Message{Status: http.StatusOK, Body: s.carts[m.Get("Cookie")]}, nil
+}
+
+func TestCookiesMakeWritesPrivate(t *testing.T) {
+	for _, keeps := range []bool{false, true} {
+		given := web.Requests{{Method: "POST", Path: "/visit", Opens: true, KeepsCookies: keeps}, {Method: "PUT", Path: "/cart", Body: "$value"}, {Path: "/cart"}}
+		found, err := Run(&cartService{carts: map[string]string{}}, Options{Given: given, Clients: 3})
+		if i := slices.IndexFunc(found.Requests, func(r web.Request) bool { return r.Writes() }); err != nil || i < 0 || found.Requests[i].Private != keeps {
+			t.Errorf("KeepsCookies %v: %+v, %v", keeps, found.Requests, err)
+		}
+	}
+}

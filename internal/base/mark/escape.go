@@ -17,7 +17,7 @@ func Escape(mark, text string) string {
 	return text
 }
 
-// jsonEscapes escapes only what JSON requires, unlike encoding/json.
+// jsonEscapes makes only the escapes that JSON requires, unlike encoding/json.
 var jsonEscapes = func() *strings.Replacer {
 	pairs := []string{`"`, `\"`, `\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`}
 	for c := range ' ' {

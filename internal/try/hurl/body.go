@@ -59,7 +59,7 @@ func oneLineEscape(text string) (string, int) {
 	return string([]byte{byte(c)}), len(text) - len(rest)
 }
 
-// multiline parses what follows an opening fence.
+// multiline parses a block after its opening fence.
 func (p *parser) multiline(b *Body) {
 	if b.Kind = Multiline; !strings.Contains(p.line(), fence) { // early releases of Hurl allowed both fences on one line
 		language, _, _ := strings.Cut(p.take(len(p.line())), "#")
@@ -161,7 +161,7 @@ func (p *parser) xml() Template {
 	}
 }
 
-// encoded parses what follows "base64,", "hex," or "file,".
+// encoded parses the data after "base64,", "hex," or "file,".
 func (p *parser) encoded(b *Body, kind string) {
 	var err error
 	if p.skipBlanks(); kind == "file" {

@@ -32,7 +32,7 @@ type Comment struct {
 	Text string
 }
 
-// An Entry is a request, and what is expected of its response.
+// An Entry is a request, and its expected response.
 type Entry struct {
 	Pos
 	Method            string
@@ -48,7 +48,7 @@ type Status struct {
 	Code    string // digits, or "*" for any
 }
 
-// A Message is what follows a request line or a status line.
+// A Message is a request or a response without its first line.
 type Message struct {
 	Headers  []Pair
 	Sections []Section

@@ -1,5 +1,5 @@
 // Package scenario reads and writes scenario files, which are Hurl files (https://hurl.dev) with directives for try in
-// comments. It translates each request into a template of package web, and rejects what a template cannot express.
+// comments. It translates each request into a template of package web, and rejects all other constructs.
 package scenario
 
 import (
@@ -41,7 +41,7 @@ var (
 )
 
 // oldIntroduction begins the drafts of release 0.5.0, which did not escape headers, left some placeholders of package
-// web in the text, and relied on that package to escape captured values in paths.
+// web in the text, relied on that package to escape captured values in paths, and expected no stored cookies.
 const oldIntroduction = "# The requests that try sends, in Hurl's format. try generates "
 
 // A report collects the first error and the warnings of a file.
@@ -133,7 +133,7 @@ func (t *translator) comment(c hurl.Comment) {
 func (t *translator) entry(source hurl.Entry) Entry {
 	t.section = cmp.Or(t.section, "test")
 	e := Entry{Request: t.request(source), Line: source.Line, Login: t.section == "login"}
-	e.Opens, e.KeepsCookies, e.Verbatim = t.section != "test", true, !t.oldDraft
+	e.Opens, e.KeepsCookies, e.Verbatim = t.section != "test", !t.oldDraft, !t.oldDraft
 	e.Status = t.status(source.Status)
 	t.response(source.Response)
 	t.scope.endEntry()

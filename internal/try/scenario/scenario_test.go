@@ -29,7 +29,7 @@ var response = program.Message{
 	Body: `{"id":41,"title":" a \"b\"","file":"x/y z","sent":"today","location":"Oslo","a-b":[{"id":2},{"id":3}]}`,
 }
 
-// run sends the entries in order, answers each with response, and returns the last request.
+// run sends the entries in order, records response for each, and returns the last request.
 func run(s Scenario, response program.Message) (last program.Message) {
 	var known web.Responses
 	for i := range s.Entries {
@@ -181,7 +181,7 @@ func TestErrors(t *testing.T) {
 // TestWarnings includes the forms that only the drafts of release 0.5.0 need.
 func TestWarnings(t *testing.T) {
 	const old = "# The requests that try sends, in Hurl's format. try generates {{value}}, {{number}}, {{newUuid}} and {{client}}.\n"
-	plain := program.Message{Status: 200, Header: "Set-Cookie: s=1; Path=/x\n", Body: `"a/b:c"`}
+	plain := program.Message{Status: 200, Header: "Set-Cookie: s=1\n", Body: `"a/b:c"`}
 	for _, test := range []struct {
 		text, want, warning string
 		response            program.Message
@@ -189,11 +189,11 @@ func TestWarnings(t *testing.T) {
 		{"GET /a\nHTTP/2 200", "GET /a\n", "f:2:1: try uses HTTP/1.1", response},
 		{"GET /a\nContent-Length: 3", "GET /a\nContent-Length: 3\n", "f:2:1: try sends the actual length", response},
 		{"GET {{a}}/a\nGET {{b}}/b", "GET /b\n", "f:2:5: try sends the requests for both", response},
-		{"PUT /{{value}}\nGET /$sent/\\u{24}sent/$sentid", "GET /v10000/$sent/$sentid\n", "f:2:5: $sent refers", plain},
+		{"PUT /{{value}}\nGET /$sent/\\u{24}sent/$sentid", "GET /v10000/$sent/$sentid\nCookie: s=1\n", "f:2:5: $sent refers", plain},
 		{old + first + "GET /{{file}}/$location/$id/$value", "GET /x%2Fy%20z/Oslo/$id/$value\n", "f:8:14: $location refers", response},
 		{old + "GET /a\nColor: #fff\\n", "GET /a\nColor: #fff\\n\n", `f:3:1: # and \ are part`, response},
 		{old + first + `POST /{{newUuid}}/{{newUuid}}` + "\n" + `["{{KEY_ENCODED_1}}{{a b}}"]`, "POST /" + uuid + "/" + uuid + "\n" + typed + `["a\"b{{a b}}"]`, "", response},
-		{old + "POST /a\nHTTP *\n[Captures]\nat: header \"Location\" regex \"([^/]+)$\"\nc: jsonpath \"$..cookie\" nth 0\nGET /{{at}}\nCookie: {{c}}", "GET /b:c\nCookie: s=1\n", "", plain},
+		{old + "POST /a\nHTTP *\n[Captures]\nat: header \"Location\" regex \"([^/]+)$\"\nc: jsonpath \"$..cookie\" nth 0\nGET /{{at}}\nA: {{c}}", "GET /b:c\nA: s=1\n", "", plain},
 	} {
 		s, err := parse(test.text)
 		warnings := strings.Join(s.Warnings, "\n")

@@ -227,7 +227,7 @@ func (s *scope) expandText(out *templateBuilder, part hurl.Part, escaping string
 	out.literal(mark.Escape(escaping, part.Text[done:]))
 }
 
-// sentPlaceholders maps the placeholders for what an earlier request sent to those that generated it.
+// sentPlaceholders maps the placeholders for an earlier request's values to those that generated them.
 var sentPlaceholders = map[string]string{"$sent": "$value", "$sentid": "$newid"}
 
 func (s *scope) isOldPlaceholder(name string) bool {
@@ -237,7 +237,7 @@ func (s *scope) isOldPlaceholder(name string) bool {
 	return s.oldDraft && !s.isCaptured(name) && !reservedName.MatchString(name[1:])
 }
 
-// A templateBuilder joins literal text and placeholders so that package web tells them apart.
+// A templateBuilder joins literal text and placeholders so that package web can distinguish them.
 type templateBuilder struct {
 	strings.Builder
 	open     bool // a following word would extend the name of the last placeholder

@@ -96,7 +96,12 @@ func (r Requests) recordResponse(known *Responses, c *lab.Call) {
 		value = (m.ID - 1) / len(r) % retryStride
 	}
 	response, _ := c.Answer.(program.Message) // status 0 if there was no response
+	before := known.cookies
 	known.Record(request, value, response)
+	// A request outside the checks may start a new session, in which the client's earlier writes would seem lost.
+	if len(before) > 0 && !request.Opens && !slices.ContainsFunc(r, func(read Request) bool { return read.Reads() && read.About() == request.About() }) {
+		known.cookies = before.withAdditions(known.cookies)
+	}
 }
 
 // retryMessage returns a retry of the client's last request, and reports whether to send it. An idempotent request is

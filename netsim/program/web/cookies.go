@@ -17,6 +17,8 @@ type cookieJar []cookie
 
 type cookie struct{ name, value, path string }
 
+func (c cookie) replaces(other cookie) bool { return c.name == other.name && c.path == other.path }
+
 // with returns a copy of the jar that is updated by the response to a request for path.
 func (j cookieJar) with(path string, response program.Message) cookieJar {
 	now, err := http.ParseTime(response.Get("Date"))
@@ -41,16 +43,30 @@ func (j cookieJar) with(path string, response program.Message) cookieJar {
 			c.path = path[:max(0, strings.LastIndex(path, "/"))]
 		}
 		c.path = strings.TrimSuffix(c.path, "/")
-		same := func(other cookie) bool { return other.name == c.name && other.path == c.path }
-		switch i := slices.IndexFunc(j, same); {
+		switch i := slices.IndexFunc(j, c.replaces); {
 		case set.MaxAge < 0 || set.MaxAge == 0 && !set.Expires.IsZero() && !set.Expires.After(now):
-			j = slices.DeleteFunc(j, same)
+			j = slices.DeleteFunc(j, c.replaces)
 		case i >= 0:
 			j[i] = c
 		default:
 			j = append(j, c)
 		}
 	}
+	return j.sorted()
+}
+
+// withAdditions returns a copy of the jar with those cookies of newer that replace none of its own.
+func (j cookieJar) withAdditions(newer cookieJar) cookieJar {
+	j = slices.Clone(j)
+	for _, c := range newer {
+		if !slices.ContainsFunc(j, c.replaces) {
+			j = append(j, c)
+		}
+	}
+	return j.sorted()
+}
+
+func (j cookieJar) sorted() cookieJar {
 	slices.SortStableFunc(j, func(a, b cookie) int { return len(b.path) - len(a.path) })
 	return j
 }

@@ -41,3 +41,21 @@ func TestClientRemembersSetup(t *testing.T) {
 		t.Errorf("got %v after %v", got, setup)
 	}
 }
+
+func TestClientKeepsSession(t *testing.T) {
+	r := Requests{
+		{Method: "POST", Path: "/login", Opens: true, KeepsCookies: true},
+		{Method: "PUT", Path: "/cart", Body: "$value", KeepsCookies: true},
+		{Method: "POST", Path: "/visit", KeepsCookies: true},
+		{Path: "/cart"},
+	}
+	for i, want := range []string{"a=2; b=3", "a=2; b=3", "a=1; b=3"} {
+		known := r.collectResponses([]lab.Call{
+			{Request: r.newMessage(2, 10_000), Answer: program.Message{Status: 200, Header: "Set-Cookie: a=1\n"}},
+			{Request: r.newMessage(i, 10_001), Answer: program.Message{Status: 200, Header: "Set-Cookie: a=2\nSet-Cookie: b=3\n"}},
+		})
+		if got := known.Fill(r[3].With(10_002)).Get("Cookie"); got != want {
+			t.Errorf("after %s: got %q, want %q", r[i], got, want)
+		}
+	}
+}

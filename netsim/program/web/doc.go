@@ -21,6 +21,7 @@
 //	request_template.go  Request, and the placeholders for generated values
 //	clients.go           the workload: logins, retries, prerequisite requests; Audit
 //	placeholders.go      placeholders for parts of earlier responses
+//	cookies.go           the cookies that a client keeps
 //	effective_status.go  errors that are reported with status 200
 //	observation.go       each call's effect on its key, and the values in its response
 //	check_writes.go      the rules about values: lost, duplicate and stale writes

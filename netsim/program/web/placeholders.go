@@ -214,7 +214,7 @@ func (h *recordedResponse) field(name string) string {
 	return ""
 }
 
-// firstGroup returns what the first group of a regular expression, given as a Go string literal, matches in text, or "".
+// firstGroup returns the first submatch of a regular expression in text, or "". The expression is a Go string literal.
 func firstGroup(quoted, text string) string {
 	pattern, _ := strconv.Unquote(quoted) // the empty pattern has no group
 	if re, err := regexp.Compile(pattern); err == nil {

@@ -37,13 +37,14 @@ type Request struct {
 	// Captures defines placeholders for parts of the response, one "NAME=QUERY" per line. A query is a JSON path such as
 	// $.items[0].id, "header NAME", or a name as described at Responses. The query `regex "PATTERN"` selects the
 	// pattern's first group in the body, and `header NAME regex "PATTERN"` in a header. "request $value" and
-	// "request $newid" are what the request sent. If several lines have the same name, the first with a value applies.
+	// "request $newid" are the request's own values. Of several lines with one name, the first with a value applies.
 	Captures string
 	// Verbatim means that the values which the request provides are inserted unchanged. By default they are trimmed or,
 	// in a path, escaped as one segment.
 	Verbatim bool
 	// KeepsCookies means that a client stores the cookies that the response sets, and adds them to its later requests
 	// with a matching path. A cookie lasts until a response deletes it. A request's own cookie of that name wins.
+	// Simulated clients let a request replace or delete cookies only if it has Opens set, or if its key has a read.
 	KeepsCookies bool
 	// Opens marks a sign-up or login request, which writes no value. A client sends all such requests in order at its
 	// start, when it has no value for a placeholder that they provide or that is in a header, and after status 401.
