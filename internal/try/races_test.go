@@ -205,6 +205,18 @@ func TestScenarioExpectations(t *testing.T) {
 	}
 }
 
+func TestScenarioSecrets(t *testing.T) {
+	t.Setenv("HURL_SECRET_client_id", "northwind")
+	t.Setenv("HURL_SECRET_key", "open$sesame")
+	var out strings.Builder
+	c := serviceCommand{console: newConsole(&out, &out), scenarioFile: writeScenario(t, "GET /a/{{client_id}}/{{key}}/$top")}
+	if err := c.readScenario(); err != nil {
+		t.Fatal(err)
+	}
+	c.printLine("key", "%s", c.workload[0].About())
+	contains(t, out.String(), "/a/SECRET/SECRET/$top")
+}
+
 func TestCoverage(t *testing.T) {
 	pay, ship := web.Request{Method: "POST", Path: "/orders/$id/pay"}, web.Request{Method: "POST", Path: "/orders/1/ship"}
 	typo, hang, cart := web.Request{Method: "GET", Path: "/odrers"}, web.Request{Method: "GET", Path: "/slow"}, web.Request{Method: "GET", Path: "/cart"}

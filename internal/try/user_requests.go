@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
@@ -40,6 +41,9 @@ func (t *serviceCommand) readScenario() error {
 	}
 	t.scenario, err = scenario.Parse(t.scenarioPath(), data, func(name string) (string, bool) {
 		value, found := os.LookupEnv(name)
+		if strings.HasPrefix(name, "HURL_SECRET_") { // even if the rest of the name looks harmless
+			t.secrets.Add("the environment", name, value)
+		}
 		if found {
 			t.secrets.AddSetting("the environment", name, value)
 		}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -205,5 +206,14 @@ func TestCookiesMakeWritesPrivate(t *testing.T) {
 		if i := slices.IndexFunc(found.Requests, func(r web.Request) bool { return r.Writes() }); err != nil || i < 0 || found.Requests[i].Private != keeps {
 			t.Errorf("KeepsCookies %v: %+v, %v", keeps, found.Requests, err)
 		}
+	}
+}
+
+func TestPinnedReadKeepsDollarSigns(t *testing.T) {
+	s := surveyor{client: &clientSession{number: 1}}
+	s.client.vars.Record(&web.Request{}, 0, program.Message{Status: http.StatusOK, Body: `{"id":7,"count":1}`})
+	read := s.pinToCurrentItem(web.Request{Path: "/notes/$id" + mark.Literal("/$value?$count=true")})
+	if got := s.client.vars.Fill(read.With(10_000)).Path; got != "/notes/7/$value?$count=true" {
+		t.Errorf("got %s", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -37,7 +38,7 @@ func (w writtenValue) hasSameLocation(other writtenValue) bool {
 // even after others are created.
 func (s *surveyor) pinToCurrentItem(read web.Request) web.Request {
 	m := s.client.vars.Fill(read.With(s.valueForRead(read)))
-	read.Path, read.Body = m.Path, m.Body
+	read.Path, read.Body = mark.Literal(m.Path), mark.Literal(m.Body)
 	return read
 }
 

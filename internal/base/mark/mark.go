@@ -3,7 +3,10 @@
 // therefore a pair of Unicode noncharacters, which are reserved for a program's internal use.
 package mark
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 const prefix = "\ufdef"
 
@@ -19,6 +22,11 @@ const (
 )
 
 var plain = strings.NewReplacer(Dollar, "$", End, "", InJSON, "", InQuery, "", Another, "")
+
+var ambiguousDollar = regexp.MustCompile(`\$([A-Za-z]|$)`)
+
+// Literal returns a template that stands for text, and has no placeholders.
+func Literal(text string) string { return ambiguousDollar.ReplaceAllString(text, Dollar+"$1") }
 
 // In reports whether text may contain a mark.
 func In(text string) bool { return strings.Contains(text, prefix) }

@@ -80,7 +80,7 @@ var (
 	requestPlaceholder = regexp.MustCompile(`^\$[a-z]\w*$|\$(?:value|number|newid|client)`)
 	// generatedValue matches the values that simulated clients substitute for placeholders. They are not masked,
 	// because a failure trace must show them.
-	generatedValue = regexp.MustCompile(`\bv\d{5}\b|^\d{5}$|5e900000-0000-4000-8000-`)
+	generatedValue = regexp.MustCompile(`\bv\d{5}\b|^\d{5}$|5e900000-[0-9a-f]{4}-4000-8000-`)
 )
 
 // isWordsAndNumbers reports whether a value consists of words and numbers, unlike a random string.

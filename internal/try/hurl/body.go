@@ -97,11 +97,11 @@ func jsonEscape(text string) (string, int) {
 	return text[:2], 2
 }
 
-// json parses a string, a placeholder, or everything up to the bracket that closes the first one. If compact is set, it
-// omits the white space outside strings.
+// json parses a string, a placeholder, or everything up to the end of the line on which all brackets are closed. If
+// compact is set, it stops at the closing bracket, and omits the white space outside strings.
 func (p *parser) json(compact bool) (t Template) {
 	start := p.pos
-	for depth := 0; ; {
+	for depth, bracketed := 0, false; ; {
 		switch part, n := specialPart(p.rest, nil); {
 		case p.rest == "":
 			p.fail(start, "the body has no closing bracket")
@@ -121,7 +121,7 @@ func (p *parser) json(compact bool) (t Template) {
 		case p.at("#"):
 			p.skipComment()
 		case p.at("{"), p.at("["):
-			t, depth = append(t, p.text(1)), depth+1
+			t, depth, bracketed = append(t, p.text(1)), depth+1, true
 		case p.at("}"), p.at("]"):
 			t, depth = append(t, p.text(1)), depth-1
 		case p.at(" "), p.at("\t"), p.at("\n"):
@@ -134,7 +134,7 @@ func (p *parser) json(compact bool) (t Template) {
 		default:
 			t = append(t, p.template(anyOf("\"#{}[] \t\n"), nil)...)
 		}
-		if depth == 0 {
+		if depth <= 0 && (compact || !bracketed || endsLine(p.rest)) {
 			return t
 		}
 	}

@@ -4,7 +4,7 @@
 // It also accepts these forms, which Hurl rejects:
 //
 //   - [Captures] without a status line above it
-//   - a body in balanced brackets that is not valid JSON, or that has comments
+//   - a body in brackets that is not valid JSON, has comments, or has more text on its last line
 //   - an unknown language after ```, and a block on one line
 //   - Go's escapes and an unescaped backquote in a one-line string
 //   - an unknown escape, and {{ that begins no placeholder, both of which stand for themselves

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -157,9 +156,9 @@ func (g *group) catchesUp(o *outcome) bool {
 func (g *group) String() string {
 	a, b := &g.racing[0].request, &g.racing[1].request
 	if g.symmetric {
-		return fmt.Sprintf("concurrent calls of %s %s", a.Method, mark.Plain(a.Path))
+		return fmt.Sprintf("concurrent calls of %s %s", a.Method, a.Path)
 	}
-	return fmt.Sprintf("concurrent calls of %s %s and %s %s", a.Method, mark.Plain(a.Path), b.Method, mark.Plain(b.Path))
+	return fmt.Sprintf("concurrent calls of %s %s and %s %s", a.Method, a.Path, b.Method, b.Path)
 }
 
 // check returns the rule that an outcome violates and a description, or "".

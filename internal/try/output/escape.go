@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/fatih/color"
+
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 )
 
 // A Style is a color for text, as the parameters of an SGR escape sequence.
@@ -34,9 +36,9 @@ func (s Style) Paint(text string) string {
 	return styleMarker + string(s) + styleMarker + text + styleMarker + "0" + styleMarker
 }
 
-// withoutColors removes ANSI color sequences from a program's log output. Otherwise they would be escaped like other
-// control characters, and make the log unreadable.
-func withoutColors(text string) string { return colorSequence.ReplaceAllString(text, "") }
+// plain removes the ANSI color sequences of a program's log, and the marks of a request template. Either can occur in
+// the middle of a secret, and would make the text unreadable.
+func plain(text string) string { return mark.Plain(colorSequence.ReplaceAllString(text, "")) }
 
 // control matches invalid UTF-8, and the characters that can move the cursor, start an escape sequence or reorder text.
 var control = regexp.MustCompile(`[^\P{Cc}\n\t]|[\p{Zl}\p{Zp}\x{61c}\x{200e}\x{200f}\x{202a}-\x{202e}\x{2066}-\x{2069}\x{fffd}]`)

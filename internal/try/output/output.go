@@ -70,15 +70,14 @@ func (w *Writer) writePending(n int) error {
 	return err
 }
 
-// sanitize returns text with its secrets masked, control characters escaped and styles applied. It removes other
-// programs' color sequences before masking, because they may occur in the middle of a secret.
+// sanitize returns text with its secrets masked, control characters escaped and styles applied.
 func (w *Writer) sanitize(text string) string {
 	var b strings.Builder
 	for i, piece := range strings.Split(text, styleMarker) {
 		if i%2 == 1 {
 			b.WriteString("\x1b[" + piece + "m")
 		} else {
-			b.WriteString(escapeText(w.secrets.Mask(withoutColors(piece))))
+			b.WriteString(escapeText(w.secrets.Mask(plain(piece))))
 		}
 	}
 	return b.String()
@@ -125,8 +124,8 @@ func (w *Writer) writeJSON(value any, indent string) error {
 	}
 	document = jsonString.ReplaceAllStringFunc(document, func(quoted string) string {
 		var text string
-		_ = json.Unmarshal([]byte(quoted), &text)                       // it has just been encoded
-		quoted, _ = words.JSON(w.secrets.Mask(withoutColors(text)), "") // a string always encodes
+		_ = json.Unmarshal([]byte(quoted), &text)               // it has just been encoded
+		quoted, _ = words.JSON(w.secrets.Mask(plain(text)), "") // a string always encodes
 		return escapeJSON(quoted)
 	})
 	w.mutex.Lock()

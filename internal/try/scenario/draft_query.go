@@ -52,7 +52,11 @@ func valueOf(query string, response program.Message) string {
 	return known.Fill(program.Message{Body: "$x"}).Body
 }
 
-var identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+var (
+	identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+	// generatedKey matches a member name that may be an ID or a token, and so may be secret or differ in the next response.
+	generatedKey = regexp.MustCompile(`^\d|\d.*\d|.{24}`)
+)
 
 // pathOfMember returns the JSONPath of the string or number that web.Members returns for name, or "".
 func pathOfMember(body, name string) string {
@@ -80,7 +84,9 @@ func pathOfMember(body, name string) string {
 				if _, isNumber := value[key].(float64); key == name && (isNumber || text != "") && childPath.MatchString(path) {
 					return path
 				}
-				queue = append(queue, node{path, value[key]})
+				if !generatedKey.MatchString(key) {
+					queue = append(queue, node{path, value[key]})
+				}
 			}
 		}
 	}

@@ -57,6 +57,7 @@ func TestQueryFor(t *testing.T) {
 	for _, test := range []struct{ field, header, body, query, value string }{
 		{"id", "", `{"a":{"b":{"id":1}},"c":{"id":2}}`, `jsonpath "$.c.id"`, "2"},
 		{"id", "", `{"a.b":{"id":1}}`, `jsonpath "$..id" nth 0`, "1"},
+		{"id", "", `{"v10002":{"id":1}}`, `jsonpath "$..id" nth 0`, "1"},
 		{"location", "Location: /a/5\n", "", `header "Location" regex "([^/]+)$"`, "5"},
 		{"location", "", "http://a/5\n", `regex `, "5"},
 		{"location", "", `{"url":"http://a/5","b":1}`, `regex `, "5"},

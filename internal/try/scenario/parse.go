@@ -66,7 +66,7 @@ type translator struct {
 	section  string
 	oldDraft bool // the file has oldIntroduction
 	scope    *scope
-	origins  []string // the servers that the URLs have named
+	server   string // the first that a URL names
 }
 
 // Parse parses the content of the named scenario file. getenv looks up an environment variable. Errors and warnings
@@ -113,6 +113,9 @@ func (t *translator) comment(c hurl.Comment) {
 	if m == nil {
 		if missingColon.MatchString(c.Text) {
 			t.fail(c.Pos, `want a colon after "# try"`)
+		}
+		if strings.Contains(c.Text, "@cookie_storage_") {
+			t.warn(c.Pos, "try ignores this comment; Hurl would change its cookies")
 		}
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/internal/try/hurl"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -21,7 +22,8 @@ func (t *translator) request(e hurl.Entry) web.Request {
 	pairs := map[string][]hurl.Pair{}
 	for _, s := range e.Request.Sections {
 		name := strings.TrimSuffix(strings.TrimSuffix(s.Name, "Params"), "String") // the long names of Query and Form
-		if pairs[name] = append(pairs[name], s.Pairs...); strings.HasPrefix(name, "Multipart") && len(s.Pairs) > 0 {
+		pairs[name] = append(pairs[name], s.Pairs...)
+		if strings.HasPrefix(name, "Multipart") && len(s.Pairs) > 0 {
 			t.fail(s.Pos, "[%s] is not supported; write the parts in a body in backquotes", s.Name)
 		}
 	}
@@ -62,6 +64,10 @@ func (t *translator) request(e hurl.Entry) web.Request {
 	}
 	if contentType != "" && !hasHeader(r, "Content-Type") {
 		r.Header += "Content-Type: " + contentType + "\n"
+	}
+	if b, typed := e.Request.Body, pasted.WithJSONContentType(r); typed != r && b != nil && b.Kind != hurl.Bytes && b.Language != "raw" {
+		t.warn(b.Pos, "try sends this body with Content-Type: %s, and Hurl without a type; add the header that you want", jsonType)
+		return typed
 	}
 	return r
 }

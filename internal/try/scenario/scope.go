@@ -163,7 +163,8 @@ func (s *scope) constant(t hurl.Template, place string) string {
 		switch part.Kind {
 		case hurl.Variable:
 			value := s.use(part)
-			if b.WriteString(value.text); value.dynamic {
+			b.WriteString(value.text)
+			if value.dynamic {
 				s.fail(part.Pos, "{{%s}} is not supported in %s, because its value varies", part.Text, place)
 			}
 		case hurl.Expression:
@@ -244,15 +245,12 @@ type templateBuilder struct {
 	reserved bool // a literal could be mistaken for a mark
 }
 
-var (
-	ambiguousDollar = regexp.MustCompile(`\$([A-Za-z]|$)`)
-	extendsName     = regexp.MustCompile(`^[\w$]`)
-)
+var extendsName = regexp.MustCompile(`^[\w$]`)
 
 func (b *templateBuilder) literal(text string) {
 	if text != "" {
 		b.reserved = b.reserved || mark.In(text)
-		b.add(ambiguousDollar.ReplaceAllString(text, mark.Dollar+"$1"))
+		b.add(mark.Literal(text))
 	}
 }
 

@@ -1,9 +1,9 @@
 package scenario
 
 import (
+	"cmp"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/try/hurl"
@@ -14,7 +14,6 @@ var (
 	urlStart = regexp.MustCompile(`^(?:([^/?]*)://)?(?:([^/?]*)@)?([^/?]*)`)
 	// undefinedServer matches a server that is one undefined variable, with an optional port.
 	undefinedServer = regexp.MustCompile(`^\{\{[^{}]+\}\}(:.*)?$`)
-	loopback        = regexp.MustCompile(`^(127\.0\.0\.1|0\.0\.0\.0|\[::1\])`)
 	dotSegment      = regexp.MustCompile(`^[^?]*/\.\.?($|[/?])`)
 	blankOrControl  = regexp.MustCompile(`[\x00-\x20\x7f]`)
 )
@@ -36,13 +35,15 @@ func (t *translator) url(source hurl.Template) (path, credentials string) {
 	case scheme == "" && !undefinedServer.MatchString(server), len(rest) == 0 && server != "{{host}}":
 		t.scope.use(undefined[len(undefined)-1]) // it may hold a part of the path
 	}
-	t.checkServer(at, server)
+	if t.server = cmp.Or(t.server, server); server != "" && server != t.server {
+		t.warn(at, "this URL names another server than an earlier one; try sends all requests to the service")
+	}
 	path, _, _ = strings.Cut(t.scope.expand(rest, ""), "#")
 	switch {
 	case blankOrControl.MatchString(path):
 		t.fail(at, "a space or control character in a URL is not supported; percent-encode it, or use [Query]")
 	case dotSegment.MatchString(path):
-		t.fail(at, "the path segments . and .. are not supported")
+		t.warn(at, "try sends the path segments . and .. as they are; Hurl would resolve them")
 	}
 	if user != "" {
 		name, password, _ := strings.Cut(user, ":")
@@ -79,25 +80,4 @@ func (t *translator) splitOrigin(source hurl.Template) (origin string, undefined
 		}
 	}
 	return origin, undefined, nil
-}
-
-// checkServer rejects a second server, because try sends all requests to the service. If undefined variables leave
-// open whether two servers differ, it warns.
-func (t *translator) checkServer(at hurl.Pos, server string) {
-	isUndefined := func(server string) bool { return strings.Contains(server, "{{") }
-	if !isUndefined(server) {
-		server = loopback.ReplaceAllString(strings.ToLower(server), "localhost")
-	}
-	if server == "" || slices.Contains(t.origins, server) {
-		return
-	}
-	other := slices.IndexFunc(t.origins, func(other string) bool { return isUndefined(other) == isUndefined(server) })
-	switch {
-	case other < 0:
-	case isUndefined(server):
-		t.warn(at, "try sends the requests for both %s and %s to the service", t.origins[other], server)
-	default:
-		t.fail(at, "a second server is not supported; try would send the requests for both %s and %s to the service", t.origins[other], server)
-	}
-	t.origins = append(t.origins, server)
 }
