@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -175,5 +176,44 @@ func TestNoGuessedReadOfAnotherRoute(t *testing.T) {
 	r, err := Run(&notesService{}, Options{Given: given, Routes: []routes.Route{{Method: "POST", Path: "/notes"}, {Method: "GET", Path: "/{id}"}}})
 	if err != nil || len(r.Requests) != 1 {
 		t.Errorf("got %v, want only the write; error %v", r.Requests, err)
+	}
+}
+
+// cartService stores one value for each session cookie.
+type cartService struct {
+	notesService
+	carts    map[string]string
+	sessions int
+}
+
+func (s *cartService) Reset() error { clear(s.carts); return nil }
+
+func (s *cartService) Ask(m program.Message) (program.Message, error) {
+	switch m.Method {
+	case http.MethodPost:
+		s.sessions++
+		return program.Message{Status: http.StatusOK, Header: fmt.Sprintf("Set-Cookie: s=%d\n", s.sessions)}, nil
+	case http.MethodPut:
+		s.carts[m.Get("Cookie")] = m.Body
+	}
+	return program.Message{Status: http.StatusOK, Body: s.carts[m.Get("Cookie")]}, nil
+}
+
+func TestCookiesMakeWritesPrivate(t *testing.T) {
+	for _, keeps := range []bool{false, true} {
+		given := web.Requests{{Method: "POST", Path: "/visit", Opens: true, KeepsCookies: keeps}, {Method: "PUT", Path: "/cart", Body: "$value"}, {Path: "/cart"}}
+		found, err := Run(&cartService{carts: map[string]string{}}, Options{Given: given, Clients: 3})
+		if i := slices.IndexFunc(found.Requests, func(r web.Request) bool { return r.Writes() }); err != nil || i < 0 || found.Requests[i].Private != keeps {
+			t.Errorf("KeepsCookies %v: %+v, %v", keeps, found.Requests, err)
+		}
+	}
+}
+
+func TestPinnedReadKeepsDollarSigns(t *testing.T) {
+	s := surveyor{client: &clientSession{number: 1}}
+	s.client.vars.Record(&web.Request{}, 0, program.Message{Status: http.StatusOK, Body: `{"id":7,"count":1}`})
+	read := s.pinToCurrentItem(web.Request{Path: "/notes/$id" + mark.Literal("/$value?$count=true")})
+	if got := s.client.vars.Fill(read.With(10_000)).Path; got != "/notes/7/$value?$count=true" {
+		t.Errorf("got %s", got)
 	}
 }

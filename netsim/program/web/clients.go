@@ -5,6 +5,7 @@ package web
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -91,8 +92,16 @@ func (r Requests) recordResponse(known *Responses, c *lab.Call) {
 	if request == nil {
 		request = &Request{Method: m.Method}
 	}
+	if value == 0 && strings.Contains(request.Captures, "=request ") { // it writes no value, but was expanded with one
+		value = (m.ID - 1) / len(r) % retryStride
+	}
 	response, _ := c.Answer.(program.Message) // status 0 if there was no response
+	before := known.cookies
 	known.Record(request, value, response)
+	// A request outside the checks may start a new session, in which the client's earlier writes would seem lost.
+	if len(before) > 0 && !request.Opens && !slices.ContainsFunc(r, func(read Request) bool { return read.Reads() && read.About() == request.About() }) {
+		known.cookies = before.withAdditions(known.cookies)
+	}
 }
 
 // retryMessage returns a retry of the client's last request, and reports whether to send it. An idempotent request is
