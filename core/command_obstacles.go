@@ -41,6 +41,10 @@ func (q *commandQueue) obstacle(c *call) string {
 		}
 		return fmt.Sprintf("%s needs more than half of the %s of its key; unavailable: %s",
 			subject, formatCount(len(open.Voters), "replica"), q.unavailableVoters(open.ShardLog))
+	case c.op.Writes():
+		if address := q.stalledVoterInQuorum(open.ShardLog); address != "" {
+			return "This write needs " + address + ", which has no room for earlier writes: give it more disk space or memory"
+		}
 	}
 	for i := range q.configuration.Logs {
 		if l := &q.configuration.Logs[i]; q.awaitsSealOf(l) && !q.logs.IsQuorumAvailable(l) {
@@ -48,6 +52,30 @@ func (q *commandQueue) obstacle(c *call) string {
 		}
 	}
 	return ""
+}
+
+// stalledVoterInQuorum returns the address of a voter of l that is missing writes for which it has no room, if no quorum
+// can do without such a voter. Otherwise it returns "". A voter accepts an entry only after all writes that the leader had,
+// even if the entry is a deletion. It can still confirm a barrier, and so serves reads.
+func (pl *placement) stalledVoterInQuorum(l *view.ShardLog) (address string) {
+	if pl.monitor == nil {
+		return ""
+	}
+	hasQuorum := pl.configuration.IsQuorum(l, func(voter int) bool {
+		member := pl.configuration.MemberOf(l.Voters[voter])
+		if member < 0 || !pl.isVoterAvailable(member) {
+			return false
+		}
+		if report := pl.monitor.Report(member); report != nil && report.Stalled {
+			address = pl.addressOf(member)
+			return false
+		}
+		return true
+	})
+	if hasQuorum {
+		return ""
+	}
+	return address
 }
 
 // describeDelay returns the reason why the command c has timed out.

@@ -100,6 +100,7 @@ func (m *Machine) measureHealth() {
 		return
 	}
 	m.monitor.SetLowDisk(m.lowDisk)
+	m.monitor.SetStalled(m.memory == MemoryFull && !m.lag.copying && m.lag.lag >= m.config.SuspectAfter/2)
 	m.monitor.Measure(m.mono, uint64(m.durable), m.memory != MemoryFree)
 	m.updateHealth()
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -27,5 +28,25 @@ func TestSiblingTakesOverFromLowDisk(t *testing.T) {
 			d.write(t, 1, "GET", keysPath+key, "")
 		}
 		command(t, exitOK, "put", "default", "1", "--endpoints", d.addresses[0], "--session-dir", t.TempDir())
+	}
+}
+
+// TestDefaultDeletionWithoutRoom deletes a key with the default client, while the quorum needs a replica that drops values.
+func TestDefaultDeletionWithoutRoom(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	d := new(drill)
+	d.begin(t, 2)
+	d.write(t, 0, "PUT", keysPath+"old?w=all", `{"value":1}`)
+	d.restartWith(t, 1, d.minFreeFor(t, 0.35))
+	d.waitReady(t)
+	d.write(t, 0, "PUT", keysPath+"dropped", `{"value":1}`)
+	wantStatus(t, d.addresses[0], exitFailed, "problem (lag)")
+	code, _, stderr := execute(t.Context(), nil, "delete", "old", "--no-session", "--endpoints", d.addresses[0])
+	if code != exitOK || !strings.Contains(stderr, "quorum") {
+		t.Errorf("exit code %d, want a plain deletion with a warning: %s", code, stderr)
+	}
+	if r := d.request(t, 0, "GET", keysPath+"old", ""); r.Status != 404 {
+		t.Errorf("after the deletion: %v", r)
 	}
 }

@@ -18,10 +18,14 @@ type Health struct {
 	Outranked   bool          // another owner of its shard is clearly less impaired
 	Isolated    bool          // it has no paths of good links to a majority of its shard
 	LowDisk     bool          // it rejects values, because its disk is low on space
+	Stalled     bool          // it is missing writes for which it has no room, and so accepts no log entries
 }
 
-// lowDiskFlag is the bit of Health.LowDisk. Outranked has bit 1, and Isolated bit 2.
-const lowDiskFlag = 4
+// The bits of Health.LowDisk and Health.Stalled. Outranked has bit 1, and Isolated bit 2.
+const (
+	lowDiskFlag = 4
+	stalledFlag = 8
+)
 
 // HealthChange announces a new Health before the next Heartbeat does. Unlike a heartbeat, it does not measure the link.
 type HealthChange struct {
@@ -71,6 +75,9 @@ func (h *Health) append(buf []byte) []byte {
 	if h.LowDisk {
 		buf[len(buf)-1] |= lowDiskFlag
 	}
+	if h.Stalled {
+		buf[len(buf)-1] |= stalledFlag
+	}
 	return buf
 }
 
@@ -83,8 +90,8 @@ func (h *Health) read(r *codec.Reader) {
 		h.Links[i] = Link{Peer: view.IncarnationID(r.Fixed64()), In: quality(), Out: quality()}
 	}
 	h.SyncLatency, h.Impairment = time.Duration(r.UintMax(math.MaxInt64)), r.Byte()
-	flags := r.UintMax(2*lowDiskFlag - 1)
-	h.Outranked, h.Isolated, h.LowDisk = flags&1 != 0, flags&2 != 0, flags&lowDiskFlag != 0
+	flags := r.UintMax(2*stalledFlag - 1)
+	h.Outranked, h.Isolated, h.LowDisk, h.Stalled = flags&1 != 0, flags&2 != 0, flags&lowDiskFlag != 0, flags&stalledFlag != 0
 }
 
 // incarnationBytes is the size of an encoded incarnation id.

@@ -26,7 +26,7 @@ func drawHealth(t *rapid.T) *wire.Health {
 	quality := rapid.SampledFrom([]wire.LinkQuality{wire.LinkGood, wire.LinkLossy, wire.LinkSilent})
 	h := &wire.Health{SyncLatency: time.Duration(rapid.Int64Min(0).Draw(t, "latency")), Impairment: rapid.Byte().Draw(t, "impairment")}
 	h.Outranked, h.Isolated = rapid.Bool().Draw(t, "outranked"), rapid.Bool().Draw(t, "isolated")
-	h.LowDisk = rapid.Bool().Draw(t, "low disk")
+	h.LowDisk, h.Stalled = rapid.Bool().Draw(t, "low disk"), rapid.Bool().Draw(t, "stalled")
 	for _, peer := range rapid.SliceOfN(rapid.Uint64(), 0, 3).Draw(t, "peers") {
 		h.Links = append(h.Links, wire.Link{Peer: view.IncarnationID(peer), In: quality.Draw(t, "in"), Out: quality.Draw(t, "out")})
 	}

@@ -35,6 +35,7 @@ type Monitor struct {
 	siblingSlowed bool // a sibling has begun to report a slow disk, and this node has not written since
 	memoryShort   bool
 	lowDisk       bool
+	stalled       bool
 	isolated      bool         // no paths of good links lead to a majority of its shard
 	cutOff        bool         // see IsCutOff
 	report        *wire.Health // of this node; nil if nothing is wrong
@@ -93,7 +94,7 @@ func New(config Config, now time.Duration, members []Member, self int, old *Moni
 		m.index(&m.peers[i])
 	}
 	if old != nil {
-		m.disk, m.memoryShort, m.lowDisk, m.report = old.disk, old.memoryShort, old.lowDisk, old.report
+		m.disk, m.memoryShort, m.lowDisk, m.stalled, m.report = old.disk, old.memoryShort, old.lowDisk, old.stalled, old.report
 	}
 	return m
 }
@@ -178,7 +179,7 @@ func isSameReport(a, b *wire.Health) bool {
 		return a == b
 	}
 	return a.Impairment == b.Impairment && a.Outranked == b.Outranked && a.Isolated == b.Isolated && a.LowDisk == b.LowDisk &&
-		a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
+		a.Stalled == b.Stalled && a.SyncLatency == b.SyncLatency && slices.Equal(a.Links, b.Links)
 }
 
 // SetStopping records whether a member is shutting down, and so must relay no messages.
@@ -217,6 +218,11 @@ func (m *Monitor) Measure(now time.Duration, durable uint64, memoryShort bool) {
 // SetLowDisk records whether this node's disk is low on space. That is only reported: the node must also count it as
 // short memory.
 func (m *Monitor) SetLowDisk(low bool) { m.lowDisk, m.stale = low, m.stale || low != m.lowDisk }
+
+// SetStalled is like SetLowDisk, for wire.Health.Stalled.
+func (m *Monitor) SetStalled(stalled bool) {
+	m.stalled, m.stale = stalled, m.stale || stalled != m.stalled
+}
 
 // Wrote records the positions of this node's write-ahead log at the end of a step.
 func (m *Monitor) Wrote(now time.Duration, position, durable uint64) {
@@ -277,7 +283,7 @@ func (m *Monitor) update(now time.Duration) (changed bool) {
 
 func (m *Monitor) updateReport() {
 	own := m.peers[m.self].impairment
-	r := wire.Health{Links: m.badLinks[:0], SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own), Isolated: m.isolated, LowDisk: m.lowDisk}
+	r := wire.Health{Links: m.badLinks[:0], SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own), Isolated: m.isolated, LowDisk: m.lowDisk, Stalled: m.stalled}
 	for i := range m.peers {
 		p := &m.peers[i]
 		if r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own; p.direct() != wire.LinkGood {
