@@ -72,6 +72,9 @@ func (t *problemTracker) findIncompleteRestores() {
 	if c.AwaitsRestore() {
 		format, patience = restoreIntoNewCluster, t.config.SuspectAfter // the initial members report one after another
 	}
+	if c.HasLostImports() {
+		format = restoreWithLostImports
+	}
 	t.add(problemSubject{what: "the restore"}, ProblemRestoreIncomplete, patience, func() string {
 		return fmt.Sprintf(format, c.DescribeIncompleteRestores(), strings.Join(ids, ","))
 	})
@@ -81,6 +84,8 @@ const (
 	restoreIntoNewCluster = "the cluster serves no keys, because its restore is incomplete: %s. For one node at a time that has a wrong part " +
 		"or none: stop it, empty its data directory, run kvnode restore there with a missing part, and start it again. " +
 		"To serve the data as it is, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
+	restoreWithLostImports = "the cluster serves no keys, because its restore is incomplete: %s. Stop all nodes, empty their data " +
+		"directories, and restore again. To serve the data as it is, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
 	restoreIntoRunningCluster = "a restore is incomplete: %s. Run kvnode restore for each missing part, and let a new node join from that " +
 		"directory. To do without them, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
 )

@@ -66,6 +66,7 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 			held = held.Union(&a.Slots)
 		}
 	}
+	c.noteLossOfImports(&held)
 	c.endLogsWithoutQuorum()
 	for a := range c.Writers {
 		if a.Dead && a.Slots.Intersects(&held) && !(a.Fixed && len(a.Finals) == 0) {

@@ -45,6 +45,7 @@ type restore struct {
 	Parts    []reportedPart // the pending parts of members, and all imported parts
 	Started  bool           // its keys may be imported
 	Accepted bool           // the operator wants it served, even if it is incomplete or conflicts with another backup
+	Damaged  bool           // a shard has lost all its replicas during the import
 }
 
 // reportedPart is a part that an incarnation has reported.
@@ -112,6 +113,25 @@ func (c *pendingConfig) advanceRestores() {
 	}
 }
 
+// noteLossOfImports marks the backups that a new cluster is importing as damaged, if some of slots have lost their last
+// replica. The members do not import those keys again.
+func (c *pendingConfig) noteLossOfImports(slots *shard.Set) {
+	if !c.awaitsRestore {
+		return
+	}
+	kept := c.slotsWhere(func(a *Assignment) bool { return a.Stage == Serving || a.Stage == Closed && !a.Dead })
+	for i := range c.restores {
+		if r := &c.restores[i]; r.Started && !kept.Contains(slots) {
+			r.Damaged, r.Accepted = true, false
+		}
+	}
+}
+
+// HasLostImports reports whether one of the IncompleteRestores has lost keys that were imported.
+func (c *Configuration) HasLostImports() bool {
+	return slices.ContainsFunc(c.restores, func(r restore) bool { return r.Damaged && !r.Accepted })
+}
+
 // forgetLostParts removes the parts whose incarnations have ended before they were imported. It also removes a backup
 // that has left no trace, unless the cluster would then have none to wait for.
 func (c *pendingConfig) forgetLostParts() {
@@ -166,7 +186,7 @@ func (c *Configuration) CanAcceptRestore(backup uint64) bool {
 
 // isIncomplete reports whether r needs the operator.
 func (c *Configuration) isIncomplete(r restore) bool {
-	return !r.Accepted && (r.slots() != shard.All() || c.rivalOf(&r) != nil)
+	return !r.Accepted && (r.Damaged || r.slots() != shard.All() || c.rivalOf(&r) != nil)
 }
 
 // rivalOf returns another snapshot of the source cluster of r, or nil. Together they would give a new cluster a state

@@ -46,10 +46,18 @@ func (e PartReport) append(buf []byte) []byte {
 
 func (e AcceptRestore) append(buf []byte) []byte { return codec.AppendFixed64(buf, e.Backup) }
 
+// The bits of restore.Accepted and restore.Damaged.
+const (
+	acceptedFlag = 1
+	damagedFlag  = 2
+)
+
 func appendRestores(buf []byte, c *Configuration) []byte {
 	buf = codec.AppendUint(codec.AppendBool(buf, c.awaitsRestore), uint64(len(c.restores)))
 	for _, r := range c.restores {
-		buf = codec.AppendBool(codec.AppendBool(appendBackup(buf, r.Backup), r.Started), r.Accepted)
+		if buf = codec.AppendBool(codec.AppendBool(appendBackup(buf, r.Backup), r.Started), r.Accepted); r.Damaged {
+			buf[len(buf)-1] |= damagedFlag
+		}
 		buf = codec.AppendUint(buf, uint64(len(r.Parts)))
 		for _, p := range r.Parts {
 			buf = codec.AppendBool(appendFraction(codec.AppendFixed64(buf, uint64(p.Life)), p.Index, p.Count), p.Imported)
@@ -61,7 +69,9 @@ func appendRestores(buf []byte, c *Configuration) []byte {
 func (c *Configuration) readRestores(r *codec.Reader) {
 	c.awaitsRestore = r.Bool()
 	for n := r.Count(16); n > 0 && r.Err() == nil; n-- {
-		one := restore{Backup: readBackup(r), Started: r.Bool(), Accepted: r.Bool()}
+		one := restore{Backup: readBackup(r), Started: r.Bool()}
+		flags := r.UintMax(acceptedFlag | damagedFlag)
+		one.Accepted, one.Damaged = flags&acceptedFlag != 0, flags&damagedFlag != 0
 		for parts := r.Count(8); parts > 0 && r.Err() == nil; parts-- {
 			p := reportedPart{Life: IncarnationID(r.Fixed64())}
 			p.Index, p.Count = readFraction(r)

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// IncompleteRestores returns the ids of the backups that are missing parts or conflict with each other, unless the
-// operator has accepted them.
+// IncompleteRestores returns the ids of the backups that are missing parts, have lost keys or conflict with each other,
+// unless the operator has accepted them.
 func (c *Configuration) IncompleteRestores() (ids []string) {
 	for _, r := range c.restores {
 		if c.isIncomplete(r) {
@@ -28,6 +28,8 @@ func (c *Configuration) DescribeIncompleteRestores() string {
 		}
 		text := fmt.Sprintf("backup %016x of %s ", r.Backup.ID, r.Backup.Time)
 		switch missing := r.missingParts(); {
+		case r.Damaged:
+			text += "has lost imported keys, because all replicas of a shard have lost their data"
 		case len(r.Parts) == 0:
 			text += "is no longer on any member"
 		case len(missing) == 0:

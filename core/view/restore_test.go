@@ -137,6 +137,22 @@ func TestPartIsLost(t *testing.T) {
 	c.want(true, "")
 }
 
+func TestImportedKeysAreLost(t *testing.T) {
+	proposal := view.BootstrapProposal{ShardCount: 2, MinRelease: release.V060}
+	for i := 1; i <= 4; i++ {
+		proposal.Founders = append(proposal.Founders, view.InitialMember{Address: fmt.Sprint("n", i), Life: view.IncarnationID(i), Restoring: i == 1})
+	}
+	c := &restoringCluster{view.InitialConfiguration(proposal), t}
+	c.report(1, "a 1/1", false)
+	c.apply(view.Enter{Address: "n3", Life: 8, Instead: 3})
+	c.want(false, "")
+	c.apply(view.Enter{Address: "n4", Life: 9, Instead: 4})
+	c.report(1, "a 1/1", true)
+	c.want(false, "has lost imported keys")
+	c.apply(view.AcceptRestore{Backup: 0xa})
+	c.want(true, "")
+}
+
 // Some keys of a backup may be imported, so another one cannot take its place.
 func TestStartedBackupIsNotForgotten(t *testing.T) {
 	c := newRestoringCluster(t, 1)
