@@ -47,8 +47,12 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 // adoptIfListedIn adopts the configuration c if it names this node's incarnation, as a current or a former member, and
 // reports whether it does.
 func (m *Machine) adoptIfListedIn(c *view.Configuration) bool {
-	switch {
-	case c.MemberOf(m.identity.Life) >= 0:
+	switch member := c.MemberOf(m.identity.Life); {
+	case member >= 0 && m.configuration == nil && c.Members[member].Address != m.identity.Address:
+		m.alarm("The data directory of %s is a copy of that of %s, from before that node joined; it starts over as a node of its own",
+			m.identity.Address, c.Members[member].Address)
+		m.restartAsNewIncarnation(c)
+	case member >= 0:
 		m.joinCluster(c)
 	case c.HasEnded(m.identity.Life):
 		m.adoptReceivedConfiguration(c) // persist it, or a restart would bring back the membership or the bootstrap vote

@@ -254,6 +254,9 @@ func (f *Bootstrapper) NotServingReason() string {
 		case p.shardCount != 0 && p.shardCount != f.requestedShardCount():
 			return fmt.Sprintf("Cluster cannot form: SHARD_COUNT of %s is %d, another node has %d; start all nodes with the same SHARD_COUNT",
 				f.view[i], p.shardCount, f.requestedShardCount())
+		case f.AddressOf(p.member.Life) != p.member.Address:
+			return fmt.Sprintf("Cluster cannot form: %s and %s were started from copies of one data directory; restart one of them in an empty directory",
+				f.AddressOf(p.member.Life), p.member.Address)
 		}
 	}
 	if len(missing) > 0 {
