@@ -21,6 +21,8 @@ const (
 	// heartbeatsPerNotice is the number of heartbeat intervals between the messages in which a node reports its clock,
 	// in normal operation.
 	heartbeatsPerNotice = 16
+	// maxDurationMillis is the longest time.Duration in milliseconds, about 292 years.
+	maxDurationMillis = int64(math.MaxInt64 / time.Millisecond)
 )
 
 // clockTracker tracks the wall clocks of the members. Each wall clock is stored as an offset in milliseconds from the
@@ -142,6 +144,14 @@ func (c *clockTracker) alarmIfLocalClockWrong() {
 		c.identity.Address, formatDuration(off), which)
 }
 
+// reportedError returns how far the local clock is ahead of the agreed time, once that has raised an alarm.
+func (c *clockTracker) reportedError() time.Duration {
+	if !c.reported {
+		return 0
+	}
+	return time.Duration(min(max(c.local-c.agreed, -maxDurationMillis), maxDurationMillis)) * time.Millisecond
+}
+
 // timeForExpiry returns the time that decides whether a key has expired. It does not follow write timestamps that are
 // far ahead of the wall clock, nor a wall clock that other members have not confirmed.
 func (c *clockTracker) timeForExpiry() hlc.Time {
@@ -156,8 +166,7 @@ const maxClockLead = time.Minute
 
 // hybridClockLead returns how far the hybrid clock is ahead of the wall clock, or zero if it is not ahead.
 func (c *clockTracker) hybridClockLead() time.Duration {
-	const most = int64(math.MaxInt64 / time.Millisecond) // about 292 years
-	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), most)) * time.Millisecond
+	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), maxDurationMillis)) * time.Millisecond
 }
 
 // observeWriteTimestamp advances the hybrid clock past the timestamp of a replicated write. If that puts the clock far

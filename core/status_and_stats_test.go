@@ -55,3 +55,15 @@ func TestDeletedNodeCanBeInspected(t *testing.T) {
 		}
 	}
 }
+
+func TestClockError(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(2 * time.Second)
+	for _, skew := range []time.Duration{time.Hour, 0, -time.Minute, 0} {
+		c.nodes["n1"].skew = skew
+		c.advance(10 * time.Second)
+		if own, other := c.nodes["n1"].machine.Stats().ClockError, c.nodes["n2"].machine.Stats().ClockError; own.Round(time.Second) != skew || other != 0 {
+			t.Errorf("with a skew of %v, the node reports %v, and its peer %v", skew, own, other)
+		}
+	}
+}

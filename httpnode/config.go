@@ -80,6 +80,9 @@ type Config struct {
 	// that replaces another at the same addresses needs that while members of the old one may still run.
 	ExcludedClusters []uint64
 
+	// Warnings lists likely mistakes in the settings from which this Config was made. The node shows them in its status.
+	Warnings []string
+
 	// NoPage disables the web page that browsers get at the node's root URL.
 	NoPage bool
 

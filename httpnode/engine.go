@@ -36,6 +36,7 @@ type engine struct {
 
 	setMinRelease   func(release.Number)      // like setPeers
 	checkPlacement  func(*view.Configuration) // likewise
+	setIncarnation  func(view.IncarnationID)  // called before the first message of each incarnation; must not block
 	rejectedByPeers func(stateMachine) string // returns a message if peers reject this node, else ""; must not block
 
 	mu      sync.Mutex
@@ -60,6 +61,8 @@ type engine struct {
 	tombstones    *ProblemStatus // see checkTombstones; nil if there is no problem
 	snapshots     atomic.Int32   // see pauseTombstoneCollection
 	lagging       atomic.Bool    // see core.Output.Lagging
+
+	removedDirectory string // see handleRemovedDirectory; "" while the data directory is in place
 
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
@@ -100,6 +103,7 @@ func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *
 		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
 		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
+		setIncarnation:  func(view.IncarnationID) {},
 		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
 }
@@ -123,6 +127,7 @@ func (e *engine) start(m stateMachine, position core.Position) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.machine, e.position, e.durable = m, position, position
+	e.setIncarnation(m.Incarnation())
 	e.origin = time.Now()
 	e.started = true
 	e.timer = time.AfterFunc(time.Hour, e.onTimer)
@@ -307,6 +312,7 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
 	input.Durable, input.Memory = e.durable, e.memory.state
 	e.space.setInput(&input)
+	input.Full = input.Full || e.removedDirectory != ""
 	input.Records, input.Snapshotting = e.memory.recordPressure, e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
@@ -365,6 +371,9 @@ func (e *engine) stepMachine(input core.Input) {
 // updatePeers passes the member addresses of a new cluster configuration to the peer transport. It must run before the
 // messages from the same state machine output are sent, since they may be addressed to new members.
 func (e *engine) updatePeers() {
+	if e.output.Forget {
+		e.setIncarnation(e.machine.Incarnation())
+	}
 	configuration := e.machine.Configuration()
 	if configuration == nil || configuration == e.configuration {
 		return
@@ -389,7 +398,7 @@ func (e *engine) deliverResponse(response *core.Response) {
 			return // the client is gone
 		}
 	}
-	if response.After > e.durable {
+	if response.After > e.durable && (!c.readsSnapshot || e.removedDirectory == "") {
 		kept := *response
 		kept.Token = bytes.Clone(response.Token)
 		e.replies.Add(response.After, kept)

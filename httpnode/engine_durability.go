@@ -66,7 +66,7 @@ func (e *engine) setAsideProblem() string {
 func (e *engine) reportReadinessToLog() {
 	if log, ok := e.log.(setAsideLog); ok {
 		e.inspectMachine(func(m stateMachine) {
-			if m.Configuration() != nil && m.NotReadyReason() == "" {
+			if m.Configuration() != nil && m.NotReadyReason() == "" && e.removedDirectory == "" {
 				log.NoteReady(m.Shard() != 0)
 			}
 		})
@@ -79,7 +79,9 @@ func (e *engine) onDurable(durable core.Position, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil {
-		e.halt(fmt.Errorf("httpnode: the log cannot be written, so the node rejects all requests: %w", err))
+		if !e.handleRemovedDirectory(err) {
+			e.halt(fmt.Errorf("httpnode: the log cannot be written, so the node rejects all requests: %w", err))
+		}
 		return
 	}
 	e.releaseDurableOutputs(durable)

@@ -51,7 +51,7 @@ func (n *Node) notReadyReason(withCounts bool) (text string) {
 	}
 	progress := n.restoreProgressMessage(withCounts)
 	n.engine.inspectMachine(func(m stateMachine) {
-		text = cmp.Or(n.engine.rejectedByPeers(m), m.NotServingReason(), progress, m.NotReadyReason())
+		text = cmp.Or(n.engine.removedDirectoryReason(), n.engine.rejectedByPeers(m), m.NotServingReason(), progress, m.NotReadyReason())
 	})
 	return text
 }

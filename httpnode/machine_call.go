@@ -17,6 +17,8 @@ type machineCall struct {
 	response  core.Response // response.Token points into the token buffer below
 	token     []byte
 	done      chan struct{} // capacity 1; signalled if the response arrives while engine.submit waits
+
+	readsSnapshot bool // a query of clusterSnapshot, whose calls are never reused
 }
 
 // callPool reuses machineCall values. Each engine has its own pool, because a call contains a channel, and

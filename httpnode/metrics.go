@@ -26,7 +26,7 @@ func (metricsCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends all metrics.
 func (m metricsCollector) Collect(out chan<- prometheus.Metric) {
-	s := m.node.engine.snapshotStats()
+	s := m.node.snapshotStats()
 	sendCounter(out, "log_lines_lost_total", logbuf.DroppedLines(m.node.logger), "Log lines that were dropped because they could not be written.")
 	m.collectRequestMetrics(out)
 	m.collectMachineMetrics(out, &s)
@@ -219,8 +219,7 @@ func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot)
 		sendGauge(out, "members", states[state], "Cluster members, by state.", "state", string(state))
 	}
 	sendGauge(out, "members_up", up, "Members that this node considers up, including itself.")
-	sendGauge(out, "placement_risks", len(placementRisks(s.members, s.shards))+len(m.node.placement.current()),
-		"Shards and quorums that would not survive the loss of one zone or region, and misspelled zones and regions.")
+	sendGauge(out, "placement_risks", len(placementRisks(s.members, s.shards)), "Shards and quorums that would not survive the loss of one zone or region.")
 	sendGauge(out, "voters", s.Voters, "Members that vote on the configuration.")
 	sendGauge(out, "voters_up", s.VotersUp, "Voters that this node considers up, including itself.")
 	sendGauge(out, "leader", boolToInt(s.Leader == m.node.Address()), "1 while this node is the leader of the voters, else 0.")

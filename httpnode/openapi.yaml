@@ -1300,8 +1300,8 @@ components:
         tombstones-kept-for: {type: string, description: The member that is delaying the removal of tombstones.}
         tombstones-kept-why: {type: string}
         min-release: {type: string}
-        placement-risks: {type: array, items: {type: string}, description: "What the loss of one zone or region would stop, followed by placement-mistakes."}
-        placement-mistakes: {type: array, items: {type: string}, description: "A leader region that no member is in, and zones or regions that differ only in case. Absent if there are none."}
+        placement-risks: {type: array, items: {type: string}, description: "What the loss of one zone or region would stop."}
+        warnings: {type: array, items: {type: string}, description: "Likely mistakes in the node's settings. Absent if there are none."}
         upgrade-waits-for: {type: array, items: {type: string}}
         waiting: {type: integer, description: Requests waiting for dependencies or other nodes.}
         parked: {type: integer, description: Requests waiting for dependencies.}
@@ -1334,7 +1334,8 @@ components:
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
             tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
-            data-set-aside, disk-full and memory-full. Later releases may add kinds.
+            data-set-aside, disk-full, memory-full, directory-removed, clone, wrong-clock, clock-lead,
+            misspelled-location, certificate-expiry and bad-credentials. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
         shard-id: {type: string, description: "The shard that has no quorum or misses a replica, or whose commands fail."}
         text: {type: string, description: A description for the operator.}

@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
@@ -18,7 +19,8 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine.excluded = n.config.ExcludedClusters
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
 	n.engine.setPeers, n.engine.setMinRelease = n.transport.SetMembers, n.transport.SetMinRelease
-	n.engine.checkPlacement = n.placement.update
+	n.engine.checkPlacement, n.engine.setIncarnation = n.placement.update, n.transport.SetIncarnation
+	n.transport.OnClone = n.engine.haltAsClone
 	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
@@ -35,6 +37,8 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 	switch stopped := n.engine.err(); {
 	case stopped != nil:
 		rejectWhileNotRunning(w, r, stopped)
+	case errors.Is(err, peers.ErrClone):
+		writeError(w, r, http.StatusConflict, errorTextForClient(err))
 	case errors.Is(err, peers.ErrBusy):
 		writeUnavailable(w, r, errorTextForClient(err))
 	case err != nil:
@@ -42,6 +46,14 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
+}
+
+// haltAsClone halts the node, because the peer at an address reaches another process of this incarnation.
+func (e *engine) haltAsClone(peer string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.halt(fmt.Errorf("httpnode: this node is a clone: %s reaches another process at %s, which has a copy of the same data directory. "+
+		"To add a node, give it its own address and an empty directory", peer, e.address))
 }
 
 // memberSoftwareVersion returns the software version that a cluster member runs: the release number, "earlier" for a

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 // ProblemStatus is a lasting fault of a link, a disk, a shard or the node itself, as the reporting node observes it.
@@ -20,7 +21,8 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
-	problemDiskFull, problemMemoryFull,
+	problemDiskFull, problemMemoryFull, problemDirectoryRemoved,
+	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
 }
 
 // The kinds of problem of a node that rejects new values.
@@ -29,8 +31,9 @@ const (
 	problemMemoryFull core.ProblemKind = "memory-full"
 )
 
-// spaceProblems returns the problems of the node at address, if its disk or its memory is full.
-func (s *statsSnapshot) spaceProblems(address string) (problems []ProblemStatus) {
+// spaceProblems returns the problems of the node at address, if its disk or its memory is full. copied is the shard that
+// it is copying, or zero.
+func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems []ProblemStatus) {
 	if s.space.isFull() {
 		level := s.space.level
 		if !s.acceptsOnlyDeletions() {
@@ -40,6 +43,10 @@ func (s *statsSnapshot) spaceProblems(address string) (problems []ProblemStatus)
 	}
 	if s.memory.state != core.MemoryFree {
 		text := "the memory of " + address + " is full: the node rejects new values until keys are deleted or --max-memory is raised"
+		if copied != 0 {
+			text = "shard " + copied.String() + " does not fit into the memory of " + address + ", which was assigned to it; " +
+				"restart that node with the --max-memory of the other replicas, or delete it from the view"
+		}
 		problems = append(problems, ProblemStatus{Kind: problemMemoryFull, Member: address, Text: text})
 	}
 	return problems
@@ -74,8 +81,13 @@ func collectProblemMetrics(out metricSink, problems []ProblemStatus) {
 	for _, kind := range problemKinds {
 		counts[kind] = 0
 	}
+	sent := make(map[ProblemStatus]bool)
 	for _, p := range problems {
 		counts[p.Kind]++
+		if p.Text = ""; sent[p] { // problems that differ only in their texts share a series
+			continue
+		}
+		sent[p] = true
 		sendGauge(out, "problem_info", 1, "1 for each problem that this node observes, with the member or shard that it concerns.", "kind", string(p.Kind), "member", p.Member, "shard", p.Shard)
 	}
 	for kind, count := range counts {

@@ -165,6 +165,7 @@ func (s *clusterSnapshot) request(ctx context.Context, request core.Request) cor
 	ctx, cancel := context.WithTimeout(ctx, snapshotRequestTimeout)
 	defer cancel()
 	c := s.engine.pool.newCall() // not released, because the response refers to its buffer
+	c.readsSnapshot = request.Op == wire.OpList
 	s.engine.submit(ctx, c, request)
 	return c.response
 }

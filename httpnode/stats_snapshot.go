@@ -70,7 +70,10 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if e.tombstones != nil {
 			s.problems = append(s.problems, *e.tombstones)
 		}
-		s.problems = append(s.problems, s.spaceProblems(e.address)...)
+		if text := e.removedDirectoryProblem(); text != "" {
+			s.problems = append(s.problems, ProblemStatus{Kind: problemDirectoryRemoved, Member: e.address, Text: text})
+		}
+		s.problems = slices.Concat(s.problems, s.spaceProblems(e.address, shardBeingCopied(m)), s.clockProblems(e.address))
 		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()
 		if configuration == nil {
@@ -86,6 +89,18 @@ func (e *engine) snapshotStats() statsSnapshot {
 		}
 	})
 	return s
+}
+
+// shardBeingCopied returns the shard that the node has been assigned to and does not serve yet, or zero.
+func shardBeingCopied(m stateMachine) shard.ID {
+	c := m.Configuration()
+	if c == nil {
+		return 0
+	}
+	if self := c.MemberOf(m.Incarnation()); self >= 0 && memberStateOf(c, self) == stateLearning {
+		return c.Members[self].Shard
+	}
+	return 0
 }
 
 // minAppliedVector returns, for each replica id, the lowest sequence number that is applied in the slots that the id

@@ -47,8 +47,8 @@ type Status struct {
 	Lag      float64         `json:"lag-seconds"`        // how long it has been missing a write that a replica has reported
 	Transfer *TransferStatus `json:"transfer,omitempty"` // nil unless it is receiving a long state transfer
 
-	PlacementRisks    []string `json:"placement-risks"`              // the shards and quorums that depend on one zone or region, and PlacementMistakes
-	PlacementMistakes []string `json:"placement-mistakes,omitempty"` // an unknown leader region; names that differ only in case
+	PlacementRisks []string `json:"placement-risks"`    // the shards and quorums that depend on one zone or region
+	Warnings       []string `json:"warnings,omitempty"` // likely mistakes in the node's settings
 
 	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap
 	UpgradeWaitsFor []string `json:"upgrade-waits-for"` // members that keep MinRelease from rising: down, or not yet upgraded
@@ -111,7 +111,7 @@ type MemberStatus struct {
 
 // Status returns the node's current status.
 func (n *Node) Status() Status {
-	s := n.engine.snapshotStats()
+	s := n.snapshotStats()
 	status := Status{
 		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberSoftwareVersion(n.Address()), Uptime: time.Since(n.created).Seconds(),
 		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(true), Volatile: n.config.Machine.Volatile,
@@ -126,8 +126,7 @@ func (n *Node) Status() Status {
 	}
 	status.ReplaceAfter = n.config.Machine.ReplaceAfter.Seconds()
 	status.AcceptsDeletions = s.acceptsOnlyDeletions()
-	status.PlacementMistakes = slices.Clone(n.placement.current())
-	status.PlacementRisks = append(status.PlacementRisks, status.PlacementMistakes...)
+	status.Warnings = n.settingWarnings()
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	status.Lag, status.Transfer, status.RestoreLeft = roundedSeconds(s.Lag), transferStatusOf(s.Transfer), roundedSeconds(s.RestoreLeft)
 	if s.life != 0 {

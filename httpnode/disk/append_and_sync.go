@@ -113,6 +113,9 @@ func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position, pacer *
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return err
 	}
+	if err := l.store.checkDirectory(); err != nil {
+		return err
+	}
 	if l.observeSync != nil {
 		l.observeSync(time.Since(begin))
 	}

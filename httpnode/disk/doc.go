@@ -2,7 +2,7 @@
 // replaces the earlier record with that key. The package decodes records only to decide which old data to keep.
 //
 // When a write or a sync fails, the log stops writing and reports the error. The node then halts (onDurable in
-// httpnode/engine_durability.go), and its process exits.
+// httpnode/engine_durability.go), and its process exits. If the data directory was removed, it becomes read-only instead.
 //
 // # Reading order
 //
@@ -11,6 +11,7 @@
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
 //	write_pacing.go       slowing down gradually when compactions fall behind
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
+//	removed_directory.go  detecting a directory that is removed or replaced; inodes: file_id_unix.go, file_id_other.go
 //	set_aside.go          keeping the records of an earlier incarnation until they are replaced
 //	set_aside_content.go  which of these copies are worth keeping
 //	synced_watermark.go   the recorded durable position, which detects a truncated log

@@ -299,7 +299,7 @@ func (l *Log) reportFailure() {
 	case <-l.written:
 	}
 	if err := l.store.err(); err != nil {
-		l.advanced(0, l.wrapErrorForOperator(err))
+		l.advanced(0, l.wrapErrorForOperator(cmp.Or(l.store.checkDirectory(), err))) // a removal can cause any other error
 	}
 }
 

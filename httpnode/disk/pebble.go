@@ -42,6 +42,8 @@ type pebbleStore struct {
 	open  atomic.Bool // pebble.Open has returned
 	ready atomic.Bool // openStore has succeeded
 
+	wal atomic.Pointer[openFile] // the current write-ahead log; nil if the database is read-only
+
 	room       compactionRoom
 	background compactionErrorState
 	slow       logLimiter // for slow-disk warnings
@@ -248,7 +250,7 @@ func (s *pebbleStore) failAndBlockForever(err error) {
 // wrapErrorForOperator turns an error from Pebble into a message for the operator.
 func (l *Log) wrapErrorForOperator(err error) error {
 	switch {
-	case err == nil, errors.Is(err, ErrCorrupt):
+	case err == nil, errors.Is(err, ErrCorrupt), errors.As(err, new(*removedError)):
 		return err
 	case errno.Is(err, errno.NoSpace) && l.filling:
 		return fmt.Errorf("disk: no space left for the data directory %s: free some space (%w)", l.dir, err)

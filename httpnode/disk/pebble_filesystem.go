@@ -32,6 +32,7 @@ func (fs monitoredFS) OpenDir(name string) (vfs.File, error) {
 // Create creates a file. It wraps manifests and write-ahead log files to monitor their writes. Before it creates an
 // sstable after a failure, it pauses, which slows down Pebble's retries.
 func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	fs.store.blockIfRemoved()
 	if fs.PathDir(name) == fs.store.checkpoint { // its manifest must not reach the watermark, and its errors are not fatal
 		return fs.FS.Create(name, category)
 	}
@@ -69,8 +70,15 @@ func (fs monitoredFS) Link(old, name string) error {
 	return err
 }
 
+// Remove removes a file.
+func (fs monitoredFS) Remove(name string) error {
+	fs.store.blockIfRemoved()
+	return fs.FS.Remove(name)
+}
+
 // ReuseForWrite renames an obsolete file and opens it for writing. Pebble uses it to recycle write-ahead log files.
 func (fs monitoredFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	fs.store.blockIfRemoved()
 	f, err := fs.FS.ReuseForWrite(old, name, category)
 	return fs.wrapWAL(name, f, err)
 }
@@ -84,6 +92,7 @@ func (fs monitoredFS) wrapWAL(name string, f vfs.File, err error) (vfs.File, err
 	if err = fs.store.blockOnWALError(err); err != nil {
 		return nil, err
 	}
+	fs.store.trackWAL(name)
 	return walFile{f, fs.store}, nil
 }
 

@@ -27,6 +27,20 @@ func (g *Guard) CertificateExpiry() (end time.Time) {
 	return end
 }
 
+// IsRenewalOverdue reports whether the certificate shown to clients has expired, or expires within 14 days. For a
+// short-lived certificate, which is presumably renewed automatically, the limit is a sixth of its validity.
+func (g *Guard) IsRenewalOverdue(now time.Time) bool {
+	if g == nil {
+		return false
+	}
+	s := g.current.Load().server
+	if s == nil || s.certificate.Leaf == nil {
+		return false
+	}
+	leaf := s.certificate.Leaf
+	return leaf.NotAfter.Sub(now) < min(14*day, leaf.NotAfter.Sub(leaf.NotBefore)/6)
+}
+
 // logCertificateExpiry logs once a day that the certificate is about to expire or has expired. The certificate stays in
 // use, because some clients may still accept it.
 func (g *Guard) logCertificateExpiry(now time.Time) {

@@ -23,6 +23,9 @@ type Guard struct {
 
 	nextExpiryWarning time.Time // earliest time of the next expiry warning
 
+	// The findings of logMistakes and logReloadError, for other goroutines.
+	isRejected, hasPlaceholder, cannotReload atomic.Bool
+
 	watching sync.WaitGroup
 	stop     chan struct{}
 
@@ -149,6 +152,7 @@ func (g *Guard) reload() {
 		g.logMistakes(time.Now())
 	}
 	g.lastErr, g.loggedErr = "", ""
+	g.cannotReload.Store(false)
 }
 
 // loadIfChanged reads the configuration files and parses them. It returns a nil *loadedConfig if they have not changed.
@@ -165,6 +169,7 @@ func (g *Guard) loadIfChanged() (*fileContents, *loadedConfig, error) {
 func (g *Guard) logReloadError(message string) {
 	if message == g.lastErr && message != g.loggedErr {
 		g.loggedErr = message
+		g.cannotReload.Store(true)
 		g.logger.Error("cannot reload the security configuration; keeping the previous one", "error", message)
 	}
 	g.lastErr = message

@@ -22,7 +22,7 @@ func (g *Guard) logMistakes(now time.Time) {
 		return
 	}
 	g.checked = s
-	if HasPlaceholder(string(g.loaded.secret)) {
+	if g.hasPlaceholder.Store(HasPlaceholder(string(g.loaded.secret))); g.hasPlaceholder.Load() {
 		g.logger.Warn("the cluster secret contains an unexpanded ${...}, $(...) or similar reference, so it is easy to guess; replace it with a random secret")
 	}
 	if s.clientsErr != nil {
@@ -30,9 +30,11 @@ func (g *Guard) logMistakes(now time.Time) {
 	}
 	own := s.peers.credential(certificateProtocol)
 	if own == nil {
+		g.isRejected.Store(false)
 		return
 	}
-	if err := own.checkCertificateOf(own, now); err != nil {
+	err := own.checkCertificateOf(own, now)
+	if g.isRejected.Store(err != nil); err != nil {
 		g.logger.Error("peers will reject this node's certificate, because it is not valid under the cluster's CA; replace the certificate, or add its CA to the CA file of every node",
 			"certificate", g.config.CertFile, "ca", g.config.CAFile, "error", err)
 		return
@@ -44,6 +46,33 @@ func (g *Guard) logMistakes(now time.Time) {
 		g.logger.Error("peers will reject this node's certificate until they have its new CA; add that CA to the CA file of every node",
 			"certificate", g.config.CertFile, "ca", g.config.CAFile)
 	}
+}
+
+// Fault describes a fault of the node's files that the operator must repair, as a predicate such as "has …". It returns
+// "" if there is none. The text reveals nothing about their contents.
+func (g *Guard) Fault() string {
+	switch {
+	case g == nil:
+	case g.cannotReload.Load():
+		return "cannot load its certificate, secret or clients file, and keeps using the previous ones"
+	case g.isRejected.Load():
+		return "has a certificate that is not valid under its CA file, so peers reject its new connections"
+	}
+	return ""
+}
+
+// Warnings describes the likely mistakes in the node's files.
+func (g *Guard) Warnings() (warnings []string) {
+	if g == nil {
+		return nil
+	}
+	if g.hasPlaceholder.Load() {
+		warnings = append(warnings, "the log has a warning about the cluster secret")
+	}
+	if g.current.Load().clientsErr != nil {
+		warnings = append(warnings, "the clients file has CR characters that do not end lines, so clients may be missing")
+	}
+	return warnings
 }
 
 // checkCertificateOf returns the error with which a node that has cred would reject a node that has other.

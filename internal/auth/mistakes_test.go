@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"crypto/x509"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -115,11 +116,28 @@ func TestCertificateThatPeersReject(t *testing.T) {
 		if text := logged.String(); strings.Count(text, "level=ERROR") != min(1, len(test.want)) || !strings.Contains(text, test.want) {
 			t.Errorf("%s: the log has %q, want %q", test.steps, text, test.want)
 		}
+		if isRejected := test.want == untrusted && test.steps != "b:a b:ab b:ab"; (g.Fault() != "") != isRejected {
+			t.Errorf("%s: the fault is %q", test.steps, g.Fault())
+		}
 		if test.steps == "a:a a:a" {
 			g.checked = nil
 			if g.logMistakes(time.Now().Add(-day)); !strings.Contains(logged.String(), "not yet valid") {
 				t.Errorf("with a certificate from the future, the log has %q", logged)
 			}
+		}
+	}
+}
+
+func TestRenewalOverdue(t *testing.T) {
+	now := time.Now()
+	for _, test := range []struct {
+		age, left time.Duration
+		want      bool
+	}{{800 * day, 15 * day, false}, {800 * day, 13 * day, true}, {16 * time.Hour, 8 * time.Hour, false}, {22 * time.Hour, 2 * time.Hour, true}, {day, -time.Second, true}} {
+		g, server := new(Guard), new(serverTLS)
+		server.certificate.Leaf = &x509.Certificate{NotBefore: now.Add(-test.age), NotAfter: now.Add(test.left)}
+		if g.current.Store(&loadedConfig{server: server}); g.IsRenewalOverdue(now) != test.want {
+			t.Errorf("at the age of %v, with %v left: want %t", test.age, test.left, test.want)
 		}
 	}
 }

@@ -38,12 +38,13 @@ const (
 // cost more than the rest of a message's path. A link is not safe for concurrent use.
 type peerLink struct {
 	address   string
-	header    []byte // request line and headers of every request
+	header    []byte // request line and headers of every request, except for the last ones
 	dialer    Dialer
 	ctx       context.Context  // canceling it aborts all deliveries
 	readers   *sync.WaitGroup  // goroutines that read responses
 	reachable *reachableSignal // fires when the peer is heard from after a silence
 	guard     *auth.Guard      // nil if peers do not authenticate
+	process   func() processID // nil if requests have no ProcessHeader
 
 	buf []byte
 	peerConn
@@ -55,7 +56,7 @@ type peerLink struct {
 func newPeerLink(ctx context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *peerLink {
 	l := &peerLink{address: address, dialer: dialer, ctx: ctx, readers: readers, reachable: newReachableSignal()}
 	l.peerReachable = l.reachable
-	l.header = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\n%s: %v\r\nTransfer-Encoding: chunked\r\n\r\n",
+	l.header = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\n%s: %v\r\nTransfer-Encoding: chunked\r\n",
 		Path, address, FromHeader, self, ReleaseHeader, release.Current)
 	return l
 }
@@ -142,7 +143,10 @@ func (l *peerLink) encodeChunk(body []byte, messages int) []byte {
 func (l *peerLink) beginChunk(size, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
-		l.buf = append(l.buf, l.header...)
+		if l.buf = append(l.buf, l.header...); l.process != nil {
+			l.buf = append(append(append(l.buf, ProcessHeader+": "...), l.process()...), "\r\n"...)
+		}
+		l.buf = append(l.buf, "\r\n"...)
 		l.open, l.begun, l.size = true, time.Now(), 0
 		if len(l.pending) == 0 {
 			l.overdue, l.waitingSince = l.peerReachable.whenReachableAgain(), l.begun

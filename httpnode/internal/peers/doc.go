@@ -14,6 +14,7 @@
 //	reachable_signal.go      retrying immediately when a silent peer is heard from again
 //	rejection.go             peers that reject this node, and when that makes the node not ready
 //	min_release.go           rejecting peers whose release is older than the cluster's minimum
+//	clones.go                rejecting a second process that runs from a copy of a member's data directory
 //	query.go                 a single request to a peer, outside the stream of messages
 //	receiver.go              Receiver: reads a peer's request, and warns about protocol version mismatches
 package peers

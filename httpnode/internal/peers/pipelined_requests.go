@@ -60,6 +60,7 @@ func (t *deliveryCounts) add(more deliveryCounts) {
 type rejectionError struct {
 	reason    string
 	temporary bool
+	isClone   bool // see ErrClone
 }
 
 func (r *rejectionError) Error() string { return "peers: rejected by the peer: " + r.reason }
@@ -213,7 +214,8 @@ func parseRejection(response *http.Response) *rejectionError {
 	if json.Unmarshal(bytes.TrimSpace(text), &body) != nil || body.Error == "" {
 		body.Error = fmt.Sprintf("unexpected HTTP status %d; the server is not a Sequitur node", response.StatusCode)
 	}
-	return &rejectionError{reason: body.Error, temporary: response.StatusCode == http.StatusServiceUnavailable}
+	isClone := response.StatusCode == http.StatusConflict && processOf(response.Header) != ""
+	return &rejectionError{reason: body.Error, temporary: response.StatusCode == http.StatusServiceUnavailable, isClone: isClone}
 }
 
 // Limits on a peer's responses.

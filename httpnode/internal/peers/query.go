@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// QueryHeader marks a request to Path that has no messages. The response is the receiver's memory report.
+// QueryHeader marks a request to Path that has no messages. Its value selects the response; see Query and clones.go.
 const QueryHeader = "Sequitur-Query"
 
 // maxQueryResponse limits the body of the response to a Query, in bytes.
@@ -20,28 +20,35 @@ const maxQueryResponse = 1 << 20
 // Query requests the memory report of a peer, and returns the body of the response. It uses a connection of its own,
 // which is authenticated like those for messages. Releases before 0.6.0 respond with 204, which is an error.
 func (t *Transport) Query(ctx context.Context, to string) ([]byte, error) {
+	response, body, err := t.query(ctx, to, "memory")
+	if err == nil && response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the peer responded with %s", response.Status)
+	}
+	return body, err
+}
+
+// query sends a request with the given QueryHeader, and returns the response and its body.
+func (t *Transport) query(ctx context.Context, to, query string) (*http.Response, []byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://peer"+Path, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	request.Host, request.Close = to, true
-	request.Header = http.Header{FromHeader: {t.self}, ReleaseHeader: {release.Current.String()}, QueryHeader: {"memory"}}
+	request.Header = http.Header{FromHeader: {t.self}, ReleaseHeader: {release.Current.String()}, QueryHeader: {query}, ProcessHeader: {string(t.ownProcess())}}
 	conn, err := t.guard.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) { return t.dialerFor(to).DialContext(ctx, "tcp", to) })
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if err := request.Write(conn); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	response, err := http.ReadResponse(bufio.NewReader(conn), request)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the peer responded with %s", response.Status)
-	}
-	return io.ReadAll(io.LimitReader(response.Body, maxQueryResponse))
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxQueryResponse))
+	return response, body, err
 }

@@ -27,6 +27,7 @@ type Receiver struct {
 	feed      func([]*wire.Message) error
 	transport *Transport
 	timeout   time.Duration // time limit for one request
+	clones    cloneDetector
 
 	mu     sync.Mutex
 	warned map[string]struct{} // senders whose protocol version was logged
@@ -53,8 +54,8 @@ const maxFeedBatch = 64
 const maxWarnedPeers = 1024
 
 // Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
-// response, which is 204 if there is no error. The error is ErrBusy, an error from feed, or the reason why a message
-// is malformed or its sender is outdated.
+// response, which is 204 if there is no error. The error is ErrClone, which needs the status 409, ErrBusy, an error from
+// feed, or the reason why a message is malformed or its sender is outdated.
 func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	// If w does not support deadlines, the server's own timeout still applies.
 	connection := http.NewResponseController(w)
@@ -69,7 +70,14 @@ func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 		frameReaderPool.Put(in)
 	}()
 	w.Header().Set(ReleaseHeader, release.Current.String())
-	err := rc.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
+	w.Header().Set(ProcessHeader, string(rc.transport.ownProcess()))
+	if rc.respondToCloneQuery(r) {
+		return nil
+	}
+	err := rc.checkSender(r)
+	if err == nil {
+		err = rc.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
+	}
 	if isTimeout(err) { // the peer may only have been paused, so abort instead of rejecting it
 		panic(http.ErrAbortHandler)
 	}

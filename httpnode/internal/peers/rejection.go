@@ -21,6 +21,10 @@ func (t *Transport) recordRejection(p *peer, err error) {
 	message, reason := "peer authentication failed", auth.RejectionReason(err)
 	if refused := (*rejectionError)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer rejects this node's messages", refused.reason
+		if refused.isClone {
+			t.stopAsClone(p.address)
+			return
+		}
 	}
 	// Update the saved rejection reason only on a new rejection, or clear it on a failed dial. Other errors leave it
 	// unchanged, because a rejection may show up as a connection reset.

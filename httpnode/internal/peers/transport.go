@@ -41,6 +41,10 @@ const (
 // Transport delivers messages to peers, over one persistent HTTP connection each. Delivery is best effort: messages
 // that fail are dropped, and the machine recovers.
 type Transport struct {
+	// OnClone is called once if the peer at an address rejects this process as a clone. The node must then stop. It may
+	// be set before the first message.
+	OnClone func(address string)
+
 	self    string
 	logger  *slog.Logger
 	guard   *auth.Guard     // authenticates peers; nil if they need no credentials
@@ -50,6 +54,9 @@ type Transport struct {
 
 	minRelease   atomic.Uint32 // see SetMinRelease
 	lossExpected atomic.Bool   // see ExpectLosses
+
+	process atomic.Pointer[processID] // see SetIncarnation
+	isClone atomic.Bool               // OnClone has been called
 
 	mu      sync.Mutex
 	peers   map[string]*peer
@@ -70,6 +77,7 @@ type Dialer interface {
 // NewTransport returns a transport for the node at address self. guard and network may be nil.
 func NewTransport(self string, logger *slog.Logger, guard *auth.Guard, network Dialer) *Transport {
 	t := &Transport{self: self, logger: logger, guard: guard, network: network, peers: make(map[string]*peer), closing: make(chan struct{})}
+	t.OnClone = func(string) {}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
@@ -109,7 +117,7 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 			return
 		}
 		p = newPeer(to, newPeerLink(t.ctx, t.dialerFor(to), &t.readers, t.self, to))
-		p.link.guard = t.guard
+		p.link.guard, p.link.process = t.guard, t.ownProcess
 		p.onIdle = t.removeIdleNonMember
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p

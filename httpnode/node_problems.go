@@ -1,0 +1,68 @@
+package httpnode
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+// The kinds of problem of a node's clock, settings and identity.
+const (
+	problemWrongClock         core.ProblemKind = "wrong-clock"
+	problemClockLead          core.ProblemKind = "clock-lead"
+	problemMisspelledLocation core.ProblemKind = "misspelled-location"
+	problemCertificateExpiry  core.ProblemKind = "certificate-expiry"
+	problemBadCredentials     core.ProblemKind = "bad-credentials"
+	problemClone              core.ProblemKind = "clone"
+)
+
+// maxClockLead is the lead of the newest write at which the state machine raises an alarm.
+const maxClockLead = time.Minute
+
+// snapshotStats is like engine.snapshotStats, and adds the problems that the engine does not know.
+func (n *Node) snapshotStats() statsSnapshot {
+	s, address := n.engine.snapshotStats(), n.Address()
+	add := func(kind core.ProblemKind, member, text string) {
+		s.problems = append(s.problems, ProblemStatus{Kind: kind, Member: member, Text: text})
+	}
+	for _, mistake := range n.placement.current() {
+		add(problemMisspelledLocation, "", mistake)
+	}
+	if n.guard.IsRenewalOverdue(time.Now()) {
+		end := n.guard.CertificateExpiry().UTC().Format("2006-01-02 15:04 UTC")
+		add(problemCertificateExpiry, address, fmt.Sprintf("the certificate of %s is valid only until %s; renew it", address, end))
+	}
+	if fault := n.guard.Fault(); fault != "" {
+		add(problemBadCredentials, address, fmt.Sprintf("%s %s; its log has the details", address, fault))
+	}
+	for _, clone := range n.receiver.Clones() {
+		host, _, _ := net.SplitHostPort(clone.Remote) // empty if the connection has no such address
+		add(problemClone, clone.Address, fmt.Sprintf("a process at %s ran as %s with a copy of its data directory, and has exited; do not start it again", host, clone.Address))
+	}
+	return s
+}
+
+// clockProblems returns the problems of the clock of the node at address.
+func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus) {
+	if s.ClockError != 0 {
+		direction := "ahead of"
+		if s.ClockError < 0 {
+			direction = "behind"
+		}
+		text := fmt.Sprintf("the clock of %s is %v %s the clocks of other nodes; synchronize it", address, s.ClockError.Abs().Round(time.Second), direction)
+		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Member: address, Text: text})
+	}
+	if s.ClockLead >= maxClockLead {
+		text := fmt.Sprintf("the newest write is %v ahead of the clock of %s, so new keys expire late; a clock is or was wrong", s.ClockLead.Round(time.Second), address)
+		problems = append(problems, ProblemStatus{Kind: problemClockLead, Text: text})
+	}
+	return problems
+}
+
+// settingWarnings returns the likely mistakes in the node's settings.
+func (n *Node) settingWarnings() []string {
+	return slices.Concat(n.config.Warnings, n.guard.Warnings())
+}
