@@ -180,22 +180,21 @@ tests:
         exp_samples:
           - {labels: '{job="sequitur-stuck"}', value: 1}
 
-  - name: a wrong clock fires for an hour, and a lead while it lasts
+  - name: a wrong clock fires while it lasts, and a clone for ten minutes
     interval: 1m
     input_series:
-      - {series: 'up{job="sequitur", instance="right"}', values: 1x90}
-      - {series: 'sequitur_situations_total{job="sequitur", instance="right", name="clock.wrong"}', values: 0x90}
-      - {series: 'sequitur_situations_total{job="sequitur", instance="right", name="key.expired"}', values: 0+1x90}
-      - {series: 'sequitur_situations_total{job="sequitur", instance="started", name="clock.wrong"}', values: 1x90}
-      - {series: 'sequitur_situations_total{job="sequitur", instance="jumped", name="clock.wrong"}', values: 0x69 1x20}
-      - {series: 'sequitur_clock_lead_seconds{job="sequitur", instance="right"}', values: 600x20 59x69}
+      - {series: 'up{job="sequitur", instance="a"}', values: 1x40}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="wrong-clock"}', values: 1x20 0x19}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="wrong-clock"}', values: 0x12 1x2 0x24}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="clock-lead"}', values: 1x20 0x19}
+      - {series: 'sequitur_problem_info{job="sequitur", instance="a", kind="clone", member="b"}', values: _x8 1 stale}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
-          - {labels: '{alertname="SequiturClockWrong", instance="started"}', value: 1}
+          - {labels: '{alertname="SequiturClockWrong", instance="a"}', value: 1}
           - {labels: '{alertname="SequiturClockBehindWrites"}', value: 1}
+          - {labels: '{alertname="SequiturClone"}', value: 1}
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 80m
-        exp_samples:
-          - {labels: '{alertname="SequiturClockWrong", instance="jumped"}', value: 1}
+        eval_time: 30m
+        exp_samples: []

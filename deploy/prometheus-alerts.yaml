@@ -175,6 +175,21 @@ groups:
           summary: "{{ $labels.instance }} keeps old data that needs a decision"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-set-aside
 
+      - alert: SequiturDirectoryRemoved
+        expr: sequitur_problems{kind="directory-removed"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The data directory of {{ $labels.instance }} was removed or replaced"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#directory-removed
+
+      - alert: SequiturClone
+        # A clone exits at once, and its supervisor may take minutes to start it again.
+        expr: count by (job, member) (max_over_time(sequitur_problem_info{kind="clone"}[10m]))
+        labels: {severity: warning}
+        annotations:
+          summary: "A second process has run as {{ $labels.member }}, from a copy of its data directory"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#clone
+
       - alert: SequiturMixedSettings
         expr: |
           max by (job) (sequitur_require_quorum) != min by (job) (sequitur_require_quorum)
@@ -189,24 +204,21 @@ groups:
         # An upgrade may pause to watch a canary.
         expr: count by (job) (count by (job, release) (sequitur_member_release)) > 1
         for: 1d
-        labels: {severity: warning}
+        labels: {severity: warning, kind: stuck-upgrade}
         annotations:
           summary: "The members of {{ $labels.job }} have run different releases for a day"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#mixed-settings
 
       - alert: SequiturClockWrong
-        # A node counts only the moment at which its clock goes wrong, which may precede its first scrape.
-        expr: |
-          sequitur_situations_total{name="clock.wrong"} > 0
-            unless sequitur_situations_total == sequitur_situations_total offset 1h
+        expr: sequitur_problems{kind="wrong-clock"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} was off by 10 s or more within the last hour"
+          summary: "The clock of {{ $labels.instance }} is off by 10 s or more"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#wrong-clock
 
       - alert: SequiturClockBehindWrites
-        expr: max by (job) (sequitur_clock_lead_seconds) >= 60
+        expr: max by (job) (sequitur_problems{kind="clock-lead"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -218,13 +230,29 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} depends on one zone or region, or has a misspelled one"
+          summary: "{{ $labels.job }} depends on one zone or region"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#placement-risk
 
+      - alert: SequiturMisspelledLocation
+        expr: max by (job) (sequitur_problems{kind="misspelled-location"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "A zone or region of {{ $labels.job }} is misspelled"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#placement-risk
+
+      - alert: SequiturBadCredentials
+        expr: sequitur_problems{kind="bad-credentials"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a certificate that peers reject, or cannot load its security files"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#bad-credentials
+
       - alert: SequiturCertificateExpiring
-        expr: (sequitur_certificate_end_timestamp_seconds > 0) - time() < 14 * 24 * 3600
+        expr: sequitur_problems{kind="certificate-expiry"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within 14 days"
+          summary: "The certificate of {{ $labels.instance }} expires soon, or has expired"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#certificate-expiring

@@ -92,9 +92,6 @@ func scrapeNodes(t *testing.T, addresses []string) scrape {
 		}
 		for _, found := range seriesLine.FindAllStringSubmatch(string(text), -1) {
 			value, _ := strconv.ParseFloat(found[3], 64) // the node prints numbers
-			if strings.HasSuffix(found[1], "_timestamp_seconds") && value > 0 {
-				value -= float64(time.Now().Unix()) // the clock of promtool starts at zero
-			}
 			if strings.Contains(rules, found[1]) {
 				all[found[1]+"{"+strings.TrimSuffix(target+","+found[2], ",")+"}"] = value
 			}
@@ -257,7 +254,10 @@ func TestAlertRules(t *testing.T) {
 // test machine, so it tries several times.
 func TestAlertsAreQuietUnderLoad(t *testing.T) {
 	skipWithoutPromtool(t)
-	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "MAX_MEMORY=256MiB")
+	certs := filepath.Join(t.TempDir(), "certs")
+	command(t, exitOK, "certs", certs, "localhost")
+	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "MAX_MEMORY=256MiB", "REPLACE_AFTER=10m", "REGION=eu", "LEADER_REGION=eu",
+		"TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_CA="+certs+"/ca.crt", "TLS_OPTIONAL=true")
 	wantStatus(t, c.addresses[0], exitOK)
 	var writers sync.WaitGroup
 	var done atomic.Bool

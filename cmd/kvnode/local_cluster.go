@@ -58,7 +58,7 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 		return err
 	}
 	defer logbuf.Drain(shared.Logger)
-	settings.warnOfMistakes(shared.Logger, os.Environ())
+	shared.Warnings = settings.warnOfMistakes(shared.Logger, os.Environ())
 	ctx, stop := cancelOnSignal(cmd.Context())
 	defer stop()
 	begin := time.Now()

@@ -85,3 +85,19 @@ func TestBlockedTombstonesFailStatus(t *testing.T) {
 	c.start(t, 2)
 	c.untilStatusCommand(t, 0, "")
 }
+
+// TestSpareTooSmall lets a spare take over a shard that exceeds its memory.
+func TestSpareTooSmall(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	d := new(drill)
+	d.begin(t, 3, "REPLACE_AFTER=1s", "MAX_MEMORY=512MiB")
+	value := `{"value":"` + strings.Repeat("v", 350_000) + `"}`
+	for i := range 250 {
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), value)
+	}
+	start(t, d.spare, "SOCKET_ADDRESS="+d.spare, "VIEW="+d.addresses[0], "REPLACE_AFTER=1s", "MAX_MEMORY=64MiB")
+	wantStatus(t, d.addresses[0], exitOK, "warning: the spare "+d.spare+" has room for")
+	d.stop(2)
+	wantStatus(t, d.addresses[0], exitFailed, "problem (memory-full): shard 1 does not fit into the memory of "+d.spare)
+}

@@ -37,7 +37,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 	setGCMemoryLimit(o.MaxMemory)
 	child := env.getenv(childEnvVar) != ""
 	if !child { // the parent has warned once for all nodes
-		settings.warnOfMistakes(o.Logger, os.Environ())
+		o.Warnings = settings.warnOfMistakes(o.Logger, os.Environ())
 	}
 	o.Stop.Together = child
 	node, err := newNode(o.Config, o.storage)

@@ -272,7 +272,7 @@ func drillWrongClock(t *testing.T, d *drill) {
 	d.begin(t, 1)
 	d.restoreInto(t, 0, file(t, "backup", content.String()))
 	d.start(t, 0)
-	d.run(t, exitOK, "behind the newest write")
+	d.run(t, exitFailed, "problem (clock-lead)", "behind the newest write")
 	wantAlerts(t, d.addresses, "SequiturClockBehindWrites")
 	d.run(t, exitOK)
 	d.begin(t, 1)
@@ -286,7 +286,9 @@ func drillPlacementRisk(t *testing.T, d *drill) {
 	d.restartWith(t, 2, "ZONE=south")
 	wantStatus(t, d.addresses[0], exitOK, "warning: ")
 	wantAlerts(t, d.addresses, "SequiturPlacementRisk")
-	d.run(t, exitOK, "warning: ")
+	d.restartWith(t, 1, "ZONE=North")
+	d.wantNoticed(t, "problem (misspelled-location)", "SequiturMisspelledLocation")
+	d.run(t, exitFailed, "differ only in case")
 	d.restart(t, 1)
 	wantStatus(t, d.addresses[0], exitOK, "west")
 	d.run(t, exitOK)
@@ -300,12 +302,59 @@ func drillCertificateExpiring(t *testing.T, d *drill) {
 	if err = errors.Join(caErr, err); err != nil {
 		t.Fatal(err)
 	}
-	own.Leaf.NotAfter = time.Now().Add(7 * 24 * time.Hour)
+	own.Leaf.NotBefore, own.Leaf.NotAfter = time.Now().AddDate(-1, 0, 0), time.Now().AddDate(0, 0, 7)
 	der, err := x509.CreateCertificate(rand.Reader, own.Leaf, ca.Leaf, own.Leaf.PublicKey, ca.PrivateKey)
 	if err = errors.Join(err, os.WriteFile(certs+"/tls.crt", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	d.begin(t, 1, "TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_OPTIONAL=true")
-	wantAlerts(t, d.addresses, "SequiturCertificateExpiring")
+	d.wantNoticed(t, "problem (certificate-expiry)", "SequiturCertificateExpiring")
 	d.run(t, exitOK)
+}
+
+func drillBadCredentials(t *testing.T, d *drill) {
+	certs := filepath.Join(d.dir, "certs")
+	command(t, exitOK, "certs", certs, "localhost")
+	command(t, exitOK, "certs", certs+"2", "localhost")
+	d.begin(t, 1, "TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_OPTIONAL=true")
+	own := readText(t, certs+"/tls.crt")
+	if err := os.WriteFile(certs+"/tls.crt", []byte(readText(t, certs+"2/tls.crt")), 0o600); err != nil { // without its key
+		t.Fatal(err)
+	}
+	d.wantNoticed(t, "problem (bad-credentials)", "SequiturBadCredentials")
+	d.run(t, exitFailed, "cannot load its certificate")
+	if err := os.WriteFile(certs+"/tls.crt", []byte(own), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func drillClone(t *testing.T, d *drill) {
+	d.begin(t, 3)
+	d.runClone(t, 2)
+	d.wantNoticed(t, "problem (clone)", "SequiturClone")
+	d.run(t, exitFailed, "ran as "+d.addresses[2])
+	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
+	d.addresses = append(d.addresses, d.spare)
+	pause(30 * time.Second) // the problem lasts for a minute
+}
+
+// drillDirectoryRemoved removes the directory of the only replica, so its memory has the last copy.
+func drillDirectoryRemoved(t *testing.T, d *drill) {
+	d.begin(t, 1)
+	d.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)
+	if err := os.RemoveAll(d.dataDir(0)); err != nil {
+		t.Fatal(err)
+	}
+	d.wantNoticed(t, "problem (directory-removed)", "SequiturDirectoryRemoved")
+	if r := d.request(t, 0, "PUT", keysPath+"new", `{"value":1}`); r.Status != 503 {
+		t.Errorf("a write: %v", r)
+	}
+	if code, stdout, stderr := execute(t.Context(), nil, "list", "--no-session", "--endpoints", d.addresses[0]); code != exitOK || !strings.Contains(stdout, "k") {
+		t.Errorf("kvnode list exits with %d: %s%s", code, stdout, stderr)
+	}
+	d.run(t, exitFailed, d.dataDir(0))
+	d.run(t, exitOK)
+	d.restart(t, 0)
+	d.run(t, exitOK)
+	d.write(t, 0, "GET", keysPath+"k", "")
 }

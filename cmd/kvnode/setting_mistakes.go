@@ -10,8 +10,9 @@ import (
 )
 
 // warnOfMistakes logs a warning for each variable of environ that looks like a misspelled setting, and for each value
-// that looks unintended. It rejects nothing, because the environment may be shared with other programs.
-func (s settingSource) warnOfMistakes(logger *slog.Logger, environ []string) {
+// that looks unintended. It rejects nothing, because the environment may be shared with other programs. It
+// returns the warnings for the node's status, which have no values.
+func (s settingSource) warnOfMistakes(logger *slog.Logger, environ []string) (warnings []string) {
 	settings := new(nodeOptions).settings()
 	names := newSettingNames(append(settings, setting{flag: clusterSecret}))
 	for _, variable := range environ {
@@ -23,17 +24,21 @@ func (s settingSource) warnOfMistakes(logger *slog.Logger, environ []string) {
 		// The variable may be the source of the setting, as in --zone=$KVNODE_ZONE. Its value may be a secret.
 		if actual, _ := s.lookup(flag); actual != value {
 			logger.Warn("an environment variable is ignored, but resembles a setting; rename it if it is meant for kvnode", "variable", name, "setting", envVarName(flag))
+			warnings = append(warnings, "the variable "+name+" is ignored, but resembles "+envVarName(flag))
 		}
 	}
 	for _, one := range settings {
 		value, name := s.lookup(one.flag)
 		if mistake := mistakeInValue(value); mistake != "" {
 			logger.Warn("the value of a setting includes "+mistake+", which is used literally", "setting", name, "value", value)
+			warnings = append(warnings, "the value of "+name+" includes "+mistake)
 		}
 	}
 	if secret, name := s.lookup(clusterSecret); slices.ContainsFunc(strings.Fields(secret), strayQuote.MatchString) {
 		logger.Warn("the cluster secret includes a quotation mark, which is used literally", "setting", name)
+		warnings = append(warnings, "the value of "+name+" includes a quotation mark")
 	}
+	return warnings
 }
 
 var (

@@ -40,10 +40,10 @@ If the variable ENDPOINTS names no node that responds, it may be meant for anoth
 node too.
 
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
-also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, a
-shard whose commands fail, lasting lag, a full disk, full memory, tombstones that pile up, a dead member that cannot be
-replaced, or members that differ in --require-quorum or --replace-after. Each problem has one line below the table. So
-has each warning, such as a misspelled zone or region, which does not affect the exit code.
+also exits with 1 for any problem that needs a person, such as a bad link, a slow or full disk, a missing quorum, lasting
+lag, a wrong clock, an expiring certificate, a misspelled zone, or an upgrade that has been incomplete for a day. Each
+problem has one line below the table. So has each warning, such as a variable that resembles a setting, which does not
+affect the exit code.
 
 Columns:
   keys             the number of keys that the node holds
@@ -92,8 +92,6 @@ type clusterStatus struct {
 	PlacementRisks  []string `json:"placement-risks,omitempty"`
 	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
-
-	placementMistakes []string // the PlacementRisks that a corrected setting removes
 }
 
 // err returns the reason why kvnode status exits with 1, or nil if the cluster is healthy.
@@ -139,7 +137,7 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 	report := &clusterStatus{
 		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
-		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: slices.Clone(first.PlacementRisks),
+		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks,
 	}
 	var fetching sync.WaitGroup
 	for i, member := range first.Members {
@@ -171,7 +169,6 @@ func (s *clusterStatus) aggregateNodeReports() {
 			if s.MinRelease == "" {
 				s.MinRelease, s.UpgradeWaitsFor = status.MinRelease, status.UpgradeWaitsFor
 			}
-			s.addPlacementMistakes(status.PlacementMistakes)
 			for _, member := range status.Members {
 				missing[member.Address] = max(missing[member.Address], member.Unconfirmed)
 			}
@@ -186,17 +183,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 		s.Serving = s.Serving && node.isServingAndReady()
 	}
 	sort.SliceStable(s.Nodes, func(i, j int) bool { return s.Nodes[i].shardSortKey() < s.Nodes[j].shardSortKey() })
-	s.Problems = append(mergeProblems(s.Nodes), settingProblems(s.Nodes)...)
-}
-
-// addPlacementMistakes adds the mistakes that one node reports. Only that node knows its own --leader-region.
-func (s *clusterStatus) addPlacementMistakes(mistakes []string) {
-	s.placementMistakes = append(s.placementMistakes, mistakes...)
-	for _, mistake := range mistakes {
-		if !slices.Contains(s.PlacementRisks, mistake) {
-			s.PlacementRisks = append(s.PlacementRisks, mistake)
-		}
-	}
+	s.Problems = append(mergeProblems(s.Nodes), slices.Concat(settingProblems(s.Nodes), upgradeProblems(s.Nodes))...)
 }
 
 // shardSortKey returns the key that sorts nodes by shard.

@@ -27,6 +27,8 @@ func problemSubject(observer string, p httpnode.ProblemStatus) [3]string {
 		return [3]string{"link", min(observer, p.Member), max(observer, p.Member)}
 	case p.Kind == core.ProblemNoQuorum: // other replicas of the shard may have one
 		return [3]string{string(p.Kind), observer, p.Shard}
+	case p.Kind == "misspelled-location": // each node knows only its own --leader-region
+		return [3]string{string(p.Kind), p.Text}
 	}
 	return [3]string{string(p.Kind), p.Member, p.Shard}
 }
@@ -81,6 +83,63 @@ func mixedSetting(nodes []nodeStatus, flag string, isSet func(*httpnode.Status) 
 	}
 	text := fmt.Sprintf("%s is set on %s, but not on %s; use the same value on all nodes", flag, strings.Join(with, ", "), strings.Join(without, ", "))
 	return []clusterProblem{{httpnode.ProblemStatus{Kind: problemMixedSettings, Text: text}, without}}
+}
+
+// problemStuckUpgrade is the kind of problem that upgradeProblems finds.
+const problemStuckUpgrade core.ProblemKind = "stuck-upgrade"
+
+// canaryTime is how long an upgrade may pause, so that the operator can watch its first nodes.
+const canaryTime = 24 * time.Hour
+
+// upgradeProblems returns a problem if nodes of different releases have all been running for canaryTime.
+func upgradeProblems(nodes []nodeStatus) []clusterProblem {
+	var releases, observers []string
+	for _, n := range nodes {
+		if n.Status != nil && n.Status.Uptime >= canaryTime.Seconds() && !slices.Contains(releases, n.Release) {
+			releases, observers = append(releases, n.Release), append(observers, n.Address)
+		}
+	}
+	if len(releases) < 2 {
+		return nil
+	}
+	text := fmt.Sprintf("members have run the releases %s side by side for more than a day; finish the upgrade, or undo it", strings.Join(releases, " and "))
+	return []clusterProblem{{httpnode.ProblemStatus{Kind: problemStuckUpgrade, Text: text}, observers}}
+}
+
+// settingWarnings returns the warnings that the nodes report, each once and with the nodes that have it.
+func settingWarnings(nodes []nodeStatus) (warnings []string) {
+	addresses := map[string][]string{}
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		for _, text := range n.Status.Warnings {
+			addresses[text] = append(addresses[text], n.Address)
+		}
+	}
+	for text, at := range addresses {
+		warnings = append(warnings, fmt.Sprintf("%s (%s)", text, strings.Join(at, ", ")))
+	}
+	slices.Sort(warnings)
+	return warnings
+}
+
+// spareWarnings names each spare that --replace-after could assign to a shard which is too large for it.
+func spareWarnings(nodes []nodeStatus) (warnings []string) {
+	for _, spare := range nodes {
+		if spare.State != "unassigned" || spare.Status == nil || spare.Status.ReplaceAfter == 0 || spare.Status.Most == 0 {
+			continue
+		}
+		room := spare.Status.Most
+		at := slices.IndexFunc(nodes, func(n nodeStatus) bool {
+			return n.State == "serving" && n.Status != nil && n.Status.Live > room && n.Status.Most > room
+		})
+		if at >= 0 {
+			warnings = append(warnings, fmt.Sprintf("the spare %s has room for %d MiB, but shard %s takes %d MiB at %s; give it the same --max-memory",
+				spare.Address, room>>20, nodes[at].Shard, nodes[at].Status.Live>>20, nodes[at].Address))
+		}
+	}
+	return warnings
 }
 
 // line returns the line that kvnode status prints for the problem.

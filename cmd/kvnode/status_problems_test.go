@@ -147,3 +147,35 @@ func TestStatusWarnsOfMissingReplaceAfter(t *testing.T) {
 		t.Errorf("got %v, want %s", s.Problems, want)
 	}
 }
+
+func TestStatusAllowsCanaryForADay(t *testing.T) {
+	const day = 24 * 3600
+	for _, test := range []struct {
+		oldUptime, newUptime float64
+		want                 int
+	}{{30 * day, day - 1, 0}, {60, 30 * day, 0}, {30 * day, day, 1}} {
+		s := &clusterStatus{Nodes: []nodeStatus{
+			{Address: "a:1", Status: &httpnode.Status{Release: "0.5.0", Uptime: test.oldUptime}},
+			{Address: "b:1", Status: &httpnode.Status{Release: "0.6.0", Uptime: test.newUptime}},
+			{Address: "c:1", Status: &httpnode.Status{Release: "0.6.0", Uptime: test.newUptime}},
+		}}
+		if s.aggregateNodeReports(); len(s.Problems) != test.want {
+			t.Errorf("%+v: got %v", test, s.Problems)
+		}
+	}
+}
+
+func TestStatusWarnsOfSmallSpare(t *testing.T) {
+	warnings := func(room, live uint64) []string {
+		return spareWarnings([]nodeStatus{
+			{Address: "a:1", State: "serving", Shard: "1", Status: &httpnode.Status{Live: live << 20, Most: 100 << 20}},
+			{Address: "b:1", State: "unassigned", Status: &httpnode.Status{ReplaceAfter: 60, Most: room << 20}},
+		})
+	}
+	if got := slices.Concat(warnings(50, 40), warnings(0, 90), warnings(100, 110)); len(got) > 0 {
+		t.Errorf("spares that are large enough have the warnings %q", got)
+	}
+	if got := warnings(50, 60); len(got) != 1 || !strings.Contains(got[0], "b:1 has room for 50 MiB, but shard 1 takes 60 MiB") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -79,7 +79,7 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			return err
 		}
 	}
-	for _, warning := range append(s.upgradeWarnings(), s.PlacementRisks...) {
+	for _, warning := range slices.Concat(s.upgradeWarnings(), settingWarnings(s.Nodes), spareWarnings(s.Nodes), s.PlacementRisks) {
 		if _, err := fmt.Fprintln(w, alarm.Sprint("warning: "+warning)); err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func (s *clusterStatus) placementAdvice() string {
 		}
 	}
 	switch {
-	case !slices.ContainsFunc(s.PlacementRisks, func(risk string) bool { return !slices.Contains(s.placementMistakes, risk) }):
+	case len(s.PlacementRisks) == 0:
 		return ""
 	case hasZone && lacksZone:
 		return "The nodes without a zone count as one zone. Set ZONE on each of them.\n"

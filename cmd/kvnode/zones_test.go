@@ -80,9 +80,13 @@ func TestMistakesAreReported(t *testing.T) {
 		shared := []string{"SOCKET_ADDRESS=" + addresses[i], "VIEW=" + strings.Join(addresses, ","), "REGION=eu"}
 		nodes = append(nodes, start(t, addresses[i], append(shared, strings.Fields(own)...)...))
 	}
+	want := []string{
+		`problem (misspelled-location): the zones "a"`, `problem (misspelled-location): LEADER_REGION is "ue"`,
+		"warning: the variable DATADIR is ignored, but resembles DATA_DIR (" + addresses[0] + ")",
+	}
 	for deadline := time.Now().Add(30 * time.Second); ; pause(100 * time.Millisecond) {
 		code, stdout, stderr := execute(t.Context(), nil, "status", addresses[0])
-		if code == exitOK && strings.Count(stdout, "differ only in case") == 1 && strings.Contains(stdout, `warning: LEADER_REGION is "ue"`) {
+		if code == exitFailed && strings.Count(stdout, "differ only in case") == 1 && containsAll(stdout, want) {
 			if strings.Contains(stdout, "To survive") {
 				t.Errorf("the advice is for another risk:\n%s", stdout)
 			}
@@ -93,7 +97,7 @@ func TestMistakesAreReported(t *testing.T) {
 		}
 	}
 	_, metrics, _, err := new(nodeClient).get(t.Context(), addresses[2], "/metrics", 10*time.Second)
-	if err != nil || !strings.Contains(string(metrics), "\nsequitur_placement_risks 2\n") {
+	if err != nil || !strings.Contains(string(metrics), `sequitur_problems{kind="misspelled-location"} 2`) {
 		t.Errorf("the metrics do not count both mistakes: %v\n%s", err, metrics)
 	}
 	nodes[0].terminate(t)

@@ -1,0 +1,44 @@
+//go:build linux
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// runClone starts a second process for node i from a copy of its directory, and checks that it exits. The clone listens
+// on another port, as if it ran on another machine.
+func (c *cluster) runClone(t *testing.T, i int) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(dir, os.DirFS(c.stop(i)[0])); err != nil {
+		t.Fatal(err)
+	}
+	c.start(t, i)
+	c.waitReady(t)
+	wantStatus(t, c.addresses[0], exitOK) // a restart is no clone
+	listen := loopbackAddresses(t, 1)[0]
+	clone := start(t, listen, append(c.variables, "SOCKET_ADDRESS="+c.addresses[i], "LISTEN_ADDRESS="+listen, "DATA_DIR="+dir)...)
+	select {
+	case <-clone.ended:
+	case <-time.After(time.Minute):
+		t.Fatal("the clone keeps running")
+	}
+	if log := clone.stderr.String(); clone.command.ProcessState.ExitCode() != exitFailed || !strings.Contains(log, "this node is a clone") {
+		t.Errorf("the clone ends with %v:\n%s", clone.command.ProcessState, log)
+	}
+}
+
+func TestCloneExits(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 3)
+	c.waitReady(t)
+	c.runClone(t, 2)
+	wantStatus(t, c.addresses[0], exitFailed, "problem (clone)", "ran as "+c.addresses[2], "the cluster has 1 problem")
+	c.write(t, 2, "PUT", keysPath+"k?w=all", `{"value":1}`)
+}
