@@ -368,27 +368,6 @@ func (e *engine) stepMachine(input core.Input) {
 	}
 }
 
-// updatePeers passes the member addresses of a new cluster configuration to the peer transport. It must run before the
-// messages from the same state machine output are sent, since they may be addressed to new members.
-func (e *engine) updatePeers() {
-	if e.output.Forget {
-		e.setIncarnation(e.machine.Incarnation())
-	}
-	configuration := e.machine.Configuration()
-	if configuration == nil || configuration == e.configuration {
-		return
-	}
-	e.configuration = configuration
-	e.haltIfExcluded(configuration.Cluster)
-	members := make([]string, len(configuration.Members))
-	for i := range members {
-		members[i] = configuration.Members[i].Address
-	}
-	e.setPeers(members)
-	e.setMinRelease(configuration.MinRelease)
-	e.checkPlacement(configuration)
-}
-
 // deliverResponse hands a response to the call that waits for it. If the response depends on records that are not
 // durable yet, it is queued until they are.
 func (e *engine) deliverResponse(response *core.Response) {

@@ -26,6 +26,27 @@ func (n *Node) connectEngineAndTransport() {
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
+// updatePeers passes a new incarnation, and the members of a new configuration, to the peer transport. It must run before
+// the messages from the same state machine output are sent, since they may be addressed to new members.
+func (e *engine) updatePeers() {
+	if e.output.Forget {
+		e.setIncarnation(e.machine.Incarnation())
+	}
+	configuration := e.machine.Configuration()
+	if configuration == nil || configuration == e.configuration {
+		return
+	}
+	e.configuration = configuration
+	e.haltIfExcluded(configuration.Cluster)
+	members := make([]string, len(configuration.Members))
+	for i := range members {
+		members[i] = configuration.Members[i].Address
+	}
+	e.setPeers(members)
+	e.setMinRelease(configuration.MinRelease)
+	e.checkPlacement(configuration)
+}
+
 // servePeerMessages handles an HTTP request from a peer. It passes the messages in the body to the state machine, and
 // responds with 204 after the last one. A query has no messages, and gets a report.
 func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
