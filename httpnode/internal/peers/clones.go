@@ -175,8 +175,8 @@ func (rc *Receiver) checkSender(r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), cloneQueryTimeout)
 	defer cancel()
-	var holder processID
-	if response, _, err := rc.transport.query(ctx, address, queryProcess); err == nil {
+	var holder processID // a process that has stopped may still respond, with 503, but must not displace its successor
+	if response, _, err := rc.transport.query(ctx, address, queryProcess); err == nil && response.StatusCode == http.StatusNoContent {
 		holder = processOf(response.Header)
 	}
 	return rc.clones.decide(address, id, rival, holder)

@@ -1,10 +1,15 @@
 package peers
 
 import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 func TestCloneDetector(t *testing.T) {
@@ -44,5 +49,25 @@ func TestCloneDetector(t *testing.T) {
 				t.Errorf("%s: no process has reported back, but the clones are %v", name, clones)
 			}
 		})
+	}
+}
+
+// The address may still lead to the old process when its successor sends its first request.
+func TestStoppedProcessDisplacesNoSuccessor(t *testing.T) {
+	for status, want := range map[int]error{http.StatusNoContent: ErrClone, http.StatusServiceUnavailable: nil} {
+		old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(ProcessHeader, "1-old")
+			w.WriteHeader(status)
+		}))
+		t.Cleanup(old.Close)
+		receiver := fakeNode(t, func(*wire.Message) {}).receiver
+		receiveFrom := func(process string) error {
+			r := httptest.NewRequest(http.MethodPost, Path, nil)
+			r.Header = http.Header{FromHeader: {old.Listener.Addr().String()}, ProcessHeader: {process}}
+			return receiver.Receive(httptest.NewRecorder(), r)
+		}
+		if err := errors.Join(receiveFrom("1-old"), receiveFrom("1-new")); !errors.Is(err, want) {
+			t.Errorf("the old process responds with %d: got %v, want %v", status, err, want)
+		}
 	}
 }
