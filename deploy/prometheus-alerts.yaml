@@ -175,6 +175,13 @@ groups:
           summary: "{{ $labels.instance }} keeps old data that needs a decision"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-set-aside
 
+      - alert: SequiturDataLost
+        expr: sequitur_problems{kind="data-lost"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} serves a shard that has lost all its replicas"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-lost
+
       - alert: SequiturDirectoryRemoved
         expr: sequitur_problems{kind="directory-removed"} > 0
         labels: {severity: critical}

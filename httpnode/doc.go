@@ -87,7 +87,7 @@
 //	status.go                   /sequitur/status and the node list for clients
 //	lag.go                      lag, and the progress of transfers and restores, for operators and clients
 //	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics
-//	node_problems.go            the problems of clocks, zones, certificates and clones
+//	node_problems.go            the problems of clocks, zones, certificates, clones and lost shards
 //	removed_directory.go        staying read-only after the data directory was removed
 //	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone

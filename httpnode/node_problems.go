@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// The kinds of problem of a node's clock, settings and identity.
+// The kinds of problem of a node's clock, settings, identity and data.
 const (
 	problemWrongClock         core.ProblemKind = "wrong-clock"
 	problemClockLead          core.ProblemKind = "clock-lead"
@@ -17,6 +17,7 @@ const (
 	problemCertificateExpiry  core.ProblemKind = "certificate-expiry"
 	problemBadCredentials     core.ProblemKind = "bad-credentials"
 	problemClone              core.ProblemKind = "clone"
+	problemDataLost           core.ProblemKind = "data-lost"
 )
 
 // maxClockLead is the lead of the newest write at which the state machine raises an alarm.
@@ -27,6 +28,10 @@ func (n *Node) snapshotStats() statsSnapshot {
 	s, address := n.engine.snapshotStats(), n.Address()
 	add := func(kind core.ProblemKind, member, text string) {
 		s.problems = append(s.problems, ProblemStatus{Kind: kind, Member: member, Text: text})
+	}
+	if s.probes[core.ProbeStartedEmpty] > 0 {
+		add(problemDataLost, address, "a shard has lost all its replicas, and "+address+" has started it without a complete copy; "+
+			"restore a backup, and restart that node to end this report")
 	}
 	for _, mistake := range n.placement.current() {
 		add(problemMisspelledLocation, "", mistake)

@@ -1334,7 +1334,7 @@ components:
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
             tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
-            data-set-aside, disk-full, memory-full, directory-removed, clone, wrong-clock, clock-lead,
+            data-set-aside, data-lost, disk-full, memory-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry and bad-credentials. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
         shard-id: {type: string, description: "The shard that has no quorum or misses a replica, or whose commands fail."}

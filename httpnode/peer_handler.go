@@ -26,8 +26,8 @@ func (n *Node) connectEngineAndTransport() {
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
-// updatePeers passes a new incarnation, and the members of a new configuration, to the peer transport. It must run before
-// the messages from the same state machine output are sent, since they may be addressed to new members.
+// updatePeers passes a new incarnation, and the members of a new configuration, to the peer transport. It must run
+// before the messages from the same state machine output are sent, since they may be addressed to new members.
 func (e *engine) updatePeers() {
 	if e.output.Forget {
 		e.setIncarnation(e.machine.Incarnation())

@@ -21,7 +21,7 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
-	problemDiskFull, problemMemoryFull, problemDirectoryRemoved,
+	problemDiskFull, problemMemoryFull, problemDirectoryRemoved, problemDataLost,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
 }
 
@@ -31,8 +31,8 @@ const (
 	problemMemoryFull core.ProblemKind = "memory-full"
 )
 
-// spaceProblems returns the problems of the node at address, if its disk or its memory is full. copied is the shard that
-// it is copying, or zero.
+// spaceProblems returns the problems of the node at address, if its disk or its memory is full. copied is the shard
+// that it is copying, or zero.
 func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems []ProblemStatus) {
 	if s.space.isFull() {
 		level := s.space.level

@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// A node whose data directory was removed can make nothing durable any more. It does not halt as after other failures of
-// its log, because its memory may hold the last copy of the data. It stays read-only until it is restarted. Its own
+// A node whose data directory was removed can make nothing durable any more. It does not halt as after other failures
+// of its log, because its memory may hold the last copy of the data. It stays read-only until it is restarted. Its own
 // snapshots no longer wait for the log, so that they can save that copy. They may then include writes that were in
 // progress, and whose outcome is unknown to their clients.
 

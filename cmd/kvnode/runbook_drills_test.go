@@ -245,6 +245,38 @@ func drillDataSetAside(t *testing.T, d *drill) {
 	d.write(t, 0, "GET", keysPath+"old", "")
 }
 
+// drillDataLost empties both replicas of one shard. The other two shards keep the voters' quorum.
+func drillDataLost(t *testing.T, d *drill) {
+	d.begin(t, 6, "SHARD_COUNT=3")
+	for i := range 30 {
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i, "?w=all"), `{"value":1}`)
+	}
+	command(t, exitOK, "backup", "--cluster", d.addresses[0], filepath.Join(d.dir, "saved.backup"))
+	shardOf := func(i int) any { return d.request(t, i, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] }
+	sibling := 1
+	for shardOf(sibling) != shardOf(0) {
+		sibling++
+	}
+	for _, dir := range d.stop(0, sibling) {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.start(t, 0)
+	d.start(t, sibling)
+	d.wantNoticed(t, "problem (data-lost)", "SequiturDataLost")
+	d.run(t, exitOK)
+	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
+	d.client.PollUntil(t, time.Minute, "http://"+d.spare, "/readyz", func(r api.Response) bool { return r.Status == 200 })
+	d.run(t, exitOK)
+	d.restart(t, 0)
+	d.restartWith(t, sibling)
+	d.waitReady(t)
+	for i := range 30 {
+		d.write(t, 0, "GET", fmt.Sprint(keysPath, i), "")
+	}
+}
+
 func drillMixedSettings(t *testing.T, d *drill) {
 	d.begin(t, 2)
 	d.restartWith(t, 1, "REQUIRE_QUORUM=true")

@@ -25,7 +25,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"restore-too-large": drillRestoreTooLarge, "data-set-aside": drillDataSetAside, "mixed-settings": drillMixedSettings,
 	"placement-risk": drillPlacementRisk, "certificate-expiring": drillCertificateExpiring,
 	"missing-replica": drillMissingReplica, "restore-incomplete": drillRestoreIncomplete, "wrong-clock": drillWrongClock,
-	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved,
+	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved, "data-lost": drillDataLost,
 }
 
 // TestRunbook runs all drills. Each must use all commands of its entry, and end with a healthy cluster.

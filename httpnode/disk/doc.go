@@ -2,7 +2,8 @@
 // replaces the earlier record with that key. The package decodes records only to decide which old data to keep.
 //
 // When a write or a sync fails, the log stops writing and reports the error. The node then halts (onDurable in
-// httpnode/engine_durability.go), and its process exits. If the data directory was removed, it becomes read-only instead.
+// httpnode/engine_durability.go), and its process exits. If the data directory was removed, it becomes read-only
+// instead.
 //
 // # Reading order
 //

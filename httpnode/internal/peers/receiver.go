@@ -54,8 +54,8 @@ const maxFeedBatch = 64
 const maxWarnedPeers = 1024
 
 // Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
-// response, which is 204 if there is no error. The error is ErrClone, which needs the status 409, ErrBusy, an error from
-// feed, or the reason why a message is malformed or its sender is outdated.
+// response, which is 204 if there is no error. The error is ErrClone, which needs the status 409, ErrBusy, an error
+// from feed, or the reason why a message is malformed or its sender is outdated.
 func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	// If w does not support deadlines, the server's own timeout still applies.
 	connection := http.NewResponseController(w)
