@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
@@ -18,10 +19,32 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine.excluded = n.config.ExcludedClusters
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
 	n.engine.setPeers, n.engine.setMinRelease = n.transport.SetMembers, n.transport.SetMinRelease
-	n.engine.checkPlacement = n.placement.update
+	n.engine.checkPlacement, n.engine.setIncarnation = n.placement.update, n.transport.SetIncarnation
+	n.transport.OnClone = n.engine.haltAsClone
 	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
+}
+
+// updatePeers passes a new incarnation, and the members of a new configuration, to the peer transport. It must run
+// before the messages from the same state machine output are sent, since they may be addressed to new members.
+func (e *engine) updatePeers() {
+	if e.output.Forget {
+		e.setIncarnation(e.machine.Incarnation())
+	}
+	configuration := e.machine.Configuration()
+	if configuration == nil || configuration == e.configuration {
+		return
+	}
+	e.configuration = configuration
+	e.haltIfExcluded(configuration.Cluster)
+	members := make([]string, len(configuration.Members))
+	for i := range members {
+		members[i] = configuration.Members[i].Address
+	}
+	e.setPeers(members)
+	e.setMinRelease(configuration.MinRelease)
+	e.checkPlacement(configuration)
 }
 
 // servePeerMessages handles an HTTP request from a peer. It passes the messages in the body to the state machine, and
@@ -35,6 +58,8 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 	switch stopped := n.engine.err(); {
 	case stopped != nil:
 		rejectWhileNotRunning(w, r, stopped)
+	case errors.Is(err, peers.ErrClone):
+		writeError(w, r, http.StatusConflict, errorTextForClient(err))
 	case errors.Is(err, peers.ErrBusy):
 		writeUnavailable(w, r, errorTextForClient(err))
 	case err != nil:
@@ -42,6 +67,14 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
+}
+
+// haltAsClone halts the node, because the peer at an address reaches another process of this incarnation.
+func (e *engine) haltAsClone(peer string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.halt(fmt.Errorf("httpnode: this node is a clone: %s reaches another process at %s, which has a copy of the same data directory. "+
+		"To add a node, give it its own address and an empty directory", peer, e.address))
 }
 
 // memberSoftwareVersion returns the software version that a cluster member runs: the release number, "earlier" for a
