@@ -289,6 +289,9 @@ func (e *engine) stepAndFlush(input core.Input) {
 	e.flush()
 }
 
+// afterStep is set only in whole-stack simulations, which aim faults at the phases of the protocol.
+var afterStep func(self view.IncarnationID, c *view.Configuration, received *wire.Message, out *core.Output)
+
 // stepMachine passes one input to the state machine and handles the output: it appends records to the log, sends or
 // holds back responses and messages, and resets the timer. The caller holds the mutex.
 func (e *engine) stepMachine(input core.Input) {
@@ -319,6 +322,9 @@ func (e *engine) stepMachine(input core.Input) {
 	}
 	if e.recording != nil {
 		e.recordOutput()
+	}
+	if afterStep != nil {
+		afterStep(e.machine.Incarnation(), e.machine.Configuration(), input.Message, out)
 	}
 	e.updatePeers()
 	e.setLagging(out.Lagging)

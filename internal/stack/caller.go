@@ -129,7 +129,7 @@ func (c *caller) Receive(now netsim.Clock, _ netsim.NodeID, m message, out *outb
 func (c *caller) finalReads() []lab.Operation {
 	all := []lab.Operation{}
 	add := func(node int, setting client.Consistency, r workload.Request) {
-		all = append(all, lab.Operation{Client: c.index, Number: finalNumber + len(all), Node: node, Timeout: patience, Request: request{r, setting}})
+		all = append(all, lab.Operation{Client: c.index, Number: finalNumber + len(all), Node: node, Timeout: patience, Request: request{Request: r, setting: setting}})
 	}
 	switch {
 	case c.run.name == patternsName:
@@ -204,7 +204,7 @@ func (c *caller) newCall(o *lab.Operation) *call {
 // completeWrite fills in a write or its repetition, and reports whether the client knows enough for that.
 func (c *caller) completeWrite(next *call, planned *request) bool {
 	next.Method, next.Concern, next.NeedQuorum, next.WithoutID = remote.Write, planned.Concern, planned.Quorum, planned.ID == ""
-	if planned.ID != workload.AutoID {
+	if next.Waits = planned.waits; planned.ID != workload.AutoID {
 		next.ID = planned.ID
 	}
 	original := c.sent[next.ID]

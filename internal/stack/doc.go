@@ -21,6 +21,7 @@
 //	patterns.go    those of the scenario stack-patterns
 //	run.go         running a case
 //	server.go      a server's settings, and its supervisor
+//	host.go        a server's disk space and memory, which package guest presents to kvnode
 //	certs.go       the files of a secured cluster
 //	caller.go      making the calls of one client
 //	operator.go    the procedures of the manual

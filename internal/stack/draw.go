@@ -16,7 +16,7 @@ import (
 //
 // Without a procedure, a run has the phases of the mixed scenarios: random faults, then a minority that stays broken
 // for longer than a patient call takes. A procedure would only wait for that minority, so its runs have a longer
-// workload instead, and half of them have only the faults of drawExtraFaults.
+// workload instead, and half of them have only the faults of drawExtraFaults and drawLeaderChanges.
 func (s Scenario) Draw(number uint64) lab.Case {
 	switch s.name {
 	case outagesName:
@@ -26,20 +26,17 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	}
 	seed := netsim.Seed(number)
 	draw := seed.Stream("stack")
-	faultsEnd := workloadStart + 10*second
-	if s.procedure != "" {
-		faultsEnd += 5 * second
-	}
+	faultsEnd := s.faultsEnd()
 	probe := faultsEnd + recoveryTime + second/2
 	heals := probe + patience + second
-	schedule, minority := faults.Generate(seed, faults.Shape{
+	cluster := faults.Shape{
 		Nodes: s.nodes, Unshared: s.nodes, ShardSizes: slices.Repeat([]int{s.nodes / s.shards}, s.shards),
 		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: heals, CutsLinks: draw.Below(8) == 0, SuspectAfter: 2 * second,
-		HasNoProbes: true,
-	})
+	}
+	schedule, minority := faults.Generate(seed, cluster)
 	shape := workload.Shape{
 		Nodes: s.nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: probe, Heals: probe + 3*roundLength,
-		Failing: minority, Transactional: draw.Below(3) == 0, Consistency: workload.AllSettings,
+		Failing: minority, Transactional: draw.Below(6) == 0 || faults.IsAimed(seed), Consistency: workload.AllSettings,
 	}
 	switch {
 	case s.procedure == "" && draw.Below(3) == 0: // only the minority fails, so most calls have to succeed
@@ -57,16 +54,26 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	if draw.Below(6) == 0 {
 		shape.Consistency = workload.Strong
 	}
+	if !faults.IsAimed(seed) && draw.Below(2) == 0 {
+		aimAtDiskWrites(&draw, schedule)
+	}
 	return lab.Case{
 		Seed: number, Phases: lab.Phases{ChaosEnd: heals, Settled: heals + settleTime, End: heals + overtime},
-		Faults:     append(adaptFaults(&draw, schedule), s.drawExtraFaults(seed, &draw, faultsEnd)...),
+		Faults:     slices.Concat(schedule, s.drawExtraFaults(seed, &draw, faultsEnd), s.drawLeaderChanges(seed, cluster)),
 		Operations: s.adaptOperations(&draw, workload.Generate(seed, shape), shape.Probe),
 	}
 }
 
-// adaptFaults removes the faults that a program cannot detect. A real node reports no probes, so faults that wait for
-// one wait for a stage of a disk write instead.
-func adaptFaults(draw *netsim.Stream, schedule netsim.Schedule) netsim.Schedule {
+// faultsEnd returns the end of the random faults.
+func (s Scenario) faultsEnd() netsim.Time {
+	if s.procedure != "" {
+		return workloadStart + 15*second
+	}
+	return workloadStart + 10*second
+}
+
+// aimAtDiskWrites makes the faults that wait for a probe wait for a stage of one of Pebble's writes instead.
+func aimAtDiskWrites(draw *netsim.Stream, schedule netsim.Schedule) {
 	const bootRecords, laterRecords = 60, 600 // roughly, for each node
 	stages := netsim.DiskWriteStages()
 	for i := range schedule {
@@ -74,9 +81,27 @@ func adaptFaults(draw *netsim.Stream, schedule netsim.Schedule) netsim.Schedule 
 			when.Probe, when.Skip = stages[draw.Below(uint64(len(stages)))], uint32(6*bootRecords+draw.Below(laterRecords))
 		}
 	}
-	return slices.DeleteFunc(schedule, func(f netsim.Fault) bool {
-		return f.Kind == netsim.ShortMemory || f.Kind == netsim.FillMemory || f.Kind == netsim.FillDisk
-	})
+}
+
+// drawLeaderChanges returns, for a third of the seeds, shortages of disk space or memory that move the leader, and often
+// a fault that is aimed at that moment. The swarm has too few of either for runs that are this expensive.
+func (s Scenario) drawLeaderChanges(seed netsim.Seed, cluster faults.Shape) (schedule netsim.Schedule) {
+	draw := seed.Stream("leader changes")
+	if draw.Below(3) > 0 {
+		return nil
+	}
+	for range 1 + draw.Below(3) {
+		f := netsim.Fault{Kind: []netsim.FaultKind{netsim.FillDisk, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory}[draw.Below(4)]}
+		first, other := netsim.Nodes(0), netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.nodes)))) // the first is the most likely to lead
+		f.Nodes = []netsim.NodeSet{first, first, first, other, other, netsim.FirstNodes(s.nodes)}[draw.Below(6)]
+		f.For = draw.Between(second/2, 8*second)
+		f.At = draw.Between(cluster.From, cluster.To-f.For)
+		schedule = append(schedule, f)
+	}
+	if draw.Below(3) > 0 {
+		schedule = append(schedule, faults.AtLeaderChange(&draw, cluster)...)
+	}
+	return schedule
 }
 
 // drawExtraFaults returns faults that the mixed scenarios lack: delayed goroutines, a loss of all quorums that is long
@@ -109,8 +134,10 @@ func (s Scenario) adaptOperations(draw *netsim.Stream, planned []lab.Operation, 
 	// A session that has seen a plain write may have to wait for a broken node, so some runs avoid plain writes.
 	onlyCommands := draw.Below(2) == 0
 	var operator []lab.Operation
+	waits := false // the previous operation was a Wait
 	for _, o := range planned {
 		r := request{Request: o.Request.(workload.Request)}
+		r.waits, waits = waits && acquisition(r.Changes) != nil, r.Kind == workload.Wait
 		switch {
 		case r.Kind == workload.Wait, r.Kind == workload.Resend && r.Stream:
 			continue
@@ -127,6 +154,9 @@ func (s Scenario) adaptOperations(draw *netsim.Stream, planned []lab.Operation, 
 		failsOver := o.At >= probe && r.Kind != workload.Watch && r.Kind != workload.Snapshot && r.Concern != "all" && !r.Aside
 		if o.Request = r; failsOver || o.Timeout == workload.LongTimeout && !r.Once {
 			o.Timeout = patience
+		}
+		if r.waits && draw.Below(2) == 0 { // long enough for the lease to expire
+			o.Timeout = max(o.Timeout, workload.LongTimeout/2)
 		}
 		if r.isForOperator() {
 			o.Client, o.Number = operatorClient, len(operator)

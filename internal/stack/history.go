@@ -68,15 +68,22 @@ func (c *call) sideEffects(main *oracle.Call) (all []oracle.Call) {
 	if lease := acquisition(c.Changes); lease != nil {
 		// Conditions are compared by holder, so the fencing token does not matter.
 		change := oracle.Change{Key: lease.Key, If: oracle.IfValue, Expected: fmt.Sprintf(`{"number":0,"holder":%s}`, lease.Value)}
+		release := change
+		release.Action = oracle.Delete
+		for range c.abandonedAcquisitions() {
+			all = append(all,
+				oracle.Call{Name: c.name + " (an earlier acquisition)", Session: -1, Changes: c.Changes, Majority: main.Majority, RequireQuorum: true},
+				oracle.Call{Name: c.name + " (in the background)", Session: -1, Changes: []oracle.Change{release}})
+		}
 		switch {
 		case c.reply.Code == client.Unknown: // it releases a lease that it may have acquired
-			change.Action = oracle.Delete
+			change = release
 		case c.reply.Code == "" && (c.returned-c.invoked).Duration() > lease.TTL/2: // it renews a lease that arrives late
 			change.Action, change.Value, change.TTL = oracle.Put, change.Expected, lease.TTL
 		default:
-			return nil
+			return all
 		}
-		return []oracle.Call{{Name: c.name + " (in the background)", Session: -1, Changes: []oracle.Change{change}}}
+		return append(all, oracle.Call{Name: c.name + " (in the background)", Session: -1, Changes: []oracle.Change{change}})
 	}
 	if len(c.Changes) != 1 || main.IsCommand() || c.Changes[0].Action != oracle.Put && c.Changes[0].Action != oracle.Delete {
 		return nil
@@ -88,6 +95,28 @@ func (c *call) sideEffects(main *oracle.Call) (all []oracle.Call) {
 		}
 	}
 	return all[:max(0, len(all)-1)]
+}
+
+// abandonedAcquisitions returns how often a call of Acquire has started over after an unknown outcome. It does so only if
+// it changes no other key. Each acquisition has its own idempotency key.
+func (c *call) abandonedAcquisitions() int {
+	if !c.Waits || len(c.Changes) > 1 {
+		return 0
+	}
+	unknown := map[string]bool{}
+	for i, a := range c.reply.Attempts {
+		switch {
+		case a.Method != http.MethodPost:
+		case a.Status == 0 || a.Code == string(client.Unknown):
+			unknown[cmp.Or(a.ID, fmt.Sprint(i))] = true
+		case a.Status < http.StatusMultipleChoices || a.Code == string(client.NotMet):
+			delete(unknown, a.ID)
+		}
+	}
+	if c.reply.Code == client.Unknown { // the call itself stands for the last one
+		return max(0, len(unknown)-1)
+	}
+	return len(unknown)
 }
 
 // isCommand reports whether the client has promised that a write is a command, or has reported so.

@@ -52,7 +52,7 @@ func (s Scenario) drawCallsOfNewSessions(draw *netsim.Stream, at netsim.Time) (o
 		{Kind: workload.Write, Fresh: true, ID: workload.AutoID, Changes: []oracle.Change{{Key: key, Action: oracle.Delete}}},
 	} {
 		setting := []client.Consistency{"", "", client.Available}[draw.Below(3)]
-		operations = append(operations, lab.Operation{Client: i, Number: repeatNumber, At: at, Timeout: patience, Request: request{r, setting}})
+		operations = append(operations, lab.Operation{Client: i, Number: repeatNumber, At: at, Timeout: patience, Request: request{Request: r, setting: setting}})
 	}
 	return operations
 }
@@ -126,5 +126,5 @@ func plainUpdate(r request) (request, bool) {
 		return r, false
 	}
 	changes := []oracle.Change{{Key: r.Changes[i].Key, Action: r.Changes[i].Action, Value: r.Changes[i].Value}}
-	return request{workload.Request{Kind: workload.Write, ID: workload.AutoID, Changes: changes}, client.Available}, true
+	return request{Request: workload.Request{Kind: workload.Write, ID: workload.AutoID, Changes: changes}, setting: client.Available}, true
 }

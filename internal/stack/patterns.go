@@ -18,7 +18,7 @@ const patternsName = "stack-patterns"
 
 // patternOf returns the pattern that a kind of request names, or "".
 func patternOf(kind workload.Kind) remote.Pattern {
-	if p := remote.Pattern(kind); slices.Contains([]remote.Pattern{remote.Lock, remote.Claim, remote.Count, remote.FanOut, remote.Audit}, p) {
+	if p := remote.Pattern(kind); slices.Contains([]remote.Pattern{remote.Lock, remote.Queue, remote.Claim, remote.Count, remote.FanOut, remote.Audit}, p) {
 		return p
 	}
 	return ""
@@ -34,7 +34,7 @@ func (s Scenario) drawPatterns(number uint64) lab.Case {
 	draw := netsim.Seed(number).Stream("patterns")
 	c := lab.Case{Seed: number, Phases: lab.Phases{ChaosEnd: end, Settled: end + settleTime, End: end + overtime}}
 	add := func(caller int, kind workload.Kind, at, length netsim.Time, settings ...client.Consistency) {
-		r := request{workload.Request{Kind: kind}, settings[draw.Below(uint64(len(settings)))]}
+		r := request{Request: workload.Request{Kind: kind}, setting: settings[draw.Below(uint64(len(settings)))]}
 		node := int(draw.Below(uint64(s.nodes)))
 		c.Operations = append(c.Operations, lab.Operation{Client: caller, Number: len(c.Operations), At: at, Node: node, Timeout: length, Request: r})
 	}
@@ -53,6 +53,7 @@ func (s Scenario) drawPatterns(number uint64) lab.Case {
 	if draw.Below(2) == 0 {
 		add(operatorClient, rejoin, end+2*second, patience, "")
 	}
+	add(4, workload.Kind(remote.Queue), workloadStart+round/4, 2*round, "", client.Strong) // the clients arrive between two clogs
 	slices.SortStableFunc(c.Operations, func(a, b lab.Operation) int { return a.Client - b.Client })
 	return c
 }

@@ -5,10 +5,13 @@ package stack
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +25,7 @@ const module = "github.com/sequitur-kv/sequitur"
 
 // Programs supplies the programs of a run. Each function is called for every run that needs its program.
 type Programs struct {
-	Node     func() (*program.Program, error) // kvnode
+	Node     func() (*program.Program, error) // kvnode, with package guest
 	Previous func() (*program.Program, error) // kvnode of the previous release
 	App      func() (*program.Program, error)
 }
@@ -31,7 +34,7 @@ type Programs struct {
 // are passed to go build, except for the previous release.
 func Build(ctx context.Context, flags ...string) *Programs {
 	return &Programs{
-		Node:     sync.OnceValues(func() (*program.Program, error) { return build(ctx, module+"/cmd/kvnode", flags...) }),
+		Node:     sync.OnceValues(func() (*program.Program, error) { return buildNode(ctx, flags) }),
 		Previous: sync.OnceValues(func() (*program.Program, error) { return buildPrevious(ctx) }),
 		App:      sync.OnceValues(func() (*program.Program, error) { return build(ctx, module+"/internal/stack/app", flags...) }),
 	}
@@ -44,6 +47,30 @@ func build(ctx context.Context, pkg string, flags ...string) (*program.Program, 
 		return nil, err
 	}
 	return program.New(wasm)
+}
+
+// buildNode builds kvnode with one more file in package httpnode, which starts package guest.
+func buildNode(ctx context.Context, flags []string) (*program.Program, error) {
+	dir, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", module).Output()
+	if err != nil {
+		return nil, fmt.Errorf("cannot find the module %s; run the command inside its checkout: %w", module, err)
+	}
+	root := strings.TrimSpace(string(dir))
+	overlay, _ := json.Marshal(map[string]map[string]string{"Replace": { // strings always encode
+		filepath.Join(root, "httpnode", "guest.go"): filepath.Join(root, "internal", "stack", "guest", "httpnode.go.txt"),
+	}})
+	// Package compile reuses the last program only if the flags are the same, so the name depends only on the content.
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = os.TempDir()
+	}
+	file := filepath.Join(cache, "sequitur", fmt.Sprintf("stack-%.8x.json", sha256.Sum256(overlay)))
+	if written, _ := os.ReadFile(file); !bytes.Equal(written, overlay) {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, overlay, 0o600)); err != nil {
+			return nil, err
+		}
+	}
+	return build(ctx, module+"/cmd/kvnode", append(slices.Clip(flags), "-overlay", file)...)
 }
 
 // buildPrevious builds kvnode from the commit of the previous release.

@@ -30,15 +30,22 @@ const (
 type request struct {
 	workload.Request
 	setting client.Consistency // "" is client.Default
+	waits   bool               // it waits for the lease that it acquires
 }
 
-// settingFlag precedes the setting in a capsule.
-const settingFlag = "setting="
+// The flags in capsules that package workload does not have.
+const (
+	settingFlag = "setting=" // precedes the setting
+	waitsFlag   = "waits"
+)
 
 // Text implements lab.Request.
 func (r request) Text() (ask, flags string) {
 	if ask, flags = r.Request.Text(); r.setting != "" {
 		flags = strings.TrimSpace(flags + " " + settingFlag + string(r.setting))
+	}
+	if r.waits {
+		flags = strings.TrimSpace(flags + " " + waitsFlag)
 	}
 	return ask, flags
 }
@@ -48,7 +55,8 @@ func (r request) Simpler() []lab.Request {
 	simpler := r.Request.Simpler()
 	for i, less := range simpler {
 		if less != nil {
-			simpler[i] = request{less.(workload.Request), r.setting}
+			w := less.(workload.Request)
+			simpler[i] = request{w, r.setting, r.waits && acquisition(w.Changes) != nil}
 		}
 	}
 	return simpler
@@ -62,12 +70,13 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 		if found {
 			r.setting = client.Consistency(setting)
 		}
-		return found
+		r.waits = r.waits || flag == waitsFlag
+		return found || flag == waitsFlag
 	})
 	var err error
 	if r.Kind = workload.Kind(strings.Join(words, " ")); s.name == patternsName {
 		if patternOf(r.Kind) == "" && r.Kind != rejoin {
-			return nil, fmt.Errorf("the operations of %s are lock, claim, count, fan-out, audit and rejoin; got %q", s.name, r.Kind)
+			return nil, fmt.Errorf("the operations of %s are lock, queue, claim, count, fan-out, audit and rejoin; got %q", s.name, r.Kind)
 		}
 	} else if r.Kind == "" || r.Kind != follow && r.Kind != s.procedure {
 		if r.Request, err = workload.Parse(words, flags); err != nil {
@@ -82,7 +91,9 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 	case r.isForOperator() != (o.Client == operatorClient):
 		return nil, fmt.Errorf("reshards and procedures belong to client %s, which sends nothing else", workload.ClientName(operatorClient))
 	case r.Kind == workload.Wait, r.Default, r.Stream, r.Garbled, r.Concern == "1", r.Concern == "local", r.Quorum && r.Kind != workload.Write:
-		return nil, errors.New("the Go client decides about wait, default, stream, garbled, w=1, w=local and the quorum of a read; use setting=strong or setting=available")
+		return nil, errors.New("the Go client decides about wait, default, stream, garbled, w=1, w=local and the quorum of a read; use waits, setting=strong or setting=available")
+	case r.waits && acquisition(r.Changes) == nil:
+		return nil, errors.New("only a write that acquires a lease can have the flag waits")
 	case r.ID != "" && r.ID != workload.AutoID && acquisition(r.Changes) != nil:
 		return nil, errors.New("the Go client acquires a lease only with id=auto, or without an id")
 	}

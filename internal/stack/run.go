@@ -32,6 +32,8 @@ type run struct {
 	node, previous, agent *program.Program // see Programs
 	world                 *netsim.World[message]
 
+	limitsMemory bool // the nodes have a memory limit
+
 	machines []machine // by server
 	operator *operator
 	callers  []*caller
@@ -41,6 +43,7 @@ type run struct {
 	faults   []netsim.FaultReport // set when the run is over
 	steps    []lab.TraceEntry     // of the operator
 	warnings []lab.TraceEntry     // from the servers' logs
+	tally    lab.Tally            // of the events that only the servers see
 }
 
 // Replay implements lab.Runner.
@@ -84,7 +87,7 @@ func (r *run) config() netsim.Config[message] {
 	for i := range r.machines {
 		r.machines[i].wanted = settings{off: i >= r.nodes, previous: r.procedure == upgrade}
 	}
-	r.operator = newOperator(r)
+	r.operator, r.limitsMemory = newOperator(r), r.hasMemoryFaults()
 	app, callers := netsim.Nodes(r.app()), netsim.FirstNodes(len(r.cast.Names)-1)&^netsim.FirstNodes(r.servers()+1)
 	local := netsim.Range{Min: netsim.Microsecond, Max: netsim.Microsecond}
 	return netsim.Config[message]{

@@ -4,6 +4,7 @@ package stack
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -36,14 +37,18 @@ type machine struct {
 	running settings // of the latest process
 }
 
-// server is a host that runs kvnode, with a supervisor that restarts it when the operator has changed its settings.
-// The operator's requests are the supervisor's clock.
+// server is a host that runs kvnode, with a supervisor that restarts it when the operator has changed its settings,
+// or when it has run out of disk space. The operator's requests are the supervisor's clock.
 type server struct {
 	*program.Node
 	*machine
 	run     *run
 	id      netsim.NodeID
 	process *program.Program
+	draw    netsim.Stream
+
+	files    map[string]string // of the host; see updateHost
+	diskFull bool
 
 	terminated bool        // the process has received SIGTERM
 	stopping   bool        // a fault has requested that, and will restart the host
@@ -65,6 +70,7 @@ func (r *run) addresses() string {
 func (r *run) bootServer(b netsim.Boot[message]) *server {
 	draw := netsim.Seed(b.Random).Stream("supervisor")
 	s := &server{machine: &r.machines[b.ID], run: r, id: b.ID, process: new(program.Program), downtime: draw.Between(0, second)}
+	s.draw, s.files = draw, maps.Clone(securityFiles())
 	if before, ok := b.Crashed.(*server); ok {
 		b.Crashed = before.Node
 	}
@@ -89,14 +95,26 @@ func (s *server) configure() {
 	if s.running.security == optional {
 		env = append(env, "TLS_OPTIONAL=true", "CLUSTER_SECRET=open "+clusterSecret)
 	}
-	s.process.Env, s.process.Port, s.process.Files, s.process.Prints = env, port, securityFiles(), s.noteOutput
+	if r.limitsMemory {
+		env = append(env, "MAX_MEMORY="+memoryLimit)
+	}
+	s.process.Env, s.process.Port, s.process.Files, s.process.Prints = env, port, s.files, s.noteOutput
 }
 
-// noteOutput keeps warnings and errors for the failure trace. It fails the run if net/http has recovered from a panic.
+// noteOutput keeps warnings and errors for the failure trace, and counts shortages. It fails the run if net/http has
+// recovered from a panic.
 func (s *server) noteOutput(at netsim.Time, line string) {
 	name := s.run.cast.Names[s.id]
 	if strings.Contains(line, "panic serving") {
 		panic(fmt.Errorf("an HTTP handler of %s panicked: %s", name, line))
+	}
+	switch {
+	case strings.Contains(line, "no space left for the data directory"):
+		s.process.Restart = s.run.End // the process may fail; the supervisor restarts it earlier
+	case strings.Contains(line, "the disk is full: the node"):
+		s.run.tally.Count(CountLowDisks, 1)
+	case strings.Contains(line, "memory is full: the node"):
+		s.run.tally.Count(CountLowMemory, 1)
 	}
 	if _, text, _ := strings.Cut(line, " level="); at > formedBy && (strings.HasPrefix(text, "WARN") || strings.HasPrefix(text, "ERROR")) {
 		s.run.warnings = append(s.run.warnings, lab.TraceEntry{At: at, Text: name + " logs " + text})
@@ -106,7 +124,9 @@ func (s *server) noteOutput(at netsim.Time, line string) {
 // Start implements netsim.Node.
 func (s *server) Start(now netsim.Clock, out *outbox) {
 	if !s.running.off {
+		s.updateHost(now, out)
 		s.Node.Start(now, out)
+		s.supervise(now, out)
 	}
 }
 
@@ -129,6 +149,7 @@ func (s *server) Wake(now netsim.Clock, out *outbox) {
 // Synced implements netsim.Syncer.
 func (s *server) Synced(now netsim.Clock, upTo netsim.Position, out *outbox) {
 	if !s.running.off {
+		s.updateHost(now, out)
 		s.Node.Synced(now, upTo, out)
 		s.supervise(now, out)
 	}
@@ -142,6 +163,9 @@ func (s *server) Stop(now netsim.Clock, out *outbox) {
 
 // supervise takes the next step toward the wanted settings, or toward the shutdown that a fault has requested.
 func (s *server) supervise(now netsim.Clock, out *outbox) {
+	if !s.wanted.off {
+		s.updateHost(now, out)
+	}
 	switch {
 	case s.wanted.off && !s.running.off:
 		s.running.off = true
@@ -150,18 +174,26 @@ func (s *server) supervise(now netsim.Clock, out *outbox) {
 		s.terminated = true // only now, because kvnode does not handle the signal while it starts
 		s.Terminate(now, out)
 	}
+	failed := s.ExitStatus() != 0 // noteOutput allows that only for lack of space
 	switch {
-	case !s.running.off && !s.HasExited():
-	case !s.running.off && !s.terminated:
+	case !s.running.off && !s.HasExited() && !failed:
+	case !s.running.off && (failed && s.ExitStatus() != 1 || !failed && !s.terminated):
 		panic(fmt.Errorf("%s %s", s.run.cast.Names[s.id], s.Condition()))
 	case s.stopping:
 		out.Exit()
 	case s.wanted.off:
+	case s.restartAt == 0 && failed:
+		s.run.tally.Count(CountOutOfSpace, 1)
+		s.restartAt = now.Mono + second
+		out.WakeAt(s.restartAt)
 	case s.restartAt == 0:
 		s.restartAt = now.Mono + s.downtime
 	case now.Mono >= s.restartAt:
 		s.terminated, s.restartAt = false, 0
 		s.configure()
 		s.Node.Start(now, out)
+		s.supervise(now, out)
+	case failed:
+		out.WakeAt(s.restartAt) // all servers may be down, and then nothing else would wake this one
 	}
 }

@@ -91,9 +91,9 @@ func (r *run) mustUseQuorum(c *call) bool {
 	return !mayGiveUp && r.hadMajorities(c, damage)
 }
 
-// mustSucceed reports whether a call had to succeed.
+// mustSucceed reports whether a call had to succeed. One that waits need not, because its lease may stay held.
 func (r *run) mustSucceed(c *call) bool {
-	if c.tooEarly || !c.final && c.Timeout < patience.Duration() {
+	if c.tooEarly || c.Waits || !c.final && c.Timeout < patience.Duration() {
 		return false
 	}
 	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has

@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -130,6 +131,7 @@ func (r *run) describeRequest(c *call) string {
 	words = appendIf(words, c.WithoutID, "no id")
 	words = appendIf(words, c.Concern != "", "w="+c.Concern)
 	words = appendIf(words, c.NeedQuorum, "quorum")
+	words = appendIf(words, c.Waits, waitsFlag)
 	words = appendIf(words, !c.hasToken, "new session")
 	if c.node >= 0 {
 		words = append(words, "new client of "+r.cast.Names[c.node])
@@ -166,6 +168,12 @@ const (
 	CountSteps       = "steps of lasting watches"
 	CountBackups     = "backups"
 	CountProcedures  = "procedures"
+	CountWaits       = "acquisitions that succeeded after a wait"
+
+	CountLowDisks   = "warnings of a full disk"
+	CountOutOfSpace = "exits for lack of disk space"
+	CountLowMemory  = "warnings of full memory"
+	CountAimed      = "faults that began in a phase of the protocol"
 
 	CountPatterns     = "patterns"
 	CountIdlePatterns = "patterns in which no call succeeded"
@@ -175,7 +183,7 @@ const (
 func Counts() []string {
 	return []string{
 		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures,
-		CountPatterns, CountIdlePatterns,
+		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountAimed, CountPatterns, CountIdlePatterns,
 	}
 }
 
@@ -185,6 +193,11 @@ func (r *run) count(result *lab.Result) {
 		if applies {
 			result.Tally.Count(name, 1)
 		}
+	}
+	result.Tally.Add(r.tally)
+	for i := range r.faults {
+		f := &r.faults[i]
+		count(CountAimed, f.Touched > 0 && f.Fault.When.Probe != "" && !slices.Contains(netsim.DiskWriteStages(), f.Fault.When.Probe))
 	}
 	count(CountProcedures, r.procedure != "" && r.operator.endedAt != 0)
 	for _, c := range r.calls {
@@ -205,6 +218,7 @@ func (r *run) count(result *lab.Result) {
 		count(CountSucceeded, c.succeeded())
 		count(CountRequired, required)
 		count(CountUnderFaults, required && !r.wasUndisturbed(c.invoked, c.returned))
+		count(CountWaits, c.reply.Waited && c.reply.Code == "")
 		count(CountFellBack, c.reply.FellBack)
 		count(CountBackups, c.Method == remote.Backup && c.succeeded())
 		if attempts := c.reply.Attempts; c.Changes != nil && len(attempts) > 1 {

@@ -103,7 +103,7 @@ var fileCalls = []hostCall{
 		if at.inode != nil {
 			return eExist
 		}
-		if p.node.out.DiskFull() { // unlike an empty file, a directory needs space
+		if p.node.out.DiskFull() && p.node.spareBytes == 0 { // unlike an empty file, a directory needs space
 			return eNoSpace
 		}
 		made := p.node.disk.create(at.parent, at.name, true, p.attributesForNewFile().mode)

@@ -31,6 +31,7 @@ type Node struct {
 	order            netsim.Seed   // determines the order of directory listings
 	faultRand        netsim.Stream // randomness for a full or failing disk
 	diskFullReported bool          // the disk is full and has returned a short write, so further growth fails
+	spareBytes       int           // see SetSpareBytes
 
 	logged         netsim.Position  // the last record in the log
 	durable        netsim.Position  // the last durable record
@@ -76,7 +77,7 @@ func (p *Program) Boot(boot netsim.Boot[Message]) *Node {
 func (n *Node) Start(now netsim.Clock, out *netsim.Outbox[Message]) {
 	n.now, n.out = now, out
 	n.appendToLog(n.records, true)
-	n.records = nil
+	n.records, n.restartAt = nil, 0
 	n.tracePowerLoss()
 	n.process = newProcess(n)
 	n.runUntilBlocked()

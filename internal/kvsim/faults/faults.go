@@ -27,7 +27,6 @@ type Shape struct {
 
 	Preferred    netsim.NodeSet // the region in which leaders should be, if any
 	SuspectAfter netsim.Time    // the failure timeout of the nodes
-	HasNoProbes  bool           // the nodes do not report the phases that faults are aimed at
 }
 
 const milli = netsim.Millisecond
@@ -38,7 +37,7 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
 	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
-	aims, isAimed := seed.Stream("aimed faults"), IsAimed(seed) && !s.HasNoProbes
+	aims, isAimed := seed.Stream("aimed faults"), IsAimed(seed)
 	switch kind := draw.Below(6); {
 	case s.Preferred != 0 && len(s.Regions) > 2 && !isAimed && aims.Below(3) > 0:
 		schedule, s.Regions = failedReturn(&aims, s), []netsim.NodeSet{s.Preferred} // no other region stays broken

@@ -32,6 +32,37 @@ const (
 // Phases returns the phases that the node of the last Step has reached in it. They are valid until the next Step.
 func (o *Observer) Phases() []Phase { return o.phases }
 
+// ObserveAlone is like Observe for an Observer that sees the steps of only one process. It checks nothing, and finds all
+// phases except LockRepeated, TermBegun and EmptyEntry.
+func (o *Observer) ObserveAlone(step Step) {
+	if o.phases = o.phases[:0]; step.Configuration == nil {
+		return
+	}
+	if o.processes == nil {
+		o.processes = make([]process, 1)
+	}
+	s := stepChecker{Observer: o, Step: &step, process: &o.processes[0]}
+	s.noteLeaderPhases(nil)
+	for _, send := range step.Output.Sends {
+		if send.Message.IsRelayedBy(step.Incarnation) {
+			continue
+		}
+		switch body := send.Message.Body.(type) {
+		case *wire.Forward:
+			s.noteCoordinatorPhase(body, stepOf(body))
+		case *wire.LogVote:
+			if body.Granted {
+				s.reach(Voted)
+			}
+		case *wire.LogAppend:
+			if l := s.logOf(body.Log); l.leaders[body.Term] == 0 {
+				l.leaders[body.Term] = step.Incarnation
+				s.reach(Elected)
+			}
+		}
+	}
+}
+
 func (o *Observer) reach(p Phase) {
 	if !slices.Contains(o.phases, p) {
 		o.phases = append(o.phases, p)

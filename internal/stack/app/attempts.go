@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
@@ -21,6 +22,7 @@ type attemptLog struct {
 	all       []remote.Attempt
 	torn      bool
 	lastWrite response
+	waited    atomic.Bool // a node has held a request in the queue of a lease
 }
 
 // response has those fields of a node's response that the client does not always return.
@@ -70,9 +72,27 @@ func newLoggingTransport(trusted *tls.Config) loggingTransport {
 	return loggingTransport{&http.Transport{Protocols: protocols, TLSClientConfig: trusted, MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}}
 }
 
+// minWait is longer than a request takes if the lease is free.
+const minWait = 100 * time.Millisecond
+
+// isWait reports whether a request waits in the queue of a lease.
+func isWait(r *http.Request) bool {
+	if r.Method != http.MethodPost || r.GetBody == nil {
+		return false
+	}
+	body, err := r.GetBody()
+	must(err)
+	var fields struct{ Wait *string }
+	return json.NewDecoder(body).Decode(&fields) == nil && fields.Wait != nil
+}
+
 func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	log, _ := r.Context().Value(attemptLogKey{}).(*attemptLog)
 	if log == nil || !strings.HasPrefix(r.URL.Path, "/key-value-store") || r.Header.Get("Accept") == "text/event-stream" {
+		return t.Transport.RoundTrip(r)
+	}
+	if isWait(r) { // it has no effect on any key
+		defer time.AfterFunc(minWait, func() { log.waited.Store(true) }).Stop()
 		return t.Transport.RoundTrip(r)
 	}
 	target := *r.URL
@@ -81,7 +101,10 @@ func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	target.RawQuery = query.Encode()
 	log.mu.Lock()
 	i := len(log.all)
-	log.all = append(log.all, remote.Attempt{Sent: time.Now(), Node: r.URL.Hostname(), Method: r.Method, Target: target.RequestURI(), Error: "no response"})
+	log.all = append(log.all, remote.Attempt{
+		Sent: time.Now(), Node: r.URL.Hostname(), Method: r.Method, Target: target.RequestURI(), Error: "no response",
+		ID: strings.Join(r.Header["idempotency-key"], ""), //nolint:staticcheck // the client spells it in lower case
+	})
 	log.mu.Unlock()
 
 	received, err := t.Transport.RoundTrip(r)

@@ -93,7 +93,7 @@ func (a *app) run(call *remote.Call) *remote.Reply {
 			reply.Code = failure.Code
 		}
 	}
-	reply.Attempts = log.attempts()
+	reply.Attempts, reply.Waited = log.attempts(), log.waited.Load()
 	return reply
 }
 

@@ -46,6 +46,8 @@ func (l *ledger) runPattern(call *remote.Call) *remote.Reply {
 	switch call.Pattern {
 	case remote.Lock:
 		p.lock(ctx, call.Store, until)
+	case remote.Queue:
+		p.queue(ctx, call.Store, until)
 	case remote.Claim:
 		p.claim(ctx, call.Store, until)
 	case remote.Count:

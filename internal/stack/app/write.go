@@ -21,7 +21,7 @@ func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attem
 	if c := &call.Changes[0]; len(call.Changes) == 1 && c.Action != oracle.Verify && c.Action != oracle.Acquire {
 		returned, err = s.writeKey(ctx, c, slices.Concat(options, keyOptions(c), a.guard(c)))
 	} else {
-		returned, err = a.writeParts(ctx, s, call.Changes, options)
+		returned, err = a.writeParts(ctx, s, call, options)
 	}
 	reply.FellBack = s.fellBack
 	if failure, _ := errors.AsType[*client.Error](err); errors.Is(err, client.NotMet) {
@@ -58,7 +58,8 @@ func (s *store) writeKey(ctx context.Context, c *oracle.Change, options []client
 }
 
 // writeParts applies changes as a transaction, which may acquire a lease.
-func (a *app) writeParts(ctx context.Context, s *store, changes []oracle.Change, options []client.Option) (returned func(*remote.Result), err error) {
+func (a *app) writeParts(ctx context.Context, s *store, call *remote.Call, options []client.Option) (returned func(*remote.Result), err error) {
+	changes := call.Changes
 	var parts []client.Part
 	var acquire *oracle.Change
 	for i := range changes {
@@ -74,7 +75,11 @@ func (a *app) writeParts(ctx context.Context, s *store, changes []oracle.Change,
 		parts = append(parts, o)
 	}
 	if acquire != nil {
-		lease, err := s.TryAcquire(ctx, acquire.Key, json.RawMessage(acquire.Value), acquire.TTL, parts...)
+		method := s.TryAcquire
+		if call.Waits {
+			method = s.Acquire
+		}
+		lease, err := method(ctx, acquire.Key, json.RawMessage(acquire.Value), acquire.TTL, parts...)
 		if err == nil {
 			a.mu.Lock()
 			defer a.mu.Unlock()

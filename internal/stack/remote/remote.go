@@ -1,5 +1,5 @@
 // Package remote defines the messages with which package stack has the program in internal/stack/app call the Go
-// client. A Call is posted as JSON, and the response is a Reply.
+// client. A Call is posted as JSON, and the response is a Reply. It also names the files that the programs read.
 package remote
 
 import (
@@ -12,6 +12,13 @@ import (
 // CAFile is where the program finds the certificate of the cluster's CA.
 const CAFile = "certs/ca.crt"
 
+// The files through which a server's host controls package guest. Each holds a decimal number.
+const (
+	FreeSpaceFile = "host/free-space" // in bytes; it exists while the disk is full
+	BallastFile   = "host/ballast"    // in MiB; it exists if the run has memory faults
+	AimsFile      = "host/aims"       // it exists while phases may trigger faults
+)
+
 // Method is the kind of a Call.
 type Method string
 
@@ -23,7 +30,7 @@ const (
 	Watch  Method = "watch"  // returns the first step of a new watch of all keys
 	Follow Method = "follow" // returns all keys after the next step of the session's lasting watch
 	Backup Method = "backup" // takes a backup of the cluster at the store's first node
-	Run    Method = "run"    // runs Pattern, and repeats it until the Timeout unless it is FanOut or Audit
+	Run    Method = "run"    // runs Pattern, and repeats it until the Timeout unless it is FanOut, Queue or Audit
 )
 
 // Pattern is a concurrent use of the client with an invariant. Each run of it has new clients and keys.
@@ -32,6 +39,7 @@ type Pattern string
 // The patterns.
 const (
 	Lock   Pattern = "lock"    // a lease has at most one holder
+	Queue  Pattern = "queue"   // clients that wait for a lease get it in the order of their arrival
 	Claim  Pattern = "claim"   // of several transactions that require the same keys to be absent, one succeeds
 	Count  Pattern = "count"   // additions without a pause, which Audit checks
 	FanOut Pattern = "fan-out" // a session sees its concurrent writes at every node
@@ -63,6 +71,7 @@ type Call struct {
 	WithoutID  bool   // do not generate an idempotency key either
 	Concern    string // "", "majority" or "all"
 	NeedQuorum bool
+	Waits      bool // it acquires its lease with Acquire instead of TryAcquire
 }
 
 // Reply is the result of a Call. It holds the client's return values, and the fields of the nodes' responses that the
@@ -84,6 +93,7 @@ type Reply struct {
 	FellBack  bool     // see client.Config.OnFallback
 
 	Attempts []Attempt
+	Waited   bool // a node has held one of its requests in the queue of a lease
 }
 
 // Entry is a key with its value.
@@ -101,6 +111,7 @@ type Attempt struct {
 	Sent           time.Time
 	Node           string
 	Method, Target string
+	ID             string // the idempotency key, or ""
 	Status         int    // zero without a response
 	Code           string // the error code of the response
 	Error          string // its error text, or why there was none

@@ -382,6 +382,10 @@ var table = []packagePolicy{
 			"./internal/stack/remote", "./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile",
 		},
 	},
+	{
+		packages: "./internal/stack/guest",
+		allow:    []string{"./core", "./core/view", "./core/wire", "./internal/kvsim/protocol", "./internal/stack/remote", "./netsim/program/sim", pebble},
+	},
 	{packages: "./internal/stack/...", allow: []string{"./client", "./httpnode/backup", "./internal/kvsim/oracle", "./internal/stack/remote"}},
 	{packages: "./internal/tools/stack", allow: []string{"./cmd/simulate/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
 	{
