@@ -60,6 +60,19 @@ var _ = define(harness.DurabilityRules, workloadRule{
 	},
 })
 
+var _ = define(harness.DurabilityRules, workloadRule{
+	name: "hang.takes_no_writes", spec: 3, scenario: "hanging", at: harness.AtNewWrite, severity: harness.SeverityMinor,
+	description: "A node whose disk has hung for 5 s applies no write of its own, whose response would wait for that disk.",
+	only:        func(s *Scenario) bool { return s.DiskHangTolerance > 0 },
+	check: func(r *run, o *harness.Observation) error {
+		s, stall := o.Server, harness.ProcessState[diskStall](o.Server)
+		if hung := netsim.Time(s.Input.Mono) - stall.since; stall.since != 0 && stall.durable == s.Input.Durable && hung >= r.scenario.DiskHangTolerance {
+			return fmt.Errorf("%s accepted the write %s, although its disk has hung for %s", r.Names[s.Index], o.Accepted.Dot, harness.FormatSeconds(hung))
+		}
+		return nil
+	},
+})
+
 // restartObligations records which requests had to be served during a rolling restart.
 type restartObligations struct {
 	mustServe map[int32]bool // by operation: its node was ready when the request arrived

@@ -120,6 +120,10 @@ var _ = injectDuringRun("hang.others_serve", func(r *run, o *harness.Observation
 	return keepIfDetected("hang.others_serve", r, o, replace(&r.opStates[o.Number].Outcome, harness.Refused))
 })
 
+var _ = injectWhereDetected("hang.takes_no_writes", func(_ *run, o *harness.Observation) func() {
+	return replace(harness.ProcessState[diskStall](o.Server), diskStall{o.Server.Input.Durable, 1})
+})
+
 var _ = injectDuringRun("machine.agrees_with_itself", clearCoveringVector)
 
 var _ = injectDuringRun("machine.agrees_with_its_records", changeAddress)

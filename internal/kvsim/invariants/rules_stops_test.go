@@ -46,6 +46,17 @@ var _ = injectDuringRun("stop.disturbs_nobody", failDuringRestart(harness.Unknow
 		return replace(&f.Returned, f.Invoked+6*netsim.Second)
 	}))
 
+var _ = injectWhereDetected("stop.is_remembered", func(r *run, o *harness.Observation) func() {
+	if o.Server.Adopted == nil || r.Received == nil {
+		return nil
+	}
+	return replace(&harness.ProcessState[noderules.KnownStops](o.Server).Peers, []noderules.StoppedPeer{{Life: r.Received.From, Boot: 1}})
+})
+
+var _ = injectWhereDetected("ready.has_its_shard", func(_ *run, o *harness.Observation) func() {
+	return replace(&harness.ProcessState[noderules.CopyState](o.Server).Copying, true)
+})
+
 var _ = injectDuringRun("ready.has_what_it_missed", addMissedWrite)
 
 // addMissedWrite makes a ready server appear to have missed a write that a peer had.

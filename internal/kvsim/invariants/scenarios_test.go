@@ -44,7 +44,7 @@ func TestNamesOfMixes(t *testing.T) {
 	if name := scenarioNamed("lying+expiry+conditions").Name; name != "lying+conditions+expiry" {
 		t.Errorf("the order of the additions matters: %s", name)
 	}
-	if mix := scenarioNamed("hanging+lying-disk"); !slices.Equal(mix.UncheckedRules(), []string{"hang.others_serve"}) {
+	if mix := scenarioNamed("hanging+lying-disk"); !slices.Equal(mix.UncheckedRules(), []string{"hang.others_serve", "hang.takes_no_writes"}) {
 		t.Errorf("not judged are %v", mix.UncheckedRules())
 	}
 	for _, name := range []string{"standard+disk-faults+haste", "disks+administration", "contended+disk-faults"} {

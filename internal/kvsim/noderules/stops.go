@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -31,6 +32,87 @@ var _ = define(harness.StopsRules, harness.Rule{
 				!(other.Times.Entered >= s.Stopping.Since && r.ExemptAt(harness.RestartedSinceNotice, s.Stopping.Since, netsim.Nodes(other.ID()))) {
 				return fmt.Errorf("%s exited %s after the shutdown request, but %s has not received its shutdown notice", r.Names[s.Index], harness.FormatSeconds(took), r.Names[other.Index])
 			}
+		}
+		return nil
+	},
+})
+
+// KnownStops lists the peers whose shutdown a process has acknowledged, with their boot numbers.
+type KnownStops struct{ Peers []StoppedPeer }
+
+// StoppedPeer identifies a process that has announced its shutdown.
+type StoppedPeer struct {
+	Life view.IncarnationID
+	Boot uint64
+}
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "stop.is_remembered", Spec: 26, Scenario: "rolling-three", At: harness.AtStep, Severity: harness.SeverityMinor,
+	Description: "A node that has acknowledged the shutdown of a peer does not consider it up again until it hears from another " +
+		"process of that peer. It would forward writes whose outcome stays unknown.",
+	Updates: harness.StateUpdates{harness.AtStep: updateKnownStops},
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s := o.Server
+		for _, peer := range harness.ProcessState[KnownStops](s).Peers {
+			if member := s.Adopted.MemberOf(peer.Life); member >= 0 && s.Machine.IsMemberUp(member) {
+				return fmt.Errorf("%s considers %s up, although it has acknowledged its shutdown", r.Names[s.Index], s.Adopted.Members[member].Address)
+			}
+		}
+		return nil
+	},
+})
+
+// updateKnownStops adds or removes the sender of the message that a process has received.
+func updateKnownStops(r *harness.Run, o *harness.Observation) {
+	s, known := o.Server, harness.ProcessState[KnownStops](o.Server)
+	if s.Adopted == nil || s.Life != s.FormerLife {
+		known.Peers = nil
+		return
+	}
+	if r.Received == nil {
+		return
+	}
+	sender := StoppedPeer{Life: r.Received.From}
+	switch body := r.Received.Body.(type) {
+	case *wire.Heartbeat:
+		sender.Boot = body.Serial.Boot
+	case *wire.HealthChange:
+		sender.Boot = body.Serial.Boot
+	case *wire.DurabilityReport:
+		sender.Boot = body.Serial.Boot
+	case *wire.Notice:
+		if body.Stopping { // otherwise it may come from a process that has reused the number
+			sender.Boot = body.Serial.Boot
+		}
+		for m, reply := range harness.SentBodies[*wire.Notice](r) {
+			if reply.Parted && m.Message.To == sender.Life && sender.Boot != 0 && !slices.Contains(known.Peers, sender) {
+				known.Peers = append(known.Peers, sender)
+			}
+		}
+	default:
+		return
+	}
+	known.Peers = slices.DeleteFunc(known.Peers, func(p StoppedPeer) bool { return p.Life == sender.Life && p != sender })
+}
+
+// CopyState caches whether a process is copying its shard in a configuration.
+type CopyState struct {
+	in      *view.Configuration
+	Copying bool
+}
+
+var _ = define(harness.StopsRules, harness.Rule{
+	Name: "ready.has_its_shard", Spec: 26, At: harness.AtStep,
+	Description: "A node that has joined a shard reports ready only once it has copied that shard.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s, state := o.Server, harness.ProcessState[CopyState](o.Server)
+		if state.in != s.Adopted {
+			*state = CopyState{s.Adopted, s.Adopted != nil && slices.ContainsFunc(s.Adopted.Assignments, func(a view.Assignment) bool {
+				return a.Life == s.Life && a.Stage == view.Learning && !a.Target
+			})}
+		}
+		if state.Copying && s.Machine.NotReadyReason() == "" {
+			return fmt.Errorf("%s reports ready, although it is still copying its shard", r.Names[s.Index])
 		}
 		return nil
 	},
