@@ -21,7 +21,7 @@ const (
 // drawSpare returns the bytes that a FillDisk fault leaves free. A node keeps 256 MiB in reserve, so it either reaches
 // one of its three levels of low space, or its writes fail before long.
 func drawSpare(draw *netsim.Stream) int {
-	return []int{200 << 20, 100 << 20, 30 << 20, int(draw.Below(4 << 10))}[draw.Below(4)]
+	return []int{200 << 20, 100 << 20, 30 << 20, int(draw.Below(4 << draw.Below(11)))}[draw.Below(4)]
 }
 
 // hasMemoryFaults reports whether the nodes need a memory limit.

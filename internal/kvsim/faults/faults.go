@@ -1,10 +1,11 @@
 // Package faults generates the faults of the mixed scenarios, and derives from the faults of a run what the store can
 // be required to do.
 //
-//	faults.go    the random faults
-//	aimed.go     the faults that begin in a phase of a command, a transaction or a transfer of leadership
-//	minority.go  the faults of the minority that stays broken
-//	outages.go   which nodes were out of the cluster, and which clocks were wrong
+//	faults.go         the random faults
+//	aimed.go          the faults that begin in a phase of a command, a transaction or a transfer of leadership
+//	leader_change.go  a fault that begins in an election or a handover
+//	minority.go       the faults of the minority that stays broken
+//	outages.go        which nodes were out of the cluster, and which clocks were wrong
 package faults
 
 import (

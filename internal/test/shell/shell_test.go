@@ -64,11 +64,16 @@ func checkHistoryFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
 	return nil
 }
 
-func buildNode(t *testing.T, flags ...string) *program.Program {
+func skipUnlessShellTest(t *testing.T) {
 	t.Helper()
 	if os.Getenv("SHELL_TEST") == "" {
 		t.Skip("it compiles kvnode, which takes a minute; run make test-shell")
 	}
+}
+
+func buildNode(t *testing.T, flags ...string) *program.Program {
+	t.Helper()
+	skipUnlessShellTest(t)
 	return programtest.Build(t, "github.com/sequitur-kv/sequitur/cmd/kvnode", flags...)
 }
 

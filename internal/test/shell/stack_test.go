@@ -4,6 +4,7 @@ package shell
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/internal/stack"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -21,12 +23,11 @@ import (
 // builtStack holds the programs of the tests that plant no bug.
 var builtStack = stack.Build(context.Background())
 
-// stackPrograms returns builtStack, with the kvnode of the other tests.
+// stackPrograms returns builtStack, or skips the test.
 func stackPrograms(t *testing.T) *stack.Programs {
 	t.Helper()
-	programs, kvnode := *builtStack, buildNode(t)
-	programs.Node = func() (*program.Program, error) { return kvnode, nil }
-	return &programs
+	skipUnlessShellTest(t)
+	return builtStack
 }
 
 func parseStackCapsule(t *testing.T, programs *stack.Programs, text string) lab.Capsule {
@@ -60,6 +61,42 @@ func TestStack(t *testing.T) {
 	}
 	if idle := swept.Tally.At(stack.CountIdlePatterns, 0); idle > 1 { // a crash can prevent one
 		t.Errorf("%d %s", idle, stack.CountIdlePatterns)
+	}
+}
+
+// TestStackFaultsReachNodes checks that kvnode notices full disks and memory, and that its phases trigger faults.
+func TestStackFaultsReachNodes(t *testing.T) {
+	basic := stack.Scenarios(stackPrograms(t))[0]
+	var fullDisks string // each fault begins with a burst of writes, and draws the free space of each node
+	for round := 1; round < 14; round += 2 {
+		fullDisks += fmt.Sprintf("at %dms for 600ms fill-disk n1..n3\n", 2000+round*5000/7)
+	}
+	for _, test := range []struct {
+		faults string
+		want   map[string]uint64 // at least
+	}{
+		{fullDisks, map[string]uint64{stack.CountLowDisks: 1, stack.CountOutOfSpace: 1}},
+		{"at 3s for 2s short-memory n1\nat 7s for 2s fill-memory n2", map[string]uint64{stack.CountLowMemory: 2}},
+		{
+			"at 4s for 3s short-memory n1\nwhen mandate.transferred then pause met for 500ms\n" +
+				"when phase.voted then pause met for 500ms\nwhen phase.elected then pause met for 500ms\nwhen 3rd phase.command_logged then pause met for 500ms",
+			map[string]uint64{stack.CountAimed: 4},
+		},
+	} {
+		c := basic.Draw(1)
+		var err error
+		if c.Faults, err = netsim.ParseSchedule(test.faults, basic.Cast().Names); err != nil {
+			t.Fatal(err)
+		}
+		result := basic.Replay(&c, lab.Options{})
+		if result.Failure != nil {
+			t.Errorf("%q: %s", test.faults, result.Failure.Explanation)
+		}
+		for name, want := range test.want {
+			if got := result.Tally.At(name, 0); got < want {
+				t.Errorf("%q: %d %s, want at least %d", test.faults, got, name, want)
+			}
+		}
 	}
 }
 
