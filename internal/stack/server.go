@@ -174,7 +174,7 @@ func (s *server) supervise(now netsim.Clock, out *outbox) {
 		s.terminated = true // only now, because kvnode does not handle the signal while it starts
 		s.Terminate(now, out)
 	}
-	failed := s.ExitStatus() != 0 // noteOutput allows that only for lack of space
+	failed := s.ExitStatus() != 0 // noteOutput allows that only after a write to a full disk
 	switch {
 	case !s.running.off && !s.HasExited() && !failed:
 	case !s.running.off && (failed && s.ExitStatus() != 1 || !failed && !s.terminated):

@@ -171,7 +171,7 @@ const (
 	CountWaits       = "acquisitions that succeeded after a wait"
 
 	CountLowDisks   = "warnings of a full disk"
-	CountOutOfSpace = "exits for lack of disk space"
+	CountOutOfSpace = "exits because of a full disk"
 	CountLowMemory  = "warnings of full memory"
 	CountAimed      = "faults that began in a phase of the protocol"
 
