@@ -65,8 +65,8 @@ var _ = define(harness.DurabilityRules, workloadRule{
 	description: "A node whose disk has hung for 5 s applies no write of its own, whose response would wait for that disk.",
 	only:        func(s *Scenario) bool { return s.DiskHangTolerance > 0 },
 	check: func(r *run, o *harness.Observation) error {
-		s, stall := o.Server, harness.ProcessState[diskStall](o.Server)
-		if hung := netsim.Time(s.Input.Mono) - stall.since; stall.since != 0 && stall.durable == s.Input.Durable && hung >= r.scenario.DiskHangTolerance {
+		s, stall := o.Server, harness.ProcessState[diskStall](o.Server) // hang.others_serve updates it
+		if hung := netsim.Time(s.Input.Mono) - stall.since; stall.since != 0 && hung >= r.scenario.DiskHangTolerance {
 			return fmt.Errorf("%s accepted the write %s, although its disk has hung for %s", r.Names[s.Index], o.Accepted.Dot, harness.FormatSeconds(hung))
 		}
 		return nil

@@ -121,7 +121,7 @@ var _ = injectDuringRun("hang.others_serve", func(r *run, o *harness.Observation
 })
 
 var _ = injectWhereDetected("hang.takes_no_writes", func(_ *run, o *harness.Observation) func() {
-	return replace(harness.ProcessState[diskStall](o.Server), diskStall{o.Server.Input.Durable, 1})
+	return replace(&harness.ProcessState[diskStall](o.Server).since, 1)
 })
 
 var _ = injectDuringRun("machine.agrees_with_itself", clearCoveringVector)
