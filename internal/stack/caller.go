@@ -204,7 +204,8 @@ func (c *caller) newCall(o *lab.Operation) *call {
 // completeWrite fills in a write or its repetition, and reports whether the client knows enough for that.
 func (c *caller) completeWrite(next *call, planned *request) bool {
 	next.Method, next.Concern, next.NeedQuorum, next.WithoutID = remote.Write, planned.Concern, planned.Quorum, planned.ID == ""
-	if next.Waits = planned.waits; planned.ID != workload.AutoID {
+	next.Waits = planned.waits
+	if planned.ID != workload.AutoID {
 		next.ID = planned.ID
 	}
 	original := c.sent[next.ID]

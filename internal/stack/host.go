@@ -32,15 +32,17 @@ func (r *run) hasMemoryFaults() bool {
 // updateHost applies the current faults to the server's disk, and to the files that package guest reads.
 func (s *server) updateHost(now netsim.Clock, out *outbox) {
 	set := func(file string, exists bool, number int) {
-		if delete(s.files, file); exists {
+		delete(s.files, file)
+		if exists {
 			s.files[file] = strconv.Itoa(number)
 		}
 	}
-	wasFull := s.diskFull
-	if s.diskFull = out.DiskFull(); s.diskFull && !wasFull {
-		s.SetSpareBytes(drawSpare(&s.draw))
+	if out.DiskFull() && !s.diskFull {
+		s.spare = drawSpare(&s.draw)
+		s.SetSpareBytes(s.spare)
 	}
-	set(remote.FreeSpaceFile, s.diskFull, s.SpareBytes())
+	s.diskFull = out.DiskFull()
+	set(remote.FreeSpaceFile, s.diskFull, s.spare)
 
 	ballast := 0
 	if out.MemoryFull() {

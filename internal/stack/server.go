@@ -5,6 +5,7 @@ package stack
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -49,6 +50,7 @@ type server struct {
 
 	files    map[string]string // of the host; see updateHost
 	diskFull bool
+	spare    int // the bytes that were free when it became full
 
 	terminated bool        // the process has received SIGTERM
 	stopping   bool        // a fault has requested that, and will restart the host
@@ -101,6 +103,10 @@ func (s *server) configure() {
 	s.process.Env, s.process.Port, s.process.Files, s.process.Prints = env, port, s.files, s.noteOutput
 }
 
+// outOfSpace matches the error with which kvnode exits after a write to a full disk, including the first writes of a new
+// data directory.
+var outOfSpace = regexp.MustCompile(`^kvnode: .*(no space left for the data directory|cannot be (created|written): .*no space left on device)`)
+
 // noteOutput keeps warnings and errors for the failure trace, and counts shortages. It fails the run if net/http has
 // recovered from a panic.
 func (s *server) noteOutput(at netsim.Time, line string) {
@@ -109,8 +115,8 @@ func (s *server) noteOutput(at netsim.Time, line string) {
 		panic(fmt.Errorf("an HTTP handler of %s panicked: %s", name, line))
 	}
 	switch {
-	case strings.Contains(line, "no space left for the data directory"):
-		s.process.Restart = s.run.End // the process may fail; the supervisor restarts it earlier
+	case outOfSpace.MatchString(line):
+		s.process.Restart = s.run.End // allows the exit; the supervisor restarts the process earlier
 	case strings.Contains(line, "the disk is full: the node"):
 		s.run.tally.Count(CountLowDisks, 1)
 	case strings.Contains(line, "memory is full: the node"):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/internal/impact"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -91,9 +92,9 @@ func (r *run) mustUseQuorum(c *call) bool {
 	return !mayGiveUp && r.hadMajorities(c, damage)
 }
 
-// mustSucceed reports whether a call had to succeed. One that waits need not, because its lease may stay held.
+// mustSucceed reports whether a call had to succeed.
 func (r *run) mustSucceed(c *call) bool {
-	if c.tooEarly || c.Waits || !c.final && c.Timeout < patience.Duration() {
+	if c.tooEarly || !c.final && c.Timeout < patience.Duration() || c.Waits && r.mayFindLeaseHeld(c) {
 		return false
 	}
 	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has
@@ -117,6 +118,18 @@ func (r *run) mustSucceed(c *call) bool {
 		return c.node < 0
 	}
 	return repeatable && !r.mayNeedBrokenNode(c) && r.hadMajorities(c, damage) && r.couldDiscover(c, damage)
+}
+
+// mayFindLeaseHeld reports whether another call may hold the lease that c acquires, or wait for it. A wrong clock can
+// prolong any earlier lease.
+func (r *run) mayFindLeaseHeld(c *call) bool {
+	key, hadWrongClock := acquisition(c.Changes).Key, len(faults.ClockErrors(r.faults)) > 0
+	return slices.ContainsFunc(r.calls, func(other *call) bool {
+		return other != c && other.invoked < c.returned && slices.ContainsFunc(other.Changes, func(change oracle.Change) bool {
+			expired := change.TTL != 0 && !hadWrongClock && other.reply != nil && other.returned+netsim.Time(change.TTL) < c.invoked
+			return change.Key == key && change.Action != oracle.Delete && change.Action != oracle.Verify && !expired
+		})
+	})
 }
 
 // resetsOneKey reports whether a call is a Put or Delete without a condition.

@@ -120,9 +120,6 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 // SetSpareBytes sets by how many bytes files can still grow while a netsim.FillDisk fault is active. The default is zero.
 func (n *Node) SetSpareBytes(bytes int) { n.spareBytes = bytes }
 
-// SpareBytes returns how many of those bytes are left.
-func (n *Node) SpareBytes() int { return n.spareBytes }
-
 // writableBytes returns how many of the length bytes of a write at the offset at fit on the disk. Existing data can
 // always be overwritten. As on Linux, the first write that does not fit is short, and the caller gets the error when it
 // writes the rest.
@@ -136,7 +133,8 @@ func (n *Node) writableBytes(i *inode, at, length int) int {
 		n.spareBytes -= growth
 		return length
 	}
-	if n.spareBytes = 0; n.diskFullReported {
+	n.spareBytes = 0
+	if n.diskFullReported {
 		return there
 	}
 	n.diskFullReported = true
