@@ -1,10 +1,11 @@
 // Package faults generates the faults of the mixed scenarios, and derives from the faults of a run what the store can
 // be required to do.
 //
-//	faults.go    the random faults
-//	aimed.go     the faults that begin in a phase of a command, a transaction or a transfer of leadership
-//	minority.go  the faults of the minority that stays broken
-//	outages.go   which nodes were out of the cluster, and which clocks were wrong
+//	faults.go         the random faults
+//	aimed.go          the faults that begin in a phase of a command, a transaction or a transfer of leadership
+//	leader_change.go  a fault that begins in an election or a handover
+//	minority.go       the faults of the minority that stays broken
+//	outages.go        which nodes were out of the cluster, and which clocks were wrong
 package faults
 
 import (
@@ -27,7 +28,6 @@ type Shape struct {
 
 	Preferred    netsim.NodeSet // the region in which leaders should be, if any
 	SuspectAfter netsim.Time    // the failure timeout of the nodes
-	HasNoProbes  bool           // the nodes do not report the phases that faults are aimed at
 }
 
 const milli = netsim.Millisecond
@@ -38,7 +38,7 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
 	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
-	aims, isAimed := seed.Stream("aimed faults"), IsAimed(seed) && !s.HasNoProbes
+	aims, isAimed := seed.Stream("aimed faults"), IsAimed(seed)
 	switch kind := draw.Below(6); {
 	case s.Preferred != 0 && len(s.Regions) > 2 && !isAimed && aims.Below(3) > 0:
 		schedule, s.Regions = failedReturn(&aims, s), []netsim.NodeSet{s.Preferred} // no other region stays broken
