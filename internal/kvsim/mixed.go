@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
@@ -72,7 +71,7 @@ func pickMixed(seed, oneIn uint64) lab.System {
 
 // pickModifiers returns one to three modifiers for a mixed scenario, in table order.
 func pickModifiers(draw *netsim.Stream) []string {
-	names := slices.DeleteFunc(mixed.Modifiers(), func(name string) bool { return name == harness.AutoReplace || name == "low-disks" }) // only on request
+	names := mixed.Modifiers()
 	for count := 1 + int(draw.Below(3)); len(names) > count; {
 		at := int(draw.Below(uint64(len(names))))
 		names = slices.Delete(names, at, at+1)

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -9,14 +10,6 @@ import (
 
 // With Cluster.RestoresParts, each initial member has a numbered part of a snapshot. In most seeds, the operator has
 // made a mistake with one of them, and either restores that part again or accepts the result.
-
-// PartsModifier is the modifier that sets Cluster.RestoresParts.
-var PartsModifier = Modifier{
-	"parts", "like snapshot, but a part may be missing, repeated or from another backup, until the operator replaces or accepts it", func(s *Cluster) {
-		s.Restores, s.RestoresSnapshot, s.RestoresParts = ratio(1, 1), true, true
-		s.ExtraFaults = append(s.ExtraFaults, partRemedyFaults)
-	},
-}
 
 // The ids of the snapshot, and of an earlier one of the same cluster.
 const (
@@ -44,7 +37,8 @@ func (s *Cluster) chooseMistake(seed netsim.Seed) partMistake {
 	if !s.hasParts() || s.restartsInTurns(seed) || s.FewFaults || s.NumInitialMembers() < 3 || draw.Below(3) == 0 { // the reaction is a fault
 		return partMistake{server: -1}
 	}
-	m := partMistake{server: int(draw.Below(uint64(s.NumInitialMembers()))), at: draw.Between(3*second, s.ChaosEnd/2), accepted: draw.Below(2) == 0}
+	latest := cmp.Or(s.LatestPartRemedy, s.ChaosEnd/2)
+	m := partMistake{server: int(draw.Below(uint64(s.NumInitialMembers()))), at: draw.Between(3*second, latest), accepted: draw.Below(2) == 0}
 	switch m.part = s.rightPart(m.server); draw.Below(3) {
 	case 0:
 		m.part.Index = m.part.Index%m.part.Count + 1
@@ -62,8 +56,9 @@ func partRemedyFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 	switch m := s.chooseMistake(seed); {
 	case m.server < 0:
 	case m.accepted:
+		turn := min(second, s.ChaosEnd/2/netsim.Time(s.NumInitialMembers()))
 		for node := range s.NumInitialMembers() { // all of them, since some may be down or removed
-			schedule = append(schedule, netsim.Fault{Kind: netsim.Crash, Nodes: netsim.Nodes(netsim.NodeID(node)), At: m.at + netsim.Time(node)*second, For: 100 * milli})
+			schedule = append(schedule, netsim.Fault{Kind: netsim.Crash, Nodes: netsim.Nodes(netsim.NodeID(node)), At: m.at + netsim.Time(node)*turn, For: 100 * milli})
 		}
 	default:
 		schedule = append(schedule, netsim.Fault{Kind: netsim.Wipe, Nodes: netsim.Nodes(netsim.NodeID(m.server)), At: m.at, For: 100 * milli})
@@ -99,7 +94,14 @@ func (r *Run) ServerWithWrongPart() int {
 	return m.server
 }
 
-// hasLostPart reports whether an initial member was removed, and may have taken a part with it that no one accepts.
-func (r *Run) hasLostPart() bool {
-	return r.Cluster.hasParts() && slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], func(s *Server) bool { return r.Impact.Removed.Has(s.ID()) })
+// HasLostPart reports whether the snapshot lacks a part for good: its initial member was removed and has not returned
+// with it, and no member has the setting that accepts the restore.
+func (r *Run) HasLostPart() bool {
+	isGone := func(s *Server) bool {
+		return r.Impact.Removed.Has(s.ID()) && (!r.IsMember(s.Index) || s.Machine.Stats().ToRestore == 0)
+	}
+	accepts := func(s *Server) bool { return s != nil && r.IsMember(s.Index) && s.Settings.AcceptedRestores != nil }
+	c := r.Known.Newest
+	return r.Cluster.hasParts() && c != nil && c.AwaitsRestore() && !c.HasWholeBackups() &&
+		slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], isGone) && !slices.ContainsFunc(r.Servers, accepts)
 }

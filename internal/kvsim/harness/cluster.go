@@ -52,6 +52,8 @@ type Cluster struct {
 	RestoresSnapshot bool
 	// RestoresParts numbers the parts of that snapshot; see backup_parts.go.
 	RestoresParts bool
+	// LatestPartRemedy is the time by which the operator reacts to a wrong part. Zero means half of the fault phase.
+	LatestPartRemedy netsim.Time
 	// VariesSettings gives each node different settings, some too low for production, and makes its IO layer reuse
 	// memory and batch messages.
 	VariesSettings bool

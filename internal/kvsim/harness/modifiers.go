@@ -31,7 +31,7 @@ var Modifiers = []Modifier{
 		s.Losses = Losses{Wipes: 2, Share: ratio(3, 5), Kills: ratio(1, 2), Alone: ratio(2, 3)}
 		s.Phases, s.MaxEvents = PhasesEndingAt(60, 105, 120), 150_000
 		if slices.Contains(s.Modifiers, "haste") {
-			s.ShortenPhases()
+			s.shortenPhases()
 		}
 		s.RequiredProbes = []core.Probe{
 			ProbeReshardStarted, ProbeReshardSwitched, ProbeReshardAborted, probeReshardPending, ProbeMemberJoined, ProbeMemberLeft,
@@ -59,6 +59,15 @@ var Modifiers = []Modifier{
 	{"limits", "each node has its own timeouts and very low limits, and its shell reuses buffers and merges messages", func(s *Cluster) {
 		s.VariesSettings, s.MaxEvents = true, 2*s.MaxEvents
 		s.RequireProbes(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
+	}},
+	{"haste", "runs are less than half as long: 70 faults of less than a second, and a failure detection timeout of 300 ms", func(s *Cluster) {
+		s.shortenPhases()
+		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
+		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
+		s.SetFaults(netsim.Swarm{
+			Count: 70, Longest: second, Strongest: 500 * milli,
+			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
+		})
 	}},
 	{"lying-disk", "the disk of one node reports syncs that it has not performed, and the node crashes", func(s *Cluster) {
 		s.FalseSyncs = netsim.Swarm{
@@ -97,6 +106,10 @@ var Modifiers = []Modifier{
 	}},
 	{"upgrade", "the cluster starts with the formats of the previous release, and its nodes are upgraded during the other faults", func(s *Cluster) {
 		s.Upgrades = true
+	}},
+	{"parts", "like snapshot, but a part may be missing, repeated or from another backup, until the operator replaces or accepts it", func(s *Cluster) {
+		s.Restores, s.RestoresSnapshot, s.RestoresParts = ratio(1, 1), true, true
+		s.ExtraFaults = append(s.ExtraFaults, partRemedyFaults)
 	}},
 	{AutoReplace, "the cluster replaces members that stay down; a spare joins late, and nodes die, or fail for long and return", enableAutoReplace},
 	{"low-disks", "disks run low on space, so that nodes accept deletions but no values; memory faults have this effect instead", func(s *Cluster) {
@@ -138,8 +151,8 @@ func (s *Cluster) RequireProbes(probes ...core.Probe) {
 	}
 }
 
-// ShortenPhases gives s the short phases of the modifier "haste", and fits operator requests and late starts into them.
-func (s *Cluster) ShortenPhases() {
+// shortenPhases gives s the short phases of the modifier "haste", and fits operator requests and late starts into them.
+func (s *Cluster) shortenPhases() {
 	s.Phases, s.MaxEvents = PhasesEndingAt(20, 34, 42), max(s.MaxEvents, 200_000)
 	a := &s.Administration
 	a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)

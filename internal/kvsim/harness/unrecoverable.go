@@ -136,7 +136,7 @@ func (r *Run) IsConfigChangeStuck() bool {
 // wait for all replicas, and the lost ones can be neither replaced nor removed. The same holds if a part of the
 // snapshot was removed with its member.
 func (r *Run) IsRestoreStuck() bool {
-	return r.Known.Newest != nil && r.Known.Newest.AwaitsRestore() && (r.HasLostQuorum() || r.hasLostPart() && !r.Known.Newest.HasWholeBackups())
+	return r.Known.Newest != nil && r.Known.Newest.AwaitsRestore() && r.HasLostQuorum() || r.HasLostPart()
 }
 
 // HasLostQuorumOrShard reports whether the log's quorum or all owners of a shard are permanently lost.

@@ -57,20 +57,13 @@ var modifiers = []Modifier{
 	}},
 	clusterModifier("backups", 3),
 	clusterModifier("limits", 2),
-	{"haste", "runs are less than half as long: 70 faults of less than a second, and a failure detection timeout of 300 ms", false, 2, func(s *Scenario) {
-		s.ShortenPhases()
+	clusterModifier("haste", 2).and(func(s *Scenario) {
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
-		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
 		if s.Workload.Waiting.Num > 0 { // no watch may still be waiting when the cluster must be settled
 			s.Core.DependencyWait = 2 * time.Second
 		}
-		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
-		s.SetFaults(netsim.Swarm{
-			Count: 70, Longest: second, Strongest: 500 * milli,
-			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
-		})
-	}},
+	}),
 	clusterModifier("lying-disk", 1),
 	clusterModifier("wrong-clock", 2),
 	clusterModifier("echoes", 2),
@@ -89,15 +82,25 @@ var modifiers = []Modifier{
 	clusterModifier("few-faults", 3),
 	clusterModifier("snapshot", 1),
 	clusterModifier("upgrade", 1),
-	{harness.PartsModifier.Name, harness.PartsModifier.Description, false, 0, func(s *Scenario) { harness.PartsModifier.Apply(&s.Cluster) }},
-	clusterModifier(harness.AutoReplace, 0),
-	clusterModifier("low-disks", 0),
+	clusterModifier("parts", 1),
+	clusterModifier(harness.AutoReplace, 2),
+	clusterModifier("low-disks", 1),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.
 func clusterModifier(name string, frequency uint32) Modifier {
 	m := harness.Modifiers[slices.IndexFunc(harness.Modifiers, func(m harness.Modifier) bool { return m.Name == name })]
 	return Modifier{name, m.Description, false, frequency, func(s *Scenario) { m.Apply(&s.Cluster) }}
+}
+
+// and returns m, extended by changes to the workload.
+func (m Modifier) and(more func(s *Scenario)) Modifier {
+	first := m.apply
+	m.apply = func(s *Scenario) {
+		first(s)
+		more(s)
+	}
+	return m
 }
 
 // Shorthands for the scenario tables.

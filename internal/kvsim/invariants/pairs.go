@@ -85,7 +85,9 @@ var factors = func() []coverageFactor {
 		{"echoes", kinds{netsim.Echo}},
 	} {
 		for _, kind := range group.kinds {
-			all = append(all, coverageFactor{name: kind.String(), modifier: group.by, fault: func(_ *run, k netsim.FaultKind) bool { return k == kind }})
+			all = append(all, coverageFactor{name: kind.String(), modifier: group.by, fault: func(r *run, k netsim.FaultKind) bool {
+				return k == kind && (group.by != "memory" || !r.Cluster.LowDisks)
+			}})
 		}
 	}
 	return all

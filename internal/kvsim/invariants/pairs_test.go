@@ -95,8 +95,8 @@ func TestSwarmDrawsMixes(t *testing.T) {
 				t.Fatalf("%s, seed %d: %v", mix.Name, seed, err)
 			}
 		}
-		if drawn != (a.frequency > 0) {
-			t.Errorf("the swarm draws %s: %t, but its frequency is %d", a.Name, drawn, a.frequency)
+		if !drawn {
+			t.Errorf("the swarm never draws %s", a.Name)
 		}
 	}
 	if _, err := findSystem("swarm+nonsense"); err == nil || !strings.Contains(err.Error(), "unknown scenario modifier") {

@@ -65,12 +65,12 @@ func (r *run) importCalls() (calls []oracle.Call) {
 
 // restoreTimes records until when the imports have kept the cluster from serving.
 type restoreTimes struct {
-	keys      netsim.Time // a member was marked as restoring a snapshot
+	keys      netsim.Time // the configuration awaited a snapshot
 	snapshots netsim.Time // a member had imports
 }
 
 func (t *restoreTimes) update(s *harness.Server, now netsim.Time) {
-	if s.Adopted != nil && s.Adopted.RestoringMember() != "" {
+	if s.Adopted != nil && s.Adopted.AwaitsRestore() {
 		t.keys = now
 	}
 	if s.IsRestoring() {

@@ -83,7 +83,7 @@ func (r *run) checkLiveness() *oracle.Violation {
 // isBeyondRepair reports whether the cluster need not serve the final reads. It must survive any one destroyed disk.
 func (r *run) isBeyondRepair() bool {
 	endedEarly := r.World.Now() < r.Cluster.Settled // a destroyed disk is in r.Losses only once its node has restarted
-	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != ""
+	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != "" || r.HasLostPart()
 }
 
 // isPatient reports whether the client of an operation waits and retries for long enough to require its success.

@@ -77,6 +77,7 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 	}
 	if c.RestoresSnapshot {
 		c.RequireProbes(harness.ProbeRestores) // so that it can trigger faults
+		c.LatestPartRemedy = faultsEnd / 2
 	}
 	c.Phases, c.MaxEvents = lab.Phases{ChaosEnd: phases.ChaosEnd, Settled: phases.Settled + repairTime, End: phases.End + repairTime}, 4*events
 	c.Faults.Count, c.FalseSyncs.Count, c.Lags = c.Faults.Count/4, c.FalseSyncs.Count/2, netsim.Swarm{}
