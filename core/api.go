@@ -274,7 +274,8 @@ func (c *Config) addToView(addresses []string) {
 	c.View = slices.Compact(c.View)
 }
 
-func (c *Config) setDefaults() {
+// WithDefaults returns c with the default value in each unset timeout and limit.
+func (c Config) WithDefaults() Config {
 	setDefault(&c.HeartbeatInterval, 500*time.Millisecond)
 	setDefault(&c.SuspectAfter, 2*time.Second)
 	setDefault(&c.DependencyWait, 20*time.Second)
@@ -293,6 +294,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.CopyPause, 15*time.Millisecond)
 	setDefault(&c.MaxRelease, release.Formats)
 	c.Limits = c.Limits.WithDefaults()
+	return c
 }
 
 func setDefault[T time.Duration | int | release.Number](field *T, value T) {

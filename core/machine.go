@@ -117,7 +117,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	if n := config.ShardCount; n < 0 || n > shard.MaxShards || n > 0 && 2*n > len(config.View) && (n > 1 || len(config.View) > 1) {
 		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, formatCount(n, "shard"), formatCount(len(config.View), "node"))
 	}
-	config.setDefaults()
+	config = config.WithDefaults()
 	m := new(Machine)
 	m.reset(nodeEnv{config: config, random: rand.NewChaCha8(config.Entropy)})
 	m.position = position

@@ -2,6 +2,7 @@ package kvsim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,6 +59,13 @@ func Find(name string) (lab.System, error) {
 		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return cmp.Or(pickVolume(seed), pickMixed(seed, 3)) })
 	}
 	s, err := invariants.ScenarioNamed(name)
+	if errors.Is(err, invariants.ErrUnknownScenario) {
+		var known []string
+		for _, row := range Rows() {
+			known = append(known, row.Name)
+		}
+		return nil, fmt.Errorf("%w (known: %s, %s)", err, strings.Join(known, ", "), invariants.SwarmName)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -53,3 +53,13 @@ func TestSwarmRunsBothHarnesses(t *testing.T) {
 		}
 	}
 }
+
+// TestUnknownScenarioListsAll checks that the error for a wrong name lists the scenarios of every workload.
+func TestUnknownScenarioListsAll(t *testing.T) {
+	_, err := Find("nonsense+turns")
+	for _, want := range []string{`unknown scenario "nonsense" (known: standard, `, " mixed, ", " volume-outage, ", " swarm)"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got error %v, want one with %q", err, want)
+		}
+	}
+}

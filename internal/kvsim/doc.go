@@ -2,11 +2,12 @@
 // scenario and seed.
 //
 // Package harness runs a cluster under faults, and checks the rules of packages noderules, writerules and protocol
-// after each step. It has two workloads. Package invariants sends plain requests, and has its own rules for them.
+// after each step. It has two main workloads. Package invariants sends plain requests, and has its own rules for them.
 // Package mixed runs the clients of package workload under the faults of package faults, and package oracle checks what
-// they observe. Package volume runs the nodes with much data and steady writers, and checks their lag, memory and work
-// per step. Package availability measures how soon service resumes when links or nodes fail in part. Package shell has
-// the IO that all of them share.
+// they observe. Package volume is a third workload, with much data and steady writers, and checks the lag, memory and
+// work per step of the nodes. Package scripted runs the harness for tests with their own clients, such as those of
+// package availability, which measure how soon service resumes when links or nodes fail in part. Package shell has the
+// IO of nodes and clients.
 //
 // # Reading order
 //

@@ -8,9 +8,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/scripted"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 const (
@@ -36,6 +40,7 @@ type setup struct {
 type cluster struct {
 	setup
 	t     *testing.T
+	sim   *scripted.Run
 	world *netsim.World[shell.Packet]
 
 	requests  []request // by id, from 1
@@ -62,33 +67,33 @@ func start(t *testing.T, s setup) *cluster {
 		names[i] = fmt.Sprintf("n%02d", i+1)
 	}
 	latency := netsim.Range{Min: milli / 2, Max: 2 * milli}
-	var err error
-	c.world, err = netsim.New(netsim.Config[shell.Packet]{
-		Seed: s.seed, Names: names, End: forever, StartWithin: second / 2, Frozen: true,
+	nodes := harness.Cluster{
+		Servers: s.nodes, Shards: s.shards, Phases: lab.Phases{End: forever}, StartWithin: second / 2,
 		Network: netsim.Network{Latency: latency, Jitter: milli / 2}, Disk: netsim.DiskModel{Sync: latency},
-		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
-			if int(b.ID) == s.nodes {
-				return client{c}
+	}
+	if s.preferred != 0 {
+		nodes.Core.LeaderRegion = "preferred"
+		for node := range netsim.NodeID(s.nodes) {
+			if nodes.Locations = append(nodes.Locations, view.Location{Region: "other"}); s.preferred.Has(node) {
+				nodes.Locations[node].Region = nodes.Core.LeaderRegion
 			}
-			config := core.Config{View: names[:s.nodes], ShardCount: s.shards}
-			if s.preferred != 0 {
-				if config.LeaderRegion, config.Location.Region = "preferred", "other"; s.preferred.Has(b.ID) {
-					config.Location.Region = config.LeaderRegion
-				}
-			}
-			return shell.Boot(b, config, c.noteElection)
-		},
+		}
+	}
+	sim, err := scripted.Start(scripted.Setup{
+		Cluster: nodes, Seed: s.seed, Names: names, AfterStep: c.noteElection,
+		Client: func(*harness.Run, int) netsim.Node[shell.Packet] { return client{c} },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.sim, c.world = sim, sim.World
 	// The faults begin at any phase of the heartbeats.
 	draw := s.seed.Stream("phase")
 	c.run(3*second + draw.Between(0, second/2))
 	return c
 }
 
-func (c *cluster) noteElection(n *shell.Node) {
+func (c *cluster) noteElection(n *harness.Server) {
 	if _, term := n.Machine.LeadsLog(); term > c.term && n.Machine.Shard() == 1 {
 		c.term, c.elections = term, append(c.elections, c.world.Now())
 	}
@@ -96,8 +101,7 @@ func (c *cluster) noteElection(n *shell.Node) {
 
 func (c *cluster) run(length netsim.Time) {
 	c.t.Helper()
-	c.world.RunUntil(c.world.Now() + length)
-	if err := c.world.Violation(); err != nil {
+	if err := c.sim.RunUntil(c.world.Now() + length); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -117,7 +121,7 @@ func (c *cluster) inject(faults ...netsim.Fault) netsim.Time {
 }
 
 func (c *cluster) machine(node netsim.NodeID) *core.Machine {
-	return c.world.Node(node).(*shell.Node).Machine
+	return c.sim.Servers[node].Machine
 }
 
 // all returns the servers, and others those besides one.
@@ -195,6 +199,7 @@ func (c client) Wake(now netsim.Clock, out *shell.Outbox) {
 	if c.plain && round%2 == 1 {
 		r = core.Request{Op: wire.OpGet, Key: r.Key}
 	}
+	c.sim.AddKey(r.Key)
 	c.requests = append(c.requests, request{node: node, sent: now.Mono})
 	r.ID = core.RequestID(len(c.requests))
 	out.Send(node, shell.Packet{Request: &shell.Request{Request: r}}, 0)

@@ -8,12 +8,16 @@ type arena struct {
 	rest   []byte
 }
 
-const arenaBlockSize = 64 << 10
+const (
+	arenaBlockSize = 64 << 10
+	// maxArenaBlocks leaves the rest of a run with much data to the garbage collector.
+	maxArenaBlocks = 256
+)
 
 // clone returns a copy of data that stays valid until the arena is released.
 func (a *arena) clone(data []byte) []byte {
 	if len(data) > len(a.rest) {
-		if len(data) > arenaBlockSize/4 {
+		if len(data) > arenaBlockSize/4 || a.used == maxArenaBlocks {
 			return append([]byte(nil), data...)
 		}
 		if a.used == len(a.blocks) {

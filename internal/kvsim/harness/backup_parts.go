@@ -105,3 +105,13 @@ func (r *Run) HasLostPart() bool {
 	return r.Cluster.hasParts() && c != nil && c.AwaitsRestore() && !c.HasWholeBackups() &&
 		slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], isGone) && !slices.ContainsFunc(r.Servers, accepts)
 }
+
+// CannotLeaveForImports reports whether a server is a leaving member that must first import its part (§27), which waits
+// for a lost one.
+func (r *Run) CannotLeaveForImports(server int) bool {
+	if !r.HasLostPart() || !r.IsMember(server) {
+		return false
+	}
+	c, m := r.Known.Newest, r.Servers[server].Machine
+	return c.Members[c.MemberOf(m.Incarnation())].Leaving && m.Stats().ToRestore != 0
+}

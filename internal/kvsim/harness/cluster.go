@@ -82,6 +82,8 @@ type Cluster struct {
 	lab.Phases
 	// MaxEvents is far more than a healthy run needs. Exceeding it indicates a message storm.
 	MaxEvents uint64
+	// SampleOneIn, if not zero, runs only one in this many of the checks that read all data of a node.
+	SampleOneIn uint64
 
 	// RequiredProbes lists the coverage probes that a sweep must reach, or else be undecided.
 	RequiredProbes []core.Probe

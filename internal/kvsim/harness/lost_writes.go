@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -97,6 +98,31 @@ func (g *Knowledge) IsOmittedFromHistory(dot causal.Dot) bool {
 func (g *Knowledge) HasLostWrites() bool {
 	for dot := range g.AllWrites {
 		if g.IsWriteLost(dot) {
+			return true
+		}
+	}
+	return false
+}
+
+// HasLostWriteOf reports whether a write of an acknowledged request is or was lost, under one of the selected replica
+// ids. The causal token in the response identifies the request's writes.
+func (r *Run) HasLostWriteOf(request core.RequestID, response *shell.Response, among func(*ReplicaRecord) bool) bool {
+	before, after := r.CallOf(request).Need, causal.Context{}
+	_, _, _ = r.Known.Tokens.Merge(&after, string(response.Token), nil, nil) // a node has issued it
+	for _, last := range after.Vector {
+		for dot, w := range r.Known.WritesOf(last.Replica, before.Vector.Get(last.Replica)) {
+			if dot.Seq <= last.Seq && among(r.Known.Replica(dot.Replica)) && (w.WasDestroyed || r.Known.IsWriteLost(dot)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// HasWrittenSince reports whether an incarnation has made a write since a time. One that was removed may not know that.
+func (g *Knowledge) HasWrittenSince(life view.IncarnationID, since netsim.Time) bool {
+	for dot, w := range g.AllWrites {
+		if w.Made >= since && g.Replica(dot.Replica).Life == life {
 			return true
 		}
 	}

@@ -253,6 +253,10 @@ func (s *Server) SlotsGivenUp() (left shard.Set) {
 const SelfCheckInterval = 128
 
 // IsSampledForSelfCheck reports whether the machine's internal consistency is checked after the current step.
-func (s *Server) IsSampledForSelfCheck() bool {
-	return s.Chance%SelfCheckInterval == 0
+func (s *Server) IsSampledForSelfCheck() bool { return s.IsSampled(SelfCheckInterval) }
+
+// IsSampled reports whether a check that reads all data of the server follows the current step. Such a check follows one
+// in interval steps, or fewer with Cluster.SampleOneIn.
+func (s *Server) IsSampled(interval uint64) bool {
+	return s.Chance%(interval*max(1, s.Run.Cluster.SampleOneIn)) == 0
 }

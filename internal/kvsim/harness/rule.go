@@ -67,6 +67,7 @@ const (
 	AtAppliedChange                  // changed the applied vector (server.have is the old one)
 	AtSend                           // sent messages
 	AtSendTransfer                   // sent a request for a state transfer, or part of one
+	AtOutput                         // the step's messages and responses are on their way: server.Sent
 	AtNewWrite                       // a write was assigned its dot: accepted, NewWrite
 	AtImport                         // like AtNewWrite, for an import
 	AtEffect                         // a node is the first to apply a write other than an import: NewWrite

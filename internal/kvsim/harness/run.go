@@ -50,7 +50,8 @@ type Run struct {
 	sampleSeed netsim.Seed // seed for sampling the occasional checks
 	Disk       netsim.DiskModel
 
-	Servers        []*Server // the current processes
+	Servers        []*Server      // the current processes
+	keyIndexes     map[string]int // the inverse of Keys
 	calls          map[core.RequestID]*Call
 	AdminCalls     []*Call // those that have reached a server, sorted by ID
 	PlannedRepairs []AdminOperation
@@ -93,7 +94,8 @@ type scratchBuffers struct {
 func NewRun(c *Cluster, w Workload, rules []*Rule) *Run {
 	r := &Run{
 		Cluster: c, Workload: w, Servers: make([]*Server, c.Servers), removing: make([]bool, c.Servers), calls: make(map[core.RequestID]*Call),
-		Forwards: make(map[ForwardID]forwardedRequest), buffers: scratchBuffers{decoders: make([]wire.Decoder, c.Servers)},
+		Forwards: make(map[ForwardID]forwardedRequest), keyIndexes: make(map[string]int),
+		buffers: scratchBuffers{decoders: make([]wire.Decoder, c.Servers)},
 	}
 	r.SetRules(rules)
 	return r
@@ -110,6 +112,10 @@ func (r *Run) Reset(c Case) netsim.Config[shell.Packet] {
 	clear(r.removing)
 	clear(r.Forwards)
 	clear(r.entries)
+	clear(r.keyIndexes)
+	for i, key := range slices.Backward(c.Keys) {
+		r.keyIndexes[key] = i
+	}
 	r.Known.reset(r.Cluster.Servers, len(c.Keys))
 	r.AdminCalls, r.Decisions, r.ShardLogs, r.TokensInUse, r.settled = nil, nil, protocol.Observer{}, false, false
 	r.Losses = nil
@@ -160,10 +166,21 @@ func (r *Run) ServerAt(address string) netsim.NodeID {
 
 // KeyIndex returns the index of a key in r.Keys, or -1 for a system key.
 func (r *Run) KeyIndex(key string) int {
-	if i := slices.Index(r.Keys, key); i >= 0 || shard.IsSystemKey(key) {
+	if i, ok := r.keyIndexes[key]; ok {
 		return i
 	}
-	panic(fmt.Errorf("key %q is not one of the scenario's", key))
+	if !shard.IsSystemKey(key) {
+		panic(fmt.Errorf("key %q is not one of the scenario's", key))
+	}
+	return -1
+}
+
+// AddKey adds a key to r.Keys, unless it is there. It is for the workloads that choose their keys during the run.
+func (r *Run) AddKey(key string) {
+	if _, ok := r.keyIndexes[key]; !ok {
+		r.keyIndexes[key], r.Keys = len(r.Keys), append(r.Keys, key)
+		r.Known.ByKey, r.Known.Collected = append(r.Known.ByKey, nil), append(r.Known.Collected, nil)
+	}
 }
 
 // IsDead reports whether a node is permanently dead.

@@ -46,9 +46,10 @@ type Server struct {
 	Former     *view.Configuration // configuration before the step
 	Have       causal.Coverage     // applied vector after the step
 	Log        consensus.Status
-	Leads      bool // leads the configuration log
-	elected    bool // became that leader in the step
-	Reborn     bool // learned of a false sync only after the cluster had settled
+	Leads      bool           // leads the configuration log
+	elected    bool           // became that leader in the step
+	Sent       []Transmission // the frames that the step has handed to the network
+	Reborn     bool           // learned of a false sync only after the cluster had settled
 
 	// The state of the disk.
 	Position    core.Position
@@ -194,10 +195,12 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 	}
 	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
 	s.Machine.Step(*input, out)
+	s.Sent = s.Sent[:0]
 	s.transmitRelayed(out, outbox)
 	s.appendRecords(out, outbox)
 	s.observeStep(outbox)
 	s.applyOutput(now, out, outbox)
+	r.runHooks(AtOutput, &s.selfObservation)
 	s.advancePages(now, outbox)
 	s.checkWaitingRequests()
 	s.advanceRestart(now, outbox)

@@ -84,6 +84,12 @@ func (s *Server) sendOrBatch(now netsim.Clock, send *core.OutgoingMessage, outbo
 	s.batches.gathered = append(s.batches.gathered, *send)
 }
 
+// Transmission is a frame that a server has sent.
+type Transmission struct {
+	To    netsim.NodeID
+	Bytes int
+}
+
 // transmit encodes a message and hands it to the network.
 func (s *Server) transmit(send *core.OutgoingMessage, outbox *shell.Outbox) {
 	r := s.Run
@@ -92,7 +98,9 @@ func (s *Server) transmit(send *core.OutgoingMessage, outbox *shell.Outbox) {
 	} else {
 		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
 	}
-	outbox.Send(r.ServerAt(send.To), shell.Packet{Frame: r.buffers.arena.clone(r.buffers.scratch)}, netsim.Position(send.After))
+	to := r.ServerAt(send.To)
+	s.Sent = append(s.Sent, Transmission{to, len(r.buffers.scratch)})
+	outbox.Send(to, shell.Packet{Frame: r.buffers.arena.clone(r.buffers.scratch)}, netsim.Position(send.After))
 }
 
 // flushBatches sends the held batches if they are due. It returns the next wake-up time, which is at most next.

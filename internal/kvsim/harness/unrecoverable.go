@@ -134,7 +134,7 @@ func (r *Run) IsConfigChangeStuck() bool {
 
 // IsRestoreStuck reports whether a cluster has lost most of its voters before it had imported its snapshot. The imports
 // wait for all replicas, and the lost ones can be neither replaced nor removed. The same holds if a part of the
-// snapshot was removed with its member.
+// snapshot is lost.
 func (r *Run) IsRestoreStuck() bool {
 	return r.Known.Newest != nil && r.Known.Newest.AwaitsRestore() && r.HasLostQuorum() || r.HasLostPart()
 }

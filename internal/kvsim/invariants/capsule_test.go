@@ -120,7 +120,7 @@ func TestCapsuleErrorsNameTheLine(t *testing.T) {
 	for _, test := range []struct{ old, text, want string }{
 		{"capsule 1", "capsule 2", "line 1 of the capsule: unsupported capsule version \"2\" (supported: 1)"},
 		{"capsule 1\n", "", `line 1 of the capsule: expected "capsule 1" as the first line, found "scenario"`},
-		{"standard", "nonsense", "line 2 of the capsule: unknown scenario \"nonsense\" (known: standard, restarts, single"},
+		{"standard", "nonsense", "line 2 of the capsule: unknown scenario \"nonsense\""},
 		{"seed 7", "seed -7", `line 3 of the capsule: invalid seed "-7"`},
 		{"seed 7", "seed 7 8", `line 3 of the capsule: the keyword "seed" takes exactly one value`},
 		{"seed 7", "seed 7\nseed 7", `line 4 of the capsule: duplicate line "seed"`},

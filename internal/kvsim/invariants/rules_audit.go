@@ -104,7 +104,7 @@ var _ = define(harness.RequestsRules, workloadRule{
 func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	plan, c := &r.plan[opIndex], r.Known.Newest
 	switch {
-	case r.CannotBootstrap(), r.IsRestoreStuck() && plan.Op != wire.OpView:
+	case r.CannotBootstrap(), status == wire.StatusForming && plan.Op.IsCausallyConsistent() && r.IsRestoreStuck():
 		return true
 	case c == nil:
 		return false

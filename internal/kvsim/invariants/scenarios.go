@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -231,6 +232,9 @@ func configureOneWrongClock(s *Scenario) {
 	s.RequiredProbes = []core.Probe{core.ProbeExpired, core.ProbeClockFloor}
 }
 
+// ErrUnknownScenario means that a name does not begin with a row of the scenario table.
+var ErrUnknownScenario = errors.New("unknown scenario")
+
 // ScenarioNamed returns the scenario with the given name. The name is that of a row of the scenario table, optionally
 // followed by modifiers, as in "lying+conditions+turns".
 func ScenarioNamed(name string) (Scenario, error) { return findScenarioIn(rows, name) }
@@ -242,7 +246,7 @@ func findScenarioIn(rows []Row, name string) (Scenario, error) {
 	case at < 0 && slices.ContainsFunc(modifiers, func(a Modifier) bool { return a.Name == parts[0] }):
 		return Scenario{}, fmt.Errorf("kvsim: %s is a scenario modifier; append it to a scenario, as in standard+%s", parts[0], name)
 	case at < 0:
-		return Scenario{}, fmt.Errorf("kvsim: unknown scenario %q (known: %s, %s)", parts[0], strings.Join(ScenarioNames()[:min(len(rows), len(ScenarioNames()))], ", "), SwarmName)
+		return Scenario{}, fmt.Errorf("kvsim: %w %q", ErrUnknownScenario, parts[0])
 	}
 	s, err := Standard(), error(nil)
 	if row := &rows[at]; at > 0 {

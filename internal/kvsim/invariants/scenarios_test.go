@@ -27,7 +27,7 @@ func TestRowsAreComplete(t *testing.T) {
 
 func TestNamesOfMixes(t *testing.T) {
 	for name, want := range map[string]string{
-		"nonsense+turns":       `unknown scenario "nonsense" (known: standard, `,
+		"nonsense+turns":       `unknown scenario "nonsense"`,
 		"standard+nonsense":    `unknown scenario modifier "nonsense" (known: administration, `,
 		"standard+":            `unknown scenario modifier ""`,
 		"membership+turns":     "membership already includes modifier turns",

@@ -3,6 +3,8 @@ package mixed
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -58,6 +60,30 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		}
 	}
 	return f
+}
+
+// minRelated is the number of operations up to which relatedOperations adds writes that an explanation does not name.
+const minRelated = 2
+
+// relatedOperations returns the numbers of the operations that conflict with a call: those that the oracle's
+// explanation names, and the last writes that the call could have seen.
+func (r *run) relatedOperations(culprit int, explanation string) *[]int {
+	names := strings.FieldsFunc(explanation, func(c rune) bool { return c != '-' && !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	failed := &r.log.Calls[culprit]
+	keys := failed.AllKeys()
+	var named, earlier []int
+	for i := range slices.Backward(r.log.Calls) {
+		call, number := &r.log.Calls[i], r.log.Attempts[i].Operation+1
+		switch {
+		case i == culprit || call.Invoked > failed.Returned:
+		case slices.Contains(names, call.Name):
+			named = append(named, number)
+		case call.Status != oracle.Rejected && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slices.Contains(keys, c.Key) }):
+			earlier = append(earlier, number)
+		}
+	}
+	named = append(named, earlier[:min(len(earlier), max(0, minRelated-len(named)))]...)
+	return &named
 }
 
 // consultOracle gives the history to the oracle, with the imports, and up to the crash that exposed a false sync.

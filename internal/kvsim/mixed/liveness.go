@@ -83,7 +83,14 @@ func (r *run) checkLiveness() *oracle.Violation {
 // isBeyondRepair reports whether the cluster need not serve the final reads. It must survive any one destroyed disk.
 func (r *run) isBeyondRepair() bool {
 	endedEarly := r.World.Now() < r.Cluster.Settled // a destroyed disk is in r.Losses only once its node has restarted
-	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != "" || r.HasLostPart()
+	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != "" ||
+		r.IsRestoreStuck() && r.hasRemovedMember()
+}
+
+// hasRemovedMember reports whether the removal of a member has begun. That takes away a vote, and perhaps a part of a
+// snapshot.
+func (r *run) hasRemovedMember() bool {
+	return r.Impact.Removed != 0 || slices.ContainsFunc(r.Known.Newest.Members, func(m view.Member) bool { return m.Leaving })
 }
 
 // isPatient reports whether the client of an operation waits and retries for long enough to require its success.

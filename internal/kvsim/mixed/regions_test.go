@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/scripted"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // regionalSession sends requests to the three nodes of its region, one after another.
@@ -42,24 +44,31 @@ func (s *regionalSession) Receive(now netsim.Clock, _ netsim.NodeID, p shell.Pac
 	out.WakeAt(now.Mono + 5*netsim.Millisecond)
 }
 
+// keysPerPrefix bounds the numbers in the keys of the sessions.
+const keysPerPrefix = 100
+
 // runRegions runs a session in each of three regions, with the default timeouts, and returns the sorted latencies in
 // simulated time. distance is the time that a message takes between two regions.
 func runRegions(t *testing.T, distance, length netsim.Time, next func(*netsim.Stream) core.Request) (latencies []netsim.Time) {
 	s := Scenario{Nodes: 9, Shards: 3, Regions: 3}
 	names, fast := s.Cast().Names[:s.Nodes+s.Regions], netsim.Range{Min: netsim.Millisecond / 2, Max: netsim.Millisecond / 2}
-	w, err := netsim.New(netsim.Config[shell.Packet]{
-		Seed: 1, Names: names, End: 5*second + length, Links: s.links(distance),
+	cluster := harness.Cluster{
+		Servers: s.Nodes, Shards: s.Shards, Phases: lab.Phases{End: 5*second + length}, Links: s.links(distance), Locations: s.locations(1),
 		Network: netsim.Network{Latency: fast, Jitter: fast.Min / 2}, Disk: netsim.DiskModel{Sync: fast},
-		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
-			if region := int(b.ID) - s.Nodes; region >= 0 {
-				return &regionalSession{t: t, region: region, draw: netsim.Seed(b.Random).Stream("session"), next: next, latencies: &latencies}
+	}
+	r, err := scripted.Start(scripted.Setup{
+		Cluster: cluster, Seed: 1, Names: names,
+		Client: func(r *harness.Run, region int) netsim.Node[shell.Packet] {
+			for i := range keysPerPrefix {
+				for _, prefix := range []string{"k", "from", "to"} {
+					r.AddKey(fmt.Sprint(prefix, i))
+				}
 			}
-			location := view.Location{Region: fmt.Sprint(s.regionOf(int(b.ID)))}
-			return shell.Boot(b, core.Config{View: names[:s.Nodes], ShardCount: s.Shards, Location: location}, func(*shell.Node) {})
+			return &regionalSession{t: t, region: region, id: core.RequestID(region) << 20, draw: r.Seed.Stream("session", uint64(region)), next: next, latencies: &latencies}
 		},
 	})
 	if err == nil {
-		err = w.Run()
+		err = r.RunUntil(cluster.End)
 	}
 	if err != nil || len(latencies) < 20 {
 		t.Fatalf("%d responses, error %v", len(latencies), err)
@@ -88,7 +97,7 @@ func TestPlainRequestsStayInTheirRegion(t *testing.T) {
 func TestTransactionsAcrossDistantRegions(t *testing.T) {
 	runRegions(t, 150*netsim.Millisecond, 120*second, func(draw *netsim.Stream) core.Request {
 		w := wire.Write{ID: fmt.Sprint(draw.Below(1 << 60)), Changes: []wire.Change{
-			{Key: fmt.Sprint("from", draw.Below(100)), Action: wire.Add, Amount: -1}, {Key: fmt.Sprint("to", draw.Below(100)), Action: wire.Add, Amount: 1},
+			{Key: fmt.Sprint("from", draw.Below(keysPerPrefix)), Action: wire.Add, Amount: -1}, {Key: fmt.Sprint("to", draw.Below(keysPerPrefix)), Action: wire.Add, Amount: 1},
 		}}
 		return core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)}
 	})

@@ -191,3 +191,34 @@ func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 	})
 	return append(plan, lab.Operation{Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Wait}})
 }
+
+// failureTrace adds the calls to the trace of the harness, up to the failure.
+func (r *run) failureTrace(result *lab.Result) (trace []lab.TraceEntry) {
+	f := result.Failure
+	for _, o := range r.operators {
+		trace = append(trace, o.Trace()...)
+	}
+	for _, a := range r.log.Reshards {
+		if c := r.CallOf(a.Request.ID); c != nil { // it has reached its node
+			trace = append(trace, lab.TraceEntry{At: a.At, Text: r.DescribeAdminCall("the operator", c)})
+		}
+	}
+	for i := range r.log.Calls {
+		call, a := &r.log.Calls[i], &r.log.Attempts[i]
+		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s at %.3f s",
+			call.Name, r.Names[a.Node], r.log.DescribeCall(i), call.Returned.Seconds())}
+		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.Names[r.Nodes+r.plan[a.Operation].Client] {
+			s.Mark = "violates " + f.Name
+		}
+		if s.Mark != "" || call.Status != oracle.Rejected || !r.wasRetried(i) {
+			s.Call = &lab.TraceCall{Client: r.plan[a.Operation].Client, Operation: a.Operation + 1, Invoked: a.At, Returned: netsim.Time(call.Returned)}
+		}
+		trace = append(trace, s)
+	}
+	return slices.DeleteFunc(r.Trace(result, trace), func(e lab.TraceEntry) bool { return f != nil && f.At != 0 && e.At > f.At })
+}
+
+// wasRetried reports whether a later call belongs to the same operation.
+func (r *run) wasRetried(call int) bool {
+	return slices.ContainsFunc(r.log.Attempts[call+1:], func(a workload.Attempt) bool { return a.Operation == r.log.Attempts[call].Operation })
+}

@@ -5,17 +5,17 @@
 //
 // # Reading order
 //
-//	scenario.go   the scenarios, and the settings of the nodes
-//	cluster.go    the size, regions and hosts of the cluster
-//	modifiers.go  the operators and the further faults of package harness
-//	backups.go    the imports from backups, and how the oracle sees them
-//	run.go        running a case
-//	check.go      the verdict of the history, and the facts for it
-//	disks.go      which writes the guarantees allow to be lost, and which only broken nodes had
-//	quorum.go     whether the nodes that were up formed quorums
-//	liveness.go   which operations had to succeed
-//	fallback.go   which default calls had to use a quorum
-//	trace.go      the failure trace
+//	scenario.go      the scenarios, and the settings of the nodes
+//	cluster.go       the size, regions and hosts of the cluster
+//	modifiers.go     the operators and the further faults of package harness
+//	backups.go       the imports from backups, and how the oracle sees them
+//	run.go           running a case
+//	check.go         the verdict of the history, and the facts for it
+//	durability.go    which writes the guarantees allow to be lost
+//	quorum.go        whether the nodes that were up formed quorums
+//	liveness.go      which operations had to succeed
+//	dependencies.go  which operations needed writes that only broken nodes had
+//	fallback.go      which default calls had to use a quorum
 package mixed
 
 import (

@@ -7,8 +7,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/scripted"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // scriptedRequest is a request with its earliest time and, for a GET, the expected value.
@@ -82,27 +85,27 @@ func loseZone(t *testing.T, zone, from, to int, delay netsim.Time) (atLoss *view
 		sessions[keys].script = []scriptedRequest{{at: reshardAt, Request: core.Request{Op: wire.OpReshard, Count: to}}}
 	}
 	latency := netsim.Range{Min: netsim.Millisecond, Max: 3 * netsim.Millisecond}
-	w, err := netsim.New(netsim.Config[shell.Packet]{
-		Seed: netsim.Seed(delay), Names: names, End: lostAt + recovery, Network: netsim.Network{Latency: latency}, Disk: netsim.DiskModel{Sync: latency},
-		Schedule: netsim.Schedule{{Kind: netsim.Kill, At: lostAt, Nodes: s.regions()[zone]}},
-		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
-			if int(b.ID) >= s.Nodes {
-				return &sessions[int(b.ID)-s.Nodes]
-			}
-			location := view.Location{Zone: fmt.Sprint(s.regionOf(int(b.ID)))}
-			return shell.Boot(b, core.Config{View: names[:s.Nodes], ShardCount: from, Location: location}, func(*shell.Node) {})
+	cluster := harness.Cluster{
+		Servers: s.Nodes, Shards: from, Phases: lab.Phases{End: lostAt + recovery}, Network: netsim.Network{Latency: latency}, Disk: netsim.DiskModel{Sync: latency},
+	}
+	for node := range s.Nodes {
+		cluster.Locations = append(cluster.Locations, view.Location{Zone: fmt.Sprint(s.regionOf(node))})
+	}
+	r, err := scripted.Start(scripted.Setup{
+		Cluster: cluster, Seed: netsim.Seed(delay), Names: names, Schedule: netsim.Schedule{{Kind: netsim.Kill, At: lostAt, Nodes: s.regions()[zone]}},
+		Client: func(r *harness.Run, i int) netsim.Node[shell.Packet] {
+			r.AddKey(names[s.Nodes+i])
+			return &sessions[i]
 		},
 	})
+	if err == nil {
+		err = r.RunUntil(lostAt)
+	}
+	if err == nil {
+		atLoss = r.Known.Newest
+		err = r.RunUntil(cluster.End)
+	}
 	if err != nil {
-		t.Fatal(err)
-	}
-	w.RunUntil(lostAt)
-	for node := range netsim.NodeID(s.Nodes) {
-		if c := w.Node(node).(*shell.Node).Machine.Configuration(); atLoss == nil || c.Index > atLoss.Index {
-			atLoss = c
-		}
-	}
-	if err := w.Run(); err != nil {
 		t.Fatal(err)
 	}
 	for i, session := range sessions[:keys] {

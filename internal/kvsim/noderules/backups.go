@@ -43,7 +43,7 @@ var _ = define(harness.BackupsRules, harness.Rule{
 		"One step in 1,024 is checked.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, c := o.Server, o.Server.Machine.Configuration()
-		if c == nil || s.Chance%RecoveryCheckInterval != 0 {
+		if c == nil || !s.IsSampled(RecoveryCheckInterval) {
 			return nil
 		}
 		saved, err := backUp(s.AllRecords())

@@ -76,7 +76,7 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 			if m.Life == 0 && r.CannotFindCluster(r.Servers[at]) {
 				continue
 			}
-			if (m.Leaving || r.IsDead(at) || r.Servers[at].Machine.Incarnation() != m.Life) && !r.IsShardAbandoned(m.Shard) {
+			if (m.Leaving && !r.CannotLeaveForImports(at) || r.IsDead(at) || r.Servers[at].Machine.Incarnation() != m.Life) && !r.IsShardAbandoned(m.Shard) {
 				return errors.New(DescribeStaleMember(r, m))
 			}
 		}

@@ -158,8 +158,8 @@ func needsRecoveryCheck(r *harness.Run, s *harness.Server) bool {
 	}
 	for i := range r.Output.Replies {
 		if reply := &r.Output.Replies[i]; r.CallOf(reply.ID) != nil && r.IsExpiredResponse(reply) {
-			return true
+			return s.IsSampled(1)
 		}
 	}
-	return s.Chance%RecoveryCheckInterval == 0
+	return s.IsSampled(RecoveryCheckInterval)
 }

@@ -48,10 +48,29 @@ type MessageCounts struct {
 // linkCounts counts the kinds of message that a node sends in reaction to others, and must therefore limit.
 type linkCounts struct{ Heartbeats, healthChanges, reportRequests, configurations int }
 
+// importPolls tracks the requests for durability reports that imports justify. Imports are not paced by clients, and
+// each new one may ask each peer once, at once or a little later.
+type importPolls struct {
+	waitingSince netsim.Time            // when the latest import began to wait for its replicas
+	askedAt      map[string]netsim.Time // by peer
+}
+
+// allow records a request to a peer, and reports whether an import justifies it.
+func (p *importPolls) allow(peer string, now netsim.Time) bool {
+	isNew := p.waitingSince == now || p.waitingSince > p.askedAt[peer]
+	harness.SetMapEntry(&p.askedAt, peer, now)
+	return isNew
+}
+
 var _ = define(harness.MessagesRules, harness.Rule{
 	Name: "message.is_asked_seldom", Spec: 8, At: harness.AtSend, Severity: harness.SeverityMinor,
 	Description: "A node sends each peer a bounded number of heartbeats, requests for durability reports and " +
 		"configurations per heartbeat interval and epoch.",
+	Updates: harness.StateUpdates{harness.AtProbe: func(r *harness.Run, o *harness.Observation) {
+		if slices.Contains(r.Output.Probes, core.ProbeConfirming) && o.Server.IsRestoring() {
+			harness.ProcessState[importPolls](o.Server).waitingSince = r.World.Now()
+		}
+	}},
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s := o.Server
 		c, interval := harness.ProcessState[MessageCounts](s), r.World.Now()/netsim.Time(s.Settings.HeartbeatInterval)
@@ -71,8 +90,7 @@ var _ = define(harness.MessagesRules, harness.Rule{
 			case *wire.HealthChange:
 				l.healthChanges++
 			case *wire.DurabilityReport:
-				// Imports are not paced by clients, and each new one may ask once.
-				if b.Asked && !(s.IsRestoring() && slices.Contains(r.Output.Probes, core.ProbeConfirming)) {
+				if b.Asked && !harness.ProcessState[importPolls](s).allow(to, r.World.Now()) {
 					l.reportRequests++
 				}
 			case *wire.Configuration:

@@ -39,7 +39,7 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		_, ok := harness.ReceivedBody[*wire.State](r)
 		c := o.Server.Adopted
-		if !ok || c == nil {
+		if !ok || c == nil || !o.Server.IsSampled(1) {
 			return nil
 		}
 		for _, key := range r.Keys {

@@ -39,7 +39,7 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
 		justResumed := s.Waits.Awake != 0 && s.Waits.Now < s.Waits.Awake+s.Settings.HeartbeatInterval/4
 		full := c != nil && s.Machine.IsMemberDiskFull(c.MemberOf(s.Life)) // also true if the disk hangs
-		full = full || s.Input.Disk != core.DiskFree && request.Op != wire.OpDelete
+		full = full || forwardsForLowDisk(s, request)
 		writes := request.Op.Writes() && (full || justResumed || s.Waits.Now < s.Waits.First+s.Settings.HeartbeatInterval)
 		mayMeetIntent := r.Known.Posted[request.Key] && (request.Op != wire.OpGet || len(need.Vector) > 0)
 		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || mayMeetIntent ||
@@ -52,6 +52,16 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		return nil
 	},
 })
+
+// forwardsForLowDisk reports whether an owner may leave a write to another one, because its disk is low on space. It
+// must delete a key itself, unless it may have dropped the value (§3).
+func forwardsForLowDisk(s *harness.Server, request *shell.Request) bool {
+	if request.Op != wire.OpDelete || s.Input.Disk == core.DiskFree {
+		return s.Input.Disk != core.DiskFree
+	}
+	v := s.Machine.Lookup(request.Key)
+	return s.Input.Disk == core.DiskScarce && (v == nil || v.Deleted)
+}
 
 // pageRounds is the number of rounds of queries for changes after which a page gives up (§21).
 const pageRounds = 16

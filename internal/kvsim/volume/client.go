@@ -193,6 +193,7 @@ func (c *client) Receive(now netsim.Clock, _ netsim.NodeID, p shell.Packet, _ *s
 	if done.returned != 0 { // a duplicate
 		return
 	}
+	c.harness.ObserveResponse(response)
 	done.returned, done.status, done.outcome = now.Mono, response.Status, outcomeOf(done, response)
 	if c.idle = append(c.idle, done.session); !response.Status.Succeeded() {
 		return

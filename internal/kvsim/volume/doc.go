@@ -1,7 +1,8 @@
 // Package volume defines the scenarios in which the store holds much more data than it moves at a time. Clients write
 // at a steady rate, links have latency and bandwidth, and a node has to catch up, copy a shard, import a backup or free
 // many keys meanwhile. Three rules check that this is fast enough, takes bounded memory, and happens in small steps.
-// They measure records, messages and memory, and do not rely on the progress that a node reports.
+// They measure records, messages and memory, and do not rely on the progress that a node reports. The runs take place in
+// package harness, under its node rules and write rules.
 //
 // # Reading order
 //
@@ -11,7 +12,8 @@
 //	keys.go         the keys and values
 //	client.go       sending the requests of an operation
 //	run.go          running a case
-//	report.go       its statistics and failure trace
+//	cluster.go      its cluster in package harness
+//	report.go       its statistics
 //	node.go         observing a node
 //	disk.go         the keys on a node's disk
 //	rule_lag.go     lag shrinks while the links have spare capacity

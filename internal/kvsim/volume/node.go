@@ -1,13 +1,11 @@
 package volume
 
 import (
-	"fmt"
-
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -18,9 +16,9 @@ const (
 	partReceived = "transfer.part_received"
 )
 
-// node is one process of a node, with the state of its rules. It implements netsim.Node.
+// node is one process of a node, with the state of this package's rules. It implements netsim.Node.
 type node struct {
-	*shell.Node
+	*harness.Server
 	run       *run
 	id        int
 	name      string
@@ -32,12 +30,10 @@ type node struct {
 	memory    memoryMeter
 }
 
-// bootNode starts a process of a node.
-func (r *run) bootNode(b netsim.Boot[shell.Packet]) *node {
-	n := &node{run: r, id: int(b.ID), name: b.Names[b.ID], disk: newDisk(&r.keys)}
-	if r.nodes[n.id] = n; b.Count > 0 {
-		r.logs.Boot(r.world.Now(), n.id, core.Position(b.Position))
-	}
+// newNode begins to observe a process that has been created from a disk.
+func (r *run) newNode(s *harness.Server, b netsim.Boot[shell.Packet]) *node {
+	n := &node{Server: s, run: r, id: s.Index, name: b.Names[b.ID], disk: newDisk(&r.keys)}
+	r.nodes[n.id] = n
 	if b.Wiped {
 		r.hasLostDisk = true
 		r.writes.forgetPlainWritesOf(n.id, r.calls)
@@ -49,13 +45,6 @@ func (r *run) bootNode(b netsim.Boot[shell.Packet]) *node {
 	for _, record := range records {
 		n.disk.apply(record, &r.keys)
 	}
-	config := r.scale.config
-	config.View, config.ShardCount = b.Names[:r.Nodes], r.shards(netsim.Seed(r.Seed))
-	if r.Regions > 1 {
-		config.Location.Region = fmt.Sprint(r.regionOf(n.id))
-	}
-	n.Node = shell.Boot(b, config, func(*shell.Node) { n.afterStep() })
-	n.OnEnd = func() { r.logs.Sync(r.world) }
 	n.updateSlots()
 	return n
 }
@@ -77,7 +66,7 @@ func (n *node) holds(key int) bool { return n.slots.Has(n.run.keys.slots[key]) }
 
 func (n *node) afterStep() {
 	r := n.run
-	received, out := n.LastStep()
+	received, out := n.Run.Received, &n.Run.Output
 	if out.Forget {
 		n.disk = newDisk(&r.keys)
 	}
@@ -98,9 +87,8 @@ func (n *node) afterStep() {
 		}
 	}
 	r.adopt(n.Machine.Configuration())
-	r.logs.Observe(protocol.StepOf(r.world.Now(), n.id, n.Machine, received, out))
 	r.fail(stepRule, n, n.checkStep(out))
-	r.fail(memoryRule, n, n.checkMemory(out))
+	r.fail(memoryRule, n, n.checkMemory())
 }
 
 func isPart(m *wire.Message) bool {
@@ -113,7 +101,7 @@ func (n *node) Receive(now netsim.Clock, from netsim.NodeID, p shell.Packet, out
 	if n.memory.received += len(p.Frame); p.Request != nil {
 		n.memory.received += len(p.Request.Value)
 	}
-	n.Node.Receive(now, from, p, out)
+	n.Server.Receive(now, from, p, out)
 	for _, probe := range n.probes {
 		out.Probe(probe)
 	}

@@ -1,9 +1,6 @@
 package volume
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
@@ -37,19 +34,4 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 		}
 	}
 	return s
-}
-
-// failureTrace lists the faults, the changes of owners and the lag of the nodes in time order, up to the failure.
-func (r *run) failureTrace(f *lab.Failure) []lab.TraceEntry {
-	trace := slices.Clone(r.trace)
-	for _, fault := range r.world.Faults() {
-		if fault.Touched > 0 {
-			trace = append(trace, lab.TraceEntry{At: fault.Began, Text: lab.DescribeFault(&fault, r.names)})
-		}
-	}
-	slices.SortStableFunc(trace, func(a, b lab.TraceEntry) int { return cmp.Compare(a.At, b.At) })
-	if f != nil {
-		trace = append(trace, lab.TraceEntry{At: r.world.Now(), Text: f.Headline(), Mark: "violates " + f.Name})
-	}
-	return trace
 }

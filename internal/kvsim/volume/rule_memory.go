@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -34,13 +33,13 @@ func (r *run) memoryBound() int {
 
 // checkMemory returns an error if the node exceeds memoryBound after a step. The keys of a backup that it has yet to
 // import count as data.
-func (n *node) checkMemory(out *core.Output) error {
+func (n *node) checkMemory() error {
 	m, bound := &n.memory, n.run.memoryBound()
 	if m.largest == "" || m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
 		size := sizeBeyondStore(n.Machine)
 		m.received, m.machine, m.largest = 0, max(0, size.bytes-n.disk.importBytes), size.largest
 	}
-	queued := n.longestQueue(out)
+	queued := n.longestQueue()
 	if m.machine+queued > bound {
 		return fmt.Errorf("holds %s beyond its data (the largest part in Machine.%s), and has %s waiting for a link, want at most %s in total",
 			kib(m.machine), m.largest, kib(queued), kib(bound))
@@ -50,14 +49,13 @@ func (n *node) checkMemory(out *core.Output) error {
 
 // longestQueue adds the messages of a step to the queues of the node's links, and returns the bytes in the longest one.
 // The others may hold the same values.
-func (n *node) longestQueue(out *core.Output) int {
+func (n *node) longestQueue() int {
 	m, now, bandwidth := &n.memory, n.run.world.Now(), netsim.Time(n.run.scale.bandwidth)
 	if m.idleAt == nil {
 		m.idleAt = make([]netsim.Time, n.run.Nodes)
 	}
-	for i, size := range n.SentSizes() {
-		idleAt := &m.idleAt[slices.Index(n.Config.View, out.Sends[i].To)]
-		*idleAt = max(*idleAt, now) + netsim.Time(size)*second/bandwidth
+	for _, sent := range n.Sent {
+		m.idleAt[sent.To] = max(m.idleAt[sent.To], now) + netsim.Time(sent.Bytes)*second/bandwidth
 	}
 	return int(max(0, slices.Max(m.idleAt)-now) * bandwidth / second)
 }

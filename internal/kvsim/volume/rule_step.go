@@ -35,11 +35,11 @@ func (n *node) checkStep(out *core.Output) error {
 	if keys > maxKeys || written > maxBytes {
 		return fmt.Errorf("wrote or deleted %d keys and %s of records in one step, want at most %d keys and %s", keys, kib(written), maxKeys, kib(maxBytes))
 	}
-	for _, to := range n.Config.View {
+	for peer, to := range n.run.names[:n.run.Nodes] {
 		sent := 0
-		for i, size := range n.SentSizes() {
-			if out.Sends[i].To == to {
-				sent += size
+		for _, frame := range n.Sent {
+			if int(frame.To) == peer {
+				sent += frame.Bytes
 			}
 		}
 		if sent > maxBytes {

@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -20,7 +17,7 @@ import (
 // Rule is a property that every run must have.
 type Rule struct{ Name, Description string }
 
-// Rules returns the rules of this package. Its runs also check the rule of package protocol.
+// Rules returns the rules of this package. Its runs also check the node rules and the write rules.
 func Rules() []Rule {
 	return []Rule{lagRule, memoryRule, stepRule, causalRule, appliedRule, convergenceRule}
 }
@@ -37,7 +34,8 @@ type run struct {
 	names []string
 	world *netsim.World[shell.Packet]
 	nodes []*node // the latest process of each
-	logs  protocol.Observer
+
+	harness *harness.Run
 
 	calls    []call
 	sessions int
@@ -77,11 +75,11 @@ func (r *run) simulate(o lab.Options) lab.Result {
 	}
 	return lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: r.config,
-		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
-		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
+		Begin:  func(w *netsim.World[shell.Packet]) { r.world, r.harness.World = w, w },
+		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.finalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
 			if result.Details = r.stats(result); o.Tell {
-				result.Story = r.failureTrace(result.Failure)
+				result.Story = r.harness.Trace(result, r.trace)
 			}
 		},
 	}, o)
@@ -104,58 +102,6 @@ func (r *run) validate() error {
 		}
 	}
 	return nil
-}
-
-func (r *run) regionOf(node int) int { return node % r.Regions }
-
-func (r *run) config() netsim.Config[shell.Packet] {
-	local := netsim.Range{Min: milli / 10, Max: milli / 2}
-	var links []netsim.Link
-	for from := range r.Nodes {
-		for to := range r.Nodes {
-			link := netsim.Link{From: netsim.Nodes(netsim.NodeID(from)), To: netsim.Nodes(netsim.NodeID(to)), Latency: local, Bandwidth: uint64(r.scale.bandwidth)}
-			if r.regionOf(from) != r.regionOf(to) {
-				link.Latency = netsim.Range{Min: r.scale.latency, Max: r.scale.latency}
-			}
-			links = append(links, link)
-		}
-	}
-	return netsim.Config[shell.Packet]{
-		Seed: netsim.Seed(r.Seed), Branches: r.Branches, Names: r.names, Schedule: r.Faults, StartWithin: allStarted, ChaosEnd: r.ChaosEnd, End: r.End,
-		Network: netsim.Network{Latency: local, Jitter: milli / 2}, Links: links,
-		Disk: netsim.DiskModel{Sync: netsim.Range{Min: milli, Max: 5 * milli}, Write: netsim.Range{Max: milli}}, Stored: r.restoredDisks(),
-		Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
-		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
-			if int(b.ID) >= r.Nodes {
-				return r.newClient(int(b.ID) - r.Nodes)
-			}
-			return r.bootNode(b)
-		},
-	}
-}
-
-// restoredDisks returns the records that "kvnode restore" leaves on the disks. Each key counts as a write.
-func (r *run) restoredDisks() [][][]byte {
-	disks := make([][][]byte, r.Nodes)
-	for _, o := range r.Operations {
-		request := o.Request.(request)
-		if request.kind != restore || disks[o.Node] != nil {
-			continue
-		}
-		var out core.Output
-		for key := range request.count {
-			r.calls = append(r.calls, call{session: r.newSession(), node: o.Node, keys: []int{key}, isWrite: true, status: wire.StatusCreated, outcome: checker.Acknowledged})
-			entry := core.BackupEntry{Key: r.keys.names[key], Value: newValue(len(r.calls), r.scale.valueBytes), Time: r.clockAt(-second) + hlc.Time(o.Node)}
-			out.Records = append(out.Records, core.ImportRecord(uint64(key+1), &entry))
-		}
-		end := core.EndOfImportRecords
-		if request.snapshot {
-			end = core.EndOfSnapshotImportRecords
-		}
-		out.Records = append(out.Records, end(uint64(request.count))...)
-		disks[o.Node] = [][]byte{shell.AppendRecords(nil, &out)}
-	}
-	return disks
 }
 
 func (r *run) newSession() *session {
@@ -202,15 +148,14 @@ func (r *run) fail(rule Rule, n *node, err error) {
 	}
 }
 
-func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
-	r.logs.Sync(w)
+// afterEvent samples the disks, and ends the run after a failure, or once the clients have stopped.
+func (r *run) afterEvent(w *netsim.World[shell.Packet]) {
 	if w.Now() >= r.sampledAt+sampleInterval && r.configuration != nil && !slices.Contains(r.nodes, nil) {
 		r.sample()
 	}
 	if r.failure != nil || w.Now() >= r.stopAt+drainTime {
 		w.Stop()
 	}
-	return nil
 }
 
 // sample checks the rules that need the disks of all nodes. It stops the clients early once they have nothing left to
@@ -251,21 +196,23 @@ func (r *run) sample() {
 	}
 }
 
-// check returns the failure of a finished run, or nil.
-func (r *run) check(violation error) *lab.Failure {
-	if stopped := (*netsim.Violation)(nil); errors.As(violation, &stopped) {
-		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error()}
-		if stopped.Panic {
-			f = lab.NewPanicFailure(stopped.Err, stopped.Stack)
-		}
-		f.At, f.Event = stopped.At, stopped.Event
+// finalFailure returns the failure of a finished run, or nil. A violation of this package's rules takes precedence over
+// one that the harness has found.
+func (r *run) finalFailure(violation error) *lab.Failure {
+	if violation != nil {
+		return r.harness.FinalFailure(violation)
+	}
+	if f := r.check(); f != nil {
 		return f
 	}
+	r.harness.Settle()
+	return r.harness.FinalFailure(nil)
+}
+
+// check returns the violation of this package's rules in a finished run, or nil.
+func (r *run) check() *lab.Failure {
 	if err := r.checkHistory(); err != nil {
 		return &lab.Failure{Kind: lab.KindCausal, Name: causalRule.Name, Explanation: err.Error()}
-	}
-	if v := r.logs.Violation(); v != nil {
-		return v.Failure(r.names)
 	}
 	for _, n := range r.nodes {
 		if r.failure == nil {

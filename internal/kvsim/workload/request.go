@@ -13,6 +13,7 @@
 //	stream.go       generated idempotency keys that release their predecessors
 //	listing.go      the ranges of listings
 //	encode.go       converting requests for the store, and responses for the oracle
+//	describe.go     describing calls in failure traces
 package workload
 
 import (

@@ -1,0 +1,90 @@
+package mixed
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// The harness knows which writes are lost. This file decides whether the guarantees allowed that, so that the oracle
+// still reports a write that was acknowledged with too few copies.
+
+// lostAt returns the time from which the write of call i may be missing, or zero if it must not be. A plain write may
+// be lost with the disks that held it, if its write concern required no more. A write that went through a shard log may
+// be lost only with more than half of the log's voters. In both cases the harness must have found it lost.
+func (r *run) lostAt(i int) netsim.Time {
+	call := &r.log.Calls[i]
+	origin := call
+	if first := r.log.FirstAttempt(call); call.Replayed && first.NoQuorum {
+		origin = first
+	}
+	plain, invoked := !origin.IsCommand() && origin.Commit != oracle.Committed, netsim.Time(origin.Invoked)
+	var gone []view.IncarnationID
+	for n, l := range r.Losses {
+		if call.Changes == nil || l.At < invoked && !r.Known.HasWrittenSince(l.Life, invoked) {
+			continue
+		}
+		gone = append(gone, l.Life)
+		losesLog, losesPlain := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call), plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
+		if (losesLog || losesPlain) && (!call.Status.Definite() || r.HasLostWriteOf(r.log.Attempts[i].Request.ID, r.log.Attempts[i].Response, func(of *harness.ReplicaRecord) bool {
+			return losesLog && of.Log != nil || losesPlain && slices.Contains(gone, of.Life)
+		})) {
+			return max(l.At, invoked)
+		}
+	}
+	return 0
+}
+
+// destroysLogMajority reports whether the last of losses was a voter of a log of c for a key that call writes, so that
+// more than half of that log's voters are gone.
+func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *oracle.Call) bool {
+	return c != nil && slices.ContainsFunc(c.Logs, func(log view.ShardLog) bool {
+		gone := 0
+		for _, l := range losses {
+			if slices.Contains(log.Voters, l.Life) {
+				gone++
+			}
+		}
+		return 2*gone > len(log.Voters) && slices.Contains(log.Voters, losses[len(losses)-1].Life) && writesToSlots(call, &log.Slots)
+	})
+}
+
+func writesToSlots(call *oracle.Call, slots *shard.Set) bool {
+	return slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slots.Has(shard.SlotOf(c.Key)) })
+}
+
+// wasOwner reports whether any of the incarnations has ever been responsible for a key that call writes.
+func (r *run) wasOwner(lives []view.IncarnationID, call *oracle.Call) bool {
+	for _, l := range r.layouts {
+		for i := range l.Assignments {
+			a := &l.Assignments[i]
+			if slices.Contains(lives, a.Life) && writesToSlots(call, &a.Slots) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// promisedDisks returns the minimum number of disks that must hold the plain write of call once it is acknowledged.
+func (r *run) promisedDisks(call *oracle.Call) int {
+	a := &r.log.Attempts[slices.IndexFunc(r.log.Calls, func(c oracle.Call) bool { return c.Name == call.Name && c.Invoked == call.Invoked })]
+	c := r.layoutAt(netsim.Time(call.Returned)).Configuration
+	if c == nil || a.Request.Copies == core.CopiesOne || call.Status != oracle.OK {
+		return 1
+	}
+	owners := r.Nodes
+	for _, change := range call.Changes {
+		counted := c.Shard(c.Layout.Owner(shard.SlotOf(change.Key))).Serving
+		if a.Request.Copies == core.CopiesLocal {
+			counted = r.inRegionOf(a.Node, c, counted)
+		}
+		owners = min(owners, len(counted))
+	}
+	return owners/2 + 1
+}
