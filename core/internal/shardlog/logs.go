@@ -214,7 +214,8 @@ func (l *Log) receive(from view.IncarnationID, epoch uint64, m Message) {
 	}
 	ack, isAck := m.(*wire.LogAck)
 	looksForLeader := isAck && ack.Match == 0 && ack.Barrier == 0 && ack.Leader == 0
-	if term < l.term && !isAck || looksForLeader && l.role == leader {
+	// A presumed leader in an earlier term has missed its nomination, and would send all commands back.
+	if term < l.term && (!isAck || from == l.leader) || looksForLeader && l.role == leader {
 		l.sendLeaderHint(from)
 	}
 	if term < l.term {
