@@ -85,7 +85,7 @@ func (m *Machine) setPeerDiskFull(from int, full bool) {
 	if full == p.diskFull {
 		return
 	}
-	p.diskFull = full
+	p.diskFull, m.confirmer.recheck = full, true
 	if full {
 		m.log("%s; sending writes to other replicas until it recovers", m.describeOutOfSpace(from))
 	} else {

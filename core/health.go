@@ -164,7 +164,10 @@ func (m *Machine) reportIn(from int, heartbeat *wire.Heartbeat) *wire.Health {
 func (m *Machine) receiveHealth(from int, serial wire.Serial, report *wire.Health) {
 	if p := &m.peers[from]; m.monitor != nil && serial.Counter >= p.healthCounter {
 		p.healthCounter = serial.Counter
-		m.monitor.SetReport(m.mono, from, report)
+		wasLow := m.hasLowDisk(from)
+		if m.monitor.SetReport(m.mono, from, report); m.hasLowDisk(from) != wasLow {
+			m.confirmer.recheck = true // imports do not wait for a low disk
+		}
 		m.updateHealth()
 		m.markUp(from) // it may no longer be deaf
 	}

@@ -25,6 +25,9 @@ const (
 // updateSpace records the state of the disk and the memory. Members of earlier releases avoid only a read-only node, so
 // a low disk counts as full until the cluster is upgraded.
 func (m *Machine) updateSpace(input *Input) {
+	if m.lowDisk != (input.Disk != DiskFree) {
+		m.confirmer.recheck = true // imports do not wait for a low disk
+	}
 	m.memory, m.lowDisk = max(input.Memory, MemoryPressure(input.Disk)), input.Disk != DiskFree
 	full := input.Full
 	if m.lowDisk && !full {
