@@ -129,7 +129,7 @@ func (r *run) lowerBoundsOf(number int32) func(key int) *harness.Write {
 	bounds := (*harness.RunState[pageLowerBounds](r.Run))[number]
 	return func(key int) *harness.Write {
 		dot := bounds[key].Dot
-		if r.Known.IsWriteLost(dot) {
+		if r.Known.IsWriteLost(dot) || r.Known.Revived[r.Keys[key]] != 0 {
 			return nil
 		}
 		return r.Known.LookupWrite(dot)

@@ -112,6 +112,7 @@ func (r *run) mustSucceed(calls []int) bool {
 		return false
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
+	damage.Surprising = damage.Surprising || r.hasUnmeasuredLoss(first.Node, from, to)
 	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
 		return false
 	}
@@ -142,6 +143,26 @@ func (r *run) mustSucceed(calls []int) bool {
 		return damage.None() || !r.concernNeedsBrokenNodes(last, broken) && !slices.ContainsFunc(calls, func(call int) bool {
 			return r.tokenNeedsBrokenNodes(call, broken, true) || r.readsDependencyOnBrokenNodes(call, broken)
 		})
+	})
+}
+
+// hasUnmeasuredLoss reports whether a fault lost messages between node alone and members of other shards, in a cluster
+// with sparse heartbeats. No regular heartbeats cross such a link, so nobody can tell that it is lossy.
+func (r *run) hasUnmeasuredLoss(node int, from, to netsim.Time) bool {
+	c, self := r.layoutAt(to), netsim.Nodes(r.hostOf(node))
+	member := c.MemberAt(r.Names[node])
+	if member < 0 || len(c.Members) <= r.Cluster.Core.Limits.WithDefaults().FullMesh {
+		return false
+	}
+	var distant netsim.NodeSet
+	for _, m := range c.Members {
+		if m.Shard == 0 || m.Shard != c.Members[member].Shard {
+			distant |= netsim.Nodes(r.hostOf(int(r.ServerAt(m.Address))))
+		}
+	}
+	return slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool {
+		e := &f.Effect
+		return e.Kind == netsim.Loss && impact.Overlaps(&f, from, to) && (e.Nodes == self && e.Peers&distant != 0 || e.Peers == self && e.Nodes&distant != 0)
 	})
 }
 
