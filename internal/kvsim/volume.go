@@ -48,7 +48,7 @@ func pickVolume(seed uint64) lab.System {
 	}
 }
 
-// IsHeavy reports whether one run of a system takes seconds and over a gigabyte of memory.
+// IsHeavy reports whether one run of a system takes seconds and gigabytes of memory.
 func IsHeavy(system lab.System) bool {
 	s, ok := system.(volume.Scenario)
 	return ok && s.Production

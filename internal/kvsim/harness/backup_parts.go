@@ -94,7 +94,7 @@ func (r *Run) ServerWithWrongPart() int {
 	return m.server
 }
 
-// HasLostPart reports whether the snapshot lacks a part for good: its initial member was removed and has not returned
+// HasLostPart reports whether the snapshot permanently lacks a part: its initial member was removed and has not returned
 // with it, and no member has the setting that accepts the restore.
 func (r *Run) HasLostPart() bool {
 	isGone := func(s *Server) bool {

@@ -147,7 +147,7 @@ func (r *run) mustSucceed(calls []int) bool {
 }
 
 // hasUnmeasuredLoss reports whether a fault lost messages between node alone and members of other shards, in a cluster
-// with sparse heartbeats. No regular heartbeats cross such a link, so nobody can tell that it is lossy.
+// with sparse heartbeats. No regular heartbeats cross such a link, so no node detects the losses.
 func (r *run) hasUnmeasuredLoss(node int, from, to netsim.Time) bool {
 	c, self := r.layoutAt(to), netsim.Nodes(r.hostOf(node))
 	member := c.MemberAt(r.Names[node])

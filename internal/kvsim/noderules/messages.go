@@ -49,7 +49,7 @@ type MessageCounts struct {
 type linkCounts struct{ Heartbeats, healthChanges, reportRequests, configurations int }
 
 // importPolls tracks the requests for durability reports that imports justify. Imports are not paced by clients, and
-// each new one may ask each peer once, at once or a little later.
+// each new one may send each peer one request, in the same step or a later one.
 type importPolls struct {
 	waitingSince netsim.Time            // when the latest import began to wait for its replicas
 	askedAt      map[string]netsim.Time // by peer

@@ -81,7 +81,7 @@ func (r *run) Client(index int) netsim.Node[shell.Packet] { return r.newClient(i
 // RequestName implements harness.Workload.
 func (r *run) RequestName(id core.RequestID) string { return fmt.Sprint("request ", id) }
 
-// backups returns the imports of each node, or nil if there are none, and tells c whether they are a snapshot. Each
+// backups returns the imports of each node, or nil if there are none, and sets c.RestoresSnapshot. Each
 // import counts as a write.
 func (r *run) backups(c *harness.Cluster) (backups [][]harness.Import) {
 	for _, o := range r.Operations {
