@@ -106,12 +106,12 @@ func (r *Run) HasLostPart() bool {
 		slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], isGone) && !slices.ContainsFunc(r.Servers, accepts)
 }
 
-// CannotLeaveForImports reports whether a server is a leaving member that must first import its part (§27), which waits
-// for a lost one.
+// CannotLeaveForImports reports whether a server is a leaving member that must first import its part (§27), but may
+// not start because another part is lost.
 func (r *Run) CannotLeaveForImports(server int) bool {
 	if !r.HasLostPart() || !r.IsMember(server) {
 		return false
 	}
 	c, m := r.Known.Newest, r.Servers[server].Machine
-	return c.Members[c.MemberOf(m.Incarnation())].Leaving && m.Stats().ToRestore != 0
+	return c.Members[c.MemberOf(m.Incarnation())].Leaving && c.PartStage(m.Incarnation()) == view.PartHeld && m.Stats().ToRestore != 0
 }

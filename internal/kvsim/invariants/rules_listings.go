@@ -97,7 +97,12 @@ var _ = define(harness.ListingsRules, workloadRule{
 		}
 	}},
 	check: func(r *run, o *harness.Observation) error {
-		err := r.checkPageKeys(o, r.lowerBoundsOf(o.Number), checkNotOlder)
+		err := r.checkPageKeys(o, r.lowerBoundsOf(o.Number), func(key string, least, shown, gone *harness.Write) error {
+			if shown != nil && shown.Imported != nil && r.Known.Revived[key] != 0 {
+				return nil // the import may be older than a collected tombstone (§27)
+			}
+			return checkNotOlder(key, least, shown, gone)
+		})
 		if err != nil {
 			return fmt.Errorf("a page misses a write that all owners had when it was requested: %w", err)
 		}
@@ -129,7 +134,7 @@ func (r *run) lowerBoundsOf(number int32) func(key int) *harness.Write {
 	bounds := (*harness.RunState[pageLowerBounds](r.Run))[number]
 	return func(key int) *harness.Write {
 		dot := bounds[key].Dot
-		if r.Known.IsWriteLost(dot) || r.Known.Revived[r.Keys[key]] != 0 {
+		if r.Known.IsWriteLost(dot) {
 			return nil
 		}
 		return r.Known.LookupWrite(dot)

@@ -146,8 +146,8 @@ func (r *run) mustSucceed(calls []int) bool {
 	})
 }
 
-// hasUnmeasuredLoss reports whether a fault lost messages between node alone and members of other shards, in a cluster
-// with sparse heartbeats. No regular heartbeats cross such a link, so no node detects the losses.
+// hasUnmeasuredLoss reports whether a fault lost messages between node alone and members that are not its
+// neighbors in a large cluster (§4). No regular heartbeats cross such a link, so no node measures the losses.
 func (r *run) hasUnmeasuredLoss(node int, from, to netsim.Time) bool {
 	c, self := r.layoutAt(to), netsim.Nodes(r.hostOf(node))
 	member := c.MemberAt(r.Names[node])
@@ -155,8 +155,8 @@ func (r *run) hasUnmeasuredLoss(node int, from, to netsim.Time) bool {
 		return false
 	}
 	var distant netsim.NodeSet
-	for _, m := range c.Members {
-		if m.Shard == 0 || m.Shard != c.Members[member].Shard {
+	for step := 2; step < len(c.Members)-1; step++ { // skips the two members next to it in address order
+		if m := &c.Members[(member+step)%len(c.Members)]; m.Shard == 0 || m.Shard != c.Members[member].Shard {
 			distant |= netsim.Nodes(r.hostOf(int(r.ServerAt(m.Address))))
 		}
 	}
