@@ -91,6 +91,9 @@ func (n *node) afterStep() {
 	r.fail(memoryRule, n, n.checkMemory())
 }
 
+// AppendState implements netsim.StateEncoder. It omits the state from the digest, which would need a copy of all values.
+func (n *node) AppendState(buf []byte) []byte { return buf }
+
 func isPart(m *wire.Message) bool {
 	state, ok := m.Body.(*wire.State)
 	return ok && len(state.Versions) > 0
