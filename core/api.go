@@ -274,7 +274,7 @@ func (c *Config) addToView(addresses []string) {
 	c.View = slices.Compact(c.View)
 }
 
-// WithDefaults returns c with the default value in each unset timeout and limit.
+// WithDefaults returns c with the default value in each unset field that has one. New applies the same defaults.
 func (c Config) WithDefaults() Config {
 	setDefault(&c.HeartbeatInterval, 500*time.Millisecond)
 	setDefault(&c.SuspectAfter, 2*time.Second)

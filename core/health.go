@@ -165,7 +165,8 @@ func (m *Machine) receiveHealth(from int, serial wire.Serial, report *wire.Healt
 	if p := &m.peers[from]; m.monitor != nil && serial.Counter >= p.healthCounter {
 		p.healthCounter = serial.Counter
 		wasLow := m.hasLowDisk(from)
-		if m.monitor.SetReport(m.mono, from, report); m.hasLowDisk(from) != wasLow {
+		m.monitor.SetReport(m.mono, from, report)
+		if m.hasLowDisk(from) != wasLow {
 			m.confirmer.recheck = true // imports do not wait for a low disk
 		}
 		m.updateHealth()

@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -103,7 +102,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	if config.MaxWaitingBytes != 0 {
 		config.MaxWaitingBytes += 2 * r.LongKeyBytes // otherwise a request for the longest key could only wait alone
 	}
-	config.ReshardPatience = cmp.Or(config.ReshardPatience, 30*time.Second) // the rules need the default too
+	config.ReshardPatience = config.WithDefaults().ReshardPatience // the rules need the default too
 	config.AcceptedRestores = r.acceptedRestores()
 	restored := r.restoreAgainIfNeeded(&boot)
 	machine := shell.NewMachine(boot, &config)

@@ -28,7 +28,7 @@ func (r *run) regionOf(node int) int { return node % r.Regions }
 func (r *run) cluster() *harness.Cluster {
 	local := netsim.Range{Min: milli / 10, Max: milli / 2}
 	c := &harness.Cluster{
-		Name: r.ID, Servers: r.Nodes, Shards: r.shards(netsim.Seed(r.Seed)), Core: r.scale.config.WithDefaults(),
+		Name: r.ID, Servers: r.Nodes, Shards: r.shards(netsim.Seed(r.Seed)), Core: r.scale.config,
 		Network:     netsim.Network{Latency: local, Jitter: milli / 2},
 		Disk:        netsim.DiskModel{Sync: netsim.Range{Min: milli, Max: 5 * milli}, Write: netsim.Range{Max: milli}},
 		Shell:       harness.ShellSettings{CompletionTimeout: second, PausesCollection: true},

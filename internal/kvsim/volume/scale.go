@@ -39,8 +39,8 @@ func smallScale(seed netsim.Seed) scale {
 				Dropped: count(8, 32), PartBytes: count(8<<10, 16<<10), Scanned: count(16, 32), WindowBytes: 320 << 10,
 				ImportBatch: 16, ImportWindow: 512, LogMessageBytes: 16 << 10, ResendPerByte: 500 * time.Nanosecond,
 				UnsyncedBytes: 64 << 10,
-			}.WithDefaults(),
-		},
+			},
+		}.WithDefaults(),
 	}
 }
 
@@ -48,10 +48,7 @@ func smallScale(seed netsim.Seed) scale {
 func productionScale() scale {
 	return scale{
 		keys: 8192, valueBytes: 4 << 10, largeSlot: 300, bandwidth: 12_500_000, latency: 40 * milli,
-		config: core.Config{
-			SuspectAfter: 2 * time.Second, RetryInterval: time.Second, MaxBuffered: 1024, MaxBufferedSize: 16 << 20,
-			Limits: core.Limits{}.WithDefaults(),
-		},
+		config: core.Config{}.WithDefaults(),
 	}
 }
 
