@@ -52,6 +52,8 @@ type Cluster struct {
 	RestoresSnapshot bool
 	// RestoresParts numbers the parts of that snapshot; see backup_parts.go.
 	RestoresParts bool
+	// LatestPartRemedy is the time by which the operator reacts to a wrong part. Zero means half of the fault phase.
+	LatestPartRemedy netsim.Time
 	// VariesSettings gives each node different settings, some too low for production, and makes its IO layer reuse
 	// memory and batch messages.
 	VariesSettings bool
@@ -80,6 +82,8 @@ type Cluster struct {
 	lab.Phases
 	// MaxEvents is far more than a healthy run needs. Exceeding it indicates a message storm.
 	MaxEvents uint64
+	// SampleOneIn, if not zero, runs only one in this many of the checks that read all data of a node.
+	SampleOneIn uint64
 
 	// RequiredProbes lists the coverage probes that a sweep must reach, or else be undecided.
 	RequiredProbes []core.Probe

@@ -83,7 +83,14 @@ func (r *run) checkLiveness() *oracle.Violation {
 // isBeyondRepair reports whether the cluster need not serve the final reads. It must survive any one destroyed disk.
 func (r *run) isBeyondRepair() bool {
 	endedEarly := r.World.Now() < r.Cluster.Settled // a destroyed disk is in r.Losses only once its node has restarted
-	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != ""
+	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != "" ||
+		r.IsRestoreStuck() && r.hasRemovedMember()
+}
+
+// hasRemovedMember reports whether the removal of a member has begun. That takes away a vote, and perhaps a part of a
+// snapshot.
+func (r *run) hasRemovedMember() bool {
+	return r.Impact.Removed != 0 || slices.ContainsFunc(r.Known.Newest.Members, func(m view.Member) bool { return m.Leaving })
 }
 
 // isPatient reports whether the client of an operation waits and retries for long enough to require its success.
@@ -105,6 +112,7 @@ func (r *run) mustSucceed(calls []int) bool {
 		return false
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
+	damage.Surprising = damage.Surprising || r.hasUnmeasuredLoss(first.Node, from, to)
 	if damage.RandomUntil > first.At || damage.Surprising && !r.canRetry(last) {
 		return false
 	}
@@ -135,6 +143,26 @@ func (r *run) mustSucceed(calls []int) bool {
 		return damage.None() || !r.concernNeedsBrokenNodes(last, broken) && !slices.ContainsFunc(calls, func(call int) bool {
 			return r.tokenNeedsBrokenNodes(call, broken, true) || r.readsDependencyOnBrokenNodes(call, broken)
 		})
+	})
+}
+
+// hasUnmeasuredLoss reports whether a fault lost messages between node alone and members that are not its
+// neighbors in a large cluster (§4). No regular heartbeats cross such a link, so no node measures the losses.
+func (r *run) hasUnmeasuredLoss(node int, from, to netsim.Time) bool {
+	c, self := r.layoutAt(to), netsim.Nodes(r.hostOf(node))
+	member := c.MemberAt(r.Names[node])
+	if member < 0 || len(c.Members) <= r.Cluster.Core.Limits.WithDefaults().FullMesh {
+		return false
+	}
+	var distant netsim.NodeSet
+	for step := 2; step < len(c.Members)-1; step++ { // skips the two members next to it in address order
+		if m := &c.Members[(member+step)%len(c.Members)]; m.Shard == 0 || m.Shard != c.Members[member].Shard {
+			distant |= netsim.Nodes(r.hostOf(int(r.ServerAt(m.Address))))
+		}
+	}
+	return slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool {
+		e := &f.Effect
+		return e.Kind == netsim.Loss && impact.Overlaps(&f, from, to) && (e.Nodes == self && e.Peers&distant != 0 || e.Peers == self && e.Nodes&distant != 0)
 	})
 }
 
