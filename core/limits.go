@@ -57,7 +57,7 @@ type Limits struct {
 
 	UnsyncedBytes int // size of the records of background work at which it waits for the first to be durable; 2 MiB
 
-	PartBytes   int // largest part of a state transfer; 1 MiB
+	PartBytes   int // largest part of a state transfer or a listing; 1 MiB
 	Scanned     int // versions examined for one such part; 2,048
 	WindowBytes int // parts in flight from one source, parts that are installed but not synced, or imports in flight; 8 MiB
 	Pulls       int // parts in flight in one state transfer; 64

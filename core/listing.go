@@ -168,14 +168,14 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	}
 	// The buffer stays in memory until the response is sent, so its capacity is only enough for a full page of short
 	// keys.
-	scale := l.scaleForDistance(c)
+	scale := max(l.scaleForDistance(c), min(q.Scale, l.config.Limits.PartBytes/l.config.ChunkBytes))
 	part := make([]byte, 0, min(scale*l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
 	if len(l.servedShard.Serving) == 1 { // otherwise another replica has confirmed the watermark's writes, so they are durable
 		after = l.collector.watermarkSavedAt
 	}
 	now, expired := max(l.clocks.timeForExpiry(), c.context.Clock), hlc.Time(0)
-	up, last := l.forEachSelectedKey(q, scale, func(v *store.Version, position uint64) bool {
+	up, last := l.forEachSelectedKey(q, min(scale, l.config.Limits.PartScale), func(v *store.Version, position uint64) bool {
 		switch {
 		case v.Deleted || v.ExpiredBy(now):
 			if v.TTL != 0 {

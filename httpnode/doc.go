@@ -73,6 +73,7 @@
 //	watch_hub.go             recent updates, shared by all watchers of a node
 //	watch_topic.go           waking watchers by key prefix
 //	watch_longpoll.go        the long poll that waits at each shard for the next write
+//	part_fetcher.go          keeping several parts in flight, for watches and snapshots
 //	watch_fetcher.go         fetching new writes from the shards, and retrying when a slot has moved
 //
 // Administration and monitoring:

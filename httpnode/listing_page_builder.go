@@ -144,20 +144,23 @@ func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {
 
 // fetchFromShard sends listing requests to one shard until a response contains a key or the deadline passes.
 func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.ShardSource, f *shardFetch) {
-	for s.NeedsQuery() {
+	for {
 		begin := time.Now()
 		if b.shouldReturnPartialPage(begin) {
 			return
 		}
-		request := b.page.NextQuery(s)
+		request, ok := b.page.StartQuery(s)
+		if !ok {
+			return
+		}
 		if request.Since != nil {
-			if b.fetchWritesSinceListing(ctx, s, f, request); f.failed != nil {
+			if b.fetchWritesSinceListing(ctx, f, &request); f.failed != nil {
 				return
 			}
 			continue
 		}
 		c := b.engine.pool.newCall()
-		b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request)})
+		b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request.Listing)})
 		f.requestIDs = append(f.requestIDs, c.id)
 		if c.response.Status != wire.StatusAnswered {
 			f.failed = c
@@ -166,7 +169,7 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.ShardSource, f
 		if !b.reserveResponseMemory(c, f) {
 			return
 		}
-		if err := s.AddResponse(c.response.Value, c.response.Have, c.response.Clock); err != nil {
+		if err := request.AddResponse(c.response.Value, c.response.Have, c.response.Clock, time.Since(begin)); err != nil {
 			c.response.Status = wire.StatusNoAnswer // treat a malformed response like a missing one
 			f.failed = c
 			return
@@ -186,16 +189,17 @@ const dependencyTimeout = 2 * time.Second
 // fetchWritesSinceListing updates the keys that one shard has already contributed to the page, by requesting the writes
 // that the shard has applied since then. This is needed because values from other shards may causally depend on those
 // writes. If the shard does not respond in time, the page is marked as torn, which means that it may lack such writes.
-func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.ShardSource, f *shardFetch, request wire.Listing) {
+func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, f *shardFetch, request *page.PartQuery) {
+	s, begin := request.Source, time.Now()
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
 	c := b.engine.pool.newCall()
-	b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request)})
+	b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request.Listing)})
 	if f.requestIDs = append(f.requestIDs, c.id); !b.reserveResponseMemory(c, f) {
 		return
 	}
 	defer c.release()
-	if c.response.Status != wire.StatusAnswered || s.AddResponse(c.response.Value, c.response.Have, c.response.Clock) != nil {
+	if c.response.Status != wire.StatusAnswered || request.AddResponse(c.response.Value, c.response.Have, c.response.Clock, time.Since(begin)) != nil {
 		b.page.MarkChangesUnavailable(s)
 		return
 	}

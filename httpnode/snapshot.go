@@ -28,6 +28,8 @@ const (
 	// Sizes as multiples of core.Config.ChunkBytes.
 	catchUpRoundScale = 256 // the parts of all shards together
 	scanPartScale     = 8   // small enough that other requests do not wait long for an owner
+
+	snapshotWindow = 8 << 20 // bytes in flight from all shards together
 )
 
 var (
@@ -36,7 +38,7 @@ var (
 )
 
 // clusterSnapshot reads one causally complete state of all shards, with whole transactions (SPEC §27). Like a new
-// watcher, it reads all keys, and then the changes that these depend on. It keeps only one round of responses in memory.
+// watcher, it reads all keys, and then the changes that these depend on. It keeps only a window of parts in memory.
 type clusterSnapshot struct {
 	engine        *engine
 	configuration *view.Configuration
@@ -55,7 +57,9 @@ func (s *clusterSnapshot) runBarriers(ctx context.Context) error {
 	responses := make([]core.Response, len(shards))
 	var running sync.WaitGroup
 	for i := range shards {
-		running.Go(func() { responses[i] = s.request(ctx, barrierRequest(&shards[i].Slots)) })
+		running.Go(func() {
+			responses[i] = s.engine.submitWithTimeout(ctx, barrierRequest(&shards[i].Slots), snapshotRequestTimeout)
+		})
 	}
 	running.Wait()
 	var failed error
@@ -83,11 +87,13 @@ func barrierRequest(slots *shard.Set) core.Request {
 
 // read passes batches of entries to emit. If it returns nil, the last entries of all keys form the snapshot.
 func (s *clusterSnapshot) read(ctx context.Context, emit func([]wire.Entry) error) error {
-	p := page.New(s.configuration, page.Query{Prefix: s.prefix, Values: true, Since: new(page.WatchPosition), Least: &s.start}, "")
+	p := page.New(s.configuration, page.Query{Prefix: s.prefix, Values: true, Since: new(page.WatchPosition), Least: &s.start, Window: snapshotWindow}, "")
+	parts := partFetcher{engine: s.engine, page: p, timeout: snapshotRequestTimeout, adjust: s.adjustQuery}
+	defer parts.close()
 	began := time.Now()
 	scanned := began
 	for more := true; more; {
-		scanning, err := s.readRound(ctx, p)
+		scanning, err := readRound(ctx, &parts)
 		switch {
 		case err != nil:
 			return err
@@ -120,29 +126,21 @@ func (e *engine) checkNoRestore() (err error) {
 	return err
 }
 
-// readRound adds the next part of each shard to p, and reports whether it belongs to the scan of all keys.
-func (s *clusterSnapshot) readRound(ctx context.Context, p *page.Page) (scanning bool, err error) {
-	responses := make([]*core.Response, len(p.Sources))
-	var running sync.WaitGroup
-	for i := range p.Sources {
-		source := &p.Sources[i]
-		if !source.NeedsQuery() {
-			continue
-		}
-		// The snapshot is complete only after a round that outruns the writers, so these rounds use large parts.
-		query := p.NextQuery(source)
-		query.Records = s.withRecords && !query.Decisions
-		query.Limit = max(scanPartScale, catchUpRoundScale/len(p.Sources))
-		if query.Since.Epoch == 0 && !query.Decisions {
-			query.Limit, scanning = scanPartScale, true
-		}
-		request := core.Request{Op: wire.OpList, Shard: source.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query)}
-		running.Go(func() { responses[i] = new(s.request(ctx, request)) })
+// isScanOfAllKeys reports whether query belongs to the first phase of a snapshot.
+func isScanOfAllKeys(query *wire.Listing) bool { return query.Since.Epoch == 0 && !query.Decisions }
+
+// adjustQuery turns a watcher's query into a snapshot's.
+func (s *clusterSnapshot) adjustQuery(query *wire.Listing) {
+	query.Records, query.Limit = s.withRecords && !query.Decisions, scanPartScale
+	if !isScanOfAllKeys(query) { // the snapshot is complete only after a round that outruns the writers
+		query.Limit = max(scanPartScale, catchUpRoundScale/len(s.configuration.Shards))
 	}
-	running.Wait()
-	for i, r := range responses {
-		switch source := &p.Sources[i]; {
-		case r == nil:
+}
+
+// readRound adds the next parts to their page, and reports whether they belong to the scan of all keys.
+func readRound(ctx context.Context, parts *partFetcher) (scanning bool, err error) {
+	for part := range parts.round(ctx) {
+		switch r := &part.response; {
 		case ctx.Err() != nil:
 			return false, errors.New("the node is stopping, or the client has lost its permission")
 		case r.Status == wire.StatusUncovered:
@@ -150,21 +148,12 @@ func (s *clusterSnapshot) readRound(ctx context.Context, p *page.Page) (scanning
 		case r.Status == wire.StatusMoved, r.Status == wire.StatusNoShard:
 			return false, errors.New("the members or shards have changed during the snapshot")
 		case r.Status != wire.StatusAnswered:
-			return false, fmt.Errorf("shard %v is unavailable: %s", source.Shard, cmp.Or(r.Reason, "its replicas are down or lack writes"))
-		default:
-			if err := source.AddResponse(r.Value, r.Have, r.Clock); err != nil {
-				return false, fmt.Errorf("invalid response from shard %v: %w", source.Shard, err)
-			}
-			p.MergeToken(string(r.Token))
+			return false, fmt.Errorf("shard %v is unavailable: %s", part.Source.Shard, cmp.Or(r.Reason, "its replicas are down or lack writes"))
 		}
+		if err := part.addTo(parts.page); err != nil {
+			return false, fmt.Errorf("invalid response from shard %v: %w", part.Source.Shard, err)
+		}
+		scanning = scanning || isScanOfAllKeys(&part.Listing)
 	}
 	return scanning, nil
-}
-
-func (s *clusterSnapshot) request(ctx context.Context, request core.Request) core.Response {
-	ctx, cancel := context.WithTimeout(ctx, snapshotRequestTimeout)
-	defer cancel()
-	c := s.engine.pool.newCall() // not released, because the response refers to its buffer
-	s.engine.submit(ctx, c, request)
-	return c.response
 }

@@ -5,14 +5,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
+
+// watchWindow limits the bytes in flight for one fetch, from all shards together.
+const watchWindow = maxPageBytes
 
 // watchFetcher fetches the writes that a watch has not seen yet. It requests them from one replica of each shard, and
 // continues until the result also includes every write on which the fetched writes causally depend.
@@ -46,7 +47,7 @@ func (e *engine) currentConfiguration() (c *view.Configuration) {
 	return c
 }
 
-// fetchWrites fetches new writes from all shards, in rounds of one request to each shard. tokens holds the client's
+// fetchWrites fetches new writes from all shards, in rounds of a partFetcher. tokens holds the client's
 // causal consistency tokens. If afterRound is not nil, it is called between rounds and can return false to abort.
 // fetchWrites fails if the writes of one shard depend on those of a shard that stays unresponsive.
 func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRound func(*page.Page) bool) (*page.Page, fetchResult) {
@@ -54,10 +55,13 @@ func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRoun
 	if c == nil {
 		return nil, fetchFailed
 	}
+	f.query.Window = watchWindow
 	p := page.New(c, f.query, tokens)
+	parts := partFetcher{engine: f.engine, page: p, timeout: broadcasterShardTimeout, pauses: true}
+	defer parts.close()
 	f.began = time.Now()
 	for answered := f.began; ; {
-		switch outcome := f.fetchRound(ctx, p); outcome {
+		switch outcome := f.fetchRound(ctx, &parts); outcome {
 		case fetchDone:
 			answered = time.Now()
 		case fetchSkipped:
@@ -120,53 +124,28 @@ func (e *engine) timeSincePeerContact() (majoritySilence, shardSilence time.Dura
 	return majoritySilence, shardSilence
 }
 
-// fetchRound sends one request to each shard from which the page still needs entries, and returns the worst result.
-func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult {
-	var fetching sync.WaitGroup
-	outcomes, tokens := make([]fetchResult, len(p.Sources)), make([]string, len(p.Sources))
-	for i := range p.Sources {
-		switch run := func() { outcomes[i], tokens[i] = f.fetchShardEntries(ctx, p, &p.Sources[i]) }; {
-		case !p.Sources[i].NeedsQuery():
-		case i == len(p.Sources)-1: // run the last request here, which saves two goroutine wake-ups
-			run()
-		default:
-			fetching.Go(run)
-		}
-	}
-	fetching.Wait()
-	worst := fetchDone
-	for i := range outcomes {
-		p.MergeToken(tokens[i])
-		worst = max(worst, outcomes[i])
+// fetchRound adds the next parts to their page, and returns the worst result.
+func (f *watchFetcher) fetchRound(ctx context.Context, parts *partFetcher) (worst fetchResult) {
+	for part := range parts.round(ctx) {
+		worst = max(worst, f.addPart(ctx, parts.page, part))
 	}
 	return worst
 }
 
-// fetchShardEntries fetches the next batch of entries from one shard. It also returns the causal token of the response.
-func (f *watchFetcher) fetchShardEntries(ctx context.Context, p *page.Page, s *page.ShardSource) (fetchResult, string) {
-	request := p.NextQuery(s)
-	began := time.Now()
-	callCtx, cancel := context.WithTimeout(ctx, broadcasterShardTimeout)
-	defer cancel()
-	c := f.engine.pool.newCall()
-	defer c.release()
-	f.engine.submit(callCtx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &request)})
-	switch status := c.response.Status; {
+func (f *watchFetcher) addPart(ctx context.Context, p *page.Page, part *fetchedPart) fetchResult {
+	switch status := part.response.Status; {
 	case ctx.Err() != nil, status == wire.StatusMoved, status == wire.StatusNoShard, status == wire.StatusBadToken:
-		return fetchFailed, ""
+		return fetchFailed
 	case status == wire.StatusUncovered:
-		return fetchCompacted, ""
+		return fetchCompacted
 	case status != wire.StatusAnswered:
 		if len(f.query.Since.Vector) == 0 {
-			return fetchFailed, "" // the initial state must include every shard
+			return fetchFailed // the initial state must include every shard
 		}
-		p.SkipShard(s)
-		return fetchSkipped, ""
-	case s.AddResponse(c.response.Value, c.response.Have, c.response.Clock) != nil:
-		return fetchFailed, ""
+		p.SkipShard(part.Source)
+		return fetchSkipped
+	case part.addTo(p) != nil:
+		return fetchFailed
 	}
-	if len(request.After) > 0 {
-		throttleListing(ctx, time.Since(began)) // leave time for other requests
-	}
-	return fetchDone, string(c.response.Token)
+	return fetchDone
 }

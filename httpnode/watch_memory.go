@@ -17,8 +17,8 @@ const (
 	// entryOverhead is the approximate memory of an entry apart from its key and value, in bytes.
 	entryOverhead = 100
 	// minCatchUpMemory is the minimum memory, in bytes, that a watcher reserves when fetching its missed writes takes
-	// several requests to the shards. It is enough for a full page of entries, plus one more response from a shard.
-	minCatchUpMemory = 2 * maxPageBytes
+	// several requests to the shards. It is enough for a full page of entries, plus the parts in flight.
+	minCatchUpMemory = maxPageBytes + watchWindow
 	// stallTimeout is how long a client may stop reading a large event while other watchers wait for memory.
 	stallTimeout = 2 * time.Second
 )

@@ -61,7 +61,8 @@ func (p *Page) MarkChangesUnavailable(s *ShardSource) {
 // as no other shard's changes depend on that shard's writes.
 func (p *Page) SkipShard(s *ShardSource) {
 	s.skipped = s.skipped || len(s.lookups) == 0
-	s.pollsChanges, s.after, s.nextExpiryTime, s.changed, s.lookups = false, "", 0, nil, nil
+	s.pollsChanges, s.nextExpiryTime, s.changed, s.lookups = false, 0, nil, nil
+	s.endScan()
 }
 
 // DrainChanges removes and returns the changes collected so far, so that the page does not grow. A key that changes
@@ -124,7 +125,7 @@ func (p *Page) requestMissingDependencies() (needsMore bool) {
 		case !s.hasVector:
 			p.torn = true
 		default:
-			s.pollsChanges, s.after, needsMore = true, "", true
+			s.pollsChanges, needsMore = true, true
 		}
 	}
 	if !needsMore {

@@ -10,6 +10,8 @@
 //
 //	page.go          building a page, from its first part to its last
 //	shard_source.go  the parts of one shard
+//	scan.go          the ranges of slots in which a shard's changes are fetched
+//	flow.go          flow control: how many parts are in flight, and how large they are
 //	dependencies.go  finding and fetching missing dependencies
 //	transaction.go   transactions that have not reached all their keys
 //	skipped.go       the transactions of a shard that does not respond to a watcher
@@ -42,6 +44,10 @@ type Query struct {
 	// Shared is for changes that several watchers share. The page then does not wait for the transactions of a skipped
 	// shard, and the caller must withhold it from the watchers for which Page.Undecided matches.
 	Shared bool
+
+	// Window limits the total size of the parts that StartQuery keeps in flight. Each shard may exceed its share by one
+	// part.
+	Window int
 
 	// Rounds is how often a page queries the shards for missing dependencies before it gives up and is returned without
 	// them (see Page.MayLackDependencies); 0 means 16. A second round is rare: a key must change between two responses,
@@ -131,7 +137,10 @@ func (p *Page) Tokens() string { return p.tokens }
 
 // NextQuery returns the query that fetches the next keys from the shard s. Keys are spread evenly over the shards, so
 // it requests only a little more than that shard's share of the remaining keys.
-func (p *Page) NextQuery(s *ShardSource) wire.Listing {
+func (p *Page) NextQuery(s *ShardSource) wire.Listing { return p.queryAt(s, s.scan.cursor()) }
+
+// queryAt is NextQuery with the given cursor for a query for changes.
+func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	left := p.query.Limit - len(p.entries)
 	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, End: p.query.End, Values: p.query.Values, Keys: p.query.Keys}
 	if len(s.keys) > 0 {
@@ -146,7 +155,7 @@ func (p *Page) NextQuery(s *ShardSource) wire.Listing {
 		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.ChangesSince{}, Decisions: true}
 	}
 	if s.pollsChanges {
-		question.After, question.Since = s.after, p.changeQueryStart(s)
+		question.After, question.Since = cursor, p.changeQueryStart(s)
 		return question
 	}
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {

@@ -23,8 +23,10 @@ type ShardSource struct {
 	entry    wire.Entry
 
 	pollsChanges bool // a query for changes is pending
-	after        string
 	changed      []wire.Entry
+
+	scan scan
+	flow flow
 
 	begun          bool          // a part has arrived
 	hasVector      bool          // its parts state their vector
@@ -49,6 +51,11 @@ func (s *ShardSource) NeedsQuery() bool { return s.pollsChanges || !s.hasEntry &
 // AddResponse decodes part, the shard's next response, and adds its keys to s. It retains the memory of part. have and
 // now are the fields Have and Clock of the core.Response that carried it. The only error is codec.ErrMalformed.
 func (s *ShardSource) AddResponse(part, have []byte, now hlc.Time) error {
+	return s.addPart(s.scan.first(s.slots), part, have, now)
+}
+
+// addPart adds the next part of the range in.
+func (s *ShardSource) addPart(in *slotRange, part, have []byte, now hlc.Time) error {
 	p, err := wire.ReadPart(part)
 	if err != nil {
 		return err
@@ -60,15 +67,16 @@ func (s *ShardSource) AddResponse(part, have []byte, now hlc.Time) error {
 			return r.Err()
 		}
 	}
+	if s.pollsChanges && len(s.lookups) == 0 {
+		before := len(s.changed)
+		s.addChanges(in, &p, of, now)
+		return s.addIntents(&p, s.changed[before:])
+	}
+	s.endScan()
 	if len(s.lookups) > 0 {
 		s.addDecisions(&p)
 		s.forgottenUpTo = now
 		return nil
-	}
-	if s.pollsChanges {
-		before := len(s.changed)
-		s.addChanges(&p, of, now)
-		return s.addIntents(&p, s.changed[before:])
 	}
 	if !s.begun {
 		s.covered, s.expiryTime, s.hasVector, s.begun = of, now, len(have) > 0, true
@@ -82,13 +90,19 @@ func (s *ShardSource) AddResponse(part, have []byte, now hlc.Time) error {
 
 // addChanges adds a shard's response that lists changed keys. If it comes from another node than the previous response,
 // or that node has restarted, the scan for changes has started over.
-func (s *ShardSource) addChanges(p *wire.ListingPart, covered causal.Vector, now hlc.Time) {
-	const boot = 8 // length of the boot id at the start of a cursor
-	if len(s.after) < boot || len(p.Up) < boot || s.after[:boot] != p.Up[:boot] {
+func (s *ShardSource) addChanges(in *slotRange, p *wire.ListingPart, covered causal.Vector, now hlc.Time) {
+	if !in.continues(p.Up) {
+		if in.after != "" {
+			s.endScan()
+			in = s.scan.first(s.slots)
+		}
 		s.nextCovered, s.nextExpiryTime = covered, now
 	}
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
-		s.changed = append(s.changed, e)
+		if in.selects(e.Key) {
+			s.changed = append(s.changed, e)
+		}
 	}
-	s.after, s.pollsChanges, s.skipped = p.Up, !p.Last, false
+	s.scan.advance(in, p.Up, p.Last)
+	s.pollsChanges, s.skipped = len(s.scan.ranges) > 0, false
 }

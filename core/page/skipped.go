@@ -62,7 +62,7 @@ func (p *Page) requestSkippedIntents() (needsMore bool) {
 		if p.query.Shared {
 			p.undecided = Undecided{Keys: append(p.undecided.Keys, open...), Unknown: unknown}
 		} else if unknown || len(open) > 0 {
-			s.pollsChanges, s.after, needsMore = true, "", true
+			s.pollsChanges, needsMore = true, true
 		}
 	}
 	return needsMore

@@ -114,7 +114,7 @@ func (p *Page) recheckOldIntents() (needsMore bool) {
 		case !s.hasVector || s.skipped:
 			p.torn = true
 		case written > s.recheckedUpTo:
-			s.recheckedUpTo, s.pollsChanges, s.after, needsMore = home.forgottenUpTo, true, "", true
+			s.recheckedUpTo, s.pollsChanges, needsMore = home.forgottenUpTo, true, true
 		}
 	})
 	if needsMore {

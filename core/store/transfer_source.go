@@ -83,6 +83,9 @@ func CursorSlot(cursor uint64) shard.Slot {
 	return slot
 }
 
+// SlotCursor returns the cursor at which a transfer or a scan of changes begins with slot.
+func SlotCursor(slot shard.Slot) uint64 { return cursorOf(slot, 0) }
+
 // cursorBits is the number of low bits of a scan cursor that hold the position within a slot: the sequence number,
 // starting at 1, that a version got when the store received it. The high bits hold the slot.
 const cursorBits = 48

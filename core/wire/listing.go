@@ -31,6 +31,9 @@ type Listing struct {
 
 	// Records adds the idempotency records to the changes of a query with Since and without Keys. It needs release 0.6.0.
 	Records bool
+
+	// Scale is a factor for the usual size of a part of keys, or 0. It is ignored with Since, and needs release 0.6.0.
+	Scale int
 }
 
 // ChangesSince turns a Listing into a query for changes: it selects the current versions, including deletions, that the
@@ -49,6 +52,7 @@ const (
 	listingDecisions
 	listingRange
 	listingRecords
+	listingScale
 	listingEnd
 )
 
@@ -75,6 +79,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	if l.Records {
 		more |= listingRecords
 	}
+	if l.Scale > 0 {
+		more |= listingScale
+	}
 	if more == 0 {
 		return buf
 	}
@@ -88,6 +95,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	}
 	if more&listingRange != 0 {
 		buf = codec.AppendBool(codec.AppendString(buf, l.End), l.Reverse)
+	}
+	if l.Scale > 0 {
+		buf = codec.AppendUint(buf, uint64(l.Scale))
 	}
 	return buf
 }
@@ -114,6 +124,11 @@ func ReadListing(data []byte) (l Listing, err error) {
 	}
 	if more&listingRange != 0 {
 		if l.End, l.Reverse = r.String(), r.Bool(); l.End == "" && !l.Reverse {
+			r.Fail()
+		}
+	}
+	if more&listingScale != 0 {
+		if l.Scale = int(r.UintMax(1 << 30)); l.Scale == 0 {
 			r.Fail()
 		}
 	}

@@ -3,6 +3,7 @@ package shell
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
@@ -22,6 +23,8 @@ const (
 	restartGrace = 250 * netsim.Millisecond
 	// maxPageIterations is far more than a page needs when all its parts are available at once.
 	maxPageIterations = 1000
+	// partWindow is page.Query.Window.
+	partWindow = 1 << 20
 )
 
 // The coverage probes that a node reaches while it assembles a page.
@@ -30,6 +33,7 @@ const (
 	ProbePageRestarted  = "listing.begun_anew"
 	ProbePageCloses     = "listing.closes"
 	ProbePageTorn       = "listing.torn"
+	ProbePartsOverlap   = "changes.parts_overlap"
 	ProbeWaitsForChange = "changes.awaited"
 )
 
@@ -57,13 +61,12 @@ type pendingPage struct {
 	request    *Request
 	tokens     string // those of the request and, for a strong page, of its barrier
 	since      netsim.Time
-	requested  []core.RequestID // by source, the request in flight, or zero
-	deadlines  []netsim.Time    // by source, the deadline of the request in flight if it is a query for changes, or zero
-	progressed netsim.Time      // when a shard last returned changes, or zero
-	answered   int              // how often one has
-	completing bool             // the page has queried a shard for changes
-	after      core.Position    // the parts so far depend on the log up to here
-	resumes    netsim.Time      // when the page restarts; zero if no restart is pending
+	requested  []requestedPart // the requests in flight
+	progressed netsim.Time     // when a shard last returned changes, or zero
+	answered   int             // how often one has
+	completing bool            // the page has queried a shard for changes
+	after      core.Position   // the parts so far depend on the log up to here
+	resumes    netsim.Time     // when the page restarts; zero if no restart is pending
 	failure    *core.Response
 	waits      []core.RequestID // by source, the requests for the next change; the page starts when one returns
 	waitEnded  netsim.Time      // when the wait for the next change ended, or zero
@@ -71,6 +74,14 @@ type pendingPage struct {
 	reading    *core.Response   // the response to readWithQuorum
 	restarted  bool             // it is for a watcher that starts again after missing deletions
 	snapshot   *snapshot        // if not nil, waits holds barriers instead, and all must return
+}
+
+// requestedPart is a request for a part of a page.
+type requestedPart struct {
+	page.PartQuery
+	id       core.RequestID
+	sent     netsim.Time
+	deadline netsim.Time // zero unless it is a query for changes
 }
 
 // Len returns the number of pending pages.
@@ -139,9 +150,9 @@ func (ps *Pages) restart(p *pendingPage) {
 	if s := p.snapshot; s != nil {
 		c, q.Least = s.configuration, &s.start
 	}
+	q.Window = partWindow
 	p.Page = page.New(c, q, p.tokens)
-	p.requested, p.deadlines = make([]core.RequestID, len(p.Sources)), make([]netsim.Time, len(p.Sources))
-	p.completing, p.resumes = false, 0
+	p.requested, p.completing, p.resumes = nil, false, 0
 }
 
 // Advance continues all pages as far as possible without waiting. durable is the position up to which the node's disk
@@ -178,8 +189,8 @@ func (ps *Pages) WakeAt(latest netsim.Time) netsim.Time {
 		if p.resumes != 0 {
 			latest = min(latest, p.resumes)
 		}
-		for _, at := range p.deadlines {
-			if at != 0 {
+		for i := range p.requested {
+			if at := p.requested[i].deadline; at != 0 {
 				latest = min(latest, at)
 			}
 		}
@@ -248,15 +259,13 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 		if p.after > ps.durable && p.failure == nil {
 			return false // this node's part must be durable before a request reveals it to another node
 		}
-		for i := range p.requested {
-			if p.resumes == 0 && p.failure == nil && p.requested[i] == 0 && p.Sources[i].NeedsQuery() && (!late || p.completing) {
-				ps.requestPart(now, p, i, out)
-			}
+		for i := 0; i < len(p.Sources) && (!late || p.completing); i++ {
+			ps.requestParts(now, p, &p.Sources[i], out)
 		}
 		switch {
 		case p.failure != nil:
 			return true
-		case p.resumes != 0 || slices.Max(p.requested) != 0:
+		case p.resumes != 0 || len(p.requested) > 0:
 			return false
 		case !late && !watches && slices.ContainsFunc(p.Sources, func(s page.ShardSource) bool { return s.NeedsQuery() }): // the last part had no keys
 		case !p.MergeResponses(late):
@@ -269,34 +278,53 @@ func (ps *Pages) advance(now netsim.Clock, p *pendingPage, out *Outbox) bool {
 }
 
 // cancelOverdueParts stops waiting for the shards that have not responded to a query for changes in time. As in httpnode,
-// the timeout applies to each query, so a page may take any time while its shards keep responding.
+// the timeout applies to each query, so a page may take any time while its shards keep responding. It also cancels the
+// queries that have become obsolete.
 func (ps *Pages) cancelOverdueParts(now netsim.Clock, p *pendingPage, out *Outbox) {
-	for i, deadline := range p.deadlines {
-		if deadline == 0 || now.Mono < deadline {
-			continue
+	for _, part := range slices.Clone(p.requested) {
+		if !part.IsObsolete() && part.deadline != 0 && now.Mono >= part.deadline {
+			p.MarkChangesUnavailable(part.Source)
+			if p.request.Watch != nil {
+				p.failure = &core.Response{Status: wire.StatusNoAnswer}
+			}
 		}
-		ps.cancelParts(now, out, p.requested[i])
-		p.MarkChangesUnavailable(&p.Sources[i])
-		p.requested[i], p.deadlines[i] = 0, 0
-		if p.request.Watch != nil {
-			p.failure = &core.Response{Status: wire.StatusNoAnswer}
+	}
+	for _, part := range slices.Clone(p.requested) {
+		if part.IsObsolete() {
+			p.requested = slices.DeleteFunc(p.requested, func(other requestedPart) bool { return other.id == part.id })
+			ps.cancelParts(now, out, part.id)
 		}
 	}
 }
 
-func (ps *Pages) requestPart(now netsim.Clock, p *pendingPage, source int, out *Outbox) {
-	query := p.NextQuery(&p.Sources[source])
-	if query.Since != nil {
-		p.deadlines[source] = now.Mono + ps.CompletionTimeout
-		if !p.completing {
-			p.completing = true
-			out.Probe(ProbePageCloses)
+// requestParts sends the queries that are due for one shard. It stops after one that this node responds to at once.
+func (ps *Pages) requestParts(now netsim.Clock, p *pendingPage, source *page.ShardSource, out *Outbox) {
+	for waits := true; waits && p.resumes == 0 && p.failure == nil; {
+		query, ok := p.StartQuery(source)
+		if !ok {
+			return
 		}
+		part := requestedPart{PartQuery: query, id: ps.nextPartID(), sent: now.Mono}
+		if query.Since != nil {
+			part.deadline = now.Mono + ps.CompletionTimeout
+			if !p.completing {
+				p.completing = true
+				out.Probe(ProbePageCloses)
+			}
+		}
+		if slices.ContainsFunc(p.requested, func(other requestedPart) bool { return other.Source == source }) {
+			out.Probe(ProbePartsOverlap)
+		}
+		p.requested = append(p.requested, part)
+		ps.Step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
+			ID: part.id, Op: wire.OpList, Shard: source.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query.Listing),
+		}}, out)
+		waits = p.indexOfPart(part.id) >= 0
 	}
-	p.requested[source] = ps.nextPartID()
-	ps.Step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
-		ID: p.requested[source], Op: wire.OpList, Shard: p.Sources[source].Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query),
-	}}, out)
+}
+
+func (p *pendingPage) indexOfPart(id core.RequestID) int {
+	return slices.IndexFunc(p.requested, func(part requestedPart) bool { return part.id == id })
 }
 
 // HandlePart adds one shard's response to the page that requested it, if that page is still pending.
@@ -310,27 +338,27 @@ func (ps *Pages) HandlePart(now netsim.Clock, r core.Response) {
 				p.handleQuorumRead(&r, now.Mono)
 			}
 		}
-		at := slices.Index(p.requested, r.ID)
+		at := p.indexOfPart(r.ID)
 		if at < 0 {
 			continue
 		}
-		if p.deadlines[at] != 0 && r.Status == wire.StatusAnswered {
+		part := p.requested[at]
+		p.requested = slices.Delete(p.requested, at, at+1)
+		if part.deadline != 0 && r.Status == wire.StatusAnswered {
 			p.answered, p.progressed = p.answered+1, now.Mono
 		}
-		p.requested[at], p.deadlines[at] = 0, 0
-		switch source := &p.Sources[at]; {
+		switch {
+		case part.IsObsolete():
 		case r.Status == wire.StatusAnswered:
-			if err := source.AddResponse(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
+			if err := part.AddResponse(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock, time.Duration(now.Mono-part.sent)); err != nil {
 				panic(fmt.Errorf("decoding a shard's part of a page: %w", err))
 			}
 			p.MergeToken(string(r.Token))
 			p.after = max(p.after, r.After)
 		case (r.Status == wire.StatusMoved || r.Status == wire.StatusNoShard) && now.Mono < p.since+PageTimeout && p.snapshot == nil:
-			p.resumes = now.Mono + movedPause
-			clear(p.requested)
-			clear(p.deadlines)
-		case p.NextQuery(source).Since != nil && p.request.Watch == nil:
-			p.MarkChangesUnavailable(source)
+			p.resumes, p.requested = now.Mono+movedPause, nil
+		case part.Since != nil && p.request.Watch == nil:
+			p.MarkChangesUnavailable(part.Source)
 		default:
 			p.failure = &r
 		}
@@ -371,6 +399,9 @@ func (ps *Pages) Cancel(now netsim.Clock, id core.RequestID, out *Outbox) bool {
 	}
 	p := ps.pending[at]
 	ps.pending = slices.Delete(ps.pending, at, at+1)
-	ps.cancelParts(now, out, slices.Concat(p.requested, p.waits)...)
+	for _, part := range p.requested {
+		ps.cancelParts(now, out, part.id)
+	}
+	ps.cancelParts(now, out, p.waits...)
 	return true
 }

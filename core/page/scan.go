@@ -1,0 +1,116 @@
+package page
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+)
+
+// The cursor of a query for changes consists of the owner's boot id and a cursor of its store.
+const (
+	bootLength   = 8
+	cursorLength = bootLength + 8
+)
+
+// minSplitParts is the number of parts that a range must have left to be split. The last part of a range continues into
+// the next one, which wastes half a part on average.
+const minSplitParts = 6
+
+// scan tracks the parts that a shard has yet to send for one query. An owner lists changes slot by slot, and accepts
+// the beginning of any slot as a cursor. After the first part, whose vector holds for all of them, a scan of changes can
+// therefore proceed in several ranges of slots at once. Any other query has a single range.
+//
+// The parts of different ranges may be added in any order. They can only disagree about writes that the first vector
+// does not cover, and the page fetches those again.
+type scan struct {
+	ranges       []*slotRange // those that are unfinished
+	parts, slots int          // received and completed so far
+}
+
+// slotRange is a range of slots whose parts are requested one after the other.
+type slotRange struct {
+	slots  shard.Set // those that are not complete
+	after  string    // the cursor of the next part
+	isLast bool      // it ends with the owner's last part, and so includes the expired keys of all slots
+	charge int       // the cost of the query in flight, or zero if there is none
+}
+
+// first returns the first range, and begins a scan of slots if there is none.
+func (s *scan) first(slots *shard.Set) *slotRange {
+	if len(s.ranges) == 0 {
+		*s = scan{ranges: []*slotRange{{isLast: true}}}
+		if slots != nil {
+			s.ranges[0].slots = *slots
+		}
+	}
+	return s.ranges[0]
+}
+
+// cursor returns the cursor of the first range.
+func (s *scan) cursor() string {
+	if len(s.ranges) == 0 {
+		return ""
+	}
+	return s.ranges[0].after
+}
+
+// inFlight returns the number of queries in flight, and their total cost.
+func (s *scan) inFlight() (count, charge int) {
+	for _, r := range s.ranges {
+		if r.charge > 0 {
+			count, charge = count+1, charge+r.charge
+		}
+	}
+	return count, charge
+}
+
+// idleRange returns a range without a query in flight, if necessary by splitting the largest one. It returns nil if
+// that is too small.
+func (s *scan) idleRange() *slotRange {
+	largest, size := s.ranges[0], 0
+	for _, r := range s.ranges {
+		if r.charge == 0 {
+			return r
+		}
+		if n := r.slots.Len(); n > size {
+			largest, size = r, n
+		}
+	}
+	if size < 2 || len(largest.after) != cursorLength || size*s.parts < minSplitParts*max(s.slots, 1) {
+		return nil
+	}
+	lower := largest.slots.Lowest((size + 1) / 2)
+	upper := &slotRange{slots: largest.slots.Minus(&lower), isLast: largest.isLast}
+	start, _ := upper.slots.First()
+	upper.after = string(binary.BigEndian.AppendUint64([]byte(largest.after[:bootLength]), store.SlotCursor(start)))
+	largest.slots, largest.isLast = lower, false
+	s.ranges = append(s.ranges, upper)
+	return upper
+}
+
+// continues reports whether a part that ends at the cursor up comes from the same boot as the earlier ones of r.
+func (r *slotRange) continues(up string) bool {
+	return len(r.after) >= bootLength && len(up) >= bootLength && r.after[:bootLength] == up[:bootLength]
+}
+
+// selects reports whether r is responsible for a key in one of its parts.
+func (r *slotRange) selects(key []byte) bool {
+	return r.isLast || r.slots.Has(shard.SlotOf(string(key)))
+}
+
+// advance moves r to the end of its latest part, and removes r if it is finished.
+func (s *scan) advance(r *slotRange, up string, last bool) {
+	r.after, s.parts = up, s.parts+1
+	if len(up) == cursorLength && !last {
+		if slot := store.CursorSlot(binary.BigEndian.Uint64([]byte(up[bootLength:]))); slot > 0 {
+			done := r.slots.UpTo(slot - 1)
+			r.slots, s.slots = r.slots.Minus(&done), s.slots+done.Len()
+		}
+	}
+	if last || !r.isLast && r.slots.IsEmpty() {
+		s.slots += r.slots.Len()
+		s.ranges = slices.DeleteFunc(s.ranges, func(other *slotRange) bool { return other == r })
+	}
+}
