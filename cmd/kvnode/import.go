@@ -28,11 +28,12 @@ import (
 )
 
 const (
-	importWorkers          = 16               // number of concurrent PUT requests
-	importBatch            = 1024             // lines per batch; a batch finishes before the next one starts
-	importProgressInterval = 10 * time.Second // time between two progress messages
-	maxReportedLines       = 20               // number of bad lines that are reported individually
-	maxLeadingBadLines     = 100              // the import stops after this many bad lines without a good one
+	importWorkers          = mostImportRequests // each writes its share of the keys in order
+	importLinesPerRequest  = 64                 // lines in a batch, for each request in the window; a batch finishes before the next one starts
+	importBatchBytes       = 64 << 20           // a batch also ends at this size
+	importProgressInterval = 10 * time.Second   // time between two progress messages
+	maxReportedLines       = 20                 // number of bad lines that are reported individually
+	maxLeadingBadLines     = 100                // the import stops after this many bad lines without a good one
 )
 
 const inputFormatHint = `expected objects such as {"key":"a","value":1}, one per line or in an array`
@@ -81,7 +82,7 @@ A line that is imported again overwrites any write of its key in between.`,
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			i := &importer{env: env, store: store, name: name, fromLine: from, zone: zone, seed: maphash.MakeSeed(), lastProgress: time.Now()}
+			i := &importer{env: env, store: store, name: name, fromLine: from, zone: zone, seed: maphash.MakeSeed(), lastProgress: time.Now(), window: newImportWindow()}
 			i.objects.emit = i.assignToWorker
 			return i.run(ctx, file)
 		},
@@ -111,6 +112,7 @@ func parseTimeZone(name string) (*time.Location, error) {
 type importer struct {
 	env          environment
 	store        *retryingClient
+	window       *importWindow
 	name         string
 	fromLine     uint64
 	zone         *time.Location // of times without one; nil rejects them
@@ -216,7 +218,7 @@ func (imp *importer) errorWithResumeLine(ctx context.Context, err error) error {
 // readBatch reads the next batch of lines. It returns false at the end of the input. Lines before --from-line are
 // scanned too, because they determine which objects and arrays are open.
 func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
-	for range importBatch {
+	for left, size := importLinesPerRequest*imp.window.size(), 0; left > 0 && size < importBatchBytes; left-- {
 		if !file.Scan() {
 			if file.Err() == nil {
 				imp.reportUnterminatedInput()
@@ -225,6 +227,7 @@ func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
 		}
 		imp.line++
 		text := file.Bytes()
+		size += len(text)
 		switch {
 		case lines.IsTooLong(text):
 			imp.objects.addTooLongLine(imp.line)
@@ -358,7 +361,9 @@ func (imp *importer) sendBatch(parent context.Context) error {
 	for worker := range imp.batches {
 		sending.Go(func() {
 			for _, e := range imp.batches[worker] {
-				method, token, err := imp.writeEntry(ctx, &e, imp.tokens[worker])
+				var method, token string
+				var err error
+				imp.window.run(len(e.Value), func() { method, token, err = imp.writeEntry(ctx, &e, imp.tokens[worker]) })
 				if err != nil && !errors.As(err, new(invalidRequestError)) {
 					cancel(err) // only the first error is kept as the cause
 					return
