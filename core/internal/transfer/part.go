@@ -59,7 +59,9 @@ func (r *Receiver) find(id uint64) (*transfer, *flight) {
 // count updates the window and the statistics of t with the part s, which has the given size.
 func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.State, bytes int) {
 	if f.attempts == 1 {
-		f.link.Acknowledge(f.charge, now-f.sentAt)
+		used := min(f.charge, max(bytes, f.size/partsPerWindow)) // bytes that were only expected do not test the link
+		f.link.Remove(f.charge - used)
+		f.link.Acknowledge(used, now-f.sentAt)
 	} else { // it is unknown which attempt has got the response
 		f.link.Remove(f.charge)
 	}

@@ -48,6 +48,8 @@ func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) {
 	delay := w.smoothed - w.base
 	switch w.hasQueued = w.hasQueued && w.size > 4*w.least || delay >= queue/2; {
 	case delay <= queue && !isUsed: // a larger size is untested
+	case !w.hasQueued && roundTrip-w.base >= queue/4: // the average lags, and the size would double twice more
+		w.resize(w.size + bytes/3)
 	case !w.hasQueued:
 		w.resize(w.size + bytes) // doubles the size in each round trip
 	default: // in one round trip, goes half the way to the size at which the delay would be right; more would oscillate

@@ -55,6 +55,18 @@ func TestWindowFillsTheLinkAndKeepsItsQueueShort(t *testing.T) {
 	}
 }
 
+func TestWindowDoesNotOvershoot(t *testing.T) {
+	const ms = time.Millisecond
+	for _, p := range []path{{80 * ms, 12_500_000, 0}, {80 * ms, 8_300_000, 0}, {300 * ms, 12_500_000, 0}} {
+		for duration := 100 * ms; duration < 8*time.Second; duration += duration / 2 {
+			w := NewWindow(32<<10, 8<<20, 15*ms)
+			if _, queued := p.run(&w, duration); queued > p.roundTrip*3/4 {
+				t.Errorf("%+v: a queue of %v within %v, want at most %v", p, queued, duration, p.roundTrip*3/4)
+			}
+		}
+	}
+}
+
 func TestWindowRecoversWhenTheRoundTripGrows(t *testing.T) {
 	w := NewWindow(32<<10, 8<<20, 25*time.Millisecond)
 	path{time.Millisecond, 12_500_000, 0}.run(&w, time.Second)
