@@ -15,6 +15,12 @@ const (
 	outage      = time.Minute
 	writerShare = 1.0 / 3                // of the link
 	allowedLag  = 500 * time.Millisecond // a node has caught up once it lacks only the writes of this period
+
+	// A writer's latency includes the wait for its own earlier requests. With few writers, requests that each take 15 ms
+	// would add up to a backlog of seconds in the load generator, so each has 60 ms until its next one is due.
+	returnWriters = 256
+	// maxCatchUpLatency is the goal for the 99th percentile of the writers' latency during the catch-up, in milliseconds.
+	maxCatchUpLatency = 100
 )
 
 // measureReturn kills a node in another region, and restarts it after an outage, while clients write new keys at a
@@ -26,6 +32,13 @@ func measureReturn(sys *systemUnderTest) ([]float64, error) {
 	s, clients, err := sys.startPopulatedCluster(keys, true, 0, 0, 1)
 	if err != nil {
 		return nil, err
+	}
+	for len(clients) < returnWriters {
+		more, err := s.connectClients(0)
+		if err != nil {
+			return nil, err
+		}
+		clients = append(clients, more...)
 	}
 	s.network.connect(regionLink)
 	if err := killProcess(s.nodes[far]); err != nil {
