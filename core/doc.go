@@ -103,6 +103,7 @@
 //
 //	replication.go             streams of batches, gaps and ordering
 //	replication_buffer.go      the batches that some slots cannot apply yet
+//	replication_deferral.go    leaving out of batches the slots that a long transfer will bring
 //	state_transfer.go          sending pulls, installing their results, and responding to them
 //	state_transfer_repair.go   when to fetch missed writes, and from which replica
 //	state_transfer_full.go     the same for slots that this node gains

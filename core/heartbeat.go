@@ -54,6 +54,7 @@ func (m *Machine) sendHeartbeats() {
 		m.shareFinalsOfLogs()
 	}
 	m.transfers.fetchMissingData() // fetch the data of newly assigned slots
+	m.sendDeferrals()
 	if usual || m.mono >= m.raft.nextReport {
 		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites()) // if the configuration needs one
 	}

@@ -83,6 +83,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receivePing(from, body)
 	case *wire.Batch:
 		m.receiveBatch(from, body)
+	case *wire.Deferral:
+		m.receiveDeferral(from, body)
 	case *wire.Pull:
 		m.transfers.respondToPull(from, message.Epoch, body)
 	case *wire.State:

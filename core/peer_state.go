@@ -20,6 +20,7 @@ type peerState struct {
 	nextPongAt   time.Duration // earliest time to respond to its next ping
 	nextPingAt   time.Duration // earliest time to ping it because of a message
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
+	deferred     deferral      // see replication_deferral.go
 
 	awaited bool           // it has been sent a ping or a request, and has been silent since
 	release release.Number // the release announced since the last request; see upgrade.go

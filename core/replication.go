@@ -22,20 +22,21 @@ func (m *Machine) replicationStreamOf(replica causal.ReplicaID) *replicationStre
 }
 
 // replicateWrites sends this node's new writes to the other replicas that are up; the rest catch up when they return.
-// The writes must be in one slot, and the slice is not retained. A replica that does not hold that slot gets an empty
-// batch, so that it sees no gap in the sequence numbers.
+// The writes must be in one slot, and the slice is not retained. A replica that does not hold that slot, or has deferred
+// it, gets an empty batch, so that it sees no gap in the sequence numbers.
 func (m *Machine) replicateWrites(writes []store.Version, position Position) {
 	slot, first, last := shard.SlotOf(writes[0].Key), writes[0].Dot, writes[len(writes)-1].Dot
 	var whole *wire.Batch
 	for i := range m.recipients {
 		a := &m.recipients[i]
-		if !m.detector.Up(a.member) {
+		slots := m.slotsToReplicate(a)
+		if !m.detector.Up(a.member) || slots.IsEmpty() {
 			continue
 		}
 		b := whole
-		if b == nil || b.Slots != a.slots {
-			b = &wire.Batch{Replica: m.replica, From: first.Seq - 1, To: last.Seq, Slots: a.slots}
-			if a.slots.Has(slot) {
+		if b == nil || b.Slots != slots {
+			b = &wire.Batch{Replica: m.replica, From: first.Seq - 1, To: last.Seq, Slots: slots}
+			if slots.Has(slot) {
 				b.Writes = slices.Clone(writes)
 			}
 			whole = b

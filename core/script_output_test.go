@@ -78,6 +78,8 @@ func (s *script) describe(m *wire.Message) string {
 		return s.describeLogAck(b)
 	case *wire.Batch:
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
+	case *wire.Deferral:
+		return fmt.Sprintf("deferral of %d slots", b.Slots.Len())
 	case *wire.Pull:
 		have := strings.ReplaceAll(b.Have.String(), causal.Dot{Seq: math.MaxInt64}.String()[1:], ".all")
 		text := fmt.Sprintf("pull #%d beyond %s", s.transfer(m.From, b.Transfer), have)

@@ -220,6 +220,8 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 	if tm.collector.withholdTransferIfBehind(from, p) {
 		return
 	}
+	deferred := &tm.peers[from].deferred.slots // the batches must continue where this part ends
+	*deferred = deferred.Minus(&p.Slots)
 	request := store.TransferRequest{Slots: p.Slots, Have: p.Have, Limit: tm.config.Limits.Scanned}
 	if !p.Full {
 		request.Gone = tm.isRetired

@@ -67,7 +67,7 @@ func (p *Page) StartQuery(s *ShardSource) (q PartQuery, ok bool) {
 		return PartQuery{}, false
 	}
 	s.scan.first(s.slots)
-	r := s.scan.idleRange()
+	r := s.scan.idleRange(p.query.SplitParts)
 	if r == nil {
 		return PartQuery{}, false
 	}

@@ -48,6 +48,9 @@ type Query struct {
 	// Window limits the total size of the parts that StartQuery keeps in flight. Each shard may exceed its share by one
 	// part.
 	Window int
+	// SplitParts is the number of parts that a range of slots must have left for StartQuery to split it; 0 means 6. The
+	// last part of a range continues into the next one, which wastes half a part on average.
+	SplitParts int
 
 	// Rounds is how often a page queries the shards for missing dependencies before it gives up and is returned without
 	// them (see Page.MayLackDependencies); 0 means 16. A second round is rare: a key must change between two responses,
@@ -58,6 +61,9 @@ type Query struct {
 func (q *Query) setDefaults() {
 	if q.Rounds <= 0 {
 		q.Rounds = 16
+	}
+	if q.SplitParts <= 0 {
+		q.SplitParts = 6
 	}
 }
 

@@ -14,10 +14,6 @@ const (
 	cursorLength = bootLength + 8
 )
 
-// minSplitParts is the number of parts that a range must have left to be split. The last part of a range continues into
-// the next one, which wastes half a part on average.
-const minSplitParts = 6
-
 // scan tracks the parts that a shard has yet to send for one query. An owner lists changes slot by slot, and accepts
 // the beginning of any slot as a cursor. After the first part, whose vector holds for all of them, a scan of changes can
 // therefore proceed in several ranges of slots at once. Any other query has a single range.
@@ -67,8 +63,8 @@ func (s *scan) inFlight() (count, charge int) {
 }
 
 // idleRange returns a range without a query in flight, if necessary by splitting the largest one. It returns nil if
-// that is too small.
-func (s *scan) idleRange() *slotRange {
+// that has fewer than splitParts left.
+func (s *scan) idleRange(splitParts int) *slotRange {
 	largest, size := s.ranges[0], 0
 	for _, r := range s.ranges {
 		if r.charge == 0 {
@@ -78,7 +74,7 @@ func (s *scan) idleRange() *slotRange {
 			largest, size = r, n
 		}
 	}
-	if size < 2 || len(largest.after) != cursorLength || size*s.parts < minSplitParts*max(s.slots, 1) {
+	if size < 2 || len(largest.after) != cursorLength || size*s.parts < splitParts*max(s.slots, 1) {
 		return nil
 	}
 	lower := largest.slots.Lowest((size + 1) / 2)

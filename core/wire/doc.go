@@ -8,6 +8,7 @@
 //	wire.go               Message, its kinds, encoding and decoding
 //	membership.go         hello, welcome and the other messages of bootstrap and of the configuration log
 //	replication.go        heartbeats, batches and state transfers
+//	deferral.go           the slots that a node in a long transfer does not need in batches
 //	forwarded_request.go  forwarded requests and their replies; operations and statuses
 //	condition.go          the condition of a write
 //	atomic_write.go       idempotent writes, transactions, counters, sets and leases; their outcome

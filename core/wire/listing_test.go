@@ -18,7 +18,7 @@ func drawListing(t *rapid.T) *wire.Listing {
 	l := &wire.Listing{
 		Epoch: rapid.Uint64().Draw(t, "epoch"), Prefix: string(drawBytes(t)), After: string(drawBytes(t)),
 		Limit: rapid.IntRange(0, 1<<30).Draw(t, "limit"), Values: rapid.Bool().Draw(t, "values"),
-		Keys: rapid.SliceOfN(rapid.String(), 0, 3).Draw(t, "keys"),
+		Keys: rapid.SliceOfN(rapid.String(), 0, 3).Draw(t, "keys"), Scale: rapid.IntRange(0, 64).Draw(t, "scale"),
 	}
 	if rapid.Bool().Draw(t, "range") {
 		l.End, l.Reverse = string(drawBytes(t)), rapid.Bool().Draw(t, "reverse")

@@ -87,8 +87,9 @@ const (
 	kindHealthChange    kind = 32
 	kindSizedPull       kind = 33
 	kindAbsences        kind = 34
+	kindDeferral        kind = 44
 
-	kindEnd kind = 35
+	kindEnd kind = 45
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -150,6 +151,8 @@ func newBody(k kind) Body {
 		return new(HealthChange)
 	case kindAbsences:
 		return new(Absences)
+	case kindDeferral:
+		return new(Deferral)
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
 	case kindNumberedReport:
@@ -235,14 +238,21 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 		}
 	}
 	if k >= kindEnd && r.Err() == nil {
-		return 0, nil, fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
+		return 0, nil, unknownKindError(k)
 	}
 	return k, r.Raw(r.Remaining()), r.Err()
+}
+
+func unknownKindError(k kind) error {
+	return fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
 }
 
 // readBody decodes a body. It reuses the caller's reader, because a local one would be allocated on each call.
 func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
+	if body == nil && k > kindAbsences { // a number that is not assigned
+		return nil, unknownKindError(k)
+	}
 	if body == nil {
 		return readLegacyBody(k, encoded)
 	}

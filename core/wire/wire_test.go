@@ -106,6 +106,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 		func(t *rapid.T) wire.Body {
 			return &wire.Batch{Replica: 3, From: number(t), To: number(t), Slots: drawSet(t), Writes: drawVersions(t)}
 		},
+		func(t *rapid.T) wire.Body { return &wire.Deferral{Slots: drawSet(t)} },
 		func(t *rapid.T) wire.Body {
 			pull := &wire.Pull{Transfer: number(t), Full: rapid.Bool().Draw(t, "full"), Slots: drawSet(t), Have: drawVector(t), Cursor: number(t)}
 			pull.Bytes = rapid.IntRange(0, 1<<20).Draw(t, "bytes")

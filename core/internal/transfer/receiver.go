@@ -231,6 +231,20 @@ func (r *Receiver) TimeLeft(k Kind, now time.Duration) time.Duration {
 	return (now - t.began) / time.Duration(t.done) * time.Duration(t.Slots.Len()-t.done)
 }
 
+// NotDueWithin returns the slots that the long transfers will not request within lead, at their speed so far.
+func (r *Receiver) NotDueWithin(lead, now time.Duration, applied causal.Coverage) (later shard.Set) {
+	for _, t := range r.transfers[Backlog:] {
+		if t == nil || t.done == 0 || now <= t.began {
+			continue
+		}
+		rest := t.todo.Minus(&t.urgent)
+		due := furthestBehind(rest, min(1+int(time.Duration(t.done)*lead/(now-t.began)), rest.Len()), applied)
+		rest = rest.Minus(&due)
+		later = later.Union(&rest)
+	}
+	return later
+}
+
 // ReshardKeys returns the number of keys that the transfers for the current reshard have received, and their total as
 // far as it is known.
 func (r *Receiver) ReshardKeys() (copied, total uint64) {

@@ -163,6 +163,7 @@ func (s *Server) Receive(now netsim.Clock, from netsim.NodeID, packet shell.Pack
 		s.Run.recordDuplicateDots(b)
 	}
 	s.stepWith(now, core.InputMessage, message, out)
+	s.recordDeferral(message)
 }
 
 // step feeds one input to the machine, runs the rules on its output, and performs the output's effects.

@@ -66,6 +66,8 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("vote request in log %d, term %d, last entry %d", b.Log, b.Term, b.Last)
 	case *wire.Batch:
 		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots", describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
+	case *wire.Deferral:
+		return fmt.Sprintf("deferral of %d slots", b.Slots.Len())
 	case *wire.Pull:
 		return fmt.Sprintf("pull %d of %d slots from %d, full %t, applied %s", b.Transfer, b.Slots.Len(), b.Cursor, b.Full, b.Have)
 	case *wire.State:

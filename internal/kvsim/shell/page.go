@@ -150,7 +150,7 @@ func (ps *Pages) restart(p *pendingPage) {
 	if s := p.snapshot; s != nil {
 		c, q.Least = s.configuration, &s.start
 	}
-	q.Window = partWindow
+	q.Window, q.SplitParts = partWindow, 1 // even the few keys of a run are fetched in several ranges
 	p.Page = page.New(c, q, p.tokens)
 	p.requested, p.completing, p.resumes = nil, false, 0
 }

@@ -40,7 +40,7 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "write.is_sent_to_every_holder", Spec: 15, At: harness.AtNewWrite | harness.AtImport,
 	Description: "The step that makes a write also sends it to all replicas of its slot that the writer considers " +
-		"up. The leader of a shard's log sends it to the voters.",
+		"up, and that have not just deferred the slot. The leader of a shard's log sends it to the voters.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, dot := o.Server, o.Accepted.Dot
 		c := s.Adopted
@@ -54,6 +54,9 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 			}
 			if r.Known.Log(dot.Replica) != nil && a.Stage != view.Serving {
 				continue // it gets the entry in a state transfer
+			}
+			if r.Known.Log(dot.Replica) == nil && s.IsDeferredBy(a.Life, o.NewWrite.Slot) {
+				continue
 			}
 			address := c.Members[member].Address
 			isWrite := func(v store.Version) bool { return v.Dot == dot }

@@ -1,0 +1,73 @@
+package core
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A node cannot apply replicated writes in the slots that a long transfer has yet to bring, and would receive them a
+// second time with these slots. It therefore asks the writers to leave them out, and the transfer gets their share of the
+// link (§8). A lost or outdated deferral costs only time: a slot that misses a batch is repaired as usual.
+
+const (
+	// deferralLifetime is the number of heartbeat intervals for which a deferral holds, unless another replaces it.
+	deferralLifetime = 2
+	// deferralLead is how many heartbeat intervals before its transfer a slot is no longer deferred. Its batches must be
+	// flowing again when the source reads it.
+	deferralLead = deferralLifetime + 1
+)
+
+// deferral holds the slots that a peer has asked this node to leave out of its batches.
+type deferral struct {
+	slots shard.Set
+	until time.Duration
+}
+
+// sendDeferrals renews this node's deferrals. It names only slots in which a writer's stream is stalled, so that a
+// transfer of other writes does not delay the stream.
+func (m *Machine) sendDeferrals() {
+	if m.configuration.MinRelease < release.V060 || m.transfers.receiver.IsIdle() {
+		return
+	}
+	later := m.transfers.receiver.NotDueWithin(deferralLead*m.config.HeartbeatInterval, m.mono, m.store.Applied())
+	for i := 0; i < len(m.streams) && !later.IsEmpty(); i++ {
+		s := &m.streams[i]
+		slots := later.Intersect(new(s.stalledSlots(m.store.Applied())))
+		if writer := m.configuration.MemberOf(s.life); writer >= 0 && m.detector.Up(writer) && !slots.IsEmpty() {
+			m.sendToMember(writer, 0, &wire.Deferral{Slots: slots})
+		}
+	}
+}
+
+// stalledSlots returns the slots that lack a batch of s which other slots have applied, or which precedes the buffer.
+func (s *replicationStream) stalledSlots(applied causal.Coverage) (stalled shard.Set) {
+	reached := uint64(0)
+	if len(s.buffered) > 0 {
+		reached = s.buffered[0].From
+	}
+	for i := range applied {
+		reached = max(reached, applied[i].Vector.Get(s.replica))
+	}
+	for i := range applied {
+		if applied[i].Vector.Get(s.replica) < reached {
+			stalled = stalled.Union(&applied[i].Slots)
+		}
+	}
+	return stalled
+}
+
+func (m *Machine) receiveDeferral(from int, d *wire.Deferral) {
+	m.peers[from].deferred = deferral{slots: d.Slots, until: m.mono + deferralLifetime*m.config.HeartbeatInterval}
+}
+
+// slotsToReplicate returns the slots that a batch for the recipient to names.
+func (m *Machine) slotsToReplicate(to *siblingReplica) shard.Set {
+	if d := &m.peers[to.member].deferred; m.mono < d.until {
+		return to.slots.Minus(&d.slots)
+	}
+	return to.slots
+}

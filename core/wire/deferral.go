@@ -1,0 +1,18 @@
+package wire
+
+import (
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// Deferral asks a writer to leave Slots out of its batches for a short while, because a state transfer will bring their
+// writes later (SPEC §8). It replaces the sender's earlier deferral, and needs the minimum release 0.6.0.
+type Deferral struct {
+	Slots shard.Set
+}
+
+func (*Deferral) kind() kind { return kindDeferral }
+
+func (b *Deferral) append(buf []byte) []byte { return shard.AppendSet(buf, &b.Slots) }
+
+func (b *Deferral) read(r *codec.Reader) { b.Slots = shard.ReadSet(r) }
