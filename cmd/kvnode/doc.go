@@ -34,6 +34,7 @@
 //	snapshot.go                 downloading a snapshot of the cluster; snapshot_sorter.go sorts it in bounded memory
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects
+//	import_window.go            the number of concurrent requests of an import
 //	retrying_client.go          sending and retrying the requests of export and import
 //	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
 //	key_lock.go                 kvnode lock

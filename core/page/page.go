@@ -8,6 +8,8 @@
 // dependencies of all parts is queried for its changes since then, which are few and quick to fetch. This repeats
 // until nothing is missing.
 //
+// # Reading order
+//
 //	page.go          building a page, from its first part to its last
 //	shard_source.go  the parts of one shard
 //	scan.go          the ranges of slots in which a shard's changes are fetched
@@ -15,6 +17,7 @@
 //	dependencies.go  finding and fetching missing dependencies
 //	transaction.go   transactions that have not reached all their keys
 //	skipped.go       the transactions of a shard that does not respond to a watcher
+//	deprecated.go    former names, kept for compatibility
 package page
 
 import (

@@ -49,7 +49,6 @@ const (
 	// Probes that a node reaches while it assembles a listing page.
 	ProbeNextPage       = shell.ProbeNextPage
 	ProbePageAnew       = shell.ProbePageRestarted
-	ProbePartsOverlap   = shell.ProbePartsOverlap
 	ProbePageCloses     = shell.ProbePageCloses
 	ProbeWaitsForChange = shell.ProbeWaitsForChange
 

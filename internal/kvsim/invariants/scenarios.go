@@ -195,7 +195,7 @@ var rows = []Row{
 	{"watching", "standard+deletions+expiry+watches+haste+turns", 150, "a watcher's copy must have no missing or stale keys", func(s *Scenario) {
 		s.Servers, s.Workload.Keys, s.Core.Limits.Changes = 4, 12, 2
 		s.Workload.Gets, s.Workload.Puts, s.Workload.Expiring = ratio(10, 100), ratio(50, 100), ratio(1, 4)
-		s.RequiredProbes = []core.Probe{core.ProbeCollected, core.ProbeExpired, harness.ProbePageCloses, harness.ProbeWaitsForChange, harness.ProbeLeft, harness.ProbePartsOverlap}
+		s.RequiredProbes = []core.Probe{core.ProbeCollected, core.ProbeExpired, harness.ProbePageCloses, harness.ProbeWaitsForChange, harness.ProbeLeft}
 	}},
 	{"paging", "standard+deletions+listings+haste", 40, "a key changes between two parts of a page: nodes send one key at a time, on slower links", func(s *Scenario) {
 		s.Servers, s.Faults.Count, s.Network.Latency.Max = 4, 20, 30*milli

@@ -27,7 +27,7 @@ var fixedNumbers = []struct {
 	{"part of an encoding, which must be the same in all releases", []string{
 		"codec/codec.go *", "hlc/hlc.go *", "peer_state.go updateWallOffset *", "record_format.go *Schema", "view/log_entry.go kind*", "view/configuration_encoding.go *Version", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
-		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/shard_source.go boot",
+		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/scan.go *Length",
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
@@ -38,6 +38,7 @@ var fixedNumbers = []struct {
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead"}},
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
+	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go patience", "store/slot_table.go moveToEndOfArrivals 16",
@@ -46,6 +47,7 @@ var fixedNumbers = []struct {
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
+		"replication_deferral.go deferralLead",
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff",
 		"internal/health/link.go *LossMemory", "internal/shardlog/transfer.go returnDelay", "internal/shardlog/transfer.go maxReturnDoublings",
 		"background_pacer.go maxHalvings",
