@@ -201,8 +201,10 @@ func (m *Machine) rerouteWaitingCalls() {
 		}
 		switch c.state {
 		case callParked:
-			m.waiting.removeFromStateIndex(c)
-			m.routeCall(c)
+			if m.admitResumedCall(c) {
+				m.waiting.removeFromStateIndex(c)
+				m.routeCall(c)
+			}
 		case callForwarded:
 			if life := c.lastForwardTarget(); m.configuration.MemberOf(life) < 0 {
 				m.failRequestsForwardedTo(life)

@@ -102,6 +102,9 @@ func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
 // if the key has moved to another shard, since a new configuration may have ended the wait. It also does so just after
 // a pause of the process, when the client may have disconnected.
 func (m *Machine) resumeParkedCall(c *call) {
+	if !m.admitResumedCall(c) {
+		return
+	}
 	if m.isWriteDelayAfterPauseOver() && m.servesSlot(c.slot) {
 		m.serveWhenDependenciesMet(c)
 	} else {

@@ -60,6 +60,7 @@
 //	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
 //	request_lifecycle.go     the type call; responses, retries, timeouts and overload
 //	waiting_calls.go         the indexes of waiting calls
+//	resume_queue.go          resuming many waiting calls over several steps
 //	cluster_query.go         queries about members and shards
 //	forward.go               forwarding to an owner, retries, proxied reads, "outcome unknown"
 //	forward_dedup.go         at-most-once execution of forwarded writes

@@ -56,6 +56,7 @@ type Limits struct {
 	SlabBytes  int // size of one allocation for the deletion records of dropped slots; 64 KiB
 
 	UnsyncedBytes int // size of the records of background work at which it waits for the first to be durable; 2 MiB
+	ResumedBytes  int // size of the waiting requests that one step resumes, with 4 KiB added for each; 1 MiB
 
 	PartBytes   int // largest part of a state transfer or a listing; 1 MiB
 	Scanned     int // versions examined for one such part; 2,048
@@ -104,6 +105,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Tombstones, 1024)
 	setDefault(&l.Dropped, 1024)
 	setDefault(&l.UnsyncedBytes, 2<<20)
+	setDefault(&l.ResumedBytes, 1<<20)
 	setDefault(&l.SlabBytes, 64<<10)
 	setDefault(&l.PartBytes, 1<<20)
 	setDefault(&l.Scanned, 2048)

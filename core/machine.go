@@ -91,6 +91,7 @@ type Machine struct {
 	catchUpBy       time.Duration // writes wait for the catch-up until then
 	resumedAt       uint64        // serial.Counter at the end of the last long pause
 	postponed       bool          // some calls are waiting until this node accepts writes
+	resumedBytes    int           // cost of the parked calls that this step has resumed
 	returnedResets  []returnedReset
 	votingReady     bool          // this node has been able to vote on conditional writes during this boot
 	stoppedAt       time.Duration // when this node announced its shutdown
@@ -188,7 +189,7 @@ func (m *Machine) generateIncarnation() {
 // parts of the message, and the request's strings and value.
 func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
-	m.out = output
+	m.out, m.resumedBytes = output, 0
 	m.mono, m.durable = input.Mono, input.Durable
 	m.records, m.collector.paused = input.Records, input.Snapshotting
 	m.detectPause(input.Wall)
@@ -225,6 +226,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	}
 	m.endCatchUpIfComplete()
 	m.resumePostponedCalls()
+	m.resumeReadyCalls()
 	m.confirmer.respondToConfirmedWrites()
 	m.lister.pollWatchesIfChanged()
 	m.imports.startImportBatch()

@@ -70,6 +70,9 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if by := m.writesDelayedUntil(); by > m.mono && m.postponed {
 		next = min(next, by)
 	}
+	if m.hasReadyCalls() {
+		next = m.mono
+	}
 	if m.confirmer.recheck && len(m.waiting.confirming) > 0 {
 		next = min(next, m.confirmer.due)
 	}

@@ -187,7 +187,7 @@ func (m *Machine) releaseHeld() bool {
 		if !c.isWaiting() || c.hold == nil || !c.hold.waits {
 			continue
 		}
-		if intent, held := m.holdsUp(c); !held || intent != nil && !c.hold.asks {
+		if intent, held := m.holdsUp(c); (!held || intent != nil && !c.hold.asks) && m.admitResumedCall(c) {
 			m.routeCall(c)
 		}
 	}

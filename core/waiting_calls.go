@@ -18,6 +18,7 @@ type waitingCalls struct {
 	timers      heap.Heap[*call]    // all calls, by due time
 	missing     []*replicaWaitList  // calls waiting for a write, by its replica id
 	ahead       callList            // calls waiting for a newer configuration, or postponed
+	ready       callList            // parked calls whose wait has ended; see resume_queue.go
 	confirming  []*call             // writes waiting for their write concern; may include finished calls
 	deciding    callList            // commands waiting for their shard's log
 	watching    callList            // watch queries waiting for a change
@@ -128,6 +129,7 @@ func (w *waitingCalls) removeFromStateIndex(c *call) {
 		w.waitListFor(c.missing.Replica).calls.Remove(c.waitIndex)
 	case c.state == callParked:
 		w.ahead.remove(c)
+		w.ready.remove(c)
 	case c.state == callAwaitingVotes:
 		w.deciding.remove(c)
 		c.contest = nil
@@ -220,7 +222,7 @@ func (w *waitingCalls) pruneEmptyWaitLists() {
 
 // checkIndexes returns an error if the indexes and counters are inconsistent with the set of waiting requests.
 func (w *waitingCalls) checkIndexes() error {
-	own, forwarded, parked, ahead := 0, 0, 0, 0
+	own, forwarded, parked, unindexed := 0, 0, 0, 0
 	loads := map[*waitingCallTotals]waitingCallTotals{}
 	for _, c := range w.timers.Items() {
 		l := loads[w.totalsForState(c, c.state)]
@@ -239,8 +241,8 @@ func (w *waitingCalls) checkIndexes() error {
 		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:
-			ahead++
-			if !w.ahead.contains(c) {
+			unindexed++
+			if !w.ahead.contains(c) && !w.ready.contains(c) {
 				return fmt.Errorf("request for key %q is waiting for a newer configuration, but is missing from the list of such requests", c.key)
 			}
 		case c.state == callAwaitingVotes && !w.deciding.contains(c):
@@ -263,7 +265,7 @@ func (w *waitingCalls) checkIndexes() error {
 		}
 	}
 	switch {
-	case !w.ahead.isCountConsistent() || !w.deciding.isCountConsistent() || !w.watching.isCountConsistent():
+	case !w.ahead.isCountConsistent() || !w.ready.isCountConsistent() || !w.deciding.isCountConsistent() || !w.watching.isCountConsistent():
 		return errors.New("a list of waiting requests has a cached count of removed requests that does not match its contents")
 	case len(w.byRequestID) != own:
 		return fmt.Errorf("index of waiting requests from local clients has %d entries, want %d", len(w.byRequestID), own)
@@ -271,8 +273,8 @@ func (w *waitingCalls) checkIndexes() error {
 		return fmt.Errorf("index of forwarded requests has %d entries, want %d", len(w.forwarded), forwarded)
 	case parked != 0:
 		return fmt.Errorf("%d requests are waiting for a missing write, but are not in the wait list for that write", parked)
-	case w.ahead.len() != ahead:
-		return fmt.Errorf("%d requests are waiting for a newer configuration, but the list of such requests has %d", ahead, w.ahead.len())
+	case w.ahead.len()+w.ready.len() != unindexed:
+		return fmt.Errorf("%d requests are waiting for a newer configuration or their turn, but the lists of such requests have %d", unindexed, w.ahead.len()+w.ready.len())
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
 		return fmt.Errorf("cached count and size are %v for requests waiting for dependencies and %v for requests waiting for other nodes, want %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])
@@ -289,6 +291,7 @@ func (m *Machine) checkParkedCalls() error {
 		case c.state != callParked:
 		case m.stopping && !c.isFromLocalRestore():
 			return fmt.Errorf("request for key %q is still waiting for its dependencies during shutdown", c.key)
+		case m.waiting.ready.contains(c):
 		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("request for key %q is waiting for write %s, which is already applied", c.key, c.missing)
 		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
