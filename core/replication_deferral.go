@@ -10,7 +10,7 @@ import (
 )
 
 // A node cannot apply replicated writes in the slots that a long transfer has yet to bring, and would receive them a
-// second time with these slots. It therefore asks the writers to leave them out, and the transfer gets their share of the
+// second time with these slots. A deferral makes the writers leave them out, and the transfer gets their share of the
 // link (§8). A lost or outdated deferral costs only time: a slot that misses a batch is repaired as usual.
 
 const (
@@ -21,7 +21,7 @@ const (
 	deferralLead = deferralLifetime + 1
 )
 
-// deferral holds the slots that a peer has asked this node to leave out of its batches.
+// deferral holds the slots that this node leaves out of its batches for one peer.
 type deferral struct {
 	slots shard.Set
 	until time.Duration
@@ -43,7 +43,7 @@ func (m *Machine) sendDeferrals() {
 	}
 }
 
-// stalledSlots returns the slots that lack a batch of s which other slots have applied, or which precedes the buffer.
+// stalledSlots returns the slots that are behind other slots in the stream s, or behind its buffer.
 func (s *replicationStream) stalledSlots(applied causal.Coverage) (stalled shard.Set) {
 	reached := uint64(0)
 	if len(s.buffered) > 0 {

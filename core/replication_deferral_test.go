@@ -53,7 +53,7 @@ func (u *catchUp) write() {
 	u.put("n1", fmt.Sprint("key", u.written), catchUpValue, "")
 }
 
-// run writes until n3 lacks only the writes of the last half second, or for at most limit. It returns the time taken.
+// run writes until n3 is less than half a second behind, or for at most limit. It returns the time taken.
 func (u *catchUp) run(limit time.Duration) (took time.Duration) {
 	for ; took < limit; took += writeInterval {
 		if lag := u.written - int(u.nodes["n3"].machine.Stats().Keys); time.Duration(lag)*writeInterval < time.Second/2 {

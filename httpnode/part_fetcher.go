@@ -18,7 +18,7 @@ type partFetcher struct {
 	page    *page.Page
 	timeout time.Duration       // of each query
 	adjust  func(*wire.Listing) // if not nil, it may change each query
-	pauses  bool                // further parts are throttled like those of a listing
+	pauses  bool                // throttleListing follows each further part
 
 	arrived chan *fetchedPart
 	closed  chan struct{}
@@ -28,7 +28,7 @@ type partFetcher struct {
 // fetchedPart is a query with its response.
 type fetchedPart struct {
 	page.PartQuery
-	tokens    string
+	request   core.Request // shares no memory with the page
 	response  core.Response
 	roundTrip time.Duration
 }
@@ -75,10 +75,11 @@ func (f *partFetcher) round(ctx context.Context) iter.Seq[*fetchedPart] {
 func (f *partFetcher) start(ctx context.Context) (awaited int, own *fetchedPart) {
 	for i := range f.page.Sources {
 		for q, ok := f.page.StartQuery(&f.page.Sources[i]); ok; q, ok = f.page.StartQuery(q.Source) {
-			part := &fetchedPart{PartQuery: q, tokens: f.page.Tokens()}
+			part := &fetchedPart{PartQuery: q}
 			if f.adjust != nil {
 				f.adjust(&part.Listing)
 			}
+			part.request = core.Request{Op: wire.OpList, Shard: q.Source.Shard, Tokens: f.page.Tokens(), Value: wire.AppendListing(nil, &part.Listing)}
 			if !part.isFurther() {
 				if own, part = part, own; part == nil {
 					continue
@@ -125,8 +126,7 @@ func (f *partFetcher) receive(wait bool) (part *fetchedPart) {
 
 func (f *partFetcher) fetch(ctx context.Context, part *fetchedPart) {
 	began := time.Now()
-	request := core.Request{Op: wire.OpList, Shard: part.Source.Shard, Tokens: part.tokens, Value: wire.AppendListing(nil, &part.Listing)}
-	part.response = f.engine.submitWithTimeout(ctx, request, f.timeout)
+	part.response = f.engine.submitWithTimeout(ctx, part.request, f.timeout)
 	if part.roundTrip = time.Since(began); f.pauses && part.isFurther() {
 		throttleListing(ctx, part.roundTrip)
 	}

@@ -5,7 +5,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Deferral asks a writer to leave Slots out of its batches for a short while, because a state transfer will bring their
+// Deferral makes a writer leave Slots out of its batches for a short while, because a state transfer will bring their
 // writes later (SPEC §8). It replaces the sender's earlier deferral, and needs the minimum release 0.6.0.
 type Deferral struct {
 	Slots shard.Set

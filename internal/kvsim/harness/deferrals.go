@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -25,9 +26,14 @@ func (s *Server) recordDeferral(message *wire.Message) {
 	}
 }
 
-// IsDeferredBy reports whether peer has asked this node, in the last two heartbeat intervals, to leave slot out of its
-// batches (SPEC §8).
+// IsDeferredBy reports whether this node has received a deferral of slot from peer in the last two heartbeat intervals
+// (SPEC §8).
 func (s *Server) IsDeferredBy(peer view.IncarnationID, slot shard.Slot) bool {
+	if m := s.Input.Message; s.Input.Kind == core.InputMessage && m.From == peer && m.To == s.Life { // not recorded yet
+		if d, ok := m.Body.(*wire.Deferral); ok && d.Slots.Has(slot) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(*ProcessState[[]receivedDeferral](s), func(d receivedDeferral) bool {
 		return d.from == peer && d.slots.Has(slot) && s.Input.Mono < d.until
 	})

@@ -53,7 +53,7 @@
 //	coverage.go                      comparisons of applied vectors
 //	config_log.go, admin_log.go      replay and fuzzing of the configuration log; its decisions
 //	lost_writes.go                   lost writes and collected tombstones
-//	deferrals.go                     the slots that peers have asked a node to leave out of its batches
+//	deferrals.go                     the deferrals that a node has received
 //	duplicate_dots.go                writes that share a dot after a false sync
 //	fault_impact.go                  what the faults of a run have done
 //	unrecoverable.go                 faults beyond the store's guarantees
