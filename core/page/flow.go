@@ -71,7 +71,7 @@ func (p *Page) StartQuery(s *ShardSource) (q PartQuery, ok bool) {
 	if r == nil {
 		return PartQuery{}, false
 	}
-	r.charge = max(f.partBytes, chunkBytes)
+	r.charge, r.overlaps = max(f.partBytes, chunkBytes), len(s.scan.ranges) > 1
 	f.window.Add(r.charge)
 	q = PartQuery{Listing: p.queryAt(s, r.after), Source: s, slots: r}
 	if q.Since == nil && f.scale > 1 && p.configuration != nil && p.configuration.MinRelease >= release.V060 {

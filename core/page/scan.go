@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // The cursor of a query for changes consists of the owner's boot id and a cursor of its store.
@@ -18,8 +19,9 @@ const (
 // the beginning of any slot as a cursor. After the first part, whose vector holds for all of them, a scan of changes can
 // therefore proceed in several ranges of slots at once. Any other query has a single range.
 //
-// The parts of different ranges may be added in any order. They can only disagree about writes that the first vector
-// does not cover, and the page fetches those again.
+// The parts of different ranges may be added in any order, since they have no keys in common. The exception is the
+// expired keys, which the last range lists for all slots. They are accepted only once the other ranges are finished, or
+// an expiry could follow a newer write of its key.
 type scan struct {
 	ranges       []*slotRange // those that are unfinished
 	parts, slots int          // received and completed so far
@@ -31,6 +33,9 @@ type slotRange struct {
 	after  string    // the cursor of the next part
 	isLast bool      // it ends with the owner's last part, and so includes the expired keys of all slots
 	charge int       // the cost of the query in flight, or zero if there is none
+
+	overlaps bool // other ranges were unfinished when the query was sent
+	isHeld   bool // it has reached expired keys, and continues after the other ranges
 }
 
 // first returns the first range, and begins a scan of slots if there is none.
@@ -67,10 +72,10 @@ func (s *scan) inFlight() (count, charge int) {
 func (s *scan) idleRange(splitParts int) *slotRange {
 	largest, size := s.ranges[0], 0
 	for _, r := range s.ranges {
-		if r.charge == 0 {
+		if r.charge == 0 && (!r.isHeld || len(s.ranges) == 1) {
 			return r
 		}
-		if n := r.slots.Len(); n > size {
+		if n := r.slots.Len(); n > size && !r.isHeld {
 			largest, size = r, n
 		}
 	}
@@ -91,9 +96,21 @@ func (r *slotRange) continues(up string) bool {
 	return len(r.after) >= bootLength && len(up) >= bootLength && r.after[:bootLength] == up[:bootLength]
 }
 
-// selects reports whether r is responsible for a key in one of its parts.
-func (r *slotRange) selects(key []byte) bool {
-	return r.isLast || r.slots.Has(shard.SlotOf(string(key)))
+// appendChanges appends the entries of p for which r is responsible. If ok is false, it has appended none, and the part
+// must be requested again after the other ranges.
+func (r *slotRange) appendChanges(changes []wire.Entry, p *wire.ListingPart) (_ []wire.Entry, ok bool) {
+	before, isEarly := len(changes), false
+	for e, more := p.Next(); more; e, more = p.Next() {
+		if r.isLast && !r.overlaps || r.slots.Has(shard.SlotOf(string(e.Key))) {
+			changes = append(changes, e)
+		} else if r.isLast {
+			isEarly = true
+		}
+	}
+	if isEarly {
+		return changes[:before], false
+	}
+	return changes, true
 }
 
 // advance moves r to the end of its latest part, and removes r if it is finished.

@@ -98,11 +98,11 @@ func (s *ShardSource) addChanges(in *slotRange, p *wire.ListingPart, covered cau
 		}
 		s.nextCovered, s.nextExpiryTime = covered, now
 	}
-	for e, ok := p.Next(); ok; e, ok = p.Next() {
-		if in.selects(e.Key) {
-			s.changed = append(s.changed, e)
-		}
+	var ok bool
+	if s.changed, ok = in.appendChanges(s.changed, p); ok {
+		s.scan.advance(in, p.Up, p.Last)
+	} else {
+		in.isHeld = true
 	}
-	s.scan.advance(in, p.Up, p.Last)
 	s.pollsChanges, s.skipped = len(s.scan.ranges) > 0, false
 }
