@@ -60,6 +60,7 @@
 //	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
 //	request_lifecycle.go     the type call; responses, retries, timeouts and overload
 //	waiting_calls.go         the indexes of waiting calls
+//	resume_queue.go          resuming many waiting calls over several steps
 //	cluster_query.go         queries about members and shards
 //	forward.go               forwarding to an owner, retries, proxied reads, "outcome unknown"
 //	forward_dedup.go         at-most-once execution of forwarded writes
@@ -103,6 +104,7 @@
 //
 //	replication.go             streams of batches, gaps and ordering
 //	replication_buffer.go      the batches that some slots cannot apply yet
+//	replication_deferral.go    leaving out of batches the slots that a long transfer will bring
 //	state_transfer.go          sending pulls, installing their results, and responding to them
 //	state_transfer_repair.go   when to fetch missed writes, and from which replica
 //	state_transfer_full.go     the same for slots that this node gains

@@ -18,7 +18,7 @@ type machineCall struct {
 	token     []byte
 	done      chan struct{} // capacity 1; signalled if the response arrives while engine.submit waits
 
-	readsSnapshot bool // a query of clusterSnapshot, whose calls are never reused
+	readsSnapshot bool // a query of clusterSnapshot, which is answered even if the data directory was removed
 }
 
 // callPool reuses machineCall values. Each engine has its own pool, because a call contains a channel, and
