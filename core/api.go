@@ -84,6 +84,7 @@ const (
 	InputMessage                           // a message from a peer
 	InputStop                              // begin a graceful shutdown; the shell exits when Machine.CanExit is true, or after a timeout
 	InputStartImports                      // end the effect of Config.HoldImports
+	InputVerify                            // compare the data with the other replicas now; see Machine.Verification
 )
 
 // Input is one event for a Machine, such as a client request or a peer's message. The clock readings and the durable

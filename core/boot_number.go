@@ -32,6 +32,7 @@ func (pl *placement) raiseBootNumber(used uint64) {
 func (m *Machine) checkBootNumber(from int, s wire.Serial) bool {
 	p := &m.peers[from]
 	if s.Boot > p.boot {
+		m.verifier.noteBoot(from)
 		if p.beginBoot(s.Boot); m.monitor != nil {
 			m.monitor.Restarted(m.mono, from)
 		}

@@ -74,6 +74,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.collector.next, m.collector.ready = causal.Context{}, false
 		m.raft.epochSince = m.mono
 	}
+	if old == nil || old.Epoch != next.Epoch || old.MinRelease != next.MinRelease {
+		m.verifier.beginEpoch()
+	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.transfers.receiver.BeginReshard()
 	}

@@ -41,6 +41,7 @@ const (
 	ProbeRelayed               Probe = "message.relayed"                // passes on a message between two other members
 	ProbePeerReturned          Probe = "view.peer_returned"             // hears from that member again
 	ProbeRollback              Probe = "rid.rollback_detected"          // learns that its disk lost durable data (§8)
+	ProbeReplicaRepaired       Probe = "verify.repaired"                // repairs keys that differ from the copy of a sibling (§8)
 	ProbeImportSuperseded      Probe = "restore.newer_version_kept"     // skips an import because it has a newer version (§27)
 	ProbeImportFailed          Probe = "restore.tried_again"            // retries an import with an unknown outcome or without an owner
 	ProbeConfirming            Probe = "write.waits_for_copies"         // holds a response until the write concern is met (§7)
@@ -124,7 +125,7 @@ func Probes() []Probe {
 		ProbeStreamRepeated, ProbeStreamHeld, ProbeStreamOverflow, ProbeSlotSet, ProbePullOverwritten,
 		ProbePullRestarted, ProbePullOtherSource, ProbeInstallCovered, ProbeInstallOvertaken,
 		ProbeClockFloor, ProbeConcurrentResolved, ProbeForeignMessage, ProbePeerDown, ProbePeerDeaf, ProbeRelayed, ProbePeerReturned,
-		ProbeRollback, ProbeImportSuperseded, ProbeImportFailed, ProbeConfirming, ProbeUnconfirmed, ProbeCollected, ProbeCopyWithheld, ProbeCopySplit, ProbeExpired, ProbeForwardLate, ProbeClockOff,
+		ProbeRollback, ProbeReplicaRepaired, ProbeImportSuperseded, ProbeImportFailed, ProbeConfirming, ProbeUnconfirmed, ProbeCollected, ProbeCopyWithheld, ProbeCopySplit, ProbeExpired, ProbeForwardLate, ProbeClockOff,
 		ProbeConditionUnmet, ProbeConditionAnew, ProbeConditionUnknown, ProbeConditionHandedOn, ProbeConditionQueued, ProbeTurnMissed,
 		ProbeMandateSought, ProbeMandateLost, ProbeLeadershipTransferred, ProbeMandateLevel, ProbeMandateForeign,
 		ProbeTokenNewer, ProbeForwardMoved, ProbeSlotsDropped, ProbeStreamEnded, ProbeStartedEmpty,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -28,21 +29,38 @@ func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
 	return true
 }
 
+// detectLostPromise reports whether a peer's watermark rests on a promise (§18) that this node has forgotten. If so, its
+// disk has lost data, and the node stops serving. It may hold keys whose tombstones the others have dropped, and no
+// comparison could tell these from keys that the others have lost.
+func (m *Machine) detectLostPromise(watermark causal.Context) bool {
+	if watermark.Clock <= max(m.collector.promisedUpTo, m.collector.watermark.Clock) || m.serving == nil || m.serving.Born > watermark.Epoch ||
+		m.configuration.MinRelease < release.V060 {
+		return false
+	}
+	m.abandonIdentity(fmt.Sprintf("The disk of %s is older than deletions that it had reported as durable; "+
+		"it starts over and rejoins: try again", m.identity.Address))
+	return true
+}
+
 // abandonIdentityAfterDataLoss makes a node whose disk lost durable data give up its identity (incarnation). Its next
 // write would otherwise reuse the sequence number of a write that other nodes have. The node serves nothing for the
 // rest of the step, and then restarts as a new incarnation.
 func (m *Machine) abandonIdentityAfterDataLoss(known causal.Dot) {
+	if known == (causal.Dot{}) {
+		m.abandonIdentity(m.describeLostConfigLog())
+		return
+	}
+	own := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
+	m.abandonIdentity(fmt.Sprintf("The disk of %s lost writes that it had reported as durable: its last one is %v, others have %v; "+
+		"it starts over and rejoins: try again", m.identity.Address, own, known))
+}
+
+func (m *Machine) abandonIdentity(reason string) {
 	if m.stage.hasEnded() {
 		return
 	}
-	m.stage = stageEnding
+	m.stage, m.refusal = stageEnding, reason
 	m.probe(ProbeRollback)
-	own := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
-	m.refusal = fmt.Sprintf("The disk of %s lost writes that it had reported as durable: its last one is %v, others have %v; "+
-		"it starts over and rejoins: try again", m.identity.Address, own, known)
-	if known == (causal.Dot{}) {
-		m.refusal = m.describeLostConfigLog()
-	}
 	m.alarm("%s", m.refusal)
 	for _, c := range m.waiting.all() {
 		if c.state == callParked && c.isWaiting() {

@@ -118,6 +118,7 @@
 //	full_disk_or_memory.go     a full or hanging disk, and full memory
 //	low_disk.go                a disk that has room only for deletions
 //	data_loss_detection.go     detecting that the disk has lost durable writes
+//	verification.go            comparing the data with other replicas, and repairing it
 //	clock_skew.go              wrong wall clocks: the time that a node uses, and the alarms
 //
 // Membership:
@@ -140,7 +141,7 @@
 //	deprecated.go          former names, kept for compatibility
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
-// internal/shardlog (the shard logs), internal/transfer (state transfer), internal/health (links and disks), store
-// (the local store) and forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs
-// them, and testdata/README.md lists their commands.
+// internal/shardlog (the shard logs), internal/transfer (state transfer), internal/antientropy (comparing replicas),
+// internal/health (links and disks), store (the local store) and forming (bootstrap). The scripts in testdata show the
+// protocol by example. script_test.go runs them, and testdata/README.md lists their commands.
 package core

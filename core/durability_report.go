@@ -84,7 +84,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 		return // a report is meaningful only within its epoch
 	}
 	m.peers[from].applyDurabilityReport(report, m.wasMadeAfterReturn(report))
-	if m.detectDataLoss(report.Have) {
+	if m.detectDataLoss(report.Have) || m.detectLostPromise(report.Watermark) {
 		return
 	}
 	m.confirmer.recheck = true

@@ -36,7 +36,8 @@ func (m *Machine) updateReadOnlyState(full bool) {
 // state. Such a message is dropped, as the network may drop any message.
 func (m *Machine) needsWritableDisk(body wire.Body) bool {
 	switch body.(type) {
-	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences:
+	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences,
+		*wire.Checksums:
 		return false
 	case *wire.Hello:
 		return m.incarnationUnsaved // the response would name an incarnation that is not persisted
@@ -53,6 +54,8 @@ func (m *Machine) carriesValues(body wire.Body) bool {
 	case *wire.Batch:
 		versions = body.Writes
 	case *wire.State:
+		versions = body.Versions
+	case *wire.Mismatches:
 		versions = body.Versions
 	case *wire.LogAppend:
 		// A deletion comes with system keys, such as its idempotency record. Dropping it would block the shard's log, as

@@ -58,9 +58,11 @@ type Limits struct {
 	UnsyncedBytes int // size of the records of background work at which it waits for the first to be durable; 2 MiB
 
 	PartBytes   int // largest part of a state transfer; 1 MiB
-	Scanned     int // versions examined for one such part; 2,048
+	Scanned     int // versions examined for one such part, or for one message of checksums; 2,048
 	WindowBytes int // parts in flight from one source, parts that are installed but not synced, or imports in flight; 8 MiB
 	Pulls       int // parts in flight in one state transfer; 64
+
+	VerifyPeriod time.Duration // time between two routine comparisons with a sibling; 10 min
 
 	ImportBatch  int // imports started in one step; 256
 	ImportWindow int // imports in flight, if the round trip is long enough; 16,384
@@ -109,6 +111,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Scanned, 2048)
 	setDefault(&l.WindowBytes, 8<<20)
 	setDefault(&l.Pulls, 64)
+	setDefault(&l.VerifyPeriod, 10*time.Minute)
 	setDefault(&l.ImportBatch, 256)
 	setDefault(&l.ImportWindow, 1<<14)
 	setDefault(&l.FullMesh, 16)

@@ -59,6 +59,7 @@ type Machine struct {
 	dedup          forwardDeduplicator
 	problems       problemTracker
 	lag            lagTracker
+	verifier       replicaVerifier
 
 	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
 	bootstrapper           *forming.Bootstrapper
@@ -124,6 +125,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	if err := m.restoreFromRecords(records); err != nil {
 		return nil, err
 	}
+	m.collector.promisedUpTo = m.clock.Highest()
 	if m.incarnationUnsaved {
 		m.generateIncarnation()
 	}
@@ -157,8 +159,9 @@ func (m *Machine) reset(e nodeEnv) {
 		recoverer:      recoverer{replicaState: state, errands: &m.tasks, open: make(map[string]openRecord), running: make(map[string]bool)},
 		counters:       requestNumberAllocator{journal: journal},
 		dedup:          forwardDeduplicator{journal: journal},
-		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag, replacer: &m.replacer},
+		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier},
 		lag:            lagTracker{replicaState: state},
+		verifier:       replicaVerifier{replicaState: state, collector: &m.collector, lister: &m.lister, passes: newVerifier(&e)},
 		waiting:        newWaitingCalls(),
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
@@ -170,7 +173,7 @@ func (m *Machine) reset(e nodeEnv) {
 		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft, holds: readHolds{nodeEnv: env},
 		awaited: awaitedKeys{}, recoverer: &m.recoverer,
 	}
-	m.collector.logs = m.logs
+	m.collector.logs, m.collector.verifier = m.logs, m.verifier.passes
 	m.imports.flow = importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)}
 	m.store.SetLimits(m.config.Limits.storeLimits())
 }
@@ -214,6 +217,8 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.stopRequested = true
 	case InputStartImports:
 		m.config.HoldImports = false
+	case InputVerify:
+		m.verifier.startOnRequest()
 	}
 	if m.stopRequested {
 		m.commands.advance() // the shutdown may be waiting for a commit
@@ -230,6 +235,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.imports.startImportBatch()
 	m.imports.endRestoreIfComplete()
 	m.collector.dropTombstoneBatch()
+	m.verifier.sendRequests()
 	m.rescueInheritedReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()

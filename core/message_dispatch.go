@@ -99,6 +99,12 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.raft.receiveRelease(from, body)
 	case *wire.Absences:
 		m.replacer.receiveAbsences(from, message.Epoch, body)
+	case *wire.Checksums:
+		if !m.detectLostPromise(body.Watermark) {
+			m.verifier.respond(from, message.Epoch, body)
+		}
+	case *wire.Mismatches:
+		m.verifier.receive(from, message.Epoch, body)
 	case shardlog.Message:
 		m.commands.receive(message.From, message.Epoch, body)
 	case *wire.Raft:

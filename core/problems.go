@@ -24,13 +24,14 @@ type ProblemKind string
 
 // The kinds of problem. A member from which nothing arrives by any route is down, which is not a problem of a link.
 const (
-	ProblemOneWayLink      ProblemKind = "one-way-link"     // the direct link to a member works in one direction only
-	ProblemBrokenLink      ProblemKind = "broken-link"      // it works in neither, but other members relay the messages
-	ProblemLossyLink       ProblemKind = "lossy-link"       // it loses or delays heartbeats
-	ProblemSlowDisk        ProblemKind = "slow-disk"        // the syncs of this node or of a neighbor are slow
-	ProblemNoQuorum        ProblemKind = "no-quorum"        // this node cannot reach a quorum of its shard
-	ProblemFailingCommands ProblemKind = "failing-commands" // all recent commands for a shard have failed at this node
-	ProblemLag             ProblemKind = "lag"              // this node has long been missing writes that another replica has
+	ProblemOneWayLink       ProblemKind = "one-way-link"      // the direct link to a member works in one direction only
+	ProblemBrokenLink       ProblemKind = "broken-link"       // it works in neither, but other members relay the messages
+	ProblemLossyLink        ProblemKind = "lossy-link"        // it loses or delays heartbeats
+	ProblemSlowDisk         ProblemKind = "slow-disk"         // the syncs of this node or of a neighbor are slow
+	ProblemNoQuorum         ProblemKind = "no-quorum"         // this node cannot reach a quorum of its shard
+	ProblemFailingCommands  ProblemKind = "failing-commands"  // all recent commands for a shard have failed at this node
+	ProblemLag              ProblemKind = "lag"               // this node has long been missing writes that another replica has
+	ProblemReplicasDiffered ProblemKind = "replicas-differed" // this node has repaired keys that differed from another replica
 
 	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing, or two backups conflict
 	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
@@ -53,6 +54,7 @@ type problemTracker struct {
 	commands *commandQueue
 	lag      *lagTracker
 	replacer *memberReplacer
+	verifier *replicaVerifier
 
 	open    []openProblem
 	spare   []openProblem // reused by look
@@ -111,6 +113,7 @@ func (t *problemTracker) look() {
 	t.findProblemsOfShards()
 	t.findIncompleteRestores()
 	t.findProblemsOfReplacements()
+	t.findRepairs()
 	if t.lag.lasting {
 		t.add(problemSubject{what: "the lag of ", member: t.config.Address}, ProblemLag, 0, t.lag.describe())
 	}

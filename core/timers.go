@@ -84,6 +84,6 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if m.hasUnannouncedHealth() {
 		next = min(next, m.nextHealthAt)
 	}
-	next = m.commands.nextWakeTime(next)
+	next = m.verifier.passes.NextWakeTime(m.commands.nextWakeTime(next))
 	return m.tasks.nextRunTime(min(next, m.nextBackgroundTime()))
 }

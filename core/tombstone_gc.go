@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -22,14 +23,16 @@ import (
 // which they may be dropped.
 type tombstoneCollector struct {
 	*replicaState
-	imports *backupImporter
-	logs    *shardlog.Logs
+	imports  *backupImporter
+	logs     *shardlog.Logs
+	verifier *antientropy.Verifier
 
 	watermark        causal.Context // persisted; all replicas durably cover its vector; zero if none yet
 	watermarkSavedAt Position       // position of the watermark's record
 	absence          causal.Packed  // context for a read that finds nothing
 	next             causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
 	ready            bool           // no member imports writes with old timestamps any more
+	promisedUpTo     hlc.Time       // no promise of this incarnation is later, unless its disk has lost data
 	paused           bool           // see Input.Snapshotting
 	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
@@ -66,12 +69,16 @@ func (c *tombstoneCollector) canPromiseTimestamp() bool {
 	if c.paused {
 		return false
 	}
+	if c.verifier.IsUrgent() && c.memory == MemoryFree && !c.readOnly {
+		return false // this node may have missed a deletion, which only the tombstone can prove
+	}
 	return c.ready && c.configuration.AllReplicasServing()
 }
 
 // promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
+	c.promisedUpTo = c.clock.Highest()
 	if first := c.firstIntent(); first != 0 {
 		return c.logs.PromisedTime(first - 1)
 	}

@@ -21,7 +21,7 @@ import (
 func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
 	cursor, cursorValid := l.decodeChangesCursor(q.After)
-	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
+	if since.Epoch != 0 && (l.collector.mayMissDeletions(since) || l.mayMissRepairs(since)) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
 		l.host.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
@@ -48,6 +48,15 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	}
 	up := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), next)
 	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
+}
+
+// restartWatchers makes all current watchers start again with all keys. Their vectors cover a repaired version already,
+// so no query for changes would return it.
+func (l *keyLister) restartWatchers() { l.repairedAt = l.clocks.timeForExpiry() + 1 }
+
+// mayMissRepairs reports whether a watcher's state is older than the last repair.
+func (l *keyLister) mayMissRepairs(since *wire.ChangesSince) bool {
+	return l.repairedAt != 0 && since.Expired < min(l.repairedAt, l.clocks.timeForExpiry()) // the clock may have been set back
 }
 
 // scaleOfChanges returns the size of a part of changes, as a multiple of Config.ChunkBytes.

@@ -16,6 +16,7 @@
 //	transfer_source.go    sending a state transfer: NextTransferPart
 //	transfer_staging.go   staging a state transfer: StagedTransfer
 //	transfer_install.go   installing a state transfer: Install
+//	verification.go       scanning slots for checksums, and repairing a key
 //	listing.go, watch.go  keys in order; changes since a vector
 //	ttl.go                expiry of keys
 //	tombstone_gc.go       dropping tombstones below the watermark

@@ -87,8 +87,10 @@ const (
 	kindHealthChange    kind = 32
 	kindSizedPull       kind = 33
 	kindAbsences        kind = 34
+	kindChecksums       kind = 35
+	kindMismatches      kind = 36
 
-	kindEnd kind = 35
+	kindEnd kind = 37
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -150,6 +152,10 @@ func newBody(k kind) Body {
 		return new(HealthChange)
 	case kindAbsences:
 		return new(Absences)
+	case kindChecksums:
+		return new(Checksums)
+	case kindMismatches:
+		return new(Mismatches)
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
 	case kindNumberedReport:

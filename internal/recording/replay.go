@@ -169,7 +169,7 @@ func (p *Replayer) decodeInput(payload []byte) error {
 		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
 	}
 	switch p.Input.Kind {
-	case core.InputWake, core.InputStop, core.InputStartImports:
+	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
 	case core.InputCancel:
 		p.Input.Request.ID = core.RequestID(r.Uint())
 	case core.InputRequest:

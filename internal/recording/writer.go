@@ -111,7 +111,7 @@ func (w *Writer) RecordInput(in *core.Input) {
 	b = codec.AppendUint(b, zigzag(int64(in.Durable-w.last.durable)))
 	w.last = previousInputFields{wall: in.Wall, mono: in.Mono, durable: in.Durable}
 	switch in.Kind {
-	case core.InputWake, core.InputStop, core.InputStartImports:
+	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
 	case core.InputCancel:
 		b = codec.AppendUint(b, uint64(in.Request.ID))
 	case core.InputRequest:

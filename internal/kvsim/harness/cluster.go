@@ -42,6 +42,8 @@ type Cluster struct {
 	// FalseSyncs generates additional faults for one random node, whose disk reports syncs that it has not done.
 	// Targets, Begin and End are filled in.
 	FalseSyncs netsim.Swarm
+	// RollsBack puts an earlier image of that node's disk back; see rollback.go.
+	RollsBack bool
 
 	// Losses configures the permanent loss of disks or nodes.
 	Losses Losses

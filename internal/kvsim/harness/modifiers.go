@@ -102,6 +102,10 @@ var Modifiers = []Modifier{
 	{"low-disks", "disks run low on space, so that nodes accept deletions but no values; memory faults have this effect instead", func(s *Cluster) {
 		s.LowDisks, s.ExtraFaults = true, append(s.ExtraFaults, lowDiskFaults)
 	}},
+	{Rollback, "a machine returns with an earlier image of its disk, and takes writes before it reaches its peers", func(s *Cluster) {
+		s.RollsBack, s.ExtraFaults = true, append(s.ExtraFaults, rollbackFaults)
+		s.RequireProbes(ProbeDiskLied, core.ProbeReplicaRepaired)
+	}},
 }
 
 // Shorthands for the scenario tables.

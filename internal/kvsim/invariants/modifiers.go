@@ -92,6 +92,7 @@ var modifiers = []Modifier{
 	{harness.PartsModifier.Name, harness.PartsModifier.Description, false, 0, func(s *Scenario) { harness.PartsModifier.Apply(&s.Cluster) }},
 	clusterModifier(harness.AutoReplace, 0),
 	clusterModifier("low-disks", 0),
+	clusterModifier(harness.Rollback, 1),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.
@@ -146,7 +147,7 @@ func (s *Scenario) applyModifiers(names []string) error {
 // checkModifier returns an error if the named modifier cannot be applied to s.
 func (s *Scenario) checkModifier(name string) error {
 	switch {
-	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses", harness.AutoReplace}, name):
+	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses", harness.AutoReplace, harness.Rollback}, name):
 		return fmt.Errorf("kvsim: scenario %s has one node, but modifier %s needs at least two", s.Name, name)
 	case name == "stalls" && s.ChaosEnd < 20*second:
 		return fmt.Errorf("kvsim: the fault phase of scenario %s is too short for modifier %s, which needs 20 s", s.Name, name)

@@ -10,13 +10,12 @@ import (
 
 var _ = define(harness.ReplicationRules, workloadRule{
 	name: "settled.replicas_agree", spec: 7, at: harness.AtSettled,
-	description: "In a settled cluster, the replicas of a shard store the same versions. After a false sync, they " +
-		"may differ on the keys of two writes that share a dot.",
+	description: "In a settled cluster, the replicas of a shard store the same versions, even after a false sync or a rollback.",
 	check: func(r *run, _ *harness.Observation) error {
 		var replicas []checker.Replica
 		for i, s := range r.Servers {
 			if r.IsMember(i) && s.Machine.Shard() != 0 {
-				entries := r.normalizeEarlyExpiries(r.withoutDisputedKeys(r.storedEntries(s)))
+				entries := r.normalizeEarlyExpiries(r.storedEntries(s))
 				replicas = append(replicas, checker.Replica{Name: r.Names[i], Shard: s.Machine.Shard().String(), Entries: entries})
 			}
 		}
@@ -57,9 +56,4 @@ var _ = define(harness.DurabilityRules, workloadRule{
 // isKeyUnchecked reports whether the final value of a key is exempt from settled.nothing_lost.
 func (r *run) isKeyUnchecked(key string) bool {
 	return r.IsKeyStuck(key) || r.Known.Revived[key] != 0
-}
-
-// withoutDisputedKeys removes the entries on which replicas may disagree.
-func (r *run) withoutDisputedKeys(list []checker.Entry) []checker.Entry {
-	return slices.DeleteFunc(list, func(e checker.Entry) bool { return r.MayReplicasDisagree(e.Key) })
 }

@@ -1,0 +1,175 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// Verification describes the comparison of this node's data with that of the other owners of its shard.
+type Verification struct {
+	Obstacle string // why this node cannot compare its data now, or ""
+	Siblings []SiblingVerification
+	Repaired uint64   // repairs of keys since the process started, including system keys
+	Keys     []string // the keys of the last 100 repairs, oldest first; "" for a system key
+}
+
+// SiblingVerification is the progress of the comparison with one other owner.
+type SiblingVerification struct {
+	Address string
+	Up      bool
+	Slots   int // slots in common
+	Left    int // those that remain to be compared since the last InputVerify, restart or change of members
+}
+
+// Verification returns the state of the comparison of replicas, in new slices.
+func (m *Machine) Verification() Verification { return m.verifier.status() }
+
+const (
+	rememberedRepairs = 100
+	repairReportedFor = time.Hour // how long a repair counts as a problem, unless an operator starts a verification
+)
+
+// replicaVerifier connects the comparison of replicas (§8) to the node: it sends the requests of package antientropy,
+// responds to those of siblings, and applies and reports the repairs.
+type replicaVerifier struct {
+	*replicaState
+	collector *tombstoneCollector
+	lister    *keyLister
+	passes    *antientropy.Verifier
+
+	repaired   uint64
+	keys       []string
+	unreviewed int // repairs since the last InputVerify
+	repairedAt time.Duration
+}
+
+func newVerifier(e *nodeEnv) *antientropy.Verifier {
+	c := &e.config
+	return antientropy.New(antientropy.Config{Period: c.Limits.VerifyPeriod, Keys: c.Limits.Scanned, Pause: c.CopyPause, Retry: c.RetryInterval}, e.boot>>1)
+}
+
+// beginEpoch starts over with the siblings of a new configuration, or with none if this node is no longer a member.
+func (v *replicaVerifier) beginEpoch() {
+	var siblings []antientropy.Sibling
+	if v.configuration != nil && v.serving != nil && v.configuration.MinRelease >= release.V060 {
+		for i := range v.sources {
+			if slots := v.sources[i].serves.Intersect(&v.serving.Slots); !slots.IsEmpty() {
+				siblings = append(siblings, antientropy.Sibling{Member: v.sources[i].member, Slots: slots})
+			}
+		}
+	}
+	v.passes.SetSiblings(siblings)
+}
+
+// noteBoot handles the restart of a member. If that is a sibling, it may have come back with an older disk.
+func (v *replicaVerifier) noteBoot(member int) {
+	if slices.ContainsFunc(v.sources, func(s siblingReplica) bool { return s.member == member }) {
+		v.passes.Restart()
+	}
+}
+
+// startOnRequest handles InputVerify.
+func (v *replicaVerifier) startOnRequest() {
+	v.unreviewed = 0
+	v.passes.Restart()
+}
+
+func (v *replicaVerifier) localReplica() *antientropy.Replica {
+	return &antientropy.Replica{Store: v.store, Configuration: v.configuration, Watermark: v.collector.watermark}
+}
+
+// sendRequests sends the checksums that are due.
+func (v *replicaVerifier) sendRequests() {
+	if !v.passes.IsDue(v.mono) {
+		return
+	}
+	reachable := func(member int) bool { return v.isPeerAvailable(member) && !v.isOutOfSpace() && !v.stopping }
+	for _, request := range v.passes.Requests(v.mono, v.localReplica(), reachable) {
+		v.sendToMember(request.Member, 0, request.Body)
+	}
+}
+
+// respond handles a sibling's checksums.
+func (v *replicaVerifier) respond(from int, epoch uint64, request *wire.Checksums) {
+	if epoch != v.configuration.Epoch || v.serving == nil || !v.serving.Slots.Contains(&request.Slots) || v.stage.hasEnded() {
+		return
+	}
+	if request.Suspect {
+		v.passes.Restart()
+	}
+	response, after := antientropy.Respond(v.store, request, v.config.Limits.PartBytes), Position(0)
+	if len(response.Versions) > 0 {
+		after = v.latestPosition()
+	}
+	v.sendToMember(from, after, response)
+}
+
+// receive handles a sibling's response, and repairs the keys that it proves wrong.
+func (v *replicaVerifier) receive(from int, epoch uint64, response *wire.Mismatches) {
+	if epoch != v.configuration.Epoch || v.stage.hasEnded() {
+		return
+	}
+	repairs := v.passes.Receive(v.mono, v.localReplica(), from, response)
+	if len(repairs) == 0 {
+		return
+	}
+	for _, version := range repairs {
+		v.repair(version)
+	}
+	v.keys = slices.Delete(v.keys, 0, max(0, len(v.keys)-rememberedRepairs))
+	v.persistReplicaState()
+	v.lister.restartWatchers()
+	v.probe(ProbeReplicaRepaired)
+	v.log("repaired %s that differed from the copy of %s", formatCount(len(repairs), "key"), v.addressOf(from))
+}
+
+func (v *replicaVerifier) repair(version *store.Version) {
+	v.clock.Observe(version.ObservedTime())
+	v.store.Overwrite(version, uint64(v.markDirty()))
+	stored, _ := v.store.Lookup(version.Key)
+	v.persistVersion(stored)
+	v.collector.rescan = v.collector.rescan || version.Deleted && version.ObservedTime() <= v.collector.dropBelow
+	name := version.Key
+	if shard.IsSystemKey(name) {
+		name = ""
+	}
+	v.keys, v.repaired, v.unreviewed, v.repairedAt = append(v.keys, name), v.repaired+1, v.unreviewed+1, v.mono
+}
+
+// findRepairs adds the problem of recent repairs.
+func (t *problemTracker) findRepairs() {
+	count := t.verifier.unreviewed
+	if count == 0 || t.mono-t.verifier.repairedAt >= repairReportedFor {
+		return
+	}
+	t.add(problemSubject{what: "the data of ", member: t.config.Address}, ProblemReplicasDiffered, 0, func() string {
+		return fmt.Sprintf("%s differed from another replica, and has repaired %s: a disk of its shard has lost data or was rolled back; run kvnode verify",
+			t.config.Address, formatCount(count, "key"))
+	})
+}
+
+func (v *replicaVerifier) status() Verification {
+	s := Verification{Repaired: v.repaired, Keys: slices.Clone(v.keys)}
+	switch {
+	case v.configuration == nil:
+		s.Obstacle = "it belongs to no cluster"
+		return s
+	case v.configuration.MinRelease < release.V060:
+		s.Obstacle = "not all members run release 0.6.0 or later"
+	case v.serving == nil && v.configuration.Members[v.self].Shard != 0:
+		s.Obstacle = "it is still copying its shard"
+	case v.isOutOfSpace():
+		s.Obstacle = "its disk or its memory is full"
+	}
+	for _, p := range v.passes.Progress() {
+		s.Siblings = append(s.Siblings, SiblingVerification{Address: v.addressOf(p.Member), Up: v.isPeerAvailable(p.Member), Slots: p.Slots, Left: p.Left})
+	}
+	return s
+}

@@ -1,0 +1,33 @@
+package harness
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Rollback is the name of the modifier that puts an earlier image of a machine's disk back.
+const Rollback = "rollback"
+
+// rollbackFaults rolls one machine back. Its disk keeps nothing from the time of the image until the crash. The machine
+// then usually stays cut off for longer than that, so that it uses all lost dots again, and no applied vector reveals
+// the loss.
+func rollbackFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
+	liar, draw := seed.Stream("liar"), seed.Stream("rollback") // at most one disk of a run lies
+	node := netsim.Nodes(netsim.NodeID(liar.Below(uint64(s.Servers))))
+	image, age := draw.Between(s.ChaosEnd/6, s.ChaosEnd/2), draw.Between(s.ChaosEnd/100, s.ChaosEnd/10)
+	return netsim.Schedule{
+		{Kind: netsim.FalseSync, Nodes: node, At: image, For: age + milli},
+		{Kind: netsim.Crash, Nodes: node, At: image + age, For: draw.Between(10*milli, 300*milli)},
+		{Kind: netsim.Partition, Groups: []netsim.NodeSet{node, netsim.FirstNodes(s.Servers) &^ node}, At: image + age, For: draw.Between(s.ChaosEnd/10, s.ChaosEnd/3)},
+	}
+}
+
+// verifyPeriod returns the time between routine comparisons of replicas. If a disk may lie, two of them fit into the
+// shortest time that a cluster has to settle.
+func (s *Cluster) verifyPeriod() time.Duration {
+	if s.RollsBack || s.FalseSyncs.Count > 0 {
+		return 5 * time.Second
+	}
+	return 20 * time.Second
+}
