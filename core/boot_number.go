@@ -32,7 +32,7 @@ func (pl *placement) raiseBootNumber(used uint64) {
 func (m *Machine) checkBootNumber(from int, s wire.Serial) bool {
 	p := &m.peers[from]
 	if s.Boot > p.boot {
-		m.verifier.noteBoot(from)
+		m.verifier.passes.RestartWith(from) // it may have come back with an older disk
 		if p.beginBoot(s.Boot); m.monitor != nil {
 			m.monitor.Restarted(m.mono, from)
 		}

@@ -75,7 +75,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.raft.epochSince = m.mono
 	}
 	if old == nil || old.Epoch != next.Epoch || old.MinRelease != next.MinRelease {
-		m.verifier.beginEpoch()
+		m.verifier.beginEpoch(old)
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.transfers.receiver.BeginReshard()

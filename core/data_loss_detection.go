@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -29,11 +31,33 @@ func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
 	return true
 }
 
+// promiseBound limits the promises (§18) that this incarnation has made, unless its disk has lost data. At a restart
+// that is the hybrid clock. A node that was rolled back may advance its clock and restart again before it meets a peer,
+// so the bound has a record of its own until the next promise.
+type promiseBound struct {
+	upTo  hlc.Time
+	made  bool // this process makes promises
+	saved bool // the record exists
+}
+
+// savePromiseBound must be called whenever the hybrid clock is persisted.
+func (rs *replicaState) savePromiseBound() {
+	if p := &rs.promises; !p.made && !p.saved && rs.configuration != nil && rs.configuration.MinRelease >= release.V060 {
+		p.saved = true
+		rs.addRecord(recordPromiseBound, nil, codec.AppendUint(nil, uint64(p.upTo)))
+	}
+}
+
+func (rs *replicaState) deletePromiseBound() {
+	rs.promises.made, rs.promises.saved = true, false
+	rs.addRecord(recordPromiseBound, nil, nil)
+}
+
 // detectLostPromise reports whether a peer's watermark rests on a promise (§18) that this node has forgotten. If so, its
 // disk has lost data, and the node stops serving. It may hold keys whose tombstones the others have dropped, and no
 // comparison could tell these from keys that the others have lost.
 func (m *Machine) detectLostPromise(watermark causal.Context) bool {
-	if watermark.Clock <= max(m.collector.promisedUpTo, m.collector.watermark.Clock) || m.serving == nil || m.serving.Born > watermark.Epoch ||
+	if watermark.Clock <= max(m.promises.upTo, m.collector.watermark.Clock) || m.serving == nil || m.serving.Born > watermark.Epoch ||
 		m.configuration.MinRelease < release.V060 {
 		return false
 	}

@@ -26,6 +26,9 @@ func (c *tombstoneCollector) broadcastDurabilityReport(turn int) {
 		return
 	}
 	c.updateAllMembersAllowCollection()
+	if c.promises.saved && c.wantsToPromise() {
+		c.deletePromiseBound()
+	}
 	report := c.newDurabilityReport(false)
 	blocked := slices.ContainsFunc(c.others, func(i int) bool { return !c.detector.Up(i) })
 	for at, i := range c.others {

@@ -68,6 +68,8 @@ func (m *Machine) CheckRestored(next *Machine) error {
 		return fmt.Errorf("restart changes the tombstone collection watermark from %s to %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:
 		return fmt.Errorf("restart lowers the time up to which expired keys may have been dropped from %s to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
+	case m.promises.saved != next.promises.saved || m.promises.upTo > next.promises.upTo:
+		return fmt.Errorf("restart changes the bound on promises from %+v to %+v", m.promises, next.promises)
 	case m.counters.reserved != next.counters.last:
 		return fmt.Errorf("counters for forwarded requests are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
 	}

@@ -141,7 +141,7 @@ func (m *Machine) handleOwnDeletion(c *view.Configuration) {
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
 	m.configuration, m.monitor, m.discovery.foreignPeers = nil, nil, nil
 	m.raft.configLogState = configLogState{}
-	m.verifier.beginEpoch()
+	m.verifier.beginEpoch(nil)
 	m.transfers.abortAll()
 	m.nextHeartbeat = m.mono
 }

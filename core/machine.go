@@ -125,7 +125,9 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	if err := m.restoreFromRecords(records); err != nil {
 		return nil, err
 	}
-	m.collector.promisedUpTo = m.clock.Highest()
+	if !m.promises.saved {
+		m.promises.upTo = m.clock.Highest()
+	}
 	if m.incarnationUnsaved {
 		m.generateIncarnation()
 	}

@@ -23,6 +23,7 @@ const (
 	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forwarded write that must not run again
 	recordVersion         = 'v' // + key: the current version of a key
 	recordWatermark       = 'w' // the tombstone watermark
+	recordPromiseBound    = 'b' // no promise is later than this time; deleted before the next one
 	recordLeaseVote       = 'q' // a vote for the leader lease of release 0.4.0, which is ignored
 	recordShardLog        = 'h' // + log id: the term and vote; + log id + entry id: an entry that is not applied yet
 	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports

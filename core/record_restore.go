@@ -152,6 +152,8 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	case recordWatermark:
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
 		m.collector.expiredUpTo = m.collector.watermark.Clock
+	case recordPromiseBound:
+		m.promises.upTo, m.promises.saved = hlc.Time(r.Uint()), true
 	case recordLeaseVote:
 		r.Raw(r.Remaining())
 	case recordShardLog:

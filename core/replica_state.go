@@ -22,6 +22,7 @@ type replicaState struct {
 	advertised   advertisedVector
 	dropped      store.DetachedKeys // keys of dropped slots that still have disk records
 	pacer        backgroundPacer
+	promises     promiseBound
 }
 
 // persistReplicaState persists the version vector of applied writes, the set of completely copied slots, and the
@@ -32,6 +33,7 @@ func (rs *replicaState) persistReplicaState() {
 		rs.markDirty()
 		return
 	}
+	rs.savePromiseBound()
 	rs.scratch = codec.AppendUint(rs.scratch[:0], uint64(rs.clock.Highest()))
 	rs.scratch = shard.AppendSet(rs.scratch, &rs.complete)
 	rs.scratch = causal.AppendCoverage(rs.scratch, rs.persistedCoverage())

@@ -20,7 +20,7 @@ import (
 // hidden are the kinds of messages that are printed only when traced.
 var hidden = map[string]bool{
 	"heartbeat": true, "hello": true, "welcome": true, "vote": true, "raft": true, "report": true, "notice": true, "release": true,
-	"log-vote": true, "barrier": true, "append": true, "ack": true,
+	"log-vote": true, "barrier": true, "append": true, "ack": true, "checksums": true, "mismatches": true,
 }
 
 // describe formats a message.

@@ -32,7 +32,6 @@ type tombstoneCollector struct {
 	absence          causal.Packed  // context for a read that finds nothing
 	next             causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
 	ready            bool           // no member imports writes with old timestamps any more
-	promisedUpTo     hlc.Time       // no promise of this incarnation is later, unless its disk has lost data
 	paused           bool           // see Input.Snapshotting
 	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
@@ -66,6 +65,11 @@ func (c *tombstoneCollector) allowsCollection() bool {
 // canPromiseTimestamp reports whether this node's durability report may include a promise: a time that the timestamps
 // of all its later writes will exceed.
 func (c *tombstoneCollector) canPromiseTimestamp() bool {
+	return !c.promises.saved && c.wantsToPromise()
+}
+
+// wantsToPromise is like canPromiseTimestamp, but ignores the record of the promiseBound, which must be deleted first.
+func (c *tombstoneCollector) wantsToPromise() bool {
 	if c.paused {
 		return false
 	}
@@ -78,7 +82,7 @@ func (c *tombstoneCollector) canPromiseTimestamp() bool {
 // promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
-	c.promisedUpTo = c.clock.Highest()
+	c.promises.upTo, c.promises.made = c.clock.Highest(), true
 	if first := c.firstIntent(); first != 0 {
 		return c.logs.PromisedTime(first - 1)
 	}

@@ -9,15 +9,18 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Verification describes the comparison of this node's data with that of the other owners of its shard.
 type Verification struct {
-	Obstacle string // why this node cannot compare its data now, or ""
-	Siblings []SiblingVerification
-	Repaired uint64   // repairs of keys since the process started, including system keys
-	Keys     []string // the keys of the last 100 repairs, oldest first; "" for a system key
+	Obstacle   string // why this node cannot compare its data now, or ""
+	Siblings   []SiblingVerification
+	Passes     uint64   // complete comparisons with a sibling since the process started
+	Repaired   uint64   // repairs of keys since the process started, including system keys
+	Unreviewed uint64   // those since the last InputVerify
+	Keys       []string // the keys of the last 100 repairs, oldest first; "" for a system key
 }
 
 // SiblingVerification is the progress of the comparison with one other owner.
@@ -25,7 +28,7 @@ type SiblingVerification struct {
 	Address string
 	Up      bool
 	Slots   int // slots in common
-	Left    int // those that remain to be compared since the last InputVerify, restart or change of members
+	Left    int // those that remain to be compared since the last InputVerify, restart or loss of a member
 }
 
 // Verification returns the state of the comparison of replicas, in new slices.
@@ -46,7 +49,7 @@ type replicaVerifier struct {
 
 	repaired   uint64
 	keys       []string
-	unreviewed int // repairs since the last InputVerify
+	unreviewed uint64 // repairs since the last InputVerify
 	repairedAt time.Duration
 }
 
@@ -55,8 +58,9 @@ func newVerifier(e *nodeEnv) *antientropy.Verifier {
 	return antientropy.New(antientropy.Config{Period: c.Limits.VerifyPeriod, Keys: c.Limits.Scanned, Pause: c.CopyPause, Retry: c.RetryInterval}, e.boot>>1)
 }
 
-// beginEpoch starts over with the siblings of a new configuration, or with none if this node is no longer a member.
-func (v *replicaVerifier) beginEpoch() {
+// beginEpoch starts over with the siblings of the configuration that follows old, or with none if this node is no
+// longer a member. The passes are urgent after a restart, and if an incarnation has ended, as after a loss of data.
+func (v *replicaVerifier) beginEpoch(old *view.Configuration) {
 	var siblings []antientropy.Sibling
 	if v.configuration != nil && v.serving != nil && v.configuration.MinRelease >= release.V060 {
 		for i := range v.sources {
@@ -65,12 +69,8 @@ func (v *replicaVerifier) beginEpoch() {
 			}
 		}
 	}
-	v.passes.SetSiblings(siblings)
-}
-
-// noteBoot handles the restart of a member. If that is a sibling, it may have come back with an older disk.
-func (v *replicaVerifier) noteBoot(member int) {
-	if slices.ContainsFunc(v.sources, func(s siblingReplica) bool { return s.member == member }) {
+	v.passes.SetSiblings(v.mono, siblings)
+	if len(siblings) > 0 && (old == nil || len(old.Ended) != len(v.configuration.Ended)) {
 		v.passes.Restart()
 	}
 }
@@ -102,13 +102,9 @@ func (v *replicaVerifier) respond(from int, epoch uint64, request *wire.Checksum
 		return
 	}
 	if request.Suspect {
-		v.passes.Restart()
+		v.passes.Recheck()
 	}
-	response, after := antientropy.Respond(v.store, request, v.config.Limits.PartBytes), Position(0)
-	if len(response.Versions) > 0 {
-		after = v.latestPosition()
-	}
-	v.sendToMember(from, after, response)
+	v.sendToMember(from, v.latestPosition(), antientropy.Respond(v.store, request, v.config.Limits.PartBytes))
 }
 
 // receive handles a sibling's response, and repairs the keys that it proves wrong.
@@ -151,12 +147,12 @@ func (t *problemTracker) findRepairs() {
 	}
 	t.add(problemSubject{what: "the data of ", member: t.config.Address}, ProblemReplicasDiffered, 0, func() string {
 		return fmt.Sprintf("%s differed from another replica, and has repaired %s: a disk of its shard has lost data or was rolled back; run kvnode verify",
-			t.config.Address, formatCount(count, "key"))
+			t.config.Address, formatCount(int(count), "key"))
 	})
 }
 
 func (v *replicaVerifier) status() Verification {
-	s := Verification{Repaired: v.repaired, Keys: slices.Clone(v.keys)}
+	s := Verification{Passes: v.passes.Finished(), Repaired: v.repaired, Unreviewed: v.unreviewed, Keys: slices.Clone(v.keys)}
 	switch {
 	case v.configuration == nil:
 		s.Obstacle = "it belongs to no cluster"

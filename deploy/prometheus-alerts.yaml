@@ -175,6 +175,13 @@ groups:
           summary: "{{ $labels.instance }} keeps old data that needs a decision"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-set-aside
 
+      - alert: SequiturReplicasDiffered
+        expr: sequitur_problems{kind="replicas-differed"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired keys that differed from another replica"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#replicas-differed
+
       - alert: SequiturMixedSettings
         expr: |
           max by (job) (sequitur_require_quorum) != min by (job) (sequitur_require_quorum)

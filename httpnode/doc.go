@@ -87,6 +87,7 @@
 //	status.go                   /sequitur/status and the node list for clients
 //	lag.go                      lag, and the progress of transfers and restores, for operators and clients
 //	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics
+//	verification.go             /sequitur/verification: comparing the replicas
 //	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone
 //	placement_mistakes.go       an unknown leader region, and zones or regions that differ only in case

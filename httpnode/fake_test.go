@@ -62,6 +62,8 @@ func (m *fakeMachine) Stats() core.Stats { return m.figures }
 
 func (m *fakeMachine) Problems() []core.Problem { return m.problems }
 
+func (m *fakeMachine) Verification() core.Verification { return core.Verification{} }
+
 func (m *fakeMachine) Up(member int) bool { return member != m.down }
 
 func (m *fakeMachine) Silent(member int) time.Duration { return time.Duration(member) * time.Second }

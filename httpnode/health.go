@@ -20,6 +20,8 @@ const (
 	nodesPath    = "/sequitur/nodes"
 	backupPath   = "/sequitur/backup"
 	snapshotPath = "/sequitur/snapshot"
+
+	verificationPath = "/sequitur/verification"
 )
 
 // serveHealth responds with 200 as long as the process serves HTTP, regardless of the cluster's state.

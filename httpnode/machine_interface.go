@@ -30,6 +30,7 @@ type stateMachine interface {
 	Applied() causal.Coverage
 	Stats() core.Stats
 	Problems() []core.Problem
+	Verification() core.Verification
 	LogStatus() consensus.Status
 	Up(member int) bool
 	Silent(member int) time.Duration

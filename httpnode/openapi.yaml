@@ -692,6 +692,37 @@ paths:
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
 
+  /sequitur/verification:
+    get:
+      operationId: getVerification
+      tags: [node]
+      summary: Get the progress of the comparison with the other replicas, and the repaired keys.
+      security: [{secret: [administer]}, {}]
+      responses:
+        "200":
+          description: The state of the comparison.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Verification"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: startVerification
+      tags: [node]
+      summary: Start to compare the node's keys with the other replicas of its shard.
+      description: The node repairs its own copy only. The request also ends the problem replicas-differed.
+      security: [{secret: [administer]}, {}]
+      responses:
+        "200":
+          description: The comparison has started.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Verification"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
   /sequitur/backup:
     get:
       operationId: getBackup
@@ -1250,6 +1281,28 @@ components:
               shard-id: {type: string, description: Empty if the node has no shard.}
               zone: {type: string}
               region: {type: string}
+    Verification:
+      type: object
+      required: [message, obstacle, replicas, repaired, unreviewed, keys]
+      properties:
+        message: {$ref: "#/components/schemas/Message"}
+        obstacle: {type: string, description: Why the node cannot compare now; empty if it can.}
+        replicas:
+          type: array
+          items:
+            type: object
+            required: [address, up, slots, slots-left]
+            properties:
+              address: {type: string}
+              up: {type: boolean}
+              slots: {type: integer}
+              slots-left: {type: integer, description: Zero once the comparison with this replica is complete.}
+        repaired: {type: integer, description: Repairs since the node started.}
+        unreviewed: {type: integer, description: Repairs since the previous POST.}
+        keys:
+          type: array
+          description: The keys of the last 100 repairs, oldest first. An internal key is an empty string.
+          items: {type: string}
     Status:
       type: object
       required: [message, address, serving, members]
@@ -1333,6 +1386,7 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
+            replicas-differed,
             tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, disk-full and memory-full. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}

@@ -21,6 +21,7 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
 	problemDiskFull, problemMemoryFull,
+	core.ProblemReplicasDiffered,
 }
 
 // The kinds of problem of a node that rejects new values.

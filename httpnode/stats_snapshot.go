@@ -27,6 +27,8 @@ type statsSnapshot struct {
 	members    []memberStats
 	problems   []ProblemStatus
 
+	verification core.Verification
+
 	core.Stats
 	engineStats
 	position, durable core.Position
@@ -57,7 +59,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		s = statsSnapshot{
 			notServing: m.NotServingReason(), life: m.Incarnation(), Stats: m.Stats(), engineStats: e.stats,
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
-			recorded: e.recording != nil,
+			recorded: e.recording != nil, verification: m.Verification(),
 		}
 		s.probes, s.problems = maps.Clone(s.probes), problemsOf(m)
 		if text := e.restore.shortage; text != "" {

@@ -30,6 +30,7 @@
 //	restore_parts.go            --part, and the id by which the parts of a backup recognize each other
 //	restore_records.go          converting backups to the records that a node imports
 //	recover.go                  kvnode recover
+//	verify.go                   kvnode verify
 //	stopped_nodes.go            reading the directories of stopped nodes, for recover and backup --data-dir
 //	snapshot.go                 downloading a snapshot of the cluster; snapshot_sorter.go sorts it in bounded memory
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)

@@ -19,6 +19,7 @@ const (
 	exitInternal  = 3 // a bug in this program
 	exitNotMet    = 4 // a condition or a bound does not hold, or a lease is held by another client; nothing was written
 	exitLeaseLost = 5 // kvnode lock has lost its lease
+	exitDiffered  = 6 // kvnode verify has found and repaired differences
 )
 
 // environment holds the environment variables and output streams of a command.

@@ -245,6 +245,13 @@ func drillDataSetAside(t *testing.T, d *drill) {
 	d.write(t, 0, "GET", keysPath+"old", "")
 }
 
+func drillReplicasDiffered(t *testing.T, d *drill) {
+	d.begin(t, 3)
+	d.loseRecord(t, 1, "lost")
+	d.wantNoticed(t, "problem (replicas-differed)", "SequiturReplicasDiffered")
+	d.run(t, exitOK, "    lost\n", "all replicas agree")
+}
+
 func drillMixedSettings(t *testing.T, d *drill) {
 	d.begin(t, 2)
 	d.restartWith(t, 1, "REQUIRE_QUORUM=true")

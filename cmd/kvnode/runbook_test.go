@@ -25,6 +25,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"restore-too-large": drillRestoreTooLarge, "data-set-aside": drillDataSetAside, "mixed-settings": drillMixedSettings,
 	"placement-risk": drillPlacementRisk, "certificate-expiring": drillCertificateExpiring,
 	"missing-replica": drillMissingReplica, "restore-incomplete": drillRestoreIncomplete, "wrong-clock": drillWrongClock,
+	"replicas-differed": drillReplicasDiffered,
 }
 
 // TestRunbook runs all drills. Each must use all commands of its entry, and end with a healthy cluster.

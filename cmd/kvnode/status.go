@@ -42,8 +42,9 @@ node too.
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
 also exits with 1 if any node reports a problem: a one-way, broken or lossy link, a slow disk, a missing quorum, a
 shard whose commands fail, lasting lag, a full disk, full memory, tombstones that pile up, a dead member that cannot be
-replaced, or members that differ in --require-quorum or --replace-after. Each problem has one line below the table. So
-has each warning, such as a misspelled zone or region, which does not affect the exit code.
+replaced, replicas that differed, or members that differ in --require-quorum or --replace-after. Each problem has one
+line below the table. So has each warning, such as a misspelled zone or region, which does not affect the exit
+code.
 
 Columns:
   keys             the number of keys that the node holds

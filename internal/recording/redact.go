@@ -34,6 +34,14 @@ func redactMessage(message *wire.Message) *wire.Message {
 		b := *body
 		b.Versions = hidden.Mask(redactValue).Versions(b.Versions)
 		masked.Body = &b
+	case *wire.Checksums:
+		b := *body
+		b.Sums = make([]uint64, len(b.Sums)) // they would confirm a guessed value
+		masked.Body = &b
+	case *wire.Mismatches:
+		b := *body
+		b.Versions = hidden.Mask(redactValue).Versions(b.Versions)
+		masked.Body = &b
 	case *wire.LogAppend:
 		if body.Entry != nil {
 			b, entry := *body, *body.Entry

@@ -2,7 +2,6 @@ package antientropy
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -30,18 +29,20 @@ type Sibling struct {
 
 // Verifier runs the passes of one replica, independently for each sibling. Create one with New.
 type Verifier struct {
-	config Config
-	passes []pass
-	lastID uint64
-	due    time.Duration // no pass has work before then
+	config   Config
+	passes   []pass
+	lastID   uint64
+	finished uint64
+	due      time.Duration // no pass has work before then
 }
 
 // pass is the current or next comparison with a sibling. It checks all writes that either side had at its start.
 type pass struct {
 	Sibling
 	urgent   bool // it does not wait for the period, and runs at full speed
-	suspect  bool // the previous pass made repairs
-	repaired bool // this one has
+	suspect  bool // repairs preceded it, so its first request makes the sibling check its own copy
+	repaired bool // it has made repairs
+	again    bool // another urgent pass follows
 
 	left         shard.Set       // the slots that remain
 	ours, theirs causal.Coverage // the applied vectors at the first request, and in the first response
@@ -57,23 +58,61 @@ func New(config Config, lastID uint64) *Verifier {
 	return &Verifier{config: config, lastID: lastID, due: math.MaxInt64}
 }
 
-// SetSiblings abandons all passes, and starts an urgent one with each of the given siblings.
-func (v *Verifier) SetSiblings(siblings []Sibling) {
-	v.passes = v.passes[:0]
-	for _, s := range siblings {
-		v.passes = append(v.passes, pass{Sibling: s})
+// SetSiblings abandons all passes, and schedules one with each of the given siblings. The new passes are urgent if an
+// abandoned one was.
+func (v *Verifier) SetSiblings(now time.Duration, siblings []Sibling) {
+	next := pass{urgent: v.IsUrgent(), due: now + v.config.Period}
+	for i := range v.passes {
+		p := &v.passes[i]
+		next.due, next.suspect = min(next.due, p.due), next.suspect || p.suspect || p.repaired
 	}
-	v.Restart()
+	if next.urgent {
+		next.due = 0
+	}
+	v.passes, v.due = v.passes[:0], next.due
+	for _, s := range siblings {
+		next.Sibling, next.left = s, s.Slots
+		v.passes = append(v.passes, next)
+	}
 }
 
 // Restart starts an urgent pass with each sibling, in place of the one in progress.
 func (v *Verifier) Restart() {
 	for i := range v.passes {
-		p := &v.passes[i]
-		*p = pass{Sibling: p.Sibling, left: p.Slots, urgent: true, suspect: p.suspect || p.repaired}
+		v.RestartWith(v.passes[i].Member)
 	}
-	v.due = 0
 }
+
+// RestartWith is like Restart for one member. It does nothing if that is not a sibling.
+func (v *Verifier) RestartWith(member int) {
+	if p := v.passWith(member); p != nil {
+		*p, v.due = pass{Sibling: p.Sibling, left: p.Slots, urgent: true, suspect: p.suspect || p.repaired}, 0
+	}
+}
+
+// Recheck is like Restart, but lets the passes in progress finish first. Siblings can therefore ask each other for it
+// without preventing progress.
+func (v *Verifier) Recheck() {
+	for i := range v.passes {
+		if p := &v.passes[i]; p.ours == nil {
+			v.RestartWith(p.Member)
+		} else {
+			p.urgent, p.again = true, true
+		}
+	}
+}
+
+func (v *Verifier) passWith(member int) *pass {
+	for i := range v.passes {
+		if v.passes[i].Member == member {
+			return &v.passes[i]
+		}
+	}
+	return nil
+}
+
+// Finished returns the number of passes that were completed.
+func (v *Verifier) Finished() uint64 { return v.finished }
 
 // IsUrgent reports whether an urgent pass is unfinished.
 func (v *Verifier) IsUrgent() bool {
@@ -159,11 +198,10 @@ func (v *Verifier) nextRequest(p *pass, r *Replica) *wire.Checksums {
 // Receive handles a sibling's response, which must be from the epoch of r. It returns the versions with which the
 // caller must overwrite its own.
 func (v *Verifier) Receive(now time.Duration, r *Replica, member int, response *wire.Mismatches) (repairs []*store.Version) {
-	at := slices.IndexFunc(v.passes, func(p pass) bool { return p.Member == member })
-	if at < 0 || response.ID == 0 || v.passes[at].request.ID != response.ID {
+	p := v.passWith(member)
+	if p == nil || response.ID == 0 || p.request.ID != response.ID {
 		return nil
 	}
-	p := &v.passes[at]
 	if p.theirs == nil {
 		p.theirs = response.Have
 	}
@@ -208,9 +246,16 @@ func (v *Verifier) advance(now time.Duration, p *pass, next uint64) {
 			pause *= routineSlowdown
 		}
 		p.due, p.paused = now+pause, true
-	case p.repaired: // other siblings may need the same versions, or have further ones
+	case p.repaired: // all siblings may need the repaired versions
+		for i := range v.passes {
+			v.passes[i].suspect = true
+		}
 		v.Restart()
+	case p.again:
+		p.suspect = false
+		v.RestartWith(p.Member)
 	default:
+		v.finished++
 		*p = pass{Sibling: p.Sibling, left: p.Slots, due: now + v.config.Period}
 	}
 	v.due = min(v.due, p.due)

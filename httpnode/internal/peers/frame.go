@@ -135,6 +135,10 @@ func estimateSize(message *wire.Message) int {
 		return overhead + estimateVersionsSize(b.Writes)
 	case *wire.State:
 		return overhead + estimateVersionsSize(b.Versions)
+	case *wire.Checksums:
+		return overhead + 8*len(b.Sums)
+	case *wire.Mismatches:
+		return overhead + estimateVersionsSize(b.Versions)
 	case *wire.LogAppend:
 		if b.Entry == nil {
 			return overhead

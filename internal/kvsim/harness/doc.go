@@ -54,6 +54,7 @@
 //	config_log.go, admin_log.go      replay and fuzzing of the configuration log; its decisions
 //	lost_writes.go                   lost writes and collected tombstones
 //	duplicate_dots.go                writes that share a dot after a false sync
+//	rollback.go                      putting an earlier image of a disk back
 //	fault_impact.go                  what the faults of a run have done
 //	unrecoverable.go                 faults beyond the store's guarantees
 package harness

@@ -7,8 +7,8 @@ import (
 )
 
 // After a false sync, a node may reuse the dot of a lost write, while that write is still in flight or while the node
-// cannot reach its peers. A replica that has applied one of the two writes never applies the other, and no node can
-// detect this. Replicas may then disagree on the keys of both writes until those keys are written again.
+// cannot reach its peers. A replica that has applied one of the two writes gets the other only when the replicas are
+// compared, so they may disagree on the keys of both writes until then. The harness records only one write per dot.
 
 // duplicateDot is a write whose dot (replica id and sequence number) the harness attributes to another write, or to
 // none.
@@ -38,7 +38,7 @@ func (r *Run) recordDuplicateDot(key string, o WriteOrder) {
 	}
 }
 
-// MayReplicasDisagree reports whether replicas may disagree on a key: one of its writes shares a dot with another
+// MayReplicasDisagree reports whether replicas may disagree on a key for a while: one of its writes shares a dot with another
 // write, and no member holds a later one.
 func (r *Run) MayReplicasDisagree(key string) bool {
 	return slices.ContainsFunc(r.Impact.duplicateDots, func(n duplicateDot) bool {

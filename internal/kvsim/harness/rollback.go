@@ -29,5 +29,5 @@ func (s *Cluster) verifyPeriod() time.Duration {
 	if s.RollsBack || s.FalseSyncs.Count > 0 {
 		return 5 * time.Second
 	}
-	return 20 * time.Second
+	return 30 * time.Second
 }

@@ -182,9 +182,9 @@ func (r *run) countKeys() keyCounts {
 		early := slices.ContainsFunc(r.Impact.Early, func(e harness.EarlyExpiry) bool {
 			return e.Key == key && e.Due > r.RightTime() && (v == nil || v.Dot == e.Dot)
 		})
-		if disputed := early || r.MayReplicasDisagree(key); disputed || v != nil && !v.Deleted {
+		if early || v != nil && !v.Deleted {
 			c.live[id]++
-			if disputed || v.TTL != 0 {
+			if early || v.TTL != 0 {
 				c.transient[id]++
 			}
 		}

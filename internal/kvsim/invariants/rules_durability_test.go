@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
@@ -98,6 +99,28 @@ var _ = injectDuringRun("disk.is_blamed_rightly", reportRollback)
 func reportRollback(r *run, _ *harness.Observation) func() {
 	return replace(&r.Output.Probes, []core.Probe{core.ProbeRollback})
 }
+
+var _ = injectDuringRun("verify.raises_no_false_alarm", reportRepair)
+
+// reportRepair makes a node report that it has repaired the keys of the step's records.
+func reportRepair(r *run, _ *harness.Observation) func() {
+	return replace(&r.Output.Probes, []core.Probe{core.ProbeReplicaRepaired})
+}
+
+var _ = injectDuringRun("verify.revives_no_key", func(r *run, o *harness.Observation) func() {
+	deletions := harness.RunState[noderules.CollectedDeletions](r.Run).Latest
+	for _, key := range r.Keys {
+		if deletions[key] == 0 {
+			continue
+		}
+		dot := causal.Dot{Replica: 1, Seq: 1}
+		old := store.Version{Key: key, Dot: dot, Context: causal.Pack(causal.Context{Epoch: 1, Clock: 1, Vector: causal.Vector{dot}}), Value: []byte("1")}
+		undoProbes := reportRepair(r, o)
+		undoRecords := replace(&r.Output.Records, []core.Record{{Key: append([]byte{harness.RecordVersion}, key...), Value: store.AppendVersion(nil, &old)}})
+		return func() { undoProbes(); undoRecords() }
+	}
+	return nil
+})
 
 var _ = injectDuringRun("memory.short_makes_no_values", markMemoryShort)
 

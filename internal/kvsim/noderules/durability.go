@@ -86,17 +86,6 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 })
 
 var _ = define(harness.DurabilityRules, harness.Rule{
-	Name: "verify.raises_no_false_alarm", Spec: 8, At: harness.AtProbe, NeedsHonestDisk: true,
-	Description: "The comparison of replicas reports and repairs no key, unless a disk has falsely reported a sync or was rolled back.",
-	Check: func(r *harness.Run, o *harness.Observation) error {
-		if slices.Contains(r.Output.Probes, core.ProbeReplicaRepaired) {
-			return fmt.Errorf("%s repaired the keys %q, but no disk has lost anything", r.Names[o.Server.Index], o.Server.Machine.Verification().Keys)
-		}
-		return nil
-	},
-})
-
-var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "memory.full_takes_no_values", Spec: 3, At: harness.AtRecord,
 	Description: "A node whose memory is full, or whose disk space is scarce, also stores no value that it receives from other nodes.",
 	Check: func(r *harness.Run, o *harness.Observation) error {

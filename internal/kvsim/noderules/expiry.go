@@ -52,6 +52,9 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 			pull.Full && from.Machine.TombstoneWatermark().Clock >= own.Clock || !pull.Full && !requestsCollectedWrites(o.Server.Adopted, pull, own.Vector) {
 			return nil
 		}
+		if pull.Full && pull.Watermark >= own.Clock && r.Impact.DiskLied && r.ExemptAt(harness.DiskHasLied, 0, netsim.Nodes(from.ID())) {
+			return nil // an earlier process knew the watermark and sent the pull; this one drops the response
+		}
 		for send := range harness.SentBodies[*wire.State](r) {
 			if send.Message.To == from.Life {
 				return fmt.Errorf("%s receives a state transfer from %s without knowing that the source has collected tombstones up to %s",

@@ -95,6 +95,10 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("release %d, wants reply %t", b.Number, b.Asked)
 	case *wire.Absences:
 		return fmt.Sprintf("poll of absences, wants reply %t, overdue %v", b.Asked, b.Overdue)
+	case *wire.Checksums:
+		return fmt.Sprintf("checksums of %d slots, suspect %t", b.Slots.Len(), b.Suspect)
+	case *wire.Mismatches:
+		return fmt.Sprintf("response to checksums, %d versions", len(b.Versions))
 	case *wire.Ping:
 		return fmt.Sprintf("ping, roll call %t", b.RollCall)
 	case *wire.BootstrapVote:

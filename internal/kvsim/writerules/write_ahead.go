@@ -72,6 +72,8 @@ func checkMessageWaitsForSync(s *harness.Server, r *harness.Run, after core.Posi
 			}
 		}
 		return checkWaitsForEarlierRecords(s, after, "its stored state")
+	case *wire.Mismatches:
+		return checkWaitsForEarlierRecords(s, after, "its stored state")
 	case *wire.Forward:
 		if b.Counter>>63 != 0 && !b.Op.Writes() {
 			return nil // a node with a full disk reserves no counters, and a read may run twice

@@ -1,0 +1,259 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+)
+
+const (
+	verifyPollInterval     = 100 * time.Millisecond
+	verifyProgressInterval = 2 * time.Second
+	verifyPatience         = time.Minute // for a node that makes no progress
+)
+
+func newVerifyCommand(env environment) *cobra.Command {
+	var asJSON bool
+	command := &cobra.Command{
+		Use:   "verify [ADDRESS]",
+		Short: "Compare the replicas of all shards, and repair their differences",
+		Long: `verify makes each member of the cluster at ADDRESS compare its keys with the other replicas of its shard, and waits
+for the result. Without ADDRESS, it uses the local node that the environment configures. The cluster keeps serving.
+It needs the permission to administer.
+
+A node repairs each key that it has lost, and verify lists the last 100 of each node. It also lists the keys that a node
+has repaired in the background since the last verify, which ends the problem replicas-differed.
+
+Exit codes:
+  0  the replicas agree
+  1  some replicas could not be compared, for example because a node is down or runs a release before 0.6.0
+  6  replicas differed, and are repaired`,
+		Args: checkAtMostOneAddress,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args)
+			if err != nil {
+				return err
+			}
+			nodes, err := verifyCluster(cmd.Context(), nc, address, env.stderr)
+			if err != nil {
+				return err
+			}
+			if asJSON {
+				err = printJSON(env.stdout, map[string]any{"nodes": nodes})
+			} else {
+				_, err = io.WriteString(env.stdout, describeVerification(nodes))
+			}
+			return cmp.Or(err, verificationError(nodes))
+		},
+	}
+	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	addClientFlags(command)
+	return command
+}
+
+// nodeVerification is the progress and the result of kvnode verify at one member.
+type nodeVerification struct {
+	Address  string       `json:"address"`
+	Shard    string       `json:"shard-id"`
+	Replicas int          `json:"compared-with"`
+	Error    string       `json:"error,omitempty"` // why the comparison is incomplete
+	Repaired repairedKeys `json:"repaired"`
+	Earlier  repairedKeys `json:"repaired-earlier"` // in the background, since the last kvnode verify
+
+	before      uint64 // the node's count of repairs at the start
+	slots, left int    // summed over the replicas that are up
+	progressAt  time.Time
+	failed      bool // the node is no longer polled
+}
+
+// repairedKeys is a number of repairs, with the keys that the node still remembers.
+type repairedKeys struct {
+	Count uint64   `json:"count"`
+	Keys  []string `json:"keys"` // sorted, without system keys
+}
+
+// lastRepairs returns the last count repairs of a node.
+func lastRepairs(s *httpnode.VerificationStatus, count uint64) repairedKeys {
+	keys := append([]string{}, s.Keys[len(s.Keys)-int(min(count, uint64(len(s.Keys)))):]...)
+	slices.Sort(keys)
+	return repairedKeys{count, slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == "" })}
+}
+
+// verifyCluster starts a comparison at each member that has a shard, and waits until none has anything left to do.
+func verifyCluster(ctx context.Context, nc *nodeClient, address string, progress io.Writer) ([]*nodeVerification, error) {
+	status, err := fetchNodeStatus(ctx, nc, address)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []*nodeVerification
+	for _, m := range status.Members {
+		if m.Shard != "" {
+			none := repairedKeys{Keys: []string{}}
+			nodes = append(nodes, &nodeVerification{Address: m.Address, Shard: m.Shard, Repaired: none, Earlier: none})
+		}
+	}
+	if len(nodes) == 0 {
+		return nil, fmt.Errorf("%s knows no shards: %s", address, printableText(status.Obstacle))
+	}
+	slices.SortStableFunc(nodes, func(a, b *nodeVerification) int {
+		return cmp.Or(len(a.Shard)-len(b.Shard), strings.Compare(a.Shard, b.Shard))
+	})
+	client := nc.newHTTPClient(new(http.Transport))
+	defer client.CloseIdleConnections()
+	// A node's repairs make its siblings compare again, so one round of polls can miss work.
+	for method, idleRounds, printedAt := http.MethodPost, 0, time.Now(); ; method = http.MethodGet {
+		var polls sync.WaitGroup
+		for _, n := range nodes {
+			polls.Go(func() { n.poll(ctx, client, method, nc.baseURL(n.Address)) })
+		}
+		polls.Wait()
+		slots, left := 0, 0
+		for _, n := range nodes {
+			slots, left = slots+n.slots, left+n.left
+		}
+		if idleRounds++; left > 0 {
+			idleRounds = 0
+		} else if idleRounds == 2 {
+			return nodes, nil
+		}
+		if left > 0 && time.Since(printedAt) >= verifyProgressInterval {
+			printedAt = time.Now()
+			fmt.Fprintf(progress, "compared %d %% of the data\n", 100*(slots-left)/slots)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(verifyPollInterval):
+		}
+	}
+}
+
+// poll updates n from the node. The method POST starts its comparison.
+func (n *nodeVerification) poll(ctx context.Context, client *http.Client, method, baseURL string) {
+	if n.failed {
+		return
+	}
+	s, err := requestVerification(ctx, client, method, baseURL)
+	if err == nil {
+		err = n.update(s, method == http.MethodPost)
+	}
+	if err != nil {
+		n.Error, n.failed, n.slots, n.left = err.Error(), true, 0, 0
+	}
+}
+
+func (n *nodeVerification) update(s *httpnode.VerificationStatus, isFirst bool) error {
+	if isFirst {
+		n.before, n.Earlier = s.Repaired, lastRepairs(s, s.Unreviewed)
+	}
+	if s.Repaired < n.before+n.Repaired.Count {
+		return errors.New("restarted during the comparison")
+	}
+	left, repaired := n.left, n.Repaired.Count
+	n.Repaired, n.Replicas, n.slots, n.left, n.Error = lastRepairs(s, s.Repaired-n.before), len(s.Replicas), 0, 0, ""
+	var pending []string
+	for _, r := range s.Replicas {
+		switch {
+		case r.Left == 0:
+			n.slots += r.Slots
+		case r.Up:
+			n.slots, n.left, pending = n.slots+r.Slots, n.left+r.Left, append(pending, r.Address)
+		default:
+			n.Error = "cannot reach " + r.Address
+		}
+	}
+	if isFirst || n.left == 0 || n.left != left || n.Repaired.Count != repaired {
+		n.progressAt = time.Now()
+	}
+	switch {
+	case s.Obstacle != "":
+		return errors.New("cannot compare: " + s.Obstacle)
+	case time.Since(n.progressAt) > verifyPatience:
+		return fmt.Errorf("has made no progress with %s for %v; see kvnode status", words.List(pending), verifyPatience)
+	}
+	return nil
+}
+
+// requestVerification sends one request to a node. Its errors have no subject, as those of sendRequest.
+func requestVerification(ctx context.Context, client *http.Client, method, baseURL string) (*httpnode.VerificationStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*statusTimeout)
+	defer cancel()
+	response, text, err := sendRequest(ctx, client, method, baseURL+"/sequitur/verification", "", "", 16<<20)
+	if err != nil {
+		return nil, err
+	}
+	var body struct {
+		httpnode.VerificationStatus
+		Error string `json:"error"`
+	}
+	switch err := json.Unmarshal(text, &body); {
+	case response.StatusCode == http.StatusNotFound:
+		return nil, errors.New("runs a release before 0.6.0")
+	case err != nil || response.StatusCode != http.StatusOK:
+		reason, _ := explainAccessDenial(response.StatusCode, body.Error)
+		return nil, fmt.Errorf("responded with %d: %s", response.StatusCode, reason)
+	}
+	return &body.VerificationStatus, nil
+}
+
+func describeVerification(nodes []*nodeVerification) string {
+	var text strings.Builder
+	for _, n := range nodes {
+		result := "agrees with " + words.Counted(n.Replicas, "other replica")
+		switch {
+		case n.Error != "":
+			result = n.Error
+		case n.Repaired.Count > 0:
+			result = "now " + result
+		case n.Replicas == 0:
+			result = "is the only replica"
+		}
+		fmt.Fprintf(&text, "%s\n", printableText(fmt.Sprintf("shard %s: %s %s", n.Shard, n.Address, result)))
+		n.Earlier.describe(&text, "repaired earlier, in the background")
+		n.Repaired.describe(&text, "repaired")
+	}
+	if verificationError(nodes) == nil {
+		text.WriteString("all replicas agree\n")
+	}
+	return text.String()
+}
+
+func (r *repairedKeys) describe(text *strings.Builder, label string) {
+	if r.Count == 0 {
+		return
+	}
+	fmt.Fprintf(text, "  %s: %s\n", label, words.Counted(r.Count, "key"))
+	for _, key := range r.Keys {
+		fmt.Fprintf(text, "    %s\n", printableText(key))
+	}
+}
+
+// verificationError returns the reason why kvnode verify does not exit with 0, or nil.
+func verificationError(nodes []*nodeVerification) error {
+	incomplete, repairs := 0, uint64(0)
+	for _, n := range nodes {
+		if repairs += n.Repaired.Count; n.Error != "" {
+			incomplete++
+		}
+	}
+	switch {
+	case incomplete > 0:
+		return errors.New("the comparison is incomplete at " + words.Counted(incomplete, "node"))
+	case repairs > 0:
+		return exitError{code: exitDiffered, cause: errors.New("the replicas differed, and agree after " + words.Counted(repairs, "repair"))}
+	}
+	return nil
+}
