@@ -36,8 +36,9 @@ func (m *Machine) updateReadOnlyState(full bool) {
 // state. Such a message is dropped, as the network may drop any message.
 func (m *Machine) needsWritableDisk(body wire.Body) bool {
 	switch body.(type) {
-	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences,
-		*wire.Checksums:
+	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences:
+		return false
+	case *wire.Checksums: // the response changes nothing
 		return false
 	case *wire.Hello:
 		return m.incarnationUnsaved // the response would name an incarnation that is not persisted

@@ -68,6 +68,10 @@ func (s *script) describe(m *wire.Message) string {
 			text += "; reply requested"
 		}
 		return text
+	case *wire.Checksums:
+		return "checksums"
+	case *wire.Mismatches:
+		return "mismatches: " + describeVersions(b.Versions)
 	case *wire.Release:
 		return "release " + b.Number.String()
 	case *wire.LogVote:

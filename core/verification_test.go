@@ -134,7 +134,7 @@ func TestRepairRestartsWatchers(t *testing.T) {
 	c.rollBack()
 	c.put("n1", "after", "2", "")
 	watch := func(since wire.ChangesSince) core.Response {
-		id := c.do("n2", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &wire.Listing{Since: &since})})
+		id := c.do("n2", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &wire.Listing{Epoch: 1, Since: &since})})
 		c.settle()
 		return c.replies[id]
 	}

@@ -21,7 +21,11 @@ import (
 func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
 	cursor, cursorValid := l.decodeChangesCursor(q.After)
-	if since.Epoch != 0 && (l.collector.mayMissDeletions(since) || l.mayMissRepairs(since)) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
+	if since.Epoch != 0 && l.mayMissRepairs(since) {
+		l.host.respond(c, callResult{status: wire.StatusUncovered})
+		return
+	}
+	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
 		l.host.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}

@@ -79,7 +79,7 @@ func healthExamples() []healthExample {
 		},
 		{
 			"checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Checksums{ID: 4, From: 5, Suspect: true, Sums: []uint64{9}}},
-			"01 23" + exampleHeader + "04 00 05 000000 01 01 0000000000000009",
+			"01 23" + exampleHeader + "04 8008 05 000000 01 01 0000000000000009",
 		},
 		{"response to checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Mismatches{ID: 4, Next: 5}}, "01 24" + exampleHeader + "04 00 05 00"},
 		{"relayed heartbeat", message(route, health), "01 1f" + exampleHeader + "02 0000000000000008 0000000000000009 1e " + serial + report + rest},
@@ -130,7 +130,7 @@ func TestMalformedHealthAndRoutes(t *testing.T) {
 		{"more relays than bytes", relayed + "ffffffff0f 1a" + body, codec.ErrMalformed},
 		{"route without a kind", relayed + relay + "00" + body, codec.ErrMalformed},
 		{"two routes", relayed + relay + "1f" + relay + "1a" + body, codec.ErrMalformed},
-		{"route with a kind of a later release", relayed + relay + "23" + body, wire.ErrUnknownKind},
+		{"route with a kind of a later release", relayed + relay + "7f" + body, wire.ErrUnknownKind},
 	} {
 		if _, err := wire.Decode(fromHex(t, test.encoded)); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, err, test.want)
