@@ -131,11 +131,15 @@ func routeShapes(size int) map[string]routeRow {
 		"PUT" + shards + "reshard": {small, []shape{
 			{name: "count", body: `{"shard-count":[` + sequence("0", small) + `]}`, status: 400, factor: 4},
 		}},
-		"GET " + healthPath:   {size: small},
-		"GET " + readyPath:    {size: small},
-		"GET " + startupPath:  {size: small},
-		"GET " + statusPath:   {size: small},
-		"GET " + nodesPath:    {size: small},
+		"GET " + healthPath:  {size: small},
+		"GET " + readyPath:   {size: small},
+		"GET " + startupPath: {size: small},
+		"GET " + statusPath:  {size: small},
+		"GET " + nodesPath:   {size: small},
+
+		"GET " + verificationPath:  {size: small},
+		"POST " + verificationPath: {size: small},
+
 		"GET " + openAPIPath:  {size: small},
 		"GET " + metricsPath:  {size: small},
 		"GET " + snapshotPath: {size: small},

@@ -202,6 +202,8 @@ func TestDescribedResponses(t *testing.T) {
 		{Method: "GET", Path: startupPath, Status: 200},
 		{Method: "GET", Path: statusPath, Status: 200},
 		{Method: "GET", Path: nodesPath, Status: 200},
+		{Method: "POST", Path: verificationPath, Status: 200},
+		{Method: "GET", Path: verificationPath, Status: 200},
 		{Method: "GET", Path: metricsPath, Status: 200},
 		{Method: "GET", Path: backupPath, Status: 200},
 		{Method: "GET", Path: snapshotPath + "?prefix=a", Status: 200},

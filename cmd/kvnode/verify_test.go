@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // loseRecord writes a key to all replicas, and restarts one of them without the key's record.
@@ -53,8 +54,8 @@ func TestVerifyAfterRollback(t *testing.T) {
 	wantText(t, stdout, "in the background: 5 keys\n    before0\n", "in the background: 5 keys\n    after0\n", "all replicas agree")
 	wantStatus(t, c.addresses[0], exitOK)
 	for i := range c.addresses {
-		c.want(t, i, "GET", keysPath+"before4", "", 200, `{"value":1}`)
-		c.want(t, i, "GET", keysPath+"after0", "", 200, `{"value":2}`)
+		c.want(t, i, "GET", keysPath+"before4", "", 200, api.FoundBody("*", "1", "1"))
+		c.want(t, i, "GET", keysPath+"after0", "", 200, api.FoundBody("*", "2", "1"))
 	}
 }
 

@@ -16,6 +16,7 @@
 //	notice.go             a node's clocks, shutdown and release
 //	serial.go             the boot number and counter of heartbeats, notices and durability reports
 //	health.go             reports of bad links and slow disks; the routes of relayed messages
+//	verification.go       the checksums with which replicas are compared
 //	absences.go           the poll before a dead member is evicted
 //	shard_log.go          the entries and messages of a shard's log
 //	leader_lease.go       the leader lease of release 0.4.0, which a node decodes and ignores

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -102,7 +103,7 @@ func TestHealthEncodings(t *testing.T) {
 			t.Errorf("%s:\n got %x\nwant %x", example.name, got, data)
 		}
 		got, err := wire.Decode(data)
-		if diff := cmp.Diff(example.message, got, cmpopts.EquateEmpty()); diff != "" {
+		if diff := cmp.Diff(example.message, got, cmpopts.EquateEmpty(), cmpopts.EquateComparable(shard.Set{})); diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", example.name, err, diff)
 		}
 	}

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -25,9 +26,9 @@ func rollbackFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 
 // verifyPeriod returns the time between routine comparisons of replicas. If a disk may lie, two of them fit into the
 // shortest time that a cluster has to settle.
-func (s *Cluster) verifyPeriod() time.Duration {
+func (s *Cluster) verifyPeriod(configured time.Duration) time.Duration {
 	if s.RollsBack || s.FalseSyncs.Count > 0 {
 		return 5 * time.Second
 	}
-	return 30 * time.Second
+	return cmp.Or(configured, 30*time.Second)
 }

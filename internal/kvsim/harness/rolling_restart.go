@@ -239,7 +239,6 @@ func (r *Run) diskModel() netsim.DiskModel {
 // may be caused by a low limit or a short timeout.
 func (r *Run) machineConfig() core.Config {
 	config := r.Cluster.Core
-	config.Limits.VerifyPeriod = r.Cluster.verifyPeriod()
 	if r.Rolling.awaitsAllReady {
 		config.MaxWaiting = 0
 	}

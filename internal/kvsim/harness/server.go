@@ -92,6 +92,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	if !r.Rolling.AwaitsReady { // see machineConfig
 		r.Cluster.VaryNodeSettings(r.Seed, int(boot.ID), &config)
 	}
+	config.Limits.VerifyPeriod = r.Cluster.verifyPeriod(config.Limits.VerifyPeriod)
 	config.ReplaceAfter = r.chooseReplaceAfter(int(boot.ID))
 	if r.isBeforeUpgrade(int(boot.ID)) {
 		config.MaxRelease = previousFormats

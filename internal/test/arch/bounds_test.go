@@ -32,6 +32,10 @@ var fixedNumbers = []struct {
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
 	}},
+	{"the hash of the comparison of replicas, the ratios of its pace, its times that never come, and how long its repairs are reported", []string{
+		"internal/antientropy/checksum.go *", "store/verification.go bytesPerScannedKey", "internal/antientropy/verifier.go routineSlowdown",
+		"internal/antientropy/verifier.go New *", "internal/antientropy/verifier.go Requests *", "verification.go rememberedRepairs", "verification.go repairReportedFor",
+	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
 	}},
