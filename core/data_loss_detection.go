@@ -55,7 +55,7 @@ func (rs *replicaState) deletePromiseBound() {
 
 // detectLostPromise reports whether a peer's watermark rests on a promise (§18) that this node has forgotten. If so, its
 // disk has lost data, and the node stops serving. It may hold keys whose tombstones the others have dropped, and no
-// comparison could tell these from keys that the others have lost.
+// comparison could distinguish these from keys that the others have lost.
 func (m *Machine) detectLostPromise(watermark causal.Context) bool {
 	if watermark.Clock <= max(m.promises.upTo, m.collector.watermark.Clock) || m.serving == nil || m.serving.Born > watermark.Epoch ||
 		m.configuration.MinRelease < release.V060 {

@@ -19,7 +19,7 @@ type Config struct {
 }
 
 // routineSlowdown is how much longer a periodic pass pauses than an urgent one.
-const routineSlowdown = 16
+const routineSlowdown = 32
 
 // Sibling is another owner of some of the node's slots.
 type Sibling struct {
@@ -90,7 +90,7 @@ func (v *Verifier) RestartWith(member int) {
 	}
 }
 
-// Recheck is like Restart, but lets the passes in progress finish first. Siblings can therefore ask each other for it
+// Recheck is like Restart, but lets the passes in progress finish first. Siblings can therefore request it of each other
 // without preventing progress.
 func (v *Verifier) Recheck() {
 	for i := range v.passes {

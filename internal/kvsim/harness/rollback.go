@@ -17,10 +17,14 @@ func rollbackFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	liar, draw := seed.Stream("liar"), seed.Stream("rollback") // at most one disk of a run lies
 	node := netsim.Nodes(netsim.NodeID(liar.Below(uint64(s.Servers))))
 	image, age := draw.Between(s.ChaosEnd/6, s.ChaosEnd/2), draw.Between(s.ChaosEnd/100, s.ChaosEnd/10)
+	cutOff := draw.Between(s.ChaosEnd/10, s.ChaosEnd/3)
+	if draw.Below(2) == 0 { // at the end of the faults, so that few later writes hide the differences
+		image = s.ChaosEnd - cutOff - age - milli
+	}
 	return netsim.Schedule{
 		{Kind: netsim.FalseSync, Nodes: node, At: image, For: age + milli},
 		{Kind: netsim.Crash, Nodes: node, At: image + age, For: draw.Between(10*milli, 300*milli)},
-		{Kind: netsim.Partition, Groups: []netsim.NodeSet{node, netsim.FirstNodes(s.Servers) &^ node}, At: image + age, For: draw.Between(s.ChaosEnd/10, s.ChaosEnd/3)},
+		{Kind: netsim.Partition, Groups: []netsim.NodeSet{node, netsim.FirstNodes(s.Servers) &^ node}, At: image + age, For: cutOff},
 	}
 }
 
