@@ -96,6 +96,12 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 		m.abandonIdentityAfterDataLoss(missing)
 		return
 	}
+	if theirs := &report.Watermark; !raised && theirs.Clock == m.collector.watermark.Clock { // the same time may have a higher vector
+		if missing, ok := m.findLostDurableWrite(theirs.Vector); ok {
+			m.abandonIdentityAfterDataLoss(missing)
+			return
+		}
+	}
 	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark
 	if report.Asked {
 		m.collector.respondToReport(from, report)
