@@ -59,6 +59,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.discovery.notifyRemovedMembers(old)
 	m.rebuildPeers(old)
 	m.updateOwnAssignments()
+	if old == nil && !m.promises.saved {
+		m.promises.epoch, m.promises.ownSeq = next.Epoch, m.lastOwnWriteSeq()
+	}
 	m.updateHeldSlots(old)
 	m.updateReplicationPeers(m.store.Applied().Slots())
 	m.rebuildMonitor()

@@ -35,16 +35,18 @@ func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
 // that is the hybrid clock. A node that was rolled back may advance its clock and restart again before it meets a peer,
 // so the bound has a record of its own until the next promise.
 type promiseBound struct {
-	upTo  hlc.Time
-	made  bool // this process makes promises
-	saved bool // the record exists
+	upTo   hlc.Time
+	epoch  uint64 // of the configuration at that time
+	ownSeq uint64 // of this node's last write at that time
+	made   bool   // this process makes promises
+	saved  bool   // the record exists
 }
 
 // savePromiseBound must be called whenever the hybrid clock is persisted.
 func (rs *replicaState) savePromiseBound() {
 	if p := &rs.promises; !p.made && !p.saved && rs.configuration != nil && rs.configuration.MinRelease >= release.V060 {
 		p.saved = true
-		rs.addRecord(recordPromiseBound, nil, codec.AppendUint(nil, uint64(p.upTo)))
+		rs.addRecord(recordPromiseBound, nil, codec.AppendUint(codec.AppendUint(codec.AppendUint(nil, uint64(p.upTo)), p.epoch), p.ownSeq))
 	}
 }
 
@@ -56,9 +58,15 @@ func (rs *replicaState) deletePromiseBound() {
 // detectLostPromise reports whether a peer's watermark rests on a promise (§18) that this node has forgotten. If so, its
 // disk has lost data, and the node stops serving. It may hold keys whose tombstones the others have dropped, and no
 // comparison could distinguish these from keys that the others have lost.
+//
+// The node keeps its data if it has no sibling to copy from. It also does if the watermark has none of its own later
+// writes and the epoch is unchanged, because the vectors then reveal any lost deletion.
 func (m *Machine) detectLostPromise(watermark causal.Context) bool {
 	if watermark.Clock <= max(m.promises.upTo, m.collector.watermark.Clock) || m.serving == nil || m.serving.Born > watermark.Epoch ||
 		m.configuration.MinRelease < release.V060 {
+		return false
+	}
+	if len(m.sources) == 0 || m.configuration.Epoch == m.promises.epoch && watermark.Vector.Get(m.replica) <= m.promises.ownSeq {
 		return false
 	}
 	m.abandonIdentity(fmt.Sprintf("The disk of %s is older than deletions that it had reported as durable; "+

@@ -26,7 +26,7 @@ func (c *tombstoneCollector) broadcastDurabilityReport(turn int) {
 		return
 	}
 	c.updateAllMembersAllowCollection()
-	if c.promises.saved && c.wantsToPromise() {
+	if c.promises.saved && !c.readOnly && c.wantsToPromise() {
 		c.deletePromiseBound()
 	}
 	report := c.newDurabilityReport(false)

@@ -153,7 +153,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
 		m.collector.expiredUpTo = m.collector.watermark.Clock
 	case recordPromiseBound:
-		m.promises.upTo, m.promises.saved = hlc.Time(r.Uint()), true
+		m.promises = promiseBound{upTo: hlc.Time(r.Uint()), epoch: r.Uint(), ownSeq: r.Uint(), saved: true}
 	case recordLeaseVote:
 		r.Raw(r.Remaining())
 	case recordShardLog:

@@ -73,16 +73,23 @@ func (c *tombstoneCollector) wantsToPromise() bool {
 	if c.paused {
 		return false
 	}
-	if c.verifier.IsUrgent() && c.memory == MemoryFree && !c.readOnly {
-		return false // this node may have missed a deletion, which only the tombstone can prove
-	}
-	return c.ready && c.configuration.AllReplicasServing()
+	return c.ready && !c.awaitsComparison() && c.configuration.AllReplicasServing()
+}
+
+// maxTombstonesForComparison is the number of tombstones at which their collection stops waiting for a comparison.
+const maxTombstonesForComparison = 1 << 16
+
+// awaitsComparison reports whether tombstones must stay until the replicas are compared (§8): this node may have missed
+// a deletion, which only a sibling's tombstone can prove. The wait must not fill the memory, because a comparison of
+// many keys takes long, and each restart begins it again.
+func (c *tombstoneCollector) awaitsComparison() bool {
+	return c.verifier.IsUrgent() && c.memory == MemoryFree && !c.readOnly && c.store.Tombstones() < maxTombstonesForComparison
 }
 
 // promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
-	c.promises.upTo, c.promises.made = c.clock.Highest(), true
+	c.promises = promiseBound{upTo: c.clock.Highest(), epoch: c.configuration.Epoch, ownSeq: c.lastOwnWriteSeq(), made: true}
 	if first := c.firstIntent(); first != 0 {
 		return c.logs.PromisedTime(first - 1)
 	}
@@ -325,6 +332,9 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		if c.peers[i].report == nil || !c.memberHasWrites(i, c.next.Vector) {
 			return members[i].Address, "lacks writes"
 		}
+	}
+	if c.awaitsComparison() {
+		return members[c.self].Address, "compares its keys with other replicas"
 	}
 	return "", ""
 }

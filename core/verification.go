@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Verification describes the comparison of this node's data with that of the other owners of its shard.
+// Verification describes the comparison of this node's data with the other replicas of its shard.
 type Verification struct {
 	Obstacle   string // why this node cannot compare its data now, or ""
 	Siblings   []SiblingVerification
@@ -40,7 +40,7 @@ const (
 )
 
 // replicaVerifier connects the comparison of replicas (§8) to the node: it sends the requests of package antientropy,
-// responds to those of siblings, and applies and reports the repairs.
+// responds to the siblings' requests, and applies and reports the repairs.
 type replicaVerifier struct {
 	*replicaState
 	collector *tombstoneCollector
@@ -104,7 +104,7 @@ func (v *replicaVerifier) respond(from int, epoch uint64, request *wire.Checksum
 	if request.Suspect {
 		v.passes.Recheck()
 	}
-	v.sendToMember(from, v.latestPosition(), antientropy.Respond(v.store, request, v.config.Limits.PartBytes))
+	v.sendToMember(from, v.latestPosition(), antientropy.Respond(v.store, request, v.config.Limits.Scanned, v.config.Limits.PartBytes))
 }
 
 // receive handles a sibling's response, and repairs the keys that it proves wrong.

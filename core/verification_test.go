@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -128,6 +129,96 @@ func TestCollectedDeletionSurvivesRollback(t *testing.T) {
 	}
 }
 
+// A shard without deletions has lost nothing, although the watermark has passed the images of all its disks.
+func TestRolledBackIdleShardKeepsItsData(t *testing.T) {
+	c := newCluster(t, 4, 2, nil)
+	c.advance(3 * time.Second)
+	keyOf := func(name string) (key string) {
+		m := c.nodes[name].machine
+		for i := 0; key == "" || !m.Configuration().Shards[m.Shard()-1].Slots.Has(shard.SlotOf(key)); i++ {
+			key = fmt.Sprint("key", i)
+		}
+		return key
+	}
+	kept := keyOf("n1")
+	busy := c.names[slices.IndexFunc(c.names, func(name string) bool { return keyOf(name) != kept })]
+	c.put("n1", kept, "1", "")
+	c.advance(time.Second)
+	deleteKey := func() {
+		c.put(busy, keyOf(busy), "1", "")
+		c.do(busy, core.Request{Op: wire.OpDelete, Key: keyOf(busy)})
+		c.advance(10 * time.Second)
+	}
+	deleteKey()
+	images := map[string][][]core.Record{}
+	for _, name := range c.names {
+		if keyOf(name) == kept {
+			images[name] = slices.Clone(c.nodes[name].log)
+		}
+	}
+	deleteKey()
+	for _, name := range c.names {
+		if image := images[name]; image != nil {
+			c.boot(name, image, core.Position(len(image)))
+		}
+	}
+	deleteKey()
+	if c.probes[core.ProbeRollback] != 0 || c.nodes["n1"].machine.Lookup(kept) == nil || c.nodes[busy].machine.Stats().Tombstones != 0 {
+		t.Errorf("%d nodes have started over; the key is %v, and %d tombstones are left",
+			c.probes[core.ProbeRollback], c.nodes["n1"].machine.Lookup(kept), c.nodes[busy].machine.Stats().Tombstones)
+	}
+}
+
+// A node that lags has few keys, so it would request all slots at once.
+func TestResponseToLaggingNodeIsBounded(t *testing.T) {
+	c := newCluster(t, 2, 1, func(c *core.Config) { c.Limits.Scanned = 8 })
+	c.advance(3 * time.Second)
+	c.crash("n1")
+	for i := range 200 {
+		c.put("n2", fmt.Sprint("key", i), "1", "")
+	}
+	c.advance(5 * time.Second)
+	before, largest := c.nodes["n2"].machine.Verification().Passes, 0
+	c.hooks.sent = func(m *wire.Message) {
+		if response, ok := m.Body.(*wire.Mismatches); ok {
+			largest = max(largest, len(response.Versions))
+		}
+	}
+	c.held["n1->n2 pull"] = true
+	c.restart("n1")
+	c.advance(3 * time.Second)
+	if v := c.nodes["n1"].machine.Verification(); largest == 0 || largest > 20 || v.Passes != 0 {
+		t.Errorf("the largest response has %d versions, want 1 to 20; the lagging node has finished %d passes", largest, v.Passes)
+	}
+	clear(c.held)
+	c.advance(15 * time.Second)
+	if v := c.nodes["n1"].machine.Verification(); v.Passes == 0 || v.Repaired != 0 || c.nodes["n2"].machine.Verification().Passes == before {
+		t.Errorf("after catching up, the state is %+v", v)
+	}
+}
+
+func TestManyTombstonesDoNotWaitForTheComparison(t *testing.T) {
+	if testing.Short() {
+		t.Skip("deletes 70,000 keys")
+	}
+	c := newCluster(t, 2, 1, func(c *core.Config) { c.Volatile = true })
+	c.unchecked = true
+	c.held["n1->n2 checksums"], c.held["n2->n1 checksums"] = true, true
+	c.advance(3 * time.Second)
+	for i := range 70_000 {
+		key := fmt.Sprint("key", i)
+		c.put("n1", key, "1", "")
+		if c.do("n1", core.Request{Op: wire.OpDelete, Key: key}); i%100 == 0 {
+			c.advance(time.Millisecond)
+		}
+	}
+	c.advance(10 * time.Second)
+	m := c.nodes["n1"].machine
+	if left := m.Stats().Tombstones; left >= 1<<16 || m.Verification().Passes != 0 {
+		t.Errorf("%d tombstones are left after %d passes", left, m.Verification().Passes)
+	}
+}
+
 func TestRepairRestartsWatchers(t *testing.T) {
 	c := newRollbackTest(t, 2)
 	c.put("n1", "before", "1", "")
@@ -169,7 +260,7 @@ func TestVerificationIsPeriodicAndNeedsTheUpgrade(t *testing.T) {
 
 // BenchmarkVerification runs three replicas of 200,000 keys twice, side by side: with routine passes that follow each
 // other without a break, and with none. Each node takes 10,000 writes per second of virtual time, a third of them from
-// its own clients. The metrics relate the extra processor time of a node to that of these writes, and to one core.
+// its own clients. The metrics relate the extra processor time of a node to the cost of these writes, and to one core.
 func BenchmarkVerification(b *testing.B) {
 	const keys, rate = 200_000, 10_000
 	value := fmt.Sprintf(`"%098d"`, 0)

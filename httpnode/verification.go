@@ -62,6 +62,6 @@ func (e *engine) verification(start bool) (core.Verification, error) {
 }
 
 func collectVerificationMetrics(out metricSink, v *core.Verification) {
-	sendCounter(out, "verifications_total", v.Passes, "Complete comparisons of this node's data with that of another replica.")
+	sendCounter(out, "verifications_total", v.Passes, "Complete comparisons of this node's data with another replica.")
 	sendCounter(out, "repaired_keys_total", v.Repaired, "Keys that differed from another replica, and that this node has repaired.")
 }

@@ -187,7 +187,7 @@ func (n *nodeVerification) update(s *httpnode.VerificationStatus, isFirst bool) 
 	return nil
 }
 
-// requestVerification sends one request to a node. Its errors have no subject, as those of sendRequest.
+// requestVerification sends one request to a node. Like sendRequest, it returns errors without a subject.
 func requestVerification(ctx context.Context, client *http.Client, method, baseURL string) (*httpnode.VerificationStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*statusTimeout)
 	defer cancel()

@@ -21,13 +21,20 @@ func (s *Store) FirstSlots(slots *shard.Set, limit int) (first shard.Set, cost i
 
 // Scan calls visit for each current version in slots. It does not allocate per key: v is reused, and its Key is empty.
 // visit must not modify key or the store.
+//
+// It skips keys that have an intent. A transaction may have deleted such a key at another replica, with a timestamp so
+// early that the tombstone is gone already.
 func (s *Store) Scan(slots *shard.Set, visit func(key []byte, v *Version)) {
 	var v Version
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
 			continue
 		}
+		hasIntents := len(st.system.appendUnresolved(nil)) > 0
 		for e := range st.all {
+			if hasIntents && !shard.IsSystemKey(e.key()) && st.system.hasIntentOn(e) {
+				continue
+			}
 			e.readVersion(&v)
 			visit(e.key(), &v)
 		}

@@ -82,7 +82,7 @@ func healthExamples() []healthExample {
 			"checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Checksums{ID: 4, From: 5, Suspect: true, Sums: []uint64{9}}},
 			"01 23" + exampleHeader + "04 8008 05 000000 01 01 0000000000000009",
 		},
-		{"response to checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Mismatches{ID: 4, Next: 5}}, "01 24" + exampleHeader + "04 00 05 00"},
+		{"response to checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Mismatches{ID: 4, Next: 5, MaxSlots: 6}}, "01 24" + exampleHeader + "04 00 05 06 00"},
 		{"relayed heartbeat", message(route, health), "01 1f" + exampleHeader + "02 0000000000000008 0000000000000009 1e " + serial + report + rest},
 	}
 }

@@ -43,8 +43,9 @@ func (b *Checksums) read(r *codec.Reader) {
 // Mismatches is the response to Checksums. It has the sender's versions in the buckets whose checksums differ.
 type Mismatches struct {
 	ID       uint64
-	Have     causal.Coverage // the sender's applied vector in the requested slots
+	Have     causal.Coverage // the sender's applied vector
 	Next     uint64          // the hash from which the versions did not fit, or zero if all did
+	MaxSlots uint64          // if not zero, nothing was compared, and the request must be cut to this many slots
 	Versions []store.Version
 }
 
@@ -52,10 +53,10 @@ func (*Mismatches) kind() kind { return kindMismatches }
 
 func (b *Mismatches) append(buf []byte) []byte {
 	buf = causal.AppendCoverage(codec.AppendUint(buf, b.ID), b.Have)
-	return appendVersions(codec.AppendUint(buf, b.Next), b.Versions)
+	return appendVersions(codec.AppendUint(codec.AppendUint(buf, b.Next), b.MaxSlots), b.Versions)
 }
 
 func (b *Mismatches) read(r *codec.Reader) {
 	b.ID, b.Have, b.Next = r.Uint(), causal.ReadCoverage(r), r.Uint()
-	b.Versions = readVersions(r)
+	b.MaxSlots, b.Versions = r.Uint(), readVersions(r)
 }

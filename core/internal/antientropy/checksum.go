@@ -62,8 +62,14 @@ func checksums(s *store.Store, request *wire.Checksums, buckets int) []uint64 {
 }
 
 // Respond compares a sibling's checksums with s. The versions in the response take about size bytes at most.
-func Respond(s *store.Store, request *wire.Checksums, size int) *wire.Mismatches {
-	response := &wire.Mismatches{ID: request.ID, Have: s.Applied().RestrictToSlots(&request.Slots)}
+// A sibling that lags has few keys, so its request may cover far more than keys here. It must then request fewer slots.
+func Respond(s *store.Store, request *wire.Checksums, keys, size int) *wire.Mismatches {
+	response := &wire.Mismatches{ID: request.ID, Have: s.Applied().Clone()}
+	if affordable, _ := s.FirstSlots(&request.Slots, 2*keys); affordable != request.Slots {
+		fewer, _ := s.FirstSlots(&request.Slots, keys)
+		response.MaxSlots = uint64(fewer.Len())
+		return response
+	}
 	sums := checksums(s, request, len(request.Sums))
 	if slices.Equal(sums, request.Sums) {
 		return response

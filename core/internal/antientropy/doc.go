@@ -1,4 +1,4 @@
-// Package antientropy compares the data of a replica with that of its siblings, and finds the versions that it has lost
+// Package antientropy compares a replica's data with its siblings' copies, and finds the versions that it has lost
 // (SPEC §8). Replication trusts the applied vector, so it cannot notice that a disk was rolled back and dots were used
 // twice, or that a record is missing.
 //

@@ -46,7 +46,7 @@ func (r *Replica) covers(have causal.Vector, v *store.Version) bool {
 	return !v.HasWrite(func(dot causal.Dot) bool { return !have.Covers(dot) && r.Configuration.Assignment(dot.Replica) != nil })
 }
 
-// lacks reports whether an owner of slot with the applied vector have has yet to receive a write in need.
+// lacks reports whether the applied vector have of an owner of slot is missing a write in need.
 func (r *Replica) lacks(slot shard.Slot, have, need causal.Vector) bool {
 	_, missing := r.Configuration.Missing(slot, have, need)
 	return missing

@@ -15,11 +15,13 @@ type Config struct {
 	Period time.Duration // from the end of a pass to the start of the next
 	Keys   int           // keys in one request, which always finishes its slot
 	Pause  time.Duration // after that many keys in an urgent pass
-	Retry  time.Duration // until a request is repeated
+	Retry  time.Duration // until a request is first repeated
 }
 
-// routineSlowdown is how much longer a periodic pass pauses than an urgent one.
-const routineSlowdown = 32
+const (
+	routineSlowdown = 32 // how much longer a periodic pass pauses than an urgent one
+	maxBackoff      = 3  // how often the timeout doubles, so that repeated responses leave room on a slow link
+)
 
 // Sibling is another owner of some of the node's slots.
 type Sibling struct {
@@ -48,12 +50,13 @@ type pass struct {
 	ours, theirs causal.Coverage // the applied vectors at the first request, and in the first response
 	request      wire.Checksums  // the range in progress, without Sums; its ID is zero until it is sent
 	cost         int             // of scanning that range
+	attempts     int             // requests since the last progress
 	due          time.Duration
 	paused       bool // due is the end of a pause, rather than a timeout or the period
 }
 
-// New returns a Verifier without siblings. The ids of its requests follow lastID, and must differ from those of
-// earlier boots.
+// New returns a Verifier without siblings. The ids of its requests follow lastID, and must not repeat the ids
+// of an earlier boot.
 func New(config Config, lastID uint64) *Verifier {
 	return &Verifier{config: config, lastID: lastID, due: math.MaxInt64}
 }
@@ -169,6 +172,8 @@ func (v *Verifier) Requests(now time.Duration, r *Replica, reachable func(member
 		if now >= p.due {
 			if p.due, p.paused = now+v.config.Retry, false; reachable(p.Member) {
 				requests = append(requests, Request{p.Member, v.nextRequest(p, r)})
+				p.due = now + v.config.Retry<<min(p.attempts, maxBackoff)
+				p.attempts++
 			}
 		}
 		v.due = min(v.due, p.due)
@@ -205,6 +210,13 @@ func (v *Verifier) Receive(now time.Duration, r *Replica, member int, response *
 	if p.theirs == nil {
 		p.theirs = response.Have
 	}
+	if response.MaxSlots != 0 {
+		if response.MaxSlots < uint64(p.request.Slots.Len()) {
+			p.request.Slots, p.request.ID, p.cost = p.request.Slots.Lowest(int(response.MaxSlots)), 0, v.config.Keys
+			p.due, p.paused, p.attempts, v.due = now, true, 0, min(v.due, now)
+		}
+		return nil
+	}
 	repairs, lags := p.judge(r, response)
 	p.request.ID, p.repaired = 0, p.repaired || len(repairs) > 0
 	if !lags { // otherwise the range is repeated after the timeout
@@ -236,7 +248,7 @@ func (p *pass) judge(r *Replica, response *wire.Mismatches) (repairs []*store.Ve
 
 // advance moves on to the hash next in the current range or, if that is zero, to the next range.
 func (v *Verifier) advance(now time.Duration, p *pass, next uint64) {
-	if p.request.From = next; next == 0 {
+	if p.request.From, p.attempts = next, 0; next == 0 {
 		p.left, p.request = p.left.Minus(&p.request.Slots), wire.Checksums{}
 	}
 	switch {
