@@ -73,7 +73,10 @@ func (c *tombstoneCollector) wantsToPromise() bool {
 	if c.paused {
 		return false
 	}
-	return c.ready && !c.awaitsComparison() && c.configuration.AllReplicasServing()
+	if c.awaitsComparison() {
+		return false
+	}
+	return c.ready && c.configuration.AllReplicasServing()
 }
 
 // maxTombstonesForComparison is the number of tombstones at which their collection stops waiting for a comparison.
