@@ -34,7 +34,11 @@ var fixedNumbers = []struct {
 	}},
 	{"the hash of the comparison of replicas, the ratios of its pace, its times that never come, and how long its repairs are reported", []string{
 		"internal/antientropy/checksum.go *", "store/verification.go bytesPerScannedKey", "internal/antientropy/verifier.go routineSlowdown",
+		"internal/antientropy/verifier.go maxBackoff",
 		"internal/antientropy/verifier.go New *", "internal/antientropy/verifier.go Requests *", "verification.go rememberedRepairs", "verification.go repairReportedFor",
+	}},
+	{"beyond it a rollback may revive a key, which the simulator forbids; a test of the core reaches it", []string{
+		"tombstone_gc.go maxTombstonesForComparison",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
