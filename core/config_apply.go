@@ -59,6 +59,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.discovery.notifyRemovedMembers(old)
 	m.rebuildPeers(old)
 	m.updateOwnAssignments()
+	if old == nil && !m.promises.saved {
+		m.promises.epoch, m.promises.ownSeq = next.Epoch, m.lastOwnWriteSeq()
+	}
 	m.updateHeldSlots(old)
 	m.updateReplicationPeers(m.store.Applied().Slots())
 	m.rebuildMonitor()
@@ -73,6 +76,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		}
 		m.collector.next, m.collector.ready = causal.Context{}, false
 		m.raft.epochSince = m.mono
+	}
+	if old == nil || old.Epoch != next.Epoch || old.MinRelease != next.MinRelease {
+		m.verifier.beginEpoch(old)
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.transfers.receiver.BeginReshard()

@@ -26,6 +26,9 @@ func (c *tombstoneCollector) broadcastDurabilityReport(turn int) {
 		return
 	}
 	c.updateAllMembersAllowCollection()
+	if c.promises.saved && !c.readOnly && c.wantsToPromise() {
+		c.deletePromiseBound()
+	}
 	report := c.newDurabilityReport(false)
 	blocked := slices.ContainsFunc(c.others, func(i int) bool { return !c.detector.Up(i) })
 	for at, i := range c.others {
@@ -84,7 +87,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 		return // a report is meaningful only within its epoch
 	}
 	m.peers[from].applyDurabilityReport(report, m.wasMadeAfterReturn(report))
-	if m.detectDataLoss(report.Have) {
+	if m.detectDataLoss(report.Have) || m.detectLostPromise(report.Watermark) {
 		return
 	}
 	m.confirmer.recheck = true
@@ -92,6 +95,12 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	if missing, ok := m.findLostDurableWrite(m.collector.watermark.Vector); ok {
 		m.abandonIdentityAfterDataLoss(missing)
 		return
+	}
+	if theirs := &report.Watermark; !raised && theirs.Clock == m.collector.watermark.Clock { // the same time may have a higher vector
+		if missing, ok := m.findLostDurableWrite(theirs.Vector); ok {
+			m.abandonIdentityAfterDataLoss(missing)
+			return
+		}
 	}
 	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark
 	if report.Asked {

@@ -38,6 +38,8 @@ func (m *Machine) needsWritableDisk(body wire.Body) bool {
 	switch body.(type) {
 	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences:
 		return false
+	case *wire.Checksums: // the response changes nothing
+		return false
 	case *wire.Hello:
 		return m.incarnationUnsaved // the response would name an incarnation that is not persisted
 	default:
@@ -53,6 +55,8 @@ func (m *Machine) carriesValues(body wire.Body) bool {
 	case *wire.Batch:
 		versions = body.Writes
 	case *wire.State:
+		versions = body.Versions
+	case *wire.Mismatches:
 		versions = body.Versions
 	case *wire.LogAppend:
 		// A deletion comes with system keys, such as its idempotency record. Dropping it would block the shard's log, as

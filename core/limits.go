@@ -59,9 +59,11 @@ type Limits struct {
 	ResumedBytes  int // size of the waiting requests that one step resumes, with 4 KiB added for each; 1 MiB
 
 	PartBytes   int // largest part of a state transfer or a listing; 1 MiB
-	Scanned     int // versions examined for one such part; 2,048
+	Scanned     int // versions examined for one such part, or for one message of checksums; 2,048
 	WindowBytes int // parts in flight from one source, parts that are installed but not synced, or imports in flight; 8 MiB
 	Pulls       int // parts in flight in one state transfer; 64
+
+	VerifyPeriod time.Duration // time between two routine comparisons with a sibling; 10 min
 
 	ImportBatch  int // imports started in one step; 256
 	ImportWindow int // imports in flight, if the round trip is long enough; 16,384
@@ -111,6 +113,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Scanned, 2048)
 	setDefault(&l.WindowBytes, 8<<20)
 	setDefault(&l.Pulls, 64)
+	setDefault(&l.VerifyPeriod, 10*time.Minute)
 	setDefault(&l.ImportBatch, 256)
 	setDefault(&l.ImportWindow, 1<<14)
 	setDefault(&l.FullMesh, 16)

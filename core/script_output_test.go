@@ -20,7 +20,7 @@ import (
 // hidden are the kinds of messages that are printed only when traced.
 var hidden = map[string]bool{
 	"heartbeat": true, "hello": true, "welcome": true, "vote": true, "raft": true, "report": true, "notice": true, "release": true,
-	"log-vote": true, "barrier": true, "append": true, "ack": true,
+	"log-vote": true, "barrier": true, "append": true, "ack": true, "checksums": true, "mismatches": true,
 }
 
 // describe formats a message.
@@ -68,6 +68,10 @@ func (s *script) describe(m *wire.Message) string {
 			text += "; reply requested"
 		}
 		return text
+	case *wire.Checksums:
+		return "checksums"
+	case *wire.Mismatches:
+		return "mismatches: " + describeVersions(b.Versions)
 	case *wire.Release:
 		return "release " + b.Number.String()
 	case *wire.LogVote:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -22,8 +23,9 @@ import (
 // which they may be dropped.
 type tombstoneCollector struct {
 	*replicaState
-	imports *backupImporter
-	logs    *shardlog.Logs
+	imports  *backupImporter
+	logs     *shardlog.Logs
+	verifier *antientropy.Verifier
 
 	watermark        causal.Context // persisted; all replicas durably cover its vector; zero if none yet
 	watermarkSavedAt Position       // position of the watermark's record
@@ -63,15 +65,34 @@ func (c *tombstoneCollector) allowsCollection() bool {
 // canPromiseTimestamp reports whether this node's durability report may include a promise: a time that the timestamps
 // of all its later writes will exceed.
 func (c *tombstoneCollector) canPromiseTimestamp() bool {
+	return !c.promises.saved && c.wantsToPromise()
+}
+
+// wantsToPromise is like canPromiseTimestamp, but ignores the record of the promiseBound, which must be deleted first.
+func (c *tombstoneCollector) wantsToPromise() bool {
 	if c.paused {
+		return false
+	}
+	if c.awaitsComparison() {
 		return false
 	}
 	return c.ready && c.configuration.AllReplicasServing()
 }
 
+// maxTombstonesForComparison is the number of tombstones at which their collection stops waiting for a comparison.
+const maxTombstonesForComparison = 1 << 16
+
+// awaitsComparison reports whether tombstones must stay until the replicas are compared (§8): this node may have missed
+// a deletion, which only a sibling's tombstone can prove. The wait must not fill the memory, because a comparison of
+// many keys takes long, and each restart begins it again.
+func (c *tombstoneCollector) awaitsComparison() bool {
+	return c.verifier.IsUrgent() && c.memory == MemoryFree && !c.readOnly && c.store.Tombstones() < maxTombstonesForComparison
+}
+
 // promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
+	c.promises = promiseBound{upTo: c.clock.Highest(), epoch: c.configuration.Epoch, ownSeq: c.lastOwnWriteSeq(), made: true}
 	if first := c.firstIntent(); first != 0 {
 		return c.logs.PromisedTime(first - 1)
 	}
@@ -314,6 +335,9 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		if c.peers[i].report == nil || !c.memberHasWrites(i, c.next.Vector) {
 			return members[i].Address, "lacks writes"
 		}
+	}
+	if c.awaitsComparison() {
+		return members[c.self].Address, "compares its keys with other replicas"
 	}
 	return "", ""
 }

@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -77,6 +78,11 @@ func healthExamples() []healthExample {
 			"response to a poll of absences", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Absences{Poll: wire.Serial{Boot: 4, Counter: 5}, Overdue: []view.IncarnationID{9}}},
 			"01 22" + exampleHeader + "04 05 00 01 0000000000000009",
 		},
+		{
+			"checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Checksums{ID: 4, From: 5, Suspect: true, Sums: []uint64{9}}},
+			"01 23" + exampleHeader + "04 8008 05 000000 01 01 0000000000000009",
+		},
+		{"response to checksums", &wire.Message{Cluster: 7, Epoch: 3, From: 1, To: 2, Body: &wire.Mismatches{ID: 4, Next: 5, MaxSlots: 6}}, "01 24" + exampleHeader + "04 00 05 06 00"},
 		{"relayed heartbeat", message(route, health), "01 1f" + exampleHeader + "02 0000000000000008 0000000000000009 1e " + serial + report + rest},
 	}
 }
@@ -97,7 +103,7 @@ func TestHealthEncodings(t *testing.T) {
 			t.Errorf("%s:\n got %x\nwant %x", example.name, got, data)
 		}
 		got, err := wire.Decode(data)
-		if diff := cmp.Diff(example.message, got, cmpopts.EquateEmpty()); diff != "" {
+		if diff := cmp.Diff(example.message, got, cmpopts.EquateEmpty(), cmpopts.EquateComparable(shard.Set{})); diff != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", example.name, err, diff)
 		}
 	}
@@ -125,7 +131,7 @@ func TestMalformedHealthAndRoutes(t *testing.T) {
 		{"more relays than bytes", relayed + "ffffffff0f 1a" + body, codec.ErrMalformed},
 		{"route without a kind", relayed + relay + "00" + body, codec.ErrMalformed},
 		{"two routes", relayed + relay + "1f" + relay + "1a" + body, codec.ErrMalformed},
-		{"route with a kind of a later release", relayed + relay + "23" + body, wire.ErrUnknownKind},
+		{"route with a kind of a later release", relayed + relay + "7f" + body, wire.ErrUnknownKind},
 	} {
 		if _, err := wire.Decode(fromHex(t, test.encoded)); !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, err, test.want)

@@ -87,9 +87,11 @@ const (
 	kindHealthChange    kind = 32
 	kindSizedPull       kind = 33
 	kindAbsences        kind = 34
-	kindDeferral        kind = 44
+	kindChecksums       kind = 35
+	kindMismatches      kind = 36
+	kindDeferral        kind = 37
 
-	kindEnd kind = 45
+	kindEnd kind = 38
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -151,6 +153,10 @@ func newBody(k kind) Body {
 		return new(HealthChange)
 	case kindAbsences:
 		return new(Absences)
+	case kindChecksums:
+		return new(Checksums)
+	case kindMismatches:
+		return new(Mismatches)
 	case kindDeferral:
 		return new(Deferral)
 	case kindNumberedNotice:

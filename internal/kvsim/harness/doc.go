@@ -55,6 +55,7 @@
 //	lost_writes.go                   lost writes and collected tombstones
 //	deferrals.go                     the deferrals that a node has received
 //	duplicate_dots.go                writes that share a dot after a false sync
+//	rollback.go                      putting an earlier image of a disk back
 //	fault_impact.go                  what the faults of a run have done
 //	unrecoverable.go                 faults beyond the store's guarantees
 package harness
