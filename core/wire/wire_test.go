@@ -328,10 +328,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 37, 255} {
+	for _, kind := range []byte{0, 10, 38, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 37) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 38) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}
