@@ -34,8 +34,8 @@ func (n *Node) newMetricsHandler() httprouter.Handle {
 	return metricsHandler{registry, n.logger, make(chan struct{}, maxScrapes)}.serve
 }
 
-// serve responds in the format that the scraper requests. Parameters called "name[]" select metrics. If a collector
-// fails, the response has the remaining metrics.
+// serve responds in the format that the scraper requests. If a collector fails, the response has the remaining
+// metrics.
 func (h metricsHandler) serve(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	header := w.Header()
 	setNoStore(header)
@@ -65,7 +65,7 @@ func (h metricsHandler) serve(w http.ResponseWriter, r *http.Request, _ httprout
 		defer func() { _ = compressed.Close() }() // fails only if the scraper has gone
 		body = compressed
 	}
-	encoder, selected := expfmt.NewEncoder(body, format), r.URL.Query()["name[]"]
+	encoder, selected := expfmt.NewEncoder(body, format), selectedMetrics(r)
 	for _, family := range families {
 		if len(selected) > 0 && !slices.Contains(selected, family.GetName()) {
 			continue
@@ -76,6 +76,9 @@ func (h metricsHandler) serve(w http.ResponseWriter, r *http.Request, _ httprout
 		}
 	}
 }
+
+// selectedMetrics returns the names of the metrics that r requests, or nil if it requests all.
+func selectedMetrics(r *http.Request) []string { return r.URL.Query()["name[]"] }
 
 // acceptsGzip reports whether the Accept-Encoding header lists gzip with a weight above zero.
 func acceptsGzip(header http.Header) bool {

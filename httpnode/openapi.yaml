@@ -653,6 +653,11 @@ paths:
       tags: [node]
       summary: Get the metrics.
       security: [{secret: [observe]}, {}]
+      parameters:
+        - name: name[]
+          in: query
+          description: The names of the metrics to return. The default is all metrics.
+          schema: {type: array, items: {type: string}}
       responses:
         "200":
           description: The metrics in the Prometheus text format.
