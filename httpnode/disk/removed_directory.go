@@ -3,7 +3,8 @@ package disk
 import (
 	"errors"
 	"os"
-	"syscall"
+
+	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
 // A process can keep writing and syncing a file that has been unlinked or moved, but a restart does not find it. So the
@@ -46,7 +47,7 @@ func (s *pebbleStore) checkDirectory() error {
 		return nil
 	}
 	info, err := s.room.fs.Stat(wal.path)
-	isGone := errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || err == nil && wal.id != fileID{} && idOf(info) != wal.id
+	isGone := errors.Is(err, os.ErrNotExist) || errno.Is(err, errno.NotDirectory) || err == nil && wal.id != fileID{} && idOf(info) != wal.id
 	if isGone && s.wal.Load() == wal { // Pebble may have moved on to another file, and removed this one
 		return &removedError{s.room.dir}
 	}

@@ -15,6 +15,7 @@ type Class struct{ posix, windows []syscall.Errno }
 // The Windows error codes. Unlike the constants of x/sys/windows, these can be tested on any system.
 const (
 	errorInvalidFunction    = 1
+	errorPathNotFound       = 3
 	errorWriteProtect       = 19
 	errorCRC                = 23
 	errorSharingViolation   = 32
@@ -43,6 +44,8 @@ var (
 	NoSpace = Class{numbers{syscall.ENOSPC, syscall.EDQUOT}, numbers{errorDiskFull, errorHandleDiskFull, errorDiskQuotaExceeded}}
 	// Locked means that another process holds the lock of a file.
 	Locked = Class{numbers{syscall.EAGAIN}, numbers{errorSharingViolation, errorLockViolation}}
+	// NotDirectory means that a path leads through something other than a directory.
+	NotDirectory = Class{numbers{syscall.ENOTDIR}, numbers{errorPathNotFound}}
 	// BadDevice means that a disk has failed to read or write.
 	BadDevice = Class{numbers{syscall.EIO}, numbers{errorCRC, errorIODevice}}
 	// CannotSync means that a file system is read-only, or does not support syncing the file.

@@ -23,6 +23,7 @@ func TestClasses(t *testing.T) {
 		{"ERROR_HANDLE_DISK_FULL", NoSpace, syscall.ENOSPC, 0x27},
 		{"ERROR_DISK_QUOTA_EXCEEDED", NoSpace, syscall.EDQUOT, 0x50F},
 		{"ERROR_SHARING_VIOLATION", Locked, syscall.EAGAIN, 0x20},
+		{"ERROR_PATH_NOT_FOUND", NotDirectory, syscall.ENOTDIR, 0x3},
 		{"ERROR_WRITE_PROTECT", CannotSync, syscall.EROFS, 0x13},
 		{"WSAECONNREFUSED", ConnectionRefused, syscall.ECONNREFUSED, 0x274D},
 		{"WSAECONNRESET", ConnectionReset, syscall.ECONNRESET, 0x2746},
