@@ -238,6 +238,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.WindowBytes, 1, 2000},
 		{&l.Pulls, 1, 8},
 		{&l.PartScale, 1, 3},
+		{&l.ResumedBytes, 1, 16 << 10},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
