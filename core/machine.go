@@ -164,7 +164,7 @@ func (m *Machine) reset(e nodeEnv) {
 		dedup:          forwardDeduplicator{journal: journal},
 		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier},
 		lag:            lagTracker{replicaState: state},
-		verifier:       replicaVerifier{replicaState: state, collector: &m.collector, lister: &m.lister, passes: newVerifier(&e)},
+		verifier:       replicaVerifier{replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, passes: newVerifier(&e)},
 		waiting:        newWaitingCalls(),
 	}
 	journal.nodeEnv, placement.nodeEnv = env, env
@@ -177,6 +177,7 @@ func (m *Machine) reset(e nodeEnv) {
 		awaited: awaitedKeys{}, recoverer: &m.recoverer,
 	}
 	m.collector.logs, m.collector.verifier = m.logs, m.verifier.passes
+	m.verifier.receiver = m.transfers.receiver
 	m.imports.flow = importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)}
 	m.store.SetLimits(m.config.Limits.storeLimits())
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
+	"github.com/sequitur-kv/sequitur/core/internal/transfer"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -45,6 +46,8 @@ type replicaVerifier struct {
 	*replicaState
 	collector *tombstoneCollector
 	lister    *keyLister
+	lag       *lagTracker
+	receiver  *transfer.Receiver
 	passes    *antientropy.Verifier
 
 	repaired   uint64
@@ -90,10 +93,18 @@ func (v *replicaVerifier) sendRequests() {
 	if !v.passes.IsDue(v.mono) {
 		return
 	}
-	reachable := func(member int) bool { return v.isPeerAvailable(member) && !v.isOutOfSpace() && !v.stopping }
+	reachable := func(member int) bool {
+		return v.isPeerAvailable(member) && !v.isOutOfSpace() && !v.stopping && !v.isCatchingUpWith(member)
+	}
 	for _, request := range v.passes.Requests(v.mono, v.localReplica(), reachable) {
 		v.sendToMember(request.Member, 0, request.Body)
 	}
+}
+
+// isCatchingUpWith reports whether a state transfer is running while a member has writes that are missing here, or has
+// yet to report its writes. Its responses to checksums would repeat these writes, and take the link from the transfer.
+func (v *replicaVerifier) isCatchingUpWith(member int) bool {
+	return !v.receiver.IsIdle() && (len(v.peers[member].have) == 0 || v.lag.isAhead(member))
 }
 
 // respond handles a sibling's checksums.
