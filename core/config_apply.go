@@ -48,12 +48,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.stage = stageMember
 	}
 	if old != nil {
-		for _, line := range view.DescribeChanges(old, next) {
-			m.log("%s", line)
-		}
-		if next.MinRelease > old.MinRelease {
-			m.log("the cluster is upgraded: its minimum release is now %v, and no node can be rolled back", next.MinRelease)
-		}
+		m.logConfigurationChanges(old, next)
 	}
 	m.self = next.MemberOf(m.identity.Life)
 	m.discovery.notifyRemovedMembers(old)
@@ -92,6 +87,15 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.updateRestoreWait()
 	m.rerouteWaitingCalls()
 	m.transfers.fetchMissingData()
+}
+
+func (e *nodeEnv) logConfigurationChanges(old, next *view.Configuration) {
+	for _, line := range view.DescribeChanges(old, next) {
+		e.log("%s", line)
+	}
+	if next.MinRelease > old.MinRelease {
+		e.log("the cluster is upgraded: its minimum release is now %v, and no node can be rolled back", next.MinRelease)
+	}
 }
 
 // hasLostReportedState reports whether the configuration next contains a progress report from this incarnation of which
