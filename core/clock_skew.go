@@ -152,6 +152,14 @@ func (c *clockTracker) reportedError() time.Duration {
 	return time.Duration(min(max(c.local-c.agreed, -maxDurationMillis), maxDurationMillis)) * time.Millisecond
 }
 
+// confirmedWallTime returns the wall time of this Step, or zero until other members have confirmed it.
+func (c *clockTracker) confirmedWallTime() int64 {
+	if !c.confirmed {
+		return 0
+	}
+	return c.wall
+}
+
 // timeForExpiry returns the time that decides whether a key has expired. It does not follow write timestamps that are
 // far ahead of the wall clock, nor a wall clock that other members have not confirmed.
 func (c *clockTracker) timeForExpiry() hlc.Time {

@@ -28,6 +28,7 @@ type commandQueue struct {
 	}
 	logs      *shardlog.Logs
 	waiting   *callList // calls that wait for a leader, a barrier, a lock or a commit
+	clocks    *clockTracker
 	contests  *contests
 	leases    *leaseQueues
 	dedup     *forwardDeduplicator
@@ -82,7 +83,7 @@ func (q *commandQueue) unblock() { q.unblocked = true }
 // input describes this node and its waiting commands to the logs.
 func (q *commandQueue) input() shardlog.Input {
 	in := shardlog.Input{
-		Now: q.mono, Wall: q.wall, Durable: shardlog.Position(q.durable), ReadOnly: q.readOnly, Stopping: q.stopRequested,
+		Now: q.mono, Wall: q.clocks.confirmedWallTime(), Durable: shardlog.Position(q.durable), ReadOnly: q.readOnly, Stopping: q.stopRequested,
 		Waiting: q.waiting.len() > 0,
 	}
 	for _, c := range slices.Backward(q.waiting.calls) {

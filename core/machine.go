@@ -174,7 +174,7 @@ func (m *Machine) reset(e nodeEnv) {
 	m.commands = commandQueue{
 		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
 		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft, holds: readHolds{nodeEnv: env},
-		awaited: awaitedKeys{}, recoverer: &m.recoverer,
+		awaited: awaitedKeys{}, recoverer: &m.recoverer, clocks: &m.clocks,
 	}
 	m.collector.logs, m.collector.verifier = m.logs, m.verifier.passes
 	m.imports.flow = importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)}

@@ -95,7 +95,7 @@ const (
 // Input holds the node's circumstances at the time of a call.
 type Input struct {
 	Now      time.Duration // monotonic time
-	Wall     int64         // wall clock, in milliseconds
+	Wall     int64         // wall clock, in milliseconds; zero while it may be wrong
 	Durable  Position
 	ReadOnly bool // no records may be written
 	Stopping bool // the node is shutting down
