@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -51,6 +52,7 @@ func (m *Machine) sendSparseHeartbeats() {
 			m.sendProbe(i, heartbeat)
 		}
 		if !distant {
+			m.searchPathTo(i, heartbeat)
 			continue
 		}
 		hasTurn := m.hasTurn(at, d.turn)
@@ -72,6 +74,18 @@ func (m *Machine) sendSparseHeartbeats() {
 		if hasTurn && !m.detector.Up(i) && !m.stopping && !m.readOnly {
 			m.sendToAddress(m.addressOf(i), 0, m.adoptedAt, m.discovery.newHello())
 		}
+	}
+}
+
+// searchPathTo sends a heartbeat to a neighbor that no path leads to, through the distant member whose turn it is. A
+// node knows only the links of its neighbors, so the rest of the cluster may still connect the two. If the heartbeat
+// arrives, the neighbor responds by the same way.
+func (m *Machine) searchPathTo(neighbor int, heartbeat *wire.Heartbeat) {
+	if m.monitor == nil || m.monitor.HasPath(neighbor) || m.stopping || m.incarnationOf(neighbor) == 0 {
+		return
+	}
+	if relay := m.others[(m.self+m.distant.turn)%len(m.others)]; m.isDistant(relay) && m.isPeerAvailable(relay) {
+		m.fillAndSendMessage(new(wire.Message), neighbor, &wire.Route{Via: []view.IncarnationID{m.incarnationOf(relay)}}, 0, heartbeat)
 	}
 }
 

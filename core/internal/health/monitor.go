@@ -315,6 +315,9 @@ func (m *Monitor) Link(member int) (in, out wire.LinkQuality) {
 // Route returns the members that should relay messages to a member, or nil if they should be sent directly.
 func (m *Monitor) Route(member int) *wire.Route { return m.peers[member].path.route }
 
+// HasPath reports whether this node knows a way to a member and back.
+func (m *Monitor) HasPath(member int) bool { return m.peers[member].path.quality != wire.LinkSilent }
+
 // IsInContact reports whether messages of a member arrive, by any route.
 func (m *Monitor) IsInContact(member int) bool { return m.peers[member].inContact }
 
