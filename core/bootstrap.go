@@ -97,7 +97,7 @@ func (m *Machine) castBootstrapVote(repeat bool) {
 	}
 	body := &wire.BootstrapVote{Founding: proposal}
 	for i, f := range proposal.Founders {
-		if (fresh || repeat) && m.isInHelloRound(i) && f.Address != m.identity.Address {
+		if m.isInHelloRound(i) && f.Address != m.identity.Address && (fresh || repeat && m.bootstrapper.ShouldRepeatVote(i)) {
 			m.sendToAddress(f.Address, f.Life, m.latestPosition(), body)
 		}
 	}

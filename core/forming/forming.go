@@ -37,6 +37,8 @@ type Bootstrapper struct {
 // peer is what a node knows about another initial member during bootstrap.
 type peer struct {
 	challenge     uint64 // of the pending Hello; zero if none
+	hellos        int    // how many it has been sent
+	unanswered    int    // how many since its last response
 	member        view.InitialMember
 	known         bool
 	mismatched    view.InitialMember // the node that responded here under another name, if any
@@ -83,7 +85,8 @@ func (f *Bootstrapper) ExtendWelcome(w *wire.Welcome) {
 // NewHello returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce
 // that the response must echo. Responses to earlier challenges no longer count.
 func (f *Bootstrapper) NewHello(index int, challenge uint64) *wire.Hello {
-	f.peers[index].challenge = challenge
+	p := &f.peers[index]
+	p.challenge, p.hellos, p.unanswered = challenge, p.hellos+1, p.unanswered+1
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
 }
 
@@ -111,7 +114,7 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 		p.challenge, p.known, p.formed, p.mismatched = 0, false, false, view.InitialMember{Address: w.Address, Life: incarnation}
 		return !w.Formed
 	}
-	p.challenge = 0
+	p.challenge, p.unanswered = 0, 0
 	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring}
 	p.known, p.mismatched = true, view.InitialMember{}
 	p.view, p.viewDiffers, p.shardCount = w.View, !SameView(w.View, f.view), w.ShardCount
@@ -175,6 +178,15 @@ func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapPr
 	fresh = !own.vote.Equal(proposal)
 	own.vote = proposal
 	return proposal, fresh, fresh && replaced, true
+}
+
+// ShouldRepeatVote reports whether this node's vote should accompany its latest Hello to the peer at index. While the
+// bootstrap waits for a member that does not respond, only every few do: a peer needs the vote only if it has lost it,
+// and has that of the silent member.
+func (f *Bootstrapper) ShouldRepeatVote(index int) bool {
+	const patience = 8 // in Hellos
+	return f.peers[index].hellos%patience == 0 ||
+		!slices.ContainsFunc(f.peers, func(p peer) bool { return p.unanswered > patience && !p.vote.Equal(f.LastVote()) })
 }
 
 // LastVote returns this node's last vote, or the zero value.

@@ -359,3 +359,28 @@ func TestMetOutsideView(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestVoteIsRepeatedRarelyWhileMemberIsSilent(t *testing.T) {
+	addresses := []string{"n1", "n2", "n3"}
+	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, addresses, 0, view.BootstrapProposal{})
+	// repeats runs 16 rounds of Hellos, to which the given peers respond, and counts the votes for n2.
+	repeats := func(responding ...int) (count int) {
+		for range 16 {
+			for i := 1; i < len(addresses); i++ {
+				if hello := f.RepeatHello(i, uint64(i)); slices.Contains(responding, i) {
+					f.ReceiveWelcome(view.IncarnationID(i+1), forming.NewWelcome(hello, view.InitialMember{Address: addresses[i]}, addresses, 0))
+				}
+			}
+			if _, _, _, ok := f.Vote(); ok && f.ShouldRepeatVote(1) {
+				count++
+			}
+		}
+		return count
+	}
+	got := []int{repeats(1, 2), repeats(1), repeats(1), repeats(1, 2), repeats(1)}
+	f.ReceiveVote(3, f.LastVote()) // n2 may have this vote too, and then needs only that of n1
+	got = append(got, repeats(1))
+	if want := []int{16, 9, 2, 16, 9, 16}; !slices.Equal(got, want) {
+		t.Errorf("votes in 16 rounds: got %v, want %v", got, want)
+	}
+}
