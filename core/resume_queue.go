@@ -22,6 +22,13 @@ func (m *Machine) admitResumedCall(c *call) bool {
 
 func (m *Machine) hasReadyCalls() bool { return m.waiting.ready.len() > 0 && m.configuration != nil }
 
+// IsRequestQueued reports whether a local client's request waits only for a later step, because the last one has resumed
+// as many requests as Limits.ResumedBytes allows.
+func (m *Machine) IsRequestQueued(id RequestID) bool {
+	c := m.waiting.byRequestID[id]
+	return c != nil && m.waiting.ready.contains(c) && m.resumedBytes >= m.config.Limits.ResumedBytes
+}
+
 // resumeReadyCalls resumes the next batch of the calls that admitResumedCall has queued.
 func (m *Machine) resumeReadyCalls() {
 	if !m.hasReadyCalls() {

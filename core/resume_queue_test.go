@@ -29,6 +29,15 @@ func TestPostponedWritesResumeInBatches(t *testing.T) {
 		if keys-before > batch || step > 1000 {
 			t.Fatalf("step %d went from %d to %d keys, want batches of %d up to %d", step, before, keys, batch, writes)
 		}
+		queued := 0
+		for id := range core.RequestID(10 * writes) {
+			if n.machine.IsRequestQueued(id) {
+				queued++
+			}
+		}
+		if keys > 0 && queued != writes-keys || keys == 0 && queued != 0 {
+			t.Fatalf("step %d left %d requests queued after %d of %d writes", step, queued, keys, writes)
+		}
 		if before = keys; keys == 0 {
 			c.now += 10 * time.Millisecond
 		}

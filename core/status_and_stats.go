@@ -270,6 +270,8 @@ func (m *Machine) describeWait(c *call) string {
 		return "the request is waiting for the shard's log: for a leader, a quorum or a locked key"
 	case c.state == callForwarded:
 		return "the request was forwarded to " + asked
+	case m.waiting.ready.contains(c):
+		return "the request is queued behind others whose wait has ended"
 	case c.missing != causal.Dot{}:
 		text := m.describeWrite(c.missing) + " has not arrived"
 		if asked != "" {

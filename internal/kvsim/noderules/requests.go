@@ -33,7 +33,8 @@ var _ = define(harness.RequestsRules, harness.Rule{
 var _ = define(harness.RequestsRules, harness.Rule{
 	Name: "answer.needs_nobody_else", Spec: 2, At: harness.AtWait,
 	Description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
-		"after a restart or a pause, or while the disk is full.",
+		"after a restart or a pause, or while the disk is full. A step that has resumed its share of the waiting " +
+		"requests may leave the others to the next step, for which it must set its timer to the present.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, request, need := o.Server, o.Call.Request, &o.Call.Need
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
@@ -44,6 +45,9 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		mayMeetIntent := r.Known.Posted[request.Key] && (request.Op != wire.OpGet || len(need.Vector) > 0)
 		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || mayMeetIntent ||
 			request.If.Asked || request.Quorum || request.Copies != core.CopiesOne || writes || need.Epoch > c.Epoch {
+			return nil
+		}
+		if s.Waits.Wake <= s.Waits.Now && s.Machine.IsRequestQueued(o.Call.ID) {
 			return nil
 		}
 		if _, lacks := c.Missing(slot, s.Machine.Applied().At(slot), need.Vector); !lacks && harness.HoldsSlotAtStage(c, s.Life, slot, view.Serving) {
