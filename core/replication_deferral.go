@@ -12,6 +12,9 @@ import (
 // A node cannot apply replicated writes in the slots that a long transfer has yet to bring, and would receive them a
 // second time with these slots. A deferral makes the writers leave them out, and the transfer gets their share of the
 // link (§8). A lost or outdated deferral costs only time: a slot that misses a batch is repaired as usual.
+//
+// Only a transfer that fills its link gains from this. Any other would lose: deferred slots need more repairs, which hold
+// the transfer back, and a slower transfer would defer more slots.
 
 const (
 	// deferralLifetime is the number of heartbeat intervals for which a deferral holds, unless another replaces it.

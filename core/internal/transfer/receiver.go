@@ -231,10 +231,11 @@ func (r *Receiver) TimeLeft(k Kind, now time.Duration) time.Duration {
 	return (now - t.began) / time.Duration(t.done) * time.Duration(t.Slots.Len()-t.done)
 }
 
-// NotDueWithin returns the slots that the long transfers will not request within lead, at their speed so far.
+// NotDueWithin returns the slots that the long transfers will not request within lead, at their speed so far. It
+// omits a transfer that does not fill its link, whose speed may rise at any time.
 func (r *Receiver) NotDueWithin(lead, now time.Duration, applied causal.Coverage) (later shard.Set) {
 	for _, t := range r.transfers[Backlog:] {
-		if t == nil || t.done == 0 || now <= t.began {
+		if t == nil || t.done == 0 || now <= t.began || !t.fillsLink() {
 			continue
 		}
 		rest := t.todo.Minus(&t.urgent)
@@ -243,6 +244,11 @@ func (r *Receiver) NotDueWithin(lead, now time.Duration, applied causal.Coverage
 		later = later.Union(&rest)
 	}
 	return later
+}
+
+// fillsLink reports whether t has a pull in a window that has grown until its requests queue.
+func (t *transfer) fillsLink() bool {
+	return slices.ContainsFunc(t.flights, func(f *flight) bool { return f.link.hasQueued })
 }
 
 // ReshardKeys returns the number of keys that the transfers for the current reshard have received, and their total as
