@@ -242,7 +242,7 @@ type Output struct {
 	Collected []CollectedTombstone // tombstones that were dropped
 	Probes    []Probe
 	Logs      []string      // occasional informational messages for the operator, one sentence each
-	Warnings  []string      // messages about a new Problem
+	Warnings  []string      // messages about a new Problem, or a removal that may lose writes
 	Alarms    []string      // messages that require action by the operator
 	Queued    bool          // the request is a command that this node leads, and normally runs after one round trip
 	Lagging   bool          // this node has the problem ProblemLag, so clients should prefer others

@@ -51,6 +51,11 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		for _, line := range view.DescribeChanges(old, next) {
 			m.log("%s", line)
 		}
+		for i := range old.Members {
+			if gone := &old.Members[i]; next.MemberAt(gone.Address) < 0 && next.WasEvicted(gone.Life) {
+				m.warn("%s was removed from the view because it has been down for too long; writes that only it had are lost", gone.Address)
+			}
+		}
 		if next.MinRelease > old.MinRelease {
 			m.log("the cluster is upgraded: its minimum release is now %v, and no node can be rolled back", next.MinRelease)
 		}

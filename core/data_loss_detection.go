@@ -69,8 +69,7 @@ func (m *Machine) detectLostPromise(watermark causal.Context) bool {
 	if len(m.sources) == 0 || m.configuration.Epoch == m.promises.epoch && watermark.Vector.Get(m.replica) <= m.promises.ownSeq {
 		return false
 	}
-	m.abandonIdentity(fmt.Sprintf("The disk of %s is older than deletions that it had reported as durable; "+
-		"it starts over and rejoins: try again", m.identity.Address))
+	m.abandonIdentity(fmt.Sprintf("The disk of %s is older than deletions that it had reported as durable", m.identity.Address))
 	return true
 }
 
@@ -83,17 +82,17 @@ func (m *Machine) abandonIdentityAfterDataLoss(known causal.Dot) {
 		return
 	}
 	own := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
-	m.abandonIdentity(fmt.Sprintf("The disk of %s lost writes that it had reported as durable: its last one is %v, others have %v; "+
-		"it starts over and rejoins: try again", m.identity.Address, own, known))
+	m.abandonIdentity(fmt.Sprintf("The disk of %s lost writes that it had reported as durable: its last one is %v, others have %v",
+		m.identity.Address, own, known))
 }
 
-func (m *Machine) abandonIdentity(reason string) {
+func (m *Machine) abandonIdentity(cause string) {
 	if m.stage.hasEnded() {
 		return
 	}
-	m.stage, m.refusal = stageEnding, reason
+	m.stage, m.refusal = stageEnding, cause+"; it starts over and rejoins: try again"
 	m.probe(ProbeRollback)
-	m.alarm("%s", m.refusal)
+	m.alarmOfDataLoss(cause)
 	for _, c := range m.waiting.all() {
 		if c.state == callParked && c.isWaiting() {
 			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
@@ -101,7 +100,10 @@ func (m *Machine) abandonIdentity(reason string) {
 	}
 }
 
+func (m *Machine) alarmOfDataLoss(cause string) {
+	m.alarm("%s; the node sets its data aside, and rejoins empty", cause)
+}
+
 func (m *Machine) describeLostConfigLog() string {
-	return fmt.Sprintf("The disk of %s lost entries of the configuration log that it had reported as durable; "+
-		"it starts over and rejoins: try again", m.identity.Address)
+	return fmt.Sprintf("The disk of %s lost entries of the configuration log that it had reported as durable", m.identity.Address)
 }

@@ -77,7 +77,7 @@ func (m *Machine) joinCluster(c *view.Configuration) {
 	joined := m.configuration == nil
 	if joined && c.HasReported(m.identity.Life) {
 		m.probe(ProbeRollback)
-		m.alarm("%s", m.describeLostConfigLog())
+		m.alarmOfDataLoss(m.describeLostConfigLog())
 		m.restartAsNewIncarnation(c)
 		return
 	}

@@ -121,7 +121,7 @@ func (ad *adminHandler) expelSilentLeavingMembers() {
 		req.due = ad.mono + ad.config.RetryInterval
 		ad.probe(ProbeLeaverSilent)
 		if !req.expelProposed {
-			ad.log("removing %s without handover because it went down while leaving; writes that only it had are lost", removal.Address)
+			ad.warn("removing %s without handover because it went down while leaving; writes that only it had are lost", removal.Address)
 		}
 		req.expelProposed = true
 	}

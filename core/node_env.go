@@ -46,6 +46,11 @@ func (e *nodeEnv) log(format string, args ...any) {
 	e.out.Logs = append(e.out.Logs, fmt.Sprintf(format, args...))
 }
 
+// warn is like log, for events that may lose writes.
+func (e *nodeEnv) warn(format string, args ...any) {
+	e.out.Warnings = append(e.out.Warnings, fmt.Sprintf(format, args...))
+}
+
 // alarm is like log, for messages that require action by the operator.
 func (e *nodeEnv) alarm(format string, args ...any) {
 	e.out.Alarms = append(e.out.Alarms, fmt.Sprintf(format, args...))

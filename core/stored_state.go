@@ -23,6 +23,9 @@ type StoredState struct {
 	Complete      shard.Set // the slots that the node has fully copied or served
 	Watermark     hlc.Time  // tombstones up to this time may have been dropped
 
+	WatermarkEpoch  uint64        // the epoch whose members agreed on Watermark
+	WatermarkVector causal.Vector // the writes that all of them had
+
 	Entries map[causal.ReplicaID][]*wire.LogEntry // the unapplied entries of each shard log
 }
 
@@ -48,7 +51,8 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 	case kind == recordReplicaState:
 		s.Clock, s.Complete, s.Applied = hlc.Time(r.Uint()), shard.ReadSet(&r), causal.ReadCoverage(&r)
 	case kind == recordWatermark:
-		s.Watermark = causal.ReadContext(&r, nil).Clock
+		w := causal.ReadContext(&r, nil)
+		s.Watermark, s.WatermarkEpoch, s.WatermarkVector = w.Clock, w.Epoch, w.Vector
 	case isLogEntryRecord(record.Key):
 		id := codec.NewReader(record.Key[1:])
 		s.addEntry(causal.ReplicaID(id.Uint()), wire.ReadLogEntry(&r))
@@ -71,6 +75,9 @@ func (s *StoredState) addEntry(log causal.ReplicaID, e *wire.LogEntry) {
 // VersionRecordKey returns the key of the disk record that holds the version of key. These records are consecutive,
 // and in the order of their keys.
 func VersionRecordKey(key string) []byte { return append([]byte{recordVersion}, key...) }
+
+// WatermarkRecordKey returns the key of the disk record that holds the watermark.
+func WatermarkRecordKey() []byte { return []byte{recordWatermark} }
 
 // FindDecision returns the decision of a transaction, or the zero value if there is none. key is the decision's system
 // key, and lookup returns the version of a system key or nil.

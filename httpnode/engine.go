@@ -167,7 +167,7 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 	e.lastID++
 	c.id, request.ID = e.lastID, e.lastID
 	e.current = c
-	c.accepted = e.isRunning()
+	c.accepted, c.mutates = e.isRunning(), request.Op.Writes() || request.Op.IsAdministrative()
 	e.stepAndFlush(core.Input{Kind: core.InputRequest, Request: request})
 	e.current = nil
 	if c.responded || !e.isRunning() {
@@ -383,12 +383,16 @@ func (e *engine) deliverResponse(response *core.Response) {
 			return // the client is gone
 		}
 	}
-	if response.After > e.durable && (!c.readsSnapshot || e.removedDirectory == "") {
+	switch {
+	case response.After <= e.durable:
+	case e.removedDirectory == "":
 		kept := *response
 		kept.Token = bytes.Clone(response.Token)
 		e.replies.Add(response.After, kept)
 		e.requestSync(response.After)
 		return
+	case !c.readsSnapshot:
+		response = e.responseAfterRemoval(c)
 	}
 	c.setResponse(response)
 	if c != e.current {

@@ -18,6 +18,7 @@ type machineCall struct {
 	token     []byte
 	done      chan struct{} // capacity 1; signalled if the response arrives while engine.submit waits
 
+	mutates       bool // a write, or a change of members or shards
 	readsSnapshot bool // a query of clusterSnapshot, which is answered even if the data directory was removed
 }
 

@@ -37,7 +37,11 @@ func (n *Node) stopGracefully() {
 	n.startDraining()
 	noticeElapsed := time.After(min(minDrainNotice, n.config.Stop.Within))
 	n.engine.notifyShutdown()
-	n.engine.waitUnlessHalted(n.engine.exitAllowed, n.config.Stop.Within)
+	within := n.config.Stop.Within
+	if n.engine.hasLostDirectory() {
+		within = min(within, stopWithinAfterRemoval)
+	}
+	n.engine.waitUnlessHalted(n.engine.exitAllowed, within)
 	<-noticeElapsed
 	if n.config.Stop.Together {
 		return
@@ -47,9 +51,13 @@ func (n *Node) stopGracefully() {
 		if !n.engine.mayExit {
 			unreplicated = m.UnreplicatedWarning()
 		}
-		if unreplicated != "" && n.config.Machine.Volatile {
+		switch {
+		case unreplicated == "":
+		case n.config.Machine.Volatile:
 			n.logger.Error("stopping an in-memory node with unreplicated data, which is lost", "reason", unreplicated)
-		} else if unreplicated != "" {
+		case n.engine.removedDirectory != "":
+			n.logger.Warn("stopping without a data directory; writes that only this node has are lost, including those that it did not acknowledge", "reason", unreplicated)
+		default:
 			n.logger.Warn("stopping with unreplicated data, which exists only on this node's disk", "reason", unreplicated)
 		}
 		if needed := m.RejoinWarning(); needed != "" {

@@ -72,9 +72,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if e.tombstones != nil {
 			s.problems = append(s.problems, *e.tombstones)
 		}
-		if text := e.removedDirectoryProblem(); text != "" {
-			s.problems = append(s.problems, ProblemStatus{Kind: problemDirectoryRemoved, Member: e.address, Text: text})
-		}
+		s.problems = e.addRemovedDirectoryProblem(s.problems)
 		s.problems = slices.Concat(s.problems, s.spaceProblems(e.address, shardBeingCopied(m)), s.clockProblems(e.address))
 		s.LeadsShard = s.LeadsShard && !lacksQuorum(s.problems) // it may not have heard of its successor
 		configuration := m.Configuration()

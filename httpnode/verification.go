@@ -58,6 +58,9 @@ func (e *engine) verification(start bool) (core.Verification, error) {
 		e.stepAndFlush(core.Input{Kind: core.InputVerify})
 		v.Siblings = e.machine.Verification().Siblings
 	}
+	if e.removedDirectory != "" {
+		v.Obstacle = "its data directory was removed or replaced"
+	}
 	return v, e.errLocked()
 }
 

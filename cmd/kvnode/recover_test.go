@@ -312,6 +312,13 @@ func TestRecoverAtNewAddresses(t *testing.T) {
 	d := newDisaster(t, 4, "SHARD_COUNT=2")
 	_, warning := command(t, exitOK, "backup", d.addresses[0], "-")
 	wantText(t, warning, "not of the whole cluster")
+	ofNode, ofCluster := filepath.Join(t.TempDir(), "node"), filepath.Join(t.TempDir(), "cluster")
+	command(t, exitOK, "backup", d.addresses[0], ofNode)
+	command(t, exitOK, "backup", "--cluster", d.addresses[0], ofCluster)
+	_, warning = command(t, exitOK, "restore", "--data-dir", t.TempDir(), ofNode)
+	wantText(t, warning, "this restore has only the keys of shard ")
+	_, warning = command(t, exitUsage, "restore", "--data-dir", t.TempDir(), ofNode, ofCluster)
+	wantText(t, warning, "would not be consistent")
 	dirs, target := d.stop(0, 1, 2, 3), filepath.Join(t.TempDir(), "new")
 	d.wantDisasterNoticed(t, "SequiturClusterDown", "connection refused")
 
@@ -339,6 +346,33 @@ func TestSetAsideUntilReplaced(t *testing.T) {
 	d.wantValuesIn(t, d.cluster)
 	d.processes[0].terminate(t)
 	wantText(t, d.processes[0].stderr.String(), "is set aside until", "removed the data that was set aside")
+}
+
+// rollBackBehindDeletion leaves only node 0 running, in a snapshot with a key whose tombstone the others have dropped.
+func (c *cluster) rollBackBehindDeletion(t *testing.T) {
+	t.Helper()
+	c.write(t, 0, "PUT", keysPath+"deleted?w=all", `{"value":1}`)
+	snapshot := c.snapshot(t, 0)
+	c.write(t, 0, "DELETE", keysPath+"deleted?w=all", "")
+	for i := range 3 {
+		c.until(t, time.Minute, i, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })
+	}
+	c.stop(1, 2)
+	c.rollBack(t, 0, snapshot)
+	c.start(t, 0)
+	waitFor(t, "the node serves", func() bool { r, err := c.try(0, "GET", keysPath+"deleted", ""); return err == nil && r.Status == 200 })
+}
+
+func TestDeletedKeysDoNotKeepDataAside(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 3)
+	c.waitReady(t)
+	c.rollBackBehindDeletion(t)
+	c.start(t, 1)
+	c.start(t, 2)
+	waitFor(t, "the old data is set aside", func() bool { return c.hasSetAside(0) })
+	waitFor(t, "the old data is removed", func() bool { return !c.hasSetAside(0) })
 }
 
 // TestRecoverReleasedDirectories reads the directories of 0.1.0, also with damage and with wrong arguments.

@@ -66,6 +66,8 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 	if !c.hasSetAside(2) {
 		t.Error("the node that returned has not kept its old data")
 	}
+	c.processes[0].terminate(t)
+	wantText(t, c.processes[0].stderr.String(), `"WARN","msg":"`+all[2]+" was removed from the view")
 }
 
 func TestBlockedTombstonesFailStatus(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -68,6 +69,7 @@ incomplete data, start any node with --accept-partial-restore and the backup id 
 			if err != nil {
 				return err
 			}
+			warnIfOnlyNodeBackups(env, report.Files)
 			if asJSON {
 				return printJSON(env.stdout, report)
 			}
@@ -192,6 +194,24 @@ func fillDirectory(dir string, part restorePart, memory uint64, command string, 
 		return 0, fmt.Errorf("%w; no node can start from the incomplete restore in %s: run kvnode %s again to start over", err, dir, command)
 	}
 	return imports.entries, nil
+}
+
+// warnIfOnlyNodeBackups names the shards that the files cover, unless one of them holds a whole cluster. The backup of a
+// node does not tell how many shards its cluster had.
+func warnIfOnlyNodeBackups(env environment, files []*backupFileReport) {
+	var shards []string
+	for _, f := range files {
+		if f.Scope == backup.ScopeCluster {
+			return
+		}
+		if name := "shard " + f.Shard; f.Shard != "" && !slices.Contains(shards, name) {
+			shards = append(shards, name)
+		}
+	}
+	if len(shards) > 0 {
+		fmt.Fprintf(env.stderr, "warning: the backup of a node is not of the whole cluster: this restore has only the keys of %s; "+
+			"if the cluster had other shards, restore a backup of each\n", printableText(words.List(shards)))
+	}
 }
 
 // checkNoMixedSnapshots rejects a backup of a whole cluster together with another backup of that cluster. The result

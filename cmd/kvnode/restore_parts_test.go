@@ -43,6 +43,8 @@ func (c *cluster) awaitIncompleteRestore(t *testing.T, text string) (setting str
 	if strings.Count(out, "problem (restore-incomplete)") != 1 {
 		t.Errorf("kvnode status does not print the problem once:\n%s", out)
 	}
+	_, refusal := command(t, exitFailed, "verify", c.addresses[0])
+	wantText(t, refusal, "during an incomplete restore")
 	metrics, err := http.Get(c.url(0) + "/metrics")
 	if err != nil {
 		t.Fatal(err)

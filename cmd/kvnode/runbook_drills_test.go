@@ -223,18 +223,13 @@ func drillRestoreIncomplete(t *testing.T, d *drill) {
 	d.restart(t, 2)
 }
 
-// drillDataSetAside gives a node that has started empty its earlier store as the copy.
+// drillDataSetAside lets a node that was rolled back take a write before it meets its siblings.
 func drillDataSetAside(t *testing.T, d *drill) {
-	d.begin(t, 1)
+	d.begin(t, 3)
+	d.rollBackBehindDeletion(t)
 	d.write(t, 0, "PUT", keysPath+"old", `{"value":1}`)
-	old := filepath.Join(d.dataDir(0), "store")
-	d.data = t.TempDir()
-	d.restartWith(t, 0)
-	d.waitReady(t)
-	if err := os.Rename(old, filepath.Join(d.stop(0)[0], "set-aside-incarnation-1")); err != nil {
-		t.Fatal(err)
-	}
-	d.start(t, 0)
+	d.start(t, 1)
+	d.start(t, 2)
 	d.wantNoticed(t, "problem (data-set-aside)", "SequiturDataSetAside")
 	d.run(t, exitOK)
 	d.run(t, exitOK)
@@ -242,7 +237,11 @@ func drillDataSetAside(t *testing.T, d *drill) {
 	d.client.PollUntil(t, time.Minute, "http://"+d.spare, "/readyz", func(r api.Response) bool { return r.Status == 200 })
 	d.run(t, exitOK)
 	d.run(t, exitOK)
-	d.write(t, 0, "GET", keysPath+"old", "")
+	d.until(t, time.Minute, 0, keysPath+"old", func(r api.Response) bool { return r.Status == 200 })
+	d.processes[0].terminate(t)
+	if logged := d.processes[0].stderr.String(); !strings.Contains(logged, `"first-keys":["old"]`) || strings.Contains(logged, "rejoins: try again") {
+		t.Errorf("the log must name the key, and must not ask for a retry:\n%s", logged)
+	}
 }
 
 // drillDataLost empties both replicas of one shard. The other two shards keep the voters' quorum.

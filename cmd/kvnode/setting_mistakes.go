@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/auth"
@@ -33,6 +34,11 @@ func (s settingSource) warnOfMistakes(logger *slog.Logger, environ []string) (wa
 			logger.Warn("the value of a setting includes "+mistake+", which is used literally", "setting", name, "value", value)
 			warnings = append(warnings, "the value of "+name+" includes "+mistake)
 		}
+	}
+	value, name := s.lookup(maxMemory)
+	if n, err := strconv.ParseUint(value, 10, 64); err == nil && n < 1<<20 {
+		logger.Warn("the memory limit has no unit, so it is a number of bytes, and the node will reject all values; add a unit such as MiB", "setting", name, "value", value)
+		warnings = append(warnings, "the value of "+name+" has no unit, so it is a number of bytes")
 	}
 	if secret, name := s.lookup(clusterSecret); slices.ContainsFunc(strings.Fields(secret), strayQuote.MatchString) {
 		logger.Warn("the cluster secret includes a quotation mark, which is used literally", "setting", name)

@@ -28,7 +28,7 @@ func TestMisspelledVariables(t *testing.T) {
 		"VIEW":           "VEIW VIEWS",
 		"REGION":         "REGOIN REGIN",
 		"LEADER_REGION":  "LEADERS_REGION LEDAER_REGOIN",
-		"SHARD_COUNT":    "SHARDS_COUNT NUM_SHARDS SHARD_CONT",
+		"SHARD_COUNT":    "SHARDS KVNODE_SHARDS SHARDS_COUNT NUM_SHARDS SHARD_CONT",
 		"SOCKET_ADDRESS": "SOCKET_ADDR SOCKET_ADRESS SOCKET_ADRES", //nolint:misspell // deliberate typos
 		"CLUSTER_SECRET": "CLUSTER_SECERT CLUSTERSECRET SEQUITUR_CLUSTER_SECRET",
 		"CERTS_DIR":      "CERT_DIR CERTIFICATES_DIR",
@@ -48,7 +48,7 @@ func TestMisspelledVariables(t *testing.T) {
 
 func TestOrdinaryVariables(t *testing.T) {
 	names := strings.Fields(`HOME PATH HOSTNAME HOST PORT USER LOGNAME LANG TERM SHELL SHLVL PWD OLDPWD _ TZ TIMEZONE TMPDIR VISUAL PAGER NO_PAGER
-		NO_PROXY NO_COLOR DEBUG NONE ONE OZONE ZONEINFO NODE NEW VIEWER LEGION REASON CLIENT CLIENT_ID SSH_CLIENT container GOMEMLIMIT GOMAXPROCS
+		SHARD TEST_SHARDS NO_PROXY NO_COLOR DEBUG NONE ONE OZONE ZONEINFO NODE NEW VIEWER LEGION REASON CLIENT CLIENT_ID SSH_CLIENT container GOMEMLIMIT GOMAXPROCS
 		XDG_DATA_DIRS SSL_CERT_DIR SSL_CERT_FILE DOCKER_CERT_PATH DOCKER_TLS_CERTDIR ROCKET_ADDRESS SOCKS_ADDRESS LISTEN_FDS LISTEN_PID
 		NOTIFY_SOCKET STATE_DIRECTORY LOGS_DIRECTORY MEMORY_PRESSURE_WATCH MEMORY_LIMIT LOG_DIR LOG_FILE DATABASE_DIR DATA_URL PGDATA
 		AWS_REGION AWS_DEFAULT_REGION FLY_REGION _REGION REGION_NAME CLOUDSDK_COMPUTE_ZONE POD_NAME POD_IP NODE_NAME CLUSTER_NAME
@@ -64,7 +64,7 @@ func TestOrdinaryVariables(t *testing.T) {
 		}
 	}
 	for _, name := range names {
-		if got := warningsFor(name + "=1"); got != "" {
+		if got := warningsFor(name + "=1G"); got != "" {
 			t.Errorf("%s: %s", name, got)
 		}
 	}
@@ -78,6 +78,7 @@ func TestSuspiciousValues(t *testing.T) {
 		"ZONE=north # first rack": "a comment", `ZONE="north" # first rack`: "a comment", "REGION= # none": "a comment", "DATA_DIR=/data ; disk": "a comment",
 		`ZONE="north`: "quotation mark", `ZONE="'north'"`: "quotation mark", "LEADER_REGION=“eu”": "quotation mark", `VIEW="a:1","b:1"`: "quotation mark",
 		"ZONE=$(NODE_ZONE)": "unexpanded", "DATA_DIR=${HOME}/data": "unexpanded", `CLUSTER_SECRET=open "hidden"`: "quotation mark",
+		"MAX_MEMORY=512": "no unit", "MAX_MEMORY=512MiB": "", "MAX_MEMORY=536870912": "",
 		`ZONE="north"`: "", "ZONE=rack#1": "", "ZONE=rack 1": "", "ZONE=O'Hare": "", `DATA_DIR=\\host\c$\data`: "", `CLUSTER_SECRET='hidden'`: "",
 	} {
 		if got := warningsFor(variable); !strings.Contains(got, want) || strings.Count(got, "\n") != min(1, len(want)) || strings.Contains(got, "hidden") {

@@ -46,6 +46,9 @@ func (names settingNames) resembledBy(variable string) string {
 	if len(words) > 1 && (words[0] == "KVNODE" || words[0] == "SEQUITUR") {
 		words = words[1:]
 	}
+	if len(words) == 1 && strings.HasSuffix(strings.ToUpper(variable), "SHARDS") && words[0] == "SHARD" { // SHARD may name one shard
+		words = append(words, "COUNT")
+	}
 	for _, n := range names {
 		if n.hasWords(words) {
 			return n.flag

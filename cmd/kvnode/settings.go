@@ -39,8 +39,8 @@ func (o *nodeOptions) settings() (all []setting) {
 
 // settingGroups returns the table of a node's settings, by topic. To add a setting, add a row with its flag, the field
 // that it fills, and its help text, in which a word in backquotes names the value. The environment variable is the flag
-// in upper case. The field is a *string, *[]string, *bool, *int (at least 1), *time.Duration or newByteSizeSetter(&n);
-// any other type needs a case in parseSettingValue.
+// in upper case. The field is a *string, *[]string, *bool, *int (at least 1), *time.Duration, *durationWithUnit or
+// newByteSizeSetter(&n); any other type needs a case in parseSettingValue.
 func (o *nodeOptions) settingGroups() []settingGroup {
 	return []settingGroup{
 		{"Cluster", []setting{
@@ -52,7 +52,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"region", &o.Machine.Location.Region, "`NAME` of this node's region; each shard is spread over the regions first, and then over their zones"},
 			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
 			{"require-quorum", &o.RequireQuorum, "treat every request as if it had quorum=true: reads are linearizable, and nothing is served without a quorum; use the same value on all nodes"},
-			{"replace-after", &o.Machine.ReplaceAfter, "remove a member that has been down for `DURATION`, which loses the writes that only it had, and move a member without a shard into its place; use the same value on all nodes (at least 1s; default never)"},
+			{"replace-after", (*durationWithUnit)(&o.Machine.ReplaceAfter), "remove a member that has been down for `DURATION`, which loses the writes that only it had, and move a member without a shard into its place; use the same value on all nodes (with a unit, at least 1s; default never)"},
 			{excludeCluster, &o.excludedClusters, "never join the clusters with these comma-separated `IDS`, as printed by kvnode recover; use the same value on all nodes"},
 		}},
 		{"Storage", []setting{

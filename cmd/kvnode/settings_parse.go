@@ -137,6 +137,10 @@ func parseSettingValue(text string, field any) (expected string, ok bool) {
 			*field, err = time.Duration(seconds*float64(time.Second)), nil
 		}
 		return "a duration such as 8s, 500ms or 1m is expected", err == nil && *field >= 0
+	case *durationWithUnit:
+		d, err := time.ParseDuration(text)
+		*field = durationWithUnit(d)
+		return "a duration with a unit is expected, such as 10m or 1h, or 0", err == nil && d >= 0
 	case byteSizeSetter:
 		n, ok := parseByteSize(text)
 		return sizeHint, ok && n >= 1 && field(n)
@@ -145,6 +149,9 @@ func parseSettingValue(text string, field any) (expected string, ok bool) {
 	}
 	return "", true
 }
+
+// durationWithUnit is a duration for which a bare number, other than 0, is an error instead of a number of seconds.
+type durationWithUnit time.Duration
 
 // byteSizeSetter stores a number of bytes in the field of a setting, and reports whether the number fits the field's
 // type.

@@ -92,6 +92,8 @@ type clusterStatus struct {
 	PlacementRisks  []string `json:"placement-risks,omitempty"`
 	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
+
+	client *nodeClient // has reached the first node
 }
 
 // err returns the reason why kvnode status exits with 1, or nil if the cluster is healthy.
@@ -137,7 +139,7 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 	report := &clusterStatus{
 		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
-		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks,
+		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks, client: nc,
 	}
 	var fetching sync.WaitGroup
 	for i, member := range first.Members {

@@ -53,8 +53,22 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 			}
 		}
 	}
+	merged = slices.DeleteFunc(merged, func(p clusterProblem) bool { // to its peers, a node without a directory seems slow
+		_, isRemoved := index[[3]string{"directory-removed", p.Member}]
+		return p.Kind == core.ProblemSlowDisk && isRemoved
+	})
+	for i := range merged {
+		if merged[i].Kind == core.ProblemNoQuorum && slices.ContainsFunc(nodes, reportsLostMajority) {
+			merged[i].Text += "; too many voters have lost their data: unless their disks can be brought back, stop all nodes and run kvnode recover"
+		}
+	}
 	sort.SliceStable(merged, func(i, j int) bool { return merged[i].Kind < merged[j].Kind })
 	return merged
+}
+
+// reportsLostMajority reports whether a node cannot join because too many voters have lost their data.
+func reportsLostMajority(n nodeStatus) bool {
+	return n.Status != nil && strings.Contains(n.Status.Obstacle, "too many have lost their data")
 }
 
 // problemMixedSettings is the kind of problem that settingProblems finds. No single node can observe it.

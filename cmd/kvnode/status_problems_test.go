@@ -179,3 +179,15 @@ func TestStatusWarnsOfSmallSpare(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestNoQuorumLeadsToRecover(t *testing.T) {
+	for obstacle, want := range map[string]bool{"missing: b:1, c:1, permanently: too many have lost their data": true, "missing: c:1": false} {
+		problems := mergeProblems([]nodeStatus{
+			{Address: "a:1", Status: &httpnode.Status{Problems: []httpnode.ProblemStatus{{Kind: "no-quorum", Shard: "1"}}}},
+			{Address: "b:1", Status: &httpnode.Status{Obstacle: obstacle}},
+		})
+		if line := problems[0].line(); strings.Contains(line, "kvnode recover") != want {
+			t.Errorf("%s: got %q", obstacle, line)
+		}
+	}
+}

@@ -22,7 +22,7 @@ func findClusterStatus(ctx context.Context, settings settingSource, args []strin
 	report, err := fetchStatusOfTarget(ctx, settings, nil)
 	switch {
 	case err == nil:
-		fmt.Fprintf(warnings, "warning: showing the cluster of the local node, because %s is unusable: %s\n", name, userFacingErrorText(unusable))
+		fmt.Fprintf(warnings, "warning: using the cluster of the local node, because %s is unusable: %s\n", name, userFacingErrorText(unusable))
 	case !errors.As(err, new(usageError)): // otherwise the endpoints have probably failed for the same reason
 		err = fmt.Errorf("%s: %s\nthe local node: %w", name, userFacingErrorText(unusable), err)
 	}

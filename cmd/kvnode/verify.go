@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
@@ -22,7 +23,8 @@ import (
 const (
 	verifyPollInterval     = 100 * time.Millisecond
 	verifyProgressInterval = 2 * time.Second
-	verifyPatience         = time.Minute // for a node that makes no progress
+	verifyPatience         = time.Minute     // for a node that makes no progress
+	verifyShortPatience    = 2 * time.Second // if it waits only for nodes that cannot compare
 )
 
 func newVerifyCommand(env environment) *cobra.Command {
@@ -31,23 +33,23 @@ func newVerifyCommand(env environment) *cobra.Command {
 		Use:   "verify [ADDRESS]",
 		Short: "Compare the replicas of all shards, and repair their differences",
 		Long: `verify makes each member of the cluster at ADDRESS compare its keys with the other replicas of its shard, and waits
-for the result. Without ADDRESS, it uses the local node that the environment configures. The cluster keeps serving.
-It needs the permission to administer.
+for the result. Without ADDRESS, it finds a node as kvnode status does: among --endpoints, or else the local one.
+The cluster keeps serving. verify needs the permission to administer.
 
 A node repairs each key that it has lost, and verify lists the last 100 of each node. It also lists the keys that a node
 has repaired in the background since the last verify, which ends the problem replicas-differed.
 
 Exit codes:
-  0  the replicas agree
-  1  some replicas could not be compared, for example because a node is down or runs a release before 0.6.0
-  6  replicas differed, and are repaired`,
+  0  the replicas agree, and needed no repair during this run; earlier repairs in the background do not count
+  1  some replicas could not be compared, for example because a node is down or a restore is incomplete
+  6  replicas differed, and were repaired during this run`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, args)
+			status, err := findClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args, env.stderr)
 			if err != nil {
 				return err
 			}
-			nodes, err := verifyCluster(cmd.Context(), nc, address, env.stderr)
+			nodes, err := verifyCluster(cmd.Context(), status, env.stderr)
 			if err != nil {
 				return err
 			}
@@ -60,6 +62,7 @@ Exit codes:
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	addSettingFlags(command, []setting{fallbackEndpoints})
 	addClientFlags(command)
 	return command
 }
@@ -77,6 +80,7 @@ type nodeVerification struct {
 	slots, left int    // summed over the replicas that are up
 	progressAt  time.Time
 	failed      bool // the node is no longer polled
+	hasObstacle bool // it has reported that it cannot compare
 }
 
 // repairedKeys is a number of repairs, with the keys that the node still remembers.
@@ -92,46 +96,53 @@ func lastRepairs(s *httpnode.VerificationStatus, count uint64) repairedKeys {
 	return repairedKeys{count, slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == "" })}
 }
 
-// verifyCluster starts a comparison at each member that has a shard, and waits until none has anything left to do.
-func verifyCluster(ctx context.Context, nc *nodeClient, address string, progress io.Writer) ([]*nodeVerification, error) {
-	status, err := fetchNodeStatus(ctx, nc, address)
-	if err != nil {
-		return nil, err
+// nodesToVerify returns the members that have a shard, sorted by shard.
+func nodesToVerify(status *clusterStatus) (nodes []*nodeVerification, err error) {
+	for _, p := range status.Problems {
+		if p.Kind == core.ProblemRestoreIncomplete {
+			return nil, errors.New("cannot compare the replicas during an incomplete restore: " + printableText(p.Text))
+		}
 	}
-	var nodes []*nodeVerification
-	for _, m := range status.Members {
+	for _, m := range status.Nodes {
 		if m.Shard != "" {
 			none := repairedKeys{Keys: []string{}}
 			nodes = append(nodes, &nodeVerification{Address: m.Address, Shard: m.Shard, Repaired: none, Earlier: none})
 		}
 	}
 	if len(nodes) == 0 {
-		return nil, fmt.Errorf("%s knows no shards: %s", address, printableText(status.Obstacle))
+		return nil, errors.New("the node knows no shards: " + printableText(status.Obstacle))
 	}
-	slices.SortStableFunc(nodes, func(a, b *nodeVerification) int {
-		return cmp.Or(len(a.Shard)-len(b.Shard), strings.Compare(a.Shard, b.Shard))
-	})
+	return nodes, nil
+}
+
+// verifyCluster starts a comparison at each member that has a shard, and waits until none has anything left to do.
+func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Writer) ([]*nodeVerification, error) {
+	nodes, err := nodesToVerify(status)
+	if err != nil {
+		return nil, err
+	}
+	nc, printed, obstructed := status.client, -1, map[string]bool{}
 	client := nc.newHTTPClient(new(http.Transport))
 	defer client.CloseIdleConnections()
 	// A node's repairs make its siblings compare again, so one round of polls can miss work.
 	for method, idleRounds, printedAt := http.MethodPost, 0, time.Now(); ; method = http.MethodGet {
 		var polls sync.WaitGroup
 		for _, n := range nodes {
-			polls.Go(func() { n.poll(ctx, client, method, nc.baseURL(n.Address)) })
+			polls.Go(func() { n.poll(ctx, client, method, nc.baseURL(n.Address), obstructed) })
 		}
 		polls.Wait()
 		slots, left := 0, 0
 		for _, n := range nodes {
-			slots, left = slots+n.slots, left+n.left
+			slots, left, obstructed[n.Address] = slots+n.slots, left+n.left, n.hasObstacle
 		}
 		if idleRounds++; left > 0 {
 			idleRounds = 0
 		} else if idleRounds == 2 {
 			return nodes, nil
 		}
-		if left > 0 && time.Since(printedAt) >= verifyProgressInterval {
-			printedAt = time.Now()
-			fmt.Fprintf(progress, "compared %d %% of the data\n", 100*(slots-left)/slots)
+		if percent := 100 * (slots - left) / max(1, slots); left > 0 && percent != printed && time.Since(printedAt) >= verifyProgressInterval {
+			printed, printedAt = percent, time.Now()
+			fmt.Fprintf(progress, "compared %d %% of the data\n", percent)
 		}
 		select {
 		case <-ctx.Done():
@@ -141,21 +152,21 @@ func verifyCluster(ctx context.Context, nc *nodeClient, address string, progress
 	}
 }
 
-// poll updates n from the node. The method POST starts its comparison.
-func (n *nodeVerification) poll(ctx context.Context, client *http.Client, method, baseURL string) {
+// poll updates n from the node. The method POST starts its comparison. obstructed has the nodes that cannot compare.
+func (n *nodeVerification) poll(ctx context.Context, client *http.Client, method, baseURL string, obstructed map[string]bool) {
 	if n.failed {
 		return
 	}
 	s, err := requestVerification(ctx, client, method, baseURL)
 	if err == nil {
-		err = n.update(s, method == http.MethodPost)
+		err = n.update(s, method == http.MethodPost, obstructed)
 	}
 	if err != nil {
 		n.Error, n.failed, n.slots, n.left = err.Error(), true, 0, 0
 	}
 }
 
-func (n *nodeVerification) update(s *httpnode.VerificationStatus, isFirst bool) error {
+func (n *nodeVerification) update(s *httpnode.VerificationStatus, isFirst bool, obstructed map[string]bool) error {
 	if isFirst {
 		n.before, n.Earlier = s.Repaired, lastRepairs(s, s.Unreviewed)
 	}
@@ -180,7 +191,10 @@ func (n *nodeVerification) update(s *httpnode.VerificationStatus, isFirst bool) 
 	}
 	switch {
 	case s.Obstacle != "":
+		n.hasObstacle = true
 		return errors.New("cannot compare: " + s.Obstacle)
+	case time.Since(n.progressAt) > verifyShortPatience && !slices.ContainsFunc(pending, func(a string) bool { return !obstructed[a] }):
+		return errors.New("cannot compare with " + words.List(pending))
 	case time.Since(n.progressAt) > verifyPatience:
 		return fmt.Errorf("has made no progress with %s for %v; see kvnode status", words.List(pending), verifyPatience)
 	}

@@ -7,7 +7,7 @@ import (
 
 // DescribeChanges returns log messages for operators that describe the changes from old to the later configuration
 // next. They name the members that joined, returned after data loss or were deleted, and the progress of a reshard.
-// Changes that were undone in between are not mentioned.
+// Evictions, which deserve a warning, and changes that were undone in between are not mentioned.
 func DescribeChanges(old, next *Configuration) (lines []string) {
 	addf := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	for i := range next.Members {
@@ -27,11 +27,7 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		}
 	}
 	for i := range old.Members {
-		switch m := &old.Members[i]; {
-		case next.MemberAt(m.Address) >= 0:
-		case next.WasEvicted(m.Life):
-			addf("%s was removed from the view because it has been down for too long; writes that only it had are lost", m.Address)
-		default:
+		if m := &old.Members[i]; next.MemberAt(m.Address) < 0 && !next.WasEvicted(m.Life) {
 			addf("%s was deleted from the view", m.Address)
 		}
 	}

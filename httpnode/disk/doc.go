@@ -15,6 +15,7 @@
 //	removed_directory.go  detecting a directory that is removed or replaced; inodes: file_id_unix.go, file_id_other.go
 //	set_aside.go          keeping the records of an earlier incarnation until they are replaced
 //	set_aside_content.go  which of these copies are worth keeping
+//	set_aside_compare.go  finding the writes that only such a copy may have
 //	synced_watermark.go   the recorded durable position, which detects a truncated log
 //	pebble.go             Pebble's options, fatal errors and error messages
 //	pebble_filesystem.go  failed writes and syncs of Pebble's write-ahead log and manifest

@@ -178,7 +178,8 @@ func (l *Log) removeReplacedCopies(incarnation int) {
 		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
 	}
 	for _, name := range copies {
-		replaced, err := l.isReplaced(name)
+		unique, err := l.findUniqueWrites(name)
+		replaced := err == nil && unique.count == 0
 		if replaced {
 			err = l.removeCopy(name)
 		}
@@ -188,9 +189,9 @@ func (l *Log) removeReplacedCopies(incarnation int) {
 		case err != nil:
 			l.logger.Warn("cannot check or remove the data that was set aside; delete it if the cluster has all keys", "directory", l.path(name), "error", err)
 		case replaced:
-			l.logger.Info("removed the data that was set aside, because this node has copied its shard again", "directory", l.path(name))
+			l.logger.Info("removed the data that was set aside, because the cluster has all of its writes", "directory", l.path(name))
 		default:
-			l.logger.Error(keptCopyText, "directory", l.path(name))
+			l.logger.Error(keptCopyText, "directory", l.path(name), "keys", unique.count, "first-keys", unique.keys)
 		}
 		if !replaced {
 			l.mu.Lock()
@@ -203,8 +204,9 @@ func (l *Log) removeReplacedCopies(incarnation int) {
 }
 
 const (
-	keptCopyText = "keys that were set aside are missing from this node's shard, and this may be their last copy; " +
-		"save them with kvnode backup --allow-missing-shards --data-dir and this directory, then delete it"
+	keptCopyText = "this node has started over, and the data that it set aside may be the last copy of acknowledged writes, " +
+		"which it had not replicated or its shard has lost; the node's log names the keys; save them with " +
+		"kvnode backup --allow-missing-shards --data-dir and this directory, restore that backup, then delete the directory"
 	fullDiskText = "the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, " +
 		"or delete it if the other replicas are healthy"
 )

@@ -126,19 +126,6 @@ func TestReplacementWithoutTheKeys(t *testing.T) {
 	}
 }
 
-// If a sibling has survived, a missing key has been deleted.
-func TestReplacementFromSibling(t *testing.T) {
-	log, _, _ := open(t, vfs.NewMem())
-	defer mustClose(t, log)
-	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "m", Life: 1}, {Address: "n", Life: 2}}})
-	for _, records := range [][]core.Record{replica(true, "a", "b"), replica(true, "c")} {
-		records[0].Value = view.AppendConfiguration(nil, c)
-		must(t, log.startOver(records))
-	}
-	log.becomeReady(true)
-	wantAside(t, log, "[]")
-}
-
 func TestUnsyncedRecordsAreSetAside(t *testing.T) {
 	log, _, _ := open(t, vfs.NewMem())
 	defer mustClose(t, log)
