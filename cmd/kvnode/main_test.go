@@ -73,7 +73,7 @@ func TestUsageErrors(t *testing.T) {
 			"3 shards need at least 6 nodes, two for each shard; the view (127.0.0.1:8085) has 1; use fewer shards or more nodes. To join an existing cluster, omit the shard count"},
 		{"data dir and in memory", address, "--data-dir x --in-memory", "--data-dir cannot be used with --in-memory; remove one of them"},
 		{"replace", address + " REPLACE_CORRUPT=1x", "", `REPLACE_CORRUPT is "1x"; true or false is expected`},
-		{"replace after without a unit", "REPLACE_AFTER=10", "", "a duration with a unit is expected"},
+		{"replace after without a unit", "REPLACE_AFTER=10", "", `REPLACE_AFTER is "10"; a duration with a unit is expected, such as 10m or 1h, or 0`},
 		{"replace after", "REPLACE_AFTER=10ms", "", "the time after which a member is replaced must be at least one second, or 0 for never, got 10ms"},
 		{"in memory", "IN_MEMORY=perhaps", "", `IN_MEMORY is "perhaps"; true or false is expected`},
 		{"keep deletions", "", "--keep-deletions=some", `--keep-deletions is "some"; true or false is expected`},

@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -44,7 +45,10 @@ func TestNothingWaitsForRemovedDirectory(t *testing.T) {
 	if stdout, _ := command(t, exitFailed, "status", c.addresses[1]); strings.Contains(stdout, "slow") {
 		t.Errorf("kvnode status reports a slow disk:\n%s", stdout)
 	}
-	within(5*time.Second, "the shutdown", func() { c.processes[0].terminate(t) })
+	within(5*time.Second, "the shutdown", func() {
+		c.processes[0].signal(t, syscall.SIGTERM)
+		<-c.processes[0].ended
+	})
 	if logged := c.processes[0].stderr.String(); strings.Contains(logged, "on this node's disk") {
 		t.Errorf("the log refers to the disk:\n%s", logged)
 	}

@@ -125,5 +125,19 @@ func (d *drill) restartWith(t *testing.T, i int, variables ...string) {
 func (d *drill) wantNoticed(t *testing.T, text string, alerts ...string) {
 	t.Helper()
 	wantStatus(t, d.addresses[0], exitFailed, text)
-	wantAlerts(t, d.addresses, alerts...)
+	if hasPromtool() {
+		wantAlerts(t, d.addresses, alerts...)
+	}
+}
+
+// TestLastCopiesAreSaved runs the drills that save the last copy of a write, even without promtool.
+func TestLastCopiesAreSaved(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	for _, anchor := range []string{"data-set-aside", "directory-removed"} {
+		t.Run(anchor, func(t *testing.T) {
+			t.Parallel()
+			drills[anchor](t, &drill{commands: runbookCommands(t, anchor), dir: t.TempDir()})
+		})
+	}
 }

@@ -11,17 +11,20 @@ import (
 func TestEverySetting(t *testing.T) {
 	_, help, _ := execute(t.Context(), nil, "--help")
 	for _, one := range new(nodeOptions).settings() {
-		variable := envVarName(one.flag)
-		s := settingSource{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: "1"}[name] }}
+		variable, value := envVarName(one.flag), "1"
+		if _, ok := one.field.(*durationWithUnit); ok {
+			value = "1s"
+		}
+		s := settingSource{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: value}[name] }}
 		o := new(nodeOptions)
 		if err := s.parseIntoFields(o.settings()); err != nil || reflect.DeepEqual(o, new(nodeOptions)) {
-			t.Errorf("%s=1 changes nothing: %v", variable, err)
+			t.Errorf("%s=%s changes nothing: %v", variable, value, err)
 		}
 		if !strings.Contains(help, "--"+one.flag+" ") || !strings.Contains(help, "["+variable+"]") {
 			t.Errorf("the help lacks --%s or %s", one.flag, variable)
 		}
 		if args := strings.Join(s.childProcessArgs(storageOptions{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
-			t.Errorf("with %s=1 a node of --local gets %s", variable, args)
+			t.Errorf("with %s=%s a node of --local gets %s", variable, value, args)
 		}
 	}
 }
