@@ -197,7 +197,7 @@ func fillDirectory(dir string, part restorePart, memory uint64, command string, 
 }
 
 // warnIfOnlyNodeBackups names the shards that the files cover, unless one of them holds a whole cluster. The backup of a
-// node does not tell how many shards its cluster had.
+// node does not record how many shards its cluster had.
 func warnIfOnlyNodeBackups(env environment, files []*backupFileReport) {
 	var shards []string
 	for _, f := range files {

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A ready node can lack writes of its earlier incarnation: those that it had not replicated, and all of them if its
+// A ready node can miss writes of its earlier incarnation: those that it had not replicated, and all of them if its
 // shard has started empty. A node that was rolled back reuses sequence numbers, so vectors do not reveal these writes,
 // and each key is compared. A key that is absent counts as deleted only if the cluster is known to have had the write.
 
@@ -36,7 +36,7 @@ type copyComparison struct {
 	unique       uniqueWrites
 }
 
-// findUniqueWrites returns the writes of the named copy that the cluster may lack.
+// findUniqueWrites returns the writes of the named copy that the cluster may be missing.
 func (l *Log) findUniqueWrites(name string) (uniqueWrites, error) {
 	s, err := openPebbleStore(l, name, forReading)
 	if err != nil {
@@ -121,7 +121,7 @@ func (c *copyComparison) compareLogEntries() (err error) {
 	return err
 }
 
-// compare adds the key of v, a version of the copy, to c.unique if the cluster may lack that version.
+// compare adds the key of v, a version of the copy, to c.unique if the cluster may not have it.
 func (c *copyComparison) compare(v *store.Version) error {
 	if shard.IsSystemKey(v.Key) || v.ExpiredBy(c.current.Clock) || c.wasReplicated(v) {
 		return nil
