@@ -93,6 +93,11 @@ func (e *nodeEnv) logConfigurationChanges(old, next *view.Configuration) {
 	for _, line := range view.DescribeChanges(old, next) {
 		e.log("%s", line)
 	}
+	for i := range old.Members {
+		if gone := &old.Members[i]; next.MemberAt(gone.Address) < 0 && next.WasEvicted(gone.Life) {
+			e.warn("%s was removed from the view because it has been down for too long; writes that only it had are lost", gone.Address)
+		}
+	}
 	if next.MinRelease > old.MinRelease {
 		e.log("the cluster is upgraded: its minimum release is now %v, and no node can be rolled back", next.MinRelease)
 	}
