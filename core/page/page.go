@@ -119,6 +119,9 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 	}
 	for i := range c.Shards {
 		s := ShardSource{Shard: c.Shards[i].ID, slots: &c.Shards[i].Slots, part: wire.ListingPart{Up: q.start()}}
+		if len(q.Keys) > 0 {
+			s.keys = make([]string, 0, len(q.Keys)/len(c.Shards))
+		}
 		for _, key := range q.Keys {
 			if s.slots.Has(shard.SlotOf(key)) {
 				s.keys = append(s.keys, key)
