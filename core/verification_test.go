@@ -173,26 +173,27 @@ func TestRolledBackIdleShardKeepsItsData(t *testing.T) {
 func TestResponseToLaggingNodeIsBounded(t *testing.T) {
 	c := newCluster(t, 2, 1, func(c *core.Config) { c.Limits.Scanned = 8 })
 	c.advance(3 * time.Second)
-	c.crash("n1")
+	c.cut["n2->n1 batch"], c.held["n1->n2 pull"] = true, true
 	for i := range 200 {
 		c.put("n2", fmt.Sprint("key", i), "1", "")
 	}
-	c.advance(5 * time.Second)
-	before, largest := c.nodes["n2"].machine.Verification().Passes, 0
+	// The passes start before a heartbeat reveals the lag, since a node that is catching up postpones them.
+	finished := func(name string) uint64 { return c.nodes[name].machine.Verification().Passes }
+	before1, before2, largest := finished("n1"), finished("n2"), 0
 	c.hooks.sent = func(m *wire.Message) {
 		if response, ok := m.Body.(*wire.Mismatches); ok {
 			largest = max(largest, len(response.Versions))
 		}
 	}
-	c.held["n1->n2 pull"] = true
-	c.restart("n1")
+	c.step("n1", core.Input{Kind: core.InputVerify})
+	c.step("n2", core.Input{Kind: core.InputVerify})
 	c.advance(3 * time.Second)
-	if v := c.nodes["n1"].machine.Verification(); largest == 0 || largest > 20 || v.Passes != 0 {
-		t.Errorf("the largest response has %d versions, want 1 to 20; the lagging node has finished %d passes", largest, v.Passes)
+	if passes := finished("n1") - before1; largest == 0 || largest > 20 || passes != 0 {
+		t.Errorf("the largest response has %d versions, want 1 to 20; the lagging node has finished %d passes", largest, passes)
 	}
 	clear(c.held)
 	c.advance(15 * time.Second)
-	if v := c.nodes["n1"].machine.Verification(); v.Passes == 0 || v.Repaired != 0 || c.nodes["n2"].machine.Verification().Passes == before {
+	if v := c.nodes["n1"].machine.Verification(); v.Passes == before1 || v.Repaired != 0 || finished("n2") == before2 {
 		t.Errorf("after catching up, the state is %+v", v)
 	}
 }

@@ -69,7 +69,10 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 }
 
 func TestQuorumReadOfLargeValues(t *testing.T) {
-	nodes, _ := faultyCluster(t, nil)
+	// The default timeouts, because large values can delay heartbeats on a busy machine.
+	nodes, _ := faultyCluster(t, func(c *Config) {
+		c.Machine.HeartbeatInterval, c.Machine.SuspectAfter, c.Machine.RetryInterval = 0, 0, 0
+	})
 	path, value := listingPath+"?quorum=true", strings.Repeat("x", 600_000)
 	var entries []string
 	for i := range 3 {

@@ -49,7 +49,8 @@ var fixedNumbers = []struct {
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
-		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go patience", "store/slot_table.go moveToEndOfArrivals 16",
+		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
+		"store/slot_table.go moveToEndOfArrivals 16",
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *"}},
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
