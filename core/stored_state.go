@@ -76,6 +76,12 @@ func (s *StoredState) addEntry(log causal.ReplicaID, e *wire.LogEntry) {
 // and in the order of their keys.
 func VersionRecordKey(key string) []byte { return append([]byte{recordVersion}, key...) }
 
+// IncarnationRecordKey returns the key of the disk record that holds the incarnation.
+func IncarnationRecordKey() []byte { return []byte{recordIncarnation} }
+
+// ConfigurationRecordKey returns the key of the disk record that holds the configuration.
+func ConfigurationRecordKey() []byte { return []byte{recordConfiguration} }
+
 // WatermarkRecordKey returns the key of the disk record that holds the watermark.
 func WatermarkRecordKey() []byte { return []byte{recordWatermark} }
 

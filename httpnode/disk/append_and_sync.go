@@ -94,11 +94,15 @@ func (l *Log) commit(g *commitGroup, position core.Position, batch *pebble.Batch
 			return err
 		}
 	}
+	ended := l.membershipEndedBy(g)
 	if err := g.addToBatch(batch, position); err != nil {
 		return err
 	}
 	if err := l.commitAndSync(batch, position, pacer); err != nil {
 		return err
+	}
+	if ended != nil {
+		l.saveLastMembership(ended)
 	}
 	l.reclaim.noteCommitted(g.records)
 	batch.Reset()

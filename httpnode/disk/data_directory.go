@@ -28,6 +28,8 @@ const (
 
 	incarnationPrefix = asidePrefix + "incarnation-" // followed by a number; holds the records of an earlier incarnation
 	scratchName       = "set-aside" + tmpSuffix      // such a directory while it is being created or removed
+	uniqueKeysName    = "UNIQUE-KEYS"                // in such a directory: the keys for which it is kept
+	membershipName    = "MEMBERSHIP"                 // the last configuration in which a deleted node was a member
 )
 
 // directoryFormat is the version of the directory layout. Records are versioned separately.

@@ -127,7 +127,7 @@ func (db *Database) Records(from []byte) iter.Seq2[core.Record, error] {
 		if db.store == nil {
 			return
 		}
-		for record, err := range db.store.recordsFrom(from) {
+		for record, err := range recordsFrom(db.store.db, from) {
 			if err != nil && isDamage(err) {
 				err = fmt.Errorf("%w: %w", core.ErrDamaged, err)
 			}
@@ -152,12 +152,12 @@ func (d *ReadOnlyDirectory) Close() (err error) {
 }
 
 // recordsFrom is like Database.Records, but returns Pebble's errors.
-func (s *pebbleStore) recordsFrom(from []byte) iter.Seq2[core.Record, error] {
+func recordsFrom(r pebble.Reader, from []byte) iter.Seq2[core.Record, error] {
 	return func(yield func(core.Record, error) bool) {
 		if len(from) == 0 {
 			from = firstRecord
 		}
-		iterator, err := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: recordsEnd})
+		iterator, err := r.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: recordsEnd})
 		if err != nil {
 			yield(core.Record{}, err)
 			return

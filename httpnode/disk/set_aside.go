@@ -101,11 +101,11 @@ func (l *Log) checkpoint() error {
 	return syncDirectory(l.fs, l.dir)
 }
 
-// limitCopies removes the partial copies between the oldest and the newest copy, and logs the rest.
+// limitCopies removes the unmarked partial copies between the oldest and the newest copy, and logs the rest.
 func (l *Log) limitCopies() {
 	copies, err := l.listCopies()
 	for i := len(copies) - 2; i > 0; i-- {
-		if l.isPartialCopy(copies[i]) {
+		if !l.isMarkedUnique(copies[i]) && l.isPartialCopy(copies[i]) {
 			err = errors.Join(err, l.removeCopy(copies[i]))
 			copies = slices.Delete(copies, i, i+1)
 		}
@@ -163,49 +163,61 @@ func (l *Log) NoteReady(servesShard bool) {
 	}
 }
 
-// removeReplacedCopies removes the copies that the given incarnation has replaced, unless another one has begun.
+// isRunningAs reports whether the log is open, and no incarnation has begun after the given one.
+func (l *Log) isRunningAs(incarnation int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.closing && l.aside.incarnations == incarnation
+}
+
+// removeReplacedCopies removes the copies that the given incarnation has replaced. It stops when another one begins,
+// because the commit loop then needs the lock.
 func (l *Log) removeReplacedCopies(incarnation int) {
 	l.aside.files.Lock()
 	defer l.aside.files.Unlock()
-	l.mu.Lock()
-	isCurrent := l.aside.incarnations == incarnation
-	l.mu.Unlock()
-	if !isCurrent {
-		return
-	}
 	copies, err := l.listCopies()
 	if err != nil {
 		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
 	}
 	for _, name := range copies {
-		unique, err := l.findUniqueWrites(name)
-		replaced := err == nil && unique.count == 0
-		if replaced {
-			err = l.removeCopy(name)
-		}
+		removed, err := l.removeOrMarkCopy(name, incarnation)
 		switch {
 		case errors.Is(err, ErrClosed):
 			return
 		case err != nil:
 			l.logger.Warn("cannot check or remove the data that was set aside; delete it if the cluster has all keys", "directory", l.path(name), "error", err)
-		case replaced:
+		case removed:
 			l.logger.Info("removed the data that was set aside, because the cluster has all of its writes", "directory", l.path(name))
-		default:
-			l.logger.Error(keptCopyText, "directory", l.path(name), "keys", unique.count, "first-keys", unique.keys)
+			continue
 		}
-		if !replaced {
-			l.mu.Lock()
-			if l.aside.incarnations == incarnation {
-				l.aside.kept = name
-			}
-			l.mu.Unlock()
+		l.mu.Lock()
+		if l.aside.incarnations == incarnation {
+			l.aside.kept = name
 		}
+		l.mu.Unlock()
 	}
+}
+
+// removeOrMarkCopy removes the named copy unless it has unique writes, whose keys it then lists in the copy.
+func (l *Log) removeOrMarkCopy(name string, incarnation int) (removed bool, err error) {
+	if l.isMarkedUnique(name) {
+		l.logger.Error(keptCopyText, "directory", l.path(name))
+		return false, nil
+	}
+	unique, err := l.findUniqueWrites(name, incarnation)
+	switch {
+	case err != nil:
+		return false, err
+	case unique.count == 0:
+		return true, l.removeCopy(name)
+	}
+	l.logger.Error(keptCopyText, "directory", l.path(name), "keys", unique.count, "first-keys", unique.keys)
+	return false, writeFileAtomically(l.fs, l.uniqueKeysPath(name), unique.list)
 }
 
 const (
 	keptCopyText = "this node has started over, and the data that it set aside may be the last copy of acknowledged writes, " +
-		"which it had not replicated or its shard has lost; the node's log names the keys; save them with " +
+		"which it had not replicated or its shard has lost; its file " + uniqueKeysName + " lists the keys; save them with " +
 		"kvnode backup --allow-missing-shards --data-dir and this directory, restore that backup, then delete the directory"
 	fullDiskText = "the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, " +
 		"or delete it if the other replicas are healthy"

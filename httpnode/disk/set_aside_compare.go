@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -25,30 +26,49 @@ const maxNamedKeys = 20
 type uniqueWrites struct {
 	count int
 	keys  []string // the first maxNamedKeys
+	list  []byte   // the content of the file uniqueKeysName
+}
+
+func (u *uniqueWrites) add(v *store.Version) {
+	if u.count++; u.count <= maxNamedKeys {
+		u.keys = append(u.keys, v.Key)
+	}
+	change := "written"
+	if v.Deleted {
+		change = "deleted"
+	}
+	u.list = fmt.Appendf(u.list, "%s %q\n", change, v.Key)
 }
 
 // copyComparison compares a copy with the records of the current incarnation.
 type copyComparison struct {
-	store        *pebbleStore
+	records      pebble.Reader // a snapshot of the current records
 	old, current core.StoredState
 	sameCluster  bool
-	survived     shard.Set // the slots of which another owner has not ended
+	membership   *view.Configuration // the last one that lists the old incarnation; nil if unknown or of another cluster
+	survived     shard.Set           // the slots of which another owner has not ended
 	unique       uniqueWrites
 }
 
-// findUniqueWrites returns the writes of the named copy that the cluster may be missing.
-func (l *Log) findUniqueWrites(name string) (uniqueWrites, error) {
+// findUniqueWrites returns the writes of the named copy that the cluster may be missing. It returns ErrClosed
+// once the log closes or the given incarnation ends.
+func (l *Log) findUniqueWrites(name string, incarnation int) (uniqueWrites, error) {
 	s, err := openPebbleStore(l, name, forReading)
 	if err != nil {
 		return uniqueWrites{}, err
 	}
 	defer func() { _ = s.close() }() // nothing was written
-	c, err := newCopyComparison(s, l.store)
+	snapshot := l.store.db.NewSnapshot()
+	defer func() { _ = snapshot.Close() }()
+	if !l.isRunningAs(incarnation) { // the snapshot may be of the next one
+		return uniqueWrites{}, ErrClosed
+	}
+	c, err := l.newCopyComparison(s.db, snapshot)
 	if err != nil {
 		return uniqueWrites{}, err
 	}
-	for record, err := range s.recordsFrom(core.VersionRecordKey("")) {
-		if l.isClosing() {
+	for record, err := range recordsFrom(s.db, core.VersionRecordKey("")) {
+		if !l.isRunningAs(incarnation) {
 			return c.unique, ErrClosed
 		}
 		var v *store.Version
@@ -66,8 +86,8 @@ func (l *Log) findUniqueWrites(name string) (uniqueWrites, error) {
 	return c.unique, err
 }
 
-func newCopyComparison(old, current *pebbleStore) (*copyComparison, error) {
-	c := &copyComparison{store: current}
+func (l *Log) newCopyComparison(old, current pebble.Reader) (*copyComparison, error) {
+	c := &copyComparison{records: current}
 	var errOld, errCurrent error
 	c.old, errOld = readStateWithWatermark(old)
 	c.current, errCurrent = readStateWithWatermark(current)
@@ -76,8 +96,11 @@ func newCopyComparison(old, current *pebbleStore) (*copyComparison, error) {
 	}
 	before, now := c.old.Configuration, c.current.Configuration
 	if c.sameCluster = before != nil && now != nil && before.Cluster == now.Cluster; c.sameCluster {
-		for i := range before.Assignments {
-			if a := &before.Assignments[i]; a.Stage == view.Serving && !c.hasEnded(a.Life) {
+		c.membership = l.lastMembership(&c.old)
+	}
+	if c.membership != nil {
+		for i := range c.membership.Assignments {
+			if a := &c.membership.Assignments[i]; a.Stage == view.Serving && !c.hasEnded(a.Life) {
 				c.survived = c.survived.Union(&a.Slots)
 			}
 		}
@@ -85,17 +108,17 @@ func newCopyComparison(old, current *pebbleStore) (*copyComparison, error) {
 	return c, nil
 }
 
-func readStateWithWatermark(s *pebbleStore) (core.StoredState, error) {
-	state, _, err := readState(s)
+func readStateWithWatermark(r pebble.Reader) (core.StoredState, error) {
+	state, _, err := readState(r)
 	if err == nil {
-		_, err = s.addRecordTo(&state, core.WatermarkRecordKey())
+		_, err = addRecordTo(&state, r, core.WatermarkRecordKey())
 	}
 	return state, err
 }
 
 // addRecordTo passes the record with the given key, if there is one, to state.Add.
-func (s *pebbleStore) addRecordTo(state *core.StoredState, key []byte) (*store.Version, error) {
-	value, closer, err := s.db.Get(key)
+func addRecordTo(state *core.StoredState, r pebble.Reader, key []byte) (*store.Version, error) {
+	value, closer, err := r.Get(key)
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
 		return nil, nil
@@ -109,7 +132,7 @@ func (s *pebbleStore) addRecordTo(state *core.StoredState, key []byte) (*store.V
 // compareLogEntries compares the unapplied entries of the logs that may have lost committed entries.
 func (c *copyComparison) compareLogEntries() (err error) {
 	for id, entries := range c.old.Entries {
-		if c.sameCluster && c.hasWriterSurvived(id) {
+		if c.membership != nil && c.hasWriterSurvived(id) {
 			continue
 		}
 		for _, e := range entries {
@@ -127,13 +150,11 @@ func (c *copyComparison) compare(v *store.Version) error {
 		return nil
 	}
 	if (c.sameCluster || c.old.Configuration == nil) && c.current.Complete.Has(shard.SlotOf(v.Key)) {
-		if now, err := c.store.addRecordTo(&c.current, core.VersionRecordKey(v.Key)); err != nil || includes(now, v) {
+		if now, err := addRecordTo(&c.current, c.records, core.VersionRecordKey(v.Key)); err != nil || includes(now, v) {
 			return err
 		}
 	}
-	if c.unique.count++; c.unique.count <= maxNamedKeys {
-		c.unique.keys = append(c.unique.keys, v.Key)
-	}
+	c.unique.add(v)
 	return nil
 }
 
@@ -157,33 +178,39 @@ func (c *copyComparison) wasReplicated(v *store.Version) bool {
 	switch {
 	case !c.survived.Has(slot):
 		return false
-	case v.Clock() <= c.old.Watermark:
+	case v.Clock() <= c.old.Watermark, c.wasHandedOver(slot):
 		return true
 	case !now.Complete.Has(slot): // the node serves another shard now
-		return c.hasWriterSurvived(v.Dot.Replica) || c.wasHandedOver(slot)
+		return c.hasWriterSurvived(v.Dot.Replica)
 	case v.Clock() > now.Watermark: // a tombstone that replaced it would still exist
 		return false
 	}
 	// A watermark of a later epoch may have been agreed without the old incarnation, and so proves nothing.
-	return c.hasWriterSurvived(v.Dot.Replica) || now.WatermarkEpoch <= c.old.Configuration.Epoch && now.WatermarkVector.Covers(v.Dot)
+	return c.hasWriterSurvived(v.Dot.Replica) || now.WatermarkEpoch <= c.membership.Epoch && now.WatermarkVector.Covers(v.Dot)
 }
 
-// wasHandedOver reports whether the old incarnation had given up the slot, or was leaving the cluster.
+// wasHandedOver reports whether the old incarnation has completed the handover of the slot. The replica id
+// of a member that is removed without a handover retires too, but at least one epoch after that removal.
 func (c *copyComparison) wasHandedOver(slot shard.Slot) bool {
-	before := c.old.Configuration
-	self := before.MemberOf(c.old.Incarnation)
-	return self < 0 || before.Members[self].Leaving ||
-		!slices.ContainsFunc(before.AssignmentsOf(c.old.Incarnation), func(a *view.Assignment) bool { return a.Slots.Has(slot) })
+	for i := range c.membership.Assignments {
+		if a := &c.membership.Assignments[i]; a.Life == c.old.Incarnation && a.Slots.Has(slot) &&
+			(a.Stage != view.Closed || !c.current.Configuration.Retired(a.Replica, c.membership.Epoch+1)) {
+			return false
+		}
+	}
+	return true
 }
 
 // hasWriterSurvived reports whether the acknowledged writes of a replica id are at a node that has not ended. All owners
 // have the writes of a retired id.
 func (c *copyComparison) hasWriterSurvived(id causal.ReplicaID) bool {
-	if log := c.old.Configuration.Log(id); log != nil {
+	if log := c.membership.Log(id); log != nil {
 		return 2*len(slices.DeleteFunc(slices.Clone(log.Voters), c.hasEnded)) >= len(log.Voters)
 	}
-	a := c.old.Configuration.Assignment(id)
-	return a == nil || !c.hasEnded(a.Life)
+	if a := c.membership.Assignment(id); a != nil {
+		return !c.hasEnded(a.Life)
+	}
+	return c.membership.Retired(id, c.membership.Epoch)
 }
 
 func (c *copyComparison) hasEnded(life view.IncarnationID) bool {

@@ -1,9 +1,12 @@
 package disk
 
 import (
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -11,6 +14,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
+
+// watermarkRecord returns a watermark that covers the first write of replica id 1.
+func watermarkRecord(epoch uint64, clock hlc.Time) core.Record {
+	w := causal.Context{Epoch: epoch, Clock: clock, Vector: causal.Vector{{Replica: 1, Seq: 1}}}
+	return core.Record{Key: core.WatermarkRecordKey(), Value: causal.AppendContext(nil, w)}
+}
 
 func TestCopyIsKeptForUniqueWrites(t *testing.T) {
 	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "m", Life: 1}, {Address: "n", Life: 2}}})
@@ -22,9 +31,6 @@ func TestCopyIsKeptForUniqueWrites(t *testing.T) {
 		}
 		return core.Record{Key: core.VersionRecordKey(v.Key), Value: store.AppendVersion(nil, &v)}
 	}
-	watermark := func(epoch uint64, clock hlc.Time) core.Record {
-		return core.Record{Key: core.WatermarkRecordKey(), Value: causal.AppendContext(nil, causal.Context{Epoch: epoch, Clock: clock, Vector: causal.Vector{own}})}
-	}
 	type records = []core.Record
 	put := version(own, 5, "1")
 	for name, test := range map[string]struct {
@@ -34,15 +40,15 @@ func TestCopyIsKeptForUniqueWrites(t *testing.T) {
 		"replicated":                  {records{put}, records{put}, false},
 		"overwritten":                 {records{put}, records{version(sibling, 6, "2")}, false},
 		"deleted":                     {records{put}, records{version(sibling, 6, "")}, false},
-		"deleted and dropped":         {records{put}, records{watermark(c.Epoch, 6)}, false},
-		"below the old watermark":     {records{put, watermark(c.Epoch, 5)}, records{watermark(c.Epoch+1, 6)}, false},
-		"a sibling's write, dropped":  {records{version(sibling, 5, "1")}, records{watermark(c.Epoch+1, 6)}, false},
+		"deleted and dropped":         {records{put}, records{watermarkRecord(c.Epoch, 6)}, false},
+		"below the old watermark":     {records{put, watermarkRecord(c.Epoch, 5)}, records{watermarkRecord(c.Epoch+1, 6)}, false},
+		"a sibling's write, dropped":  {records{version(sibling, 5, "1")}, records{watermarkRecord(c.Epoch+1, 6)}, false},
 		"a dropped tombstone":         {records{version(own, 5, "")}, nil, false},
 		"missing":                     {records{put}, nil, true},
-		"missing, with a reused dot":  {records{put}, records{watermark(c.Epoch, 4)}, true},
+		"missing, with a reused dot":  {records{put}, records{watermarkRecord(c.Epoch, 4)}, true},
 		"newer, with a reused dot":    {records{put}, records{version(own, 4, "2")}, true},
 		"an unreplicated deletion":    {records{version(own, 5, "")}, records{version(sibling, 4, "2")}, true},
-		"watermark after an eviction": {records{put}, records{watermark(c.Epoch+1, 6)}, true},
+		"watermark after an eviction": {records{put}, records{watermarkRecord(c.Epoch+1, 6)}, true},
 	} {
 		log, _, _ := open(t, vfs.NewMem())
 		for _, extra := range []records{test.old, test.current} {
@@ -55,5 +61,69 @@ func TestCopyIsKeptForUniqueWrites(t *testing.T) {
 			t.Errorf("%s: the keys %s are set aside, with the problem %q; want kept = %t", name, aside, problem, test.kept)
 		}
 		mustClose(t, log)
+	}
+}
+
+func TestKeptCopyStays(t *testing.T) {
+	fs := vfs.NewMem()
+	log, _, _ := open(t, fs)
+	for _, records := range [][]core.Record{replica(true, "a"), replica(false, "b\n", "c"), replica(true)} {
+		must(t, log.startOver(records))
+	}
+	log.becomeReady(true)
+	mustClose(t, log)
+
+	log, _, _ = open(t, fs)
+	defer mustClose(t, log)
+	must(t, log.startOver(replica(true, "a", "b\n", "c")))
+	must(t, log.startOver(replica(true, "a", "b\n", "c"))) // the partial copy is neither the oldest nor the newest now
+	log.becomeReady(true)
+	if wantAside(t, log, "[[a] [b\n c]]"); log.SetAsideProblem(false) == "" {
+		t.Error("the problem has ended")
+	}
+	if text, err := readFile(fs, fs.PathJoin(dir, incarnationPrefix+"2", uniqueKeysName)); string(text) != "written \"b\\n\"\nwritten \"c\"\n" {
+		t.Errorf("the list of keys is %q, %v", text, err)
+	}
+}
+
+// TestStartingOverStopsComparison starts over while the comparison opens the copy, which it would otherwise remove.
+func TestStartingOverStopsComparison(t *testing.T) {
+	var log *appender
+	var armed atomic.Bool
+	log, _, _ = open(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if strings.Contains(op.Path, incarnationPrefix+"1") && armed.CompareAndSwap(true, false) {
+			log.Append(true, replica(false), 3)
+		}
+		return nil
+	})))
+	defer mustClose(t, log)
+	must(t, log.startOver(replica(true, "a")))
+	must(t, log.startOver(replica(true, "a", "b")))
+	armed.Store(true)
+	log.becomeReady(true)
+	must(t, log.wait(3))
+	wantAside(t, log, "[[a] [a b]]")
+}
+
+// TestKeyDroppedDuringComparison deletes a key and drops its tombstone after the comparison has read the watermark,
+// when it looks for the configuration of the deleted incarnation.
+func TestKeyDroppedDuringComparison(t *testing.T) {
+	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "n", Life: 2}}})
+	var log *appender
+	var dropped atomic.Bool
+	log, _, _ = open(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if strings.HasSuffix(op.Path, membershipName) && dropped.CompareAndSwap(false, true) {
+			log.Append(false, []core.Record{{Key: core.VersionRecordKey("k")}, watermarkRecord(c.Epoch, 6)}, 3)
+			return log.wait(3)
+		}
+		return nil
+	})))
+	defer mustClose(t, log)
+	for range 2 {
+		must(t, log.startOver(append(replica(true, "k"), configurationRecord(c))))
+	}
+	log.becomeReady(true)
+	if wantAside(t, log, "[]"); !dropped.Load() {
+		t.Error("the key was not dropped")
 	}
 }

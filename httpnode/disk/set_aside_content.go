@@ -1,15 +1,19 @@
 package disk
 
 import (
+	"errors"
+	"os"
 	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // readState reads the records that precede the versions of keys, and reports whether there is any version.
-func readState(s *pebbleStore) (state core.StoredState, hasVersions bool, err error) {
-	for record, err := range s.recordsFrom(firstRecord) {
+func readState(r pebble.Reader) (state core.StoredState, hasVersions bool, err error) {
+	for record, err := range recordsFrom(r, firstRecord) {
 		if err != nil {
 			return state, false, err
 		}
@@ -22,9 +26,18 @@ func readState(s *pebbleStore) (state core.StoredState, hasVersions bool, err er
 
 // mayHoldKeys reports whether s has a version or a log entry, or cannot be read.
 func mayHoldKeys(s *pebbleStore) bool {
-	state, hasVersions, err := readState(s)
+	state, hasVersions, err := readState(s.db)
 	return err != nil || hasVersions || len(state.Entries) > 0
 }
+
+// isMarkedUnique reports whether a comparison may have found unique writes in the named copy. That result is final,
+// because a later comparison can mistake a lost write for a deleted one.
+func (l *Log) isMarkedUnique(name string) bool {
+	_, err := l.fs.Stat(l.uniqueKeysPath(name))
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+func (l *Log) uniqueKeysPath(name string) string { return l.fs.PathJoin(l.dir, name, uniqueKeysName) }
 
 // isPartialCopy reports whether the named copy is known to hold less than a whole shard.
 func (l *Log) isPartialCopy(name string) bool {
@@ -33,7 +46,7 @@ func (l *Log) isPartialCopy(name string) bool {
 		return false
 	}
 	defer func() { _ = s.close() }() // nothing was written
-	state, _, err := readState(s)
+	state, _, err := readState(s.db)
 	isCopying := func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target }
 	return err == nil && (state.Configuration == nil || state.Complete.IsEmpty() ||
 		slices.ContainsFunc(state.Configuration.AssignmentsOf(state.Incarnation), isCopying))

@@ -66,7 +66,7 @@ func keysAside(t *testing.T, l *Log) string {
 		s, err := openPebbleStore(l, name, forReading)
 		must(t, err)
 		var keys []string
-		for record, err := range s.recordsFrom(core.VersionRecordKey("")) {
+		for record, err := range recordsFrom(s.db, core.VersionRecordKey("")) {
 			must(t, err)
 			keys = append(keys, string(record.Key[1:]))
 		}
