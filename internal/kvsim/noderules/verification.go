@@ -3,6 +3,7 @@ package noderules
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -16,7 +17,8 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 	Description: "The comparison of replicas reports and repairs no key, unless a disk has falsely reported a sync or was rolled back.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		if slices.Contains(r.Output.Probes, core.ProbeReplicaRepaired) {
-			return fmt.Errorf("%s repaired the keys %q, but no disk has lost anything", r.Names[o.Server.Index], o.Server.Machine.Verification().Keys)
+			keys := strings.Join(o.Server.Machine.Verification().Keys, ", ")
+			return fmt.Errorf("no disk has lost anything, but %s has repaired these keys: %s", r.Names[o.Server.Index], keys)
 		}
 		return nil
 	},
