@@ -47,6 +47,7 @@ class Node:
     unresponsive: bool = False  # its last response did not arrive
     unreachable: bool = False  # it is unresponsive, and not merely slow
     lagging: bool = False  # its last response said that it has long lacked writes of other replicas
+    lagged_at: float = -math.inf  # when it last said so
     direct: bool = False  # base is the node's own address, and not that of a proxy
     no_quorum_at: dict[str, float] = field(default_factory=dict)  # when it last had none, by shard or ""
     last_check: float = -math.inf  # the start of its latest health check
@@ -56,12 +57,15 @@ class Node:
     clock_offset: float | None = None  # a lower bound on its time minus time.monotonic(); Date has whole seconds
     rank: float = field(default_factory=random.random)  # spreads clients over equally good nodes
 
-    def record_contact(self, response: HTTPResponse) -> None:
+    def record_contact(self, response: HTTPResponse, sent_at: float = math.inf) -> None:
         with suppress(TypeError, ValueError):
             date = parsedate_to_datetime(response.getheader("Date", ""))
             self.clock_offset = date.timestamp() - time.monotonic()
         self.unresponsive = self.unreachable = False
-        self.lagging = bool(response.getheader("Sequitur-Lagging"))
+        if response.getheader("Sequitur-Lagging"):
+            self.lagging, self.lagged_at = True, time.monotonic()
+        elif sent_at > self.lagged_at:  # the response to an earlier request may be outdated
+            self.lagging = False
 
     def record_failure(self, silent: bool, slow: bool = False) -> None:
         self.avoid_until, self.unresponsive = time.monotonic() + FAILURE_PENALTY, silent
@@ -148,9 +152,9 @@ class Nodes:
 
     def _fetch(self, node: Node, path: str, timeout: float) -> dict[str, Any]:
         """GET a JSON object from a node, or {} if the response is none. Any response shows that the node is alive."""
-        wait_check = until(time.monotonic() + timeout)
-        with self.transport.send(node.base, "GET", path, {}, None, timeout, wait_check) as response:
-            node.record_contact(response)
+        begin = time.monotonic()
+        with self.transport.send(node.base, "GET", path, {}, None, timeout, until(begin + timeout)) as response:
+            node.record_contact(response, begin)
             text = response.read()
         with suppress(ValueError):
             if isinstance(fields := json.loads(text), dict):
