@@ -242,6 +242,8 @@ func drillDataSetAside(t *testing.T, d *drill) {
 	if logged := d.processes[0].stderr.String(); !strings.Contains(logged, `"first-keys":["old"]`) || strings.Contains(logged, "rejoins: try again") {
 		t.Errorf("the log must name the key, and must not ask for a retry:\n%s", logged)
 	}
+	d.start(t, 0)
+	d.waitReady(t)
 }
 
 // drillDataLost empties both replicas of one shard. The other two shards keep the voters' quorum.

@@ -94,6 +94,12 @@ func (n *node) afterStep() {
 // AppendState implements netsim.StateEncoder. It omits the state from the digest, which would need a copy of all values.
 func (n *node) AppendState(buf []byte) []byte { return buf }
 
+// String omits the keys and values from visualizations, which would list them all after each step.
+func (n *node) String() string { return "" }
+
+// Inside implements lab.Inspectable, likewise without the keys.
+func (n *node) Inside() []string { return shell.DescribeMachine(n.Machine) }
+
 func isPart(m *wire.Message) bool {
 	state, ok := m.Body.(*wire.State)
 	return ok && len(state.Versions) > 0

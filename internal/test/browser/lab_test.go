@@ -138,6 +138,7 @@ func TestLabDigests(t *testing.T) {
 	b := launch(t, 800, 600)
 	openLab(t, b)
 	for _, system := range slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy) {
+		t.Log(system.Name()) // the time of each run, with -v, and the scenario that did not finish
 		result := system.Runner().Run(1)
 		got := eval[string](b, fmt.Sprintf(`lab.ask({ Do: "draw", System: %q, Seed: "1" }).then((drawn) => lab.ask({ Do: "run", Capsule: drawn.capsule })).then((ran) => ran.digest)`, system.Name()))
 		if want := fmt.Sprintf("%016x", result.Digest); got != want {
