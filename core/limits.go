@@ -59,7 +59,8 @@ type Limits struct {
 	ResumedBytes  int // size of the waiting requests that one step resumes, with 4 KiB added for each; 1 MiB
 
 	PartBytes   int // largest part of a state transfer or a listing; 1 MiB
-	Scanned     int // versions examined for one such part, or for one message of checksums; 2,048
+	Scanned     int // versions examined for one such part; 2,048
+	Compared    int // keys that one message of checksums covers; as many as Scanned
 	WindowBytes int // parts in flight from one source, parts that are installed but not synced, or imports in flight; 8 MiB
 	Pulls       int // parts in flight in one state transfer; 64
 
@@ -111,6 +112,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.SlabBytes, 64<<10)
 	setDefault(&l.PartBytes, 1<<20)
 	setDefault(&l.Scanned, 2048)
+	setDefault(&l.Compared, l.Scanned)
 	setDefault(&l.WindowBytes, 8<<20)
 	setDefault(&l.Pulls, 64)
 	setDefault(&l.VerifyPeriod, 10*time.Minute)

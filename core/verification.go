@@ -58,7 +58,7 @@ type replicaVerifier struct {
 
 func newVerifier(e *nodeEnv) *antientropy.Verifier {
 	c := &e.config
-	return antientropy.New(antientropy.Config{Period: c.Limits.VerifyPeriod, Keys: c.Limits.Scanned, Pause: c.CopyPause, Retry: c.RetryInterval}, e.boot>>1)
+	return antientropy.New(antientropy.Config{Period: c.Limits.VerifyPeriod, Keys: c.Limits.Compared, Pause: c.CopyPause, Retry: c.RetryInterval}, e.boot>>1)
 }
 
 // beginEpoch starts over with the siblings of the configuration that follows old, or with none if this node is no
@@ -115,7 +115,7 @@ func (v *replicaVerifier) respond(from int, epoch uint64, request *wire.Checksum
 	if request.Suspect {
 		v.passes.Recheck()
 	}
-	v.sendToMember(from, v.latestPosition(), antientropy.Respond(v.store, request, v.config.Limits.Scanned, v.config.Limits.PartBytes))
+	v.sendToMember(from, v.latestPosition(), antientropy.Respond(v.store, request, v.config.Limits.Compared, v.config.Limits.PartBytes))
 }
 
 // receive handles a sibling's response, and repairs the keys that it proves wrong.
