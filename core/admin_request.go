@@ -104,7 +104,8 @@ func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 		return false
 	}
 	if !req.proposed && req.number <= own.LastRequest { // no number yet, or one that was reused after the disk lost durable data
-		req.number = ad.counters.allocateAbove(own.LastRequest)
+		ad.counters.skipPast(own.LastRequest)
+		req.number, _ = ad.counters.allocate()
 	}
 	req.due = ad.mono + ad.config.RetryInterval/2
 	if ad.raft.proposeEntry(view.Request{By: ad.identity.Life, Number: req.number, Operation: req.operation}) {

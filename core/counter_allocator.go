@@ -16,12 +16,13 @@ type requestNumberAllocator struct {
 	prevReserved   uint64   // end of the previous reservation
 	prevReservedAt Position // its position; these numbers need not wait for the newer reservation
 	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
+	seen           uint64   // highest number that a peer has seen from this incarnation
 }
 
 // allocate returns an unused request number, and the log position that must be durable before the number is sent to a
 // peer. It reserves the next block when half of the current one is left, in case the disk hangs later.
 func (n *requestNumberAllocator) allocate() (counter uint64, after Position) {
-	n.last++
+	n.last = max(n.last, n.seen) + 1
 	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
 		n.reserveBlock()
 	}
@@ -31,13 +32,9 @@ func (n *requestNumberAllocator) allocate() (counter uint64, after Position) {
 	return n.last, n.reservedAt
 }
 
-// allocateAbove is like allocate, but returns a number greater than used, which peers have already seen from this
-// incarnation. A disk that lost durable data may have lost the reservation of that number.
-func (n *requestNumberAllocator) allocateAbove(used uint64) uint64 {
-	n.last = max(n.last, used)
-	number, _ := n.allocate()
-	return number
-}
+// skipPast makes all later numbers greater than used, which a peer has seen from this incarnation. A disk that lost
+// durable data may have lost the reservation of that number.
+func (n *requestNumberAllocator) skipPast(used uint64) { n.seen = max(n.seen, used) }
 
 // reserveBlock reserves the next block of request numbers on disk, so that they are not used again after a restart.
 func (n *requestNumberAllocator) reserveBlock() {

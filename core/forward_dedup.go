@@ -51,6 +51,16 @@ func (d *forwardDeduplicator) windowFor(sender view.IncarnationID) *dedupWindow 
 	return e
 }
 
+// highestAccepted returns the highest counter of the sender's forwarded writes that this node has accepted, or zero.
+func (d *forwardDeduplicator) highestAccepted(sender view.IncarnationID) uint64 {
+	for _, e := range d.windows {
+		if e.life == sender {
+			return e.highest
+		}
+	}
+	return 0
+}
+
 // bitForCounter returns the word of acceptedBits that holds the bit for counter, and the mask of that bit.
 func (w *dedupWindow) bitForCounter(counter uint64) (word *uint64, bit uint64) {
 	place := counter % w.window

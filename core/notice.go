@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -23,11 +24,15 @@ func (m *Machine) sendNotices() {
 // clock. The notice carries the local wall clock uncorrected, since the receiver takes the median of all members' own
 // clocks.
 func (m *Machine) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
-	m.sendToMember(member, 0, &wire.Notice{
+	notice := &wire.Notice{
 		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.currentClockStamp(), Sent: peerTime, Asked: wantReply, Stopping: m.stopping,
 		Parted: m.peers[member].stopping && !m.needsStoppingMember(member),
 		Serial: m.nextSerial(), SeenBoot: m.peers[member].boot,
-	})
+	}
+	if m.configuration.MinRelease >= release.V060 {
+		notice.SeenForward = m.dedup.highestAccepted(m.incarnationOf(member))
+	}
+	m.sendToMember(member, 0, notice)
 }
 
 // looksOutdated reports whether n, a notice without a serial, would wrongly begin or end a shutdown. That is assumed if
@@ -48,6 +53,7 @@ func (m *Machine) looksOutdated(p *peerState, n *wire.Notice) bool {
 // is recorded only if the message arrived promptly enough.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
+	m.counters.skipPast(n.SeenForward)
 	m.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
 	if !m.checkBootNumber(from, n.Serial) {
 		return

@@ -17,18 +17,29 @@ type Notice struct {
 	Parted   bool   // the sender knows that the receiver is stopping, and awaits no reply from it
 	Serial   Serial
 	SeenBoot uint64 // the highest boot number that the sender has seen from the receiver; sent only with a Serial
+
+	// SeenForward is the highest counter of the receiver's forwarded writes that the sender has accepted, or zero. It is
+	// sent only with a Serial, and needs release 0.6.0.
+	SeenForward uint64
 }
 
 func (b *Notice) kind() kind {
-	if b.Serial.Boot != 0 {
+	switch {
+	case b.Serial.Boot == 0:
+		return kindNotice
+	case b.SeenForward == 0:
 		return kindNumberedNotice
+	default:
+		return kindCounterNotice
 	}
-	return kindNotice
 }
 
 func (b *Notice) append(buf []byte) []byte {
 	if b.Serial.Boot != 0 {
 		buf = codec.AppendUint(appendSerial(buf, b.Serial), b.SeenBoot)
+		if b.SeenForward != 0 {
+			buf = codec.AppendUint(buf, b.SeenForward)
+		}
 	}
 	buf = codec.AppendUint(buf, b.Wall)
 	buf = codec.AppendUint(buf, uint64(b.Stamp))
@@ -41,6 +52,11 @@ func (b *Notice) append(buf []byte) []byte {
 func (b *Notice) read(r *codec.Reader) {
 	if b.Serial == numbered() {
 		b.Serial, b.SeenBoot = readSerial(r), r.Uint()
+	}
+	if b.SeenForward != 0 { // marked by newBody
+		if b.SeenForward = r.Uint(); b.SeenForward == 0 {
+			r.Fail()
+		}
 	}
 	b.Wall, b.Stamp, b.Sent = r.Uint(), readStamp(r), readStamp(r)
 	b.Asked, b.Stopping, b.Parted = r.Bool(), r.Bool(), r.Bool()

@@ -90,8 +90,9 @@ const (
 	kindChecksums       kind = 35
 	kindMismatches      kind = 36
 	kindDeferral        kind = 37
+	kindCounterNotice   kind = 38
 
-	kindEnd kind = 38
+	kindEnd kind = 39
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -161,6 +162,8 @@ func newBody(k kind) Body {
 		return new(Deferral)
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
+	case kindCounterNotice:
+		return &Notice{Serial: numbered(), SeenForward: 1}
 	case kindNumberedReport:
 		return &DurabilityReport{Serial: numbered()}
 	default:

@@ -90,7 +90,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 		func(t *rapid.T) wire.Body {
 			b := &wire.Notice{Serial: drawSerial(t), Wall: number(t), Stamp: wire.StampAt(number(t)), Sent: wire.StampAt(number(t)), Asked: rapid.Bool().Draw(t, "asked"), Stopping: rapid.Bool().Draw(t, "stopping"), Parted: rapid.Bool().Draw(t, "parted")}
 			if b.Serial.Boot != 0 {
-				b.SeenBoot = number(t)
+				b.SeenBoot, b.SeenForward = number(t), number(t)
 			}
 			return b
 		},
@@ -328,10 +328,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 38, 255} {
+	for _, kind := range []byte{0, 10, 39, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 38) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 39) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}
