@@ -201,7 +201,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		l.FullMesh = cmp.Or(l.FullMesh, 4)
 	}
 	l.BriefWindow = cmp.Or(l.BriefWindow, 10*time.Second)
-	l.VerifyPeriod = cmp.Or(l.VerifyPeriod, 45*time.Second)
+	l.VerifyPeriod = cmp.Or(l.VerifyPeriod, 20*time.Second)
 	l.ResendPerByte = cmp.Or(l.ResendPerByte, time.Nanosecond)
 	for _, limit := range []struct {
 		field       *int
@@ -239,7 +239,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.Pulls, 1, 8},
 		{&l.PartScale, 1, 3},
 		{&l.ResumedBytes, 1, 16 << 10},
-		{&l.Compared, 2, 32},
+		{&l.Compared, 2, 64},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
