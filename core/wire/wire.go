@@ -146,10 +146,6 @@ func newBody(k kind) Body {
 		return new(LogAck)
 	case kindLogVote:
 		return new(LogVote)
-	case kindNumberedHeartbeat:
-		return &Heartbeat{Serial: numbered()}
-	case kindHealthHeartbeat:
-		return &Heartbeat{Serial: numbered(), Health: new(Health)}
 	case kindHealthChange:
 		return new(HealthChange)
 	case kindAbsences:
@@ -160,6 +156,18 @@ func newBody(k kind) Body {
 		return new(Mismatches)
 	case kindDeferral:
 		return new(Deferral)
+	default:
+		return newNumberedBody(k)
+	}
+}
+
+// newNumberedBody is like newBody, for the kinds that have a Serial.
+func newNumberedBody(k kind) Body {
+	switch k {
+	case kindNumberedHeartbeat:
+		return &Heartbeat{Serial: numbered()}
+	case kindHealthHeartbeat:
+		return &Heartbeat{Serial: numbered(), Health: new(Health)}
 	case kindNumberedNotice:
 		return &Notice{Serial: numbered()}
 	case kindCounterNotice:
