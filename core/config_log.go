@@ -53,6 +53,7 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 		CompactAfter:      l.config.Limits.Entries,
 		Limits:            l.config.Limits.configLogLimits(),
 		Affinity:          l.affinity,
+		Repeats:           repeatsReport,
 	}
 	for _, f := range initial {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))
@@ -324,6 +325,18 @@ func (l *configLog) proposeProgressReportIfNeeded(writesUnfinished bool) {
 	if !l.proposeEntry(r) && !l.IsLeader() { // a leader rejects it only until a membership change completes
 		l.proposeViaPeer(r)
 	}
+}
+
+// repeatsReport reports whether two encoded entries are progress reports that differ only in their applied vectors.
+// Under steady writes, no two repetitions of a report are equal.
+func repeatsReport(proposal, earlier []byte) bool {
+	ra, rb := codec.NewReader(proposal), codec.NewReader(earlier)
+	a, isReport := view.ReadEntry(&ra).(view.Report)
+	if !isReport {
+		return false
+	}
+	b, isReport := view.ReadEntry(&rb).(view.Report)
+	return isReport && a.Life == b.Life && a.Epoch == b.Epoch && slices.Equal(a.Sealed, b.Sealed) && slices.Equal(a.Ready, b.Ready)
 }
 
 // proposeViaPeer asks another member that is up to propose entry to the Raft log on this node's behalf. It chooses a

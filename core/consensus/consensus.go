@@ -62,6 +62,10 @@ type Config struct {
 	// domains are known. The voters, including the initial ones, are then chosen so that the sum of their affinities is
 	// low. All founders must get the same results.
 	Affinity func(a, b ID) int
+
+	// Repeats, if not nil, reports whether proposal updates an earlier proposal that is not equal to it. A leader drops
+	// it while the earlier one is uncommitted, as it drops an equal one.
+	Repeats func(proposal, earlier []byte) bool
 }
 
 // Limits bounds the storage and the messages of a Log. A zero field selects the default.
@@ -246,11 +250,12 @@ func (l *Log) Propose(data []byte) bool {
 	return true
 }
 
-// hasUncommittedProposal reports whether this node is the leader and has an equal proposal that is not committed yet. A
+// hasUncommittedProposal reports whether this node is the leader and has an uncommitted proposal that data repeats. A
 // slow log that appended every repetition would fall further and further behind.
 func (l *Log) hasUncommittedProposal(data []byte) bool {
 	for index := l.storage.lastIndex(); l.IsLeader() && index > l.status.Applied; index-- {
-		if held, _ := l.Entry(index); len(held) > 0 && bytes.Equal(held, data) {
+		held, _ := l.Entry(index)
+		if len(held) > 0 && (bytes.Equal(held, data) || l.config.Repeats != nil && l.config.Repeats(data, held)) {
 			return true
 		}
 	}

@@ -512,6 +512,25 @@ func TestRepeatedProposals(t *testing.T) {
 	}
 }
 
+// TestUpdatedProposals checks that a leader holds at most one uncommitted proposal of those that repeat each other.
+func TestUpdatedProposals(t *testing.T) {
+	w := newCluster(t, 2, 100)
+	w.updates = true
+	w.mustCommit("a 0")
+	leader := w.leader()
+	follower := w.others(leader)[0]
+	before := leader.log.Status().Last
+	w.sever(leader, follower)
+	for i := 1; i <= 3; i++ {
+		w.propose(leader, fmt.Sprint("a ", i))
+		w.propose(follower, fmt.Sprint("b ", i))
+		w.runFor(10 * time.Millisecond)
+	}
+	if grown := leader.log.Status().Last - before; grown != 2 {
+		t.Errorf("the log has grown by %d entries, want 2", grown)
+	}
+}
+
 // TestBytesAskForCompaction checks that a few large entries trigger compaction.
 func TestBytesAskForCompaction(t *testing.T) {
 	w := newCluster(t, 1, 1000)

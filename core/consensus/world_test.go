@@ -1,6 +1,7 @@
 package consensus_test
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"hash"
@@ -128,6 +129,7 @@ type world struct {
 	genesis   []byte
 	compact   int
 	affinity  func(a, b consensus.ID) int
+	updates   bool // a proposal repeats another one that starts with the same word
 	now       time.Duration
 	slots     []*slot
 	inFlight  []packet
@@ -196,6 +198,9 @@ func (w *world) boot(s *slot) {
 	l, err := consensus.New(consensus.Config{
 		Self: s.life, Founders: s.founders, Genesis: w.genesis, HeartbeatInterval: heartbeat, ElectionTimeout: election,
 		Random: rand.New(rand.NewPCG(uint64(s.life), uint64(s.boots))), CompactAfter: w.compact, Affinity: w.affinity,
+		Repeats: func(proposal, earlier []byte) bool {
+			return w.updates && bytes.Equal(bytes.Fields(proposal)[0], bytes.Fields(earlier)[0])
+		},
 	}, records)
 	if err != nil {
 		w.t.Fatalf("node %d does not start again: %v", s.life, err)
