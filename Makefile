@@ -17,6 +17,8 @@ SEEDS ?=
 BASE ?=
 # The duration of hunt, soak and mutants.
 MINUTES ?= 10
+# The duration of soak-alerts. It outlasts the delay and range of every alert rule, except the one that waits for a day.
+SOAK ?= 40m
 # For mutants: start with the lines that have changed since this commit.
 SINCE ?=
 # For scorecard: search for each bug in this many seeds of the swarm; empty means in the bug's own scenario.
@@ -37,7 +39,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
-	kvnode-image simulate-image release images bench soak sweep seeds hunt planted scorecard mutants fuzz cover clean
+	kvnode-image simulate-image release archives images bench soak soak-alerts sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -92,7 +94,10 @@ simulate-image: ## build the simulator's container image, for deploy/simulate.ya
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate
 	docker build -t sequitur-simulate -f deploy/simulate.Dockerfile bin/image
 
-release: $(GORELEASER) ## build archives, client packages and checksums into bin/release/ (needs git, setuptools, wheel and npm)
+release: soak-alerts ## run soak-alerts, then build the archives
+	$(MAKE) archives
+
+archives: $(GORELEASER) ## build archives, client packages and checksums into bin/release/ (needs git, setuptools, wheel and npm)
 	./scripts/release "$(CURDIR)/$(GORELEASER)"
 
 images: ## regenerate docs/images (needs Chromium and Graphviz)
@@ -104,6 +109,10 @@ bench: ## print the benchmark table (14 minutes); WHAT=help lists the other benc
 
 soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html
 	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m)
+
+soak-alerts: ## run a healthy cluster under load for SOAK=40m, and check that no alert fires (needs Linux and promtool)
+	@[ "$$(go env GOOS)" = linux ] || { echo "soak-alerts: the test runs only on Linux" >&2; exit 1; }
+	go test -count=1 -vet=off -timeout 0 -v -run '^TestHealthySoak$$' ./cmd/kvnode -soak $(SOAK)
 
 sweep: ## simulate fresh seeds, or SEEDS=A..B
 	go run ./cmd/simulate $(if $(SEEDS),sweep --seeds $(SEEDS))

@@ -103,33 +103,47 @@ func scrapeNodes(t *testing.T, addresses []string) scrape {
 // evaluateAlerts repeats the scrapes, one a minute, for longer than any rule waits. It returns an error unless all the
 // named alerts fire or, without names, none does.
 func evaluateAlerts(t *testing.T, scrapes []scrape, names ...string) error {
-	const minutes = 35
+	repeated := make([]scrape, 36)
+	for i := range repeated {
+		repeated[i] = scrapes[i%len(scrapes)]
+	}
+	return replayAlerts(t, repeated, time.Minute, "firing", names...)
+}
+
+// replayAlerts evaluates the rules at each of the scrapes, which are an interval apart. It returns an error unless all
+// the named alerts are in the state, pending or firing, at some time or, without names, none ever is.
+func replayAlerts(t *testing.T, scrapes []scrape, interval time.Duration, state string, names ...string) error {
+	intervals := func(n int) string { return fmt.Sprint(int64(n)*interval.Milliseconds(), "ms") }
 	type object = map[string]any
 	union, series := scrape{}, []object{}
 	for _, s := range scrapes {
 		maps.Copy(union, s)
 	}
 	for name := range union {
-		values := slices.Repeat([]string{"stale"}, minutes+1)
+		values := slices.Repeat([]string{"stale"}, len(scrapes))
 		for i := range values {
-			if value, ok := scrapes[i%len(scrapes)][name]; ok {
+			if value, ok := scrapes[i][name]; ok {
 				values[i] = strconv.FormatFloat(value, 'f', -1, 64)
 			}
 		}
 		series = append(series, object{"series": name, "values": strings.Join(values, " ")})
 	}
-	selector, want := `alertstate="firing"`, []object{}
+	selector, want := fmt.Sprintf("alertstate=%q", state), []object{}
 	if len(names) > 0 {
 		selector += fmt.Sprintf(`,alertname=~%q`, strings.Join(names, "|"))
+	}
+	query := fmt.Sprintf("count_over_time(ALERTS{%s}[%s])", selector, intervals(len(scrapes)))
+	if len(names) > 0 { // otherwise an error shows the labels of each alert, and its number of scrapes
+		query = "group by (alertname) (" + query + ")"
 	}
 	for _, name := range names {
 		want = append(want, object{"labels": fmt.Sprintf("{alertname=%q}", name), "value": 1})
 	}
-	check := object{"expr": fmt.Sprintf("group by (alertname) (count_over_time(ALERTS{%s}[1h]))", selector), "eval_time": fmt.Sprint(minutes, "m"), "exp_samples": want}
+	check := object{"expr": query, "eval_time": intervals(len(scrapes) - 1), "exp_samples": want}
 	rules, _ := filepath.Abs(alertsFile) // promtool reports a wrong path
 	text, _ := json.Marshal(object{      // all values encode
-		"rule_files": []string{rules}, "evaluation_interval": "1m",
-		"tests": []object{{"interval": "1m", "input_series": series, "promql_expr_test": []object{check}}},
+		"rule_files": []string{rules}, "evaluation_interval": intervals(1),
+		"tests": []object{{"interval": intervals(1), "input_series": series, "promql_expr_test": []object{check}}},
 	})
 	path := filepath.Join(t.TempDir(), "test.yaml")
 	if err := os.WriteFile(path, text, 0o600); err != nil {
@@ -251,7 +265,7 @@ func TestAlertRules(t *testing.T) {
 }
 
 // TestAlertsAreQuietUnderLoad stretches three seconds of load to half an hour. That also stretches the stalls of a busy
-// test machine, so it tries several times.
+// test machine, so it tries several times. TestHealthySoak runs in real time.
 func TestAlertsAreQuietUnderLoad(t *testing.T) {
 	skipWithoutPromtool(t)
 	certs := filepath.Join(t.TempDir(), "certs")
