@@ -1,4 +1,4 @@
-# The release archives. Build them with "make archives", which provides VERSION and the files in bin/.
+# The release archives. Build them with "make release", which provides VERSION and the files in bin/.
 version: 2
 project_name: sequitur
 dist: bin/dist

@@ -39,7 +39,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
-	kvnode-image simulate-image release archives images bench soak soak-alerts sweep seeds hunt planted scorecard mutants fuzz cover clean
+	kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -94,10 +94,7 @@ simulate-image: ## build the simulator's container image, for deploy/simulate.ya
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate
 	docker build -t sequitur-simulate -f deploy/simulate.Dockerfile bin/image
 
-release: soak-alerts ## run soak-alerts, then build the archives
-	$(MAKE) archives
-
-archives: $(GORELEASER) ## build archives, client packages and checksums into bin/release/ (needs git, setuptools, wheel and npm)
+release: $(GORELEASER) ## build archives, client packages and checksums into bin/release/ (needs git, setuptools, wheel and npm)
 	./scripts/release "$(CURDIR)/$(GORELEASER)"
 
 images: ## regenerate docs/images (needs Chromium and Graphviz)

@@ -29,7 +29,7 @@ jobs:
           check-latest: true
           cache: false
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user python3-setuptools python3-wheel node-typescript
-      - run: make archives
+      - run: make release
       - run: make test-with WHAT=digests
       - name: Create the draft
         env:
