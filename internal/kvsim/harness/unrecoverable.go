@@ -132,11 +132,11 @@ func (r *Run) IsConfigChangeStuck() bool {
 	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.HasLostQuorumOrShard()
 }
 
-// IsRestoreStuck reports whether a cluster has lost most of its voters before it had imported its snapshot. The imports
-// wait for all replicas, and the lost ones can be neither replaced nor removed. The same holds if a part of the
-// snapshot is lost.
+// IsRestoreStuck reports whether a cluster has lost most of its voters, or all owners of a shard, before it had imported
+// its snapshot. The imports wait for all replicas, and the lost ones can be neither replaced nor removed. The same
+// holds if a part of the snapshot is lost.
 func (r *Run) IsRestoreStuck() bool {
-	return r.Known.Newest != nil && r.Known.Newest.AwaitsRestore() && r.HasLostQuorum() || r.HasLostPart()
+	return r.Known.Newest != nil && r.Known.Newest.AwaitsRestore() && r.HasLostQuorumOrShard() || r.HasLostPart()
 }
 
 // HasLostQuorumOrShard reports whether the log's quorum or all owners of a shard are permanently lost.
