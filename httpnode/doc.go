@@ -17,6 +17,7 @@
 //	shutdown.go           graceful shutdown (--stop-after, --stop-within)
 //	health.go             /healthz, /readyz and /startupz
 //	engine.go             passing inputs to the state machine (stepMachine), and halting on a panic
+//	engine_requests.go    submitting and canceling requests, and delivering their responses
 //	machine_interface.go  the methods of core.Machine that the engine uses
 //	machine_call.go       a request that waits for the state machine's response
 //	step_time.go          measuring the processor time of steps, for /debug/steps
@@ -67,7 +68,9 @@
 //	quorum_read.go           reads with quorum=true
 //	entry_json.go            the JSON form of one key and its value
 //	watch_stream.go          server-sent events: parameters, headers, event format and keep-alives
-//	watcher.go               one watcher: resuming from Last-Event-ID, catching up, ending the stream
+//	watcher.go               one watcher: its state, and resuming from Last-Event-ID
+//	watch_catchup.go         a watcher that fetches its missed writes from the shards
+//	watch_follow.go          a watcher that follows the shared updates; ending the stream
 //	watch_gc_pause.go        keeping tombstones while a watcher starts again with all keys
 //	watch_memory.go          the memory budget for events; disconnecting watchers that hold memory and do not read
 //	watch_hub.go             recent updates, shared by all watchers of a node

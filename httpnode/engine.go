@@ -1,12 +1,10 @@
 package httpnode
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +13,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 	"github.com/sequitur-kv/sequitur/internal/base/outbox"
 	"github.com/sequitur-kv/sequitur/internal/base/steptime"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -147,82 +144,6 @@ func (e *engine) close() {
 	e.mu.Unlock()
 	if e.monitorDone != nil {
 		<-e.monitorDone
-	}
-}
-
-// submitWithMetrics submits a request to the state machine, waits for the response, and counts the request in the
-// metrics. If ctx ends first, the request is canceled and the response has status zero. The caller must release the
-// call.
-func (e *engine) submitWithMetrics(ctx context.Context, request core.Request) *machineCall {
-	begin := time.Now()
-	c := e.pool.newCall()
-	e.submit(ctx, c, request)
-	e.requests.recordCompleted(request.Op, c, time.Since(begin))
-	return c
-}
-
-// submit passes a request to the state machine and waits until c has the response, ctx ends or the engine halts.
-func (e *engine) submit(ctx context.Context, c *machineCall, request core.Request) {
-	e.mu.Lock()
-	e.lastID++
-	c.id, request.ID = e.lastID, e.lastID
-	e.current = c
-	c.accepted, c.mutates = e.isRunning(), request.Op.Writes() || request.Op.IsAdministrative()
-	e.stepAndFlush(core.Input{Kind: core.InputRequest, Request: request})
-	e.current = nil
-	if c.responded || !e.isRunning() {
-		e.mu.Unlock()
-		return
-	}
-	e.calls[c.id] = c
-	revocable := request.Op.Writes() && !e.output.Queued && !appliedOrForwardedWrite(&e.output)
-	e.mu.Unlock()
-
-	if revocable { // the write must not happen after its client has disconnected
-		fastpath.DetectDisconnectNow(ctx)
-	}
-	select {
-	case <-c.done:
-	case <-ctx.Done():
-		e.cancelCall(c)
-	case <-e.halted:
-		e.abandonCall(c)
-	}
-}
-
-// appliedOrForwardedWrite reports whether out shows that the state machine applied a write, or forwarded one to the
-// node that owns its key.
-func appliedOrForwardedWrite(out *core.Output) bool {
-	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.OutgoingMessage) bool {
-		f, ok := s.Message.Body.(*wire.Forward)
-		return ok && f.Op.Writes()
-	})
-}
-
-// cancelCall stops waiting for the response to c, and cancels the request in the state machine if it is still pending.
-func (e *engine) cancelCall(c *machineCall) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !c.responded {
-		e.stepAndFlush(core.Input{Kind: core.InputCancel, Request: core.Request{ID: c.id}})
-	}
-	e.detachCallLocked(c)
-}
-
-// abandonCall stops waiting for the response to c without notifying the state machine, which has halted.
-func (e *engine) abandonCall(c *machineCall) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.detachCallLocked(c)
-}
-
-// detachCallLocked makes the engine forget the pending request c, and discards any completion signal already sent to c.
-// The caller holds the mutex.
-func (e *engine) detachCallLocked(c *machineCall) {
-	delete(e.calls, c.id)
-	select {
-	case <-c.done:
-	default:
 	}
 }
 
@@ -371,33 +292,6 @@ func (e *engine) stepMachine(input core.Input) {
 	e.armTimer(input.Mono, out.WakeAt)
 	if e.space.log != nil {
 		e.setDiskLevel(max(e.space.level, e.space.levelAt(e.space.left)))
-	}
-}
-
-// deliverResponse hands a response to the call that waits for it. If the response depends on records that are not
-// durable yet, it is queued until they are.
-func (e *engine) deliverResponse(response *core.Response) {
-	c := e.current
-	if c == nil || c.id != response.ID {
-		if c = e.calls[response.ID]; c == nil {
-			return // the client is gone
-		}
-	}
-	switch {
-	case response.After <= e.durable:
-	case e.removedDirectory == "":
-		kept := *response
-		kept.Token = bytes.Clone(response.Token)
-		e.replies.Add(response.After, kept)
-		e.requestSync(response.After)
-		return
-	case !c.readsSnapshot:
-		response = e.responseAfterRemoval(c)
-	}
-	c.setResponse(response)
-	if c != e.current {
-		delete(e.calls, c.id)
-		c.done <- struct{}{}
 	}
 }
 
