@@ -17,6 +17,8 @@ func (w *watcher) resetToFullSnapshot() {
 		w.tokens += "," + w.token
 	}
 	w.known, w.token, w.all = page.WatchPosition{}, "", true
+	w.needsValues = false
+	clear(w.repeats)
 }
 
 // catchUp queries the shards for the writes that the client has missed, and sends them to the client, until the watcher
@@ -34,7 +36,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		}
 		next, published, running := w.handler.broadcaster.streamPosition()
 		began, f := time.Now(), w.prepareFetch(&published, running)
-		w.newest = make(map[string]wire.Entry)
+		w.beginTracking(&f.query, &published)
 		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
 			fits := w.reservePageMemory(p, minCatchUpMemory)
 			if w.lacking > 0 {
@@ -71,10 +73,10 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			}
 			continue
 		}
-		entries := w.takeEntries(p, published.known.Vector, running)
-		slices.SortFunc(entries, compareEntriesByTime)
 		_, _, token := p.RangeEndAndToken()
 		w.known, w.token, w.asOf = p.WatchPosition(), string(token), f.fetchedUpToTime(w.asOf)
+		entries := w.takeEntries(p, published.known.Vector, running)
+		slices.SortFunc(entries, compareEntriesByTime)
 		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.eventID(), w.token) })
 		w.releaseMemory()
 		switch {
@@ -85,20 +87,37 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			from := page.WatchPosition{Context: w.known.Context, Expired: w.known.Expired}
 			w.handler.broadcaster.start(watchUpdate{known: from, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			w.joinedSettled = w.known.IsSettled(w.prefix)
-			if w.next, w.ahead = next, (time.Time{}); p.VersionKindsSeen() != 0 && !w.broadcasterHasCaughtUp(&published) {
-				w.ahead, w.newest = time.Now(), nil
-			}
+			// While a shard is down, the broadcaster may never catch up, so only wait for it if there is no other way.
+			w.joinBroadcaster(next, &published, p.VersionKindsSeen() != 0 || w.untracked && !f.skipped)
 			return true
 		}
 	}
 	return false
 }
 
+// beginTracking prepares to record the entries that the fetch with the query q returns. published is the latest update
+// of the watchBroadcaster.
+func (w *watcher) beginTracking(q *page.Query, published *watchUpdate) {
+	w.newest = make(map[string]wire.Entry)
+	w.repeats.keepOnly(w.known.Open)
+	isSnapshot := w.known.Epoch == 0 // which omits deletions
+	w.untracked = isSnapshot || !q.Values || !w.broadcasterHasCaughtUp(published)
+}
+
+// joinBroadcaster makes the watcher continue with the update that has the sequence number next. published is the update
+// before it. If waitIfAhead is true, the client gets no events while it has writes that the watchBroadcaster lacks.
+func (w *watcher) joinBroadcaster(next int, published *watchUpdate, waitIfAhead bool) {
+	w.next, w.ahead, w.needsValues = next, time.Time{}, false
+	w.joinedSettled = w.known.IsSettled(w.prefix)
+	if waitIfAhead && !w.broadcasterHasCaughtUp(published) {
+		w.ahead, w.newest = time.Now(), nil
+	}
+}
+
 // prepareFetch returns the fetcher for the writes that the client has missed. If the watchBroadcaster is running, the
 // fetch includes at least the writes that it has published.
 func (w *watcher) prepareFetch(published *watchUpdate, running bool) watchFetcher {
-	f := watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values, Since: &w.known}}
+	f := watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values || w.needsValues, Since: &w.known}}
 	if !running {
 		return f
 	}
@@ -112,9 +131,9 @@ func (w *watcher) prepareFetch(published *watchUpdate, running bool) watchFetche
 	return f
 }
 
-// takeEntries removes and returns the key-value entries that were fetched into the page p. published is the version
-// vector of the writes that the shared watchBroadcaster has fetched. If the watchBroadcaster is running, entries that
-// it has not fetched yet are recorded in w.newest.
+// takeEntries removes the key-value entries that were fetched into the page p, and returns those that must be sent.
+// published is the version vector of the writes that the shared watchBroadcaster has fetched. If the watchBroadcaster
+// is running, entries that it has not fetched yet are recorded in w.newest and w.repeats.
 func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running bool) []wire.Entry {
 	entries := p.DrainChanges()
 	for _, e := range entries {
@@ -123,7 +142,9 @@ func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running boo
 			w.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot}
 		}
 	}
-	return entries
+	return w.repeats.apply(entries, func(e wire.Entry) bool {
+		return w.hasIntent(e) || !w.untracked && !published.Covers(e.Dot)
+	})
 }
 
 // acquireCatchUpSlot waits until fewer than maxConcurrentCatchUps watchers are catching up. It returns false on a

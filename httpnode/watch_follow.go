@@ -24,7 +24,7 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 			return true
 		}
 		for _, m := range backlog.updates {
-			if w.awaitsTransaction(m) || !w.reserveMemoryForUpdate(m) {
+			if w.awaitsTransaction(m) || w.mustFetchAgain(m) || !w.reserveMemoryForUpdate(m) {
 				return true
 			}
 			sent := w.sendPublishedEntries(w.applyUpdate(m), m.revoked)
@@ -41,6 +41,9 @@ func (w *watcher) streamPublishedUpdates(ctx context.Context) bool {
 		}
 		var poll <-chan time.Time // poll, since updates of other topics do not wake the watcher
 		if !w.ahead.IsZero() {
+			if w.mustFetchAgain(&backlog.now) {
+				return true
+			}
 			if !w.sendPublishedEntries(w.bufferWhileClientIsAhead(&backlog.now), nil) {
 				return false
 			}
@@ -74,6 +77,14 @@ func (w *watcher) awaitsTransaction(update *watchUpdate) bool {
 	return update.undecided.HasPrefix(w.prefix) || update.undecided.Unknown && !w.joinedSettled
 }
 
+// mustFetchAgain reports whether the watchBroadcaster catches up with the client in update, but with entries that may
+// be among the client's untracked writes. Only the shards can tell which of them are new. That next fetch is tracked,
+// because it starts at a position that the broadcaster has reached, and includes values.
+func (w *watcher) mustFetchAgain(update *watchUpdate) bool {
+	w.needsValues = w.untracked && !w.ahead.IsZero() && len(w.held)+len(update.entries) > 0 && w.broadcasterHasCaughtUp(update)
+	return w.needsValues
+}
+
 // positionAfter returns the position of the watcher once its client has seen exactly the writes up to update.
 func (w *watcher) positionAfter(update *watchUpdate) page.WatchPosition {
 	position := update.known
@@ -83,9 +94,13 @@ func (w *watcher) positionAfter(update *watchUpdate) page.WatchPosition {
 
 func (w *watcher) eventID() string { return w.known.EventID(w.token, w.prefix) }
 
-// sendPublishedEntries sends the client one event with entries that the watchBroadcaster has published, unless there
-// are none. It returns false if the stream must end.
+// sendPublishedEntries sends the client one event with entries that the watchBroadcaster has published, unless it
+// has them all. It returns false if the stream must end.
 func (w *watcher) sendPublishedEntries(entries []wire.Entry, revoked <-chan struct{}) bool {
+	entries = w.repeats.apply(entries, w.hasIntent)
+	if w.ahead.IsZero() && w.newest == nil { // the broadcaster has caught up
+		w.repeats.keepOnly(w.known.Open)
+	}
 	sent := len(entries) == 0 || w.sendOrAbortIfStalled(revoked, func() bool { return w.sendEvent(entries, w.eventID(), w.token, false) })
 	if w.ahead.IsZero() {
 		w.heldSize = 0

@@ -47,9 +47,15 @@ type watcher struct {
 	// watchBroadcaster has caught up.
 	newest map[string]wire.Entry
 
+	repeats repeatFilter // every entry passes through it before it is sent
+	// untracked is true if the client may have writes that the broadcaster has yet to publish, and that are missing from
+	// repeats and newest: those of a snapshot, of an earlier fetch or stream, or of a fetch without values.
+	untracked   bool
+	needsValues bool // the next catch-up fetches values for repeats, even if the client wants none
+
 	// These fields are used while the client has seen more writes than the shared watchBroadcaster. If the cluster has
-	// counters, sets or transactions, timestamps cannot show which version of a key is newer. The client then gets no
-	// events until the watchBroadcaster has caught up.
+	// counters, sets or transactions, timestamps cannot show which version of a key is newer, and untracked writes cannot
+	// be compared at all. The client then gets no events until the watchBroadcaster has caught up.
 	ahead    time.Time    // when the client got ahead of the broadcaster; zero if it is not ahead
 	held     []wire.Entry // entries from the broadcaster, held back while the client is ahead
 	heldSize int          // total bytes of the updates that those entries come from
@@ -70,7 +76,7 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
 	ctx, end := h.guard.ContextWhileAuthorized(r, auth.Read, q.prefix)
 	defer end()
 	defer context.AfterFunc(h.broadcaster.streamsCtx, end)()
-	watch := &watcher{eventStream: newEventStream(ctx, w, q), handler: h, memory: h.events.NewReservation()}
+	watch := &watcher{eventStream: newEventStream(ctx, w, q), handler: h, memory: h.events.NewReservation(), repeats: repeatFilter{}}
 	defer watch.releaseMemory()
 	watch.topic, ok = h.broadcaster.subscribe(q.prefix)
 	defer h.broadcaster.unsubscribe(watch.topic)
