@@ -71,7 +71,7 @@
 //	watcher.go               one watcher: its state, and resuming from Last-Event-ID
 //	watch_catchup.go         a watcher that fetches its missed writes from the shards
 //	watch_follow.go          a watcher that follows the shared updates; ending the stream
-//	watch_repeats.go         dropping the entries that a client already has
+//	watch_repeats.go         dropping repeated entries
 //	watch_gc_pause.go        keeping tombstones while a watcher starts again with all keys
 //	watch_memory.go          the memory budget for events; disconnecting watchers that hold memory and do not read
 //	watch_hub.go             recent updates, shared by all watchers of a node

@@ -105,7 +105,7 @@ func (w *watcher) beginTracking(q *page.Query, published *watchUpdate) {
 }
 
 // joinBroadcaster makes the watcher continue with the update that has the sequence number next. published is the update
-// before it. If waitIfAhead is true, the client gets no events while it has writes that the watchBroadcaster lacks.
+// before it. If waitIfAhead is true, the client gets no events until the watchBroadcaster has caught up with it.
 func (w *watcher) joinBroadcaster(next int, published *watchUpdate, waitIfAhead bool) {
 	w.next, w.ahead, w.needsValues = next, time.Time{}, false
 	w.joinedSettled = w.known.IsSettled(w.prefix)

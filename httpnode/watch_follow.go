@@ -78,7 +78,7 @@ func (w *watcher) awaitsTransaction(update *watchUpdate) bool {
 }
 
 // mustFetchAgain reports whether the watchBroadcaster catches up with the client in update, but with entries that may
-// be among the client's untracked writes. Only the shards can tell which of them are new. That next fetch is tracked,
+// be among the client's untracked writes. Only the shards can identify the new ones. The next fetch is tracked,
 // because it starts at a position that the broadcaster has reached, and includes values.
 func (w *watcher) mustFetchAgain(update *watchUpdate) bool {
 	w.needsValues = w.untracked && !w.ahead.IsZero() && len(w.held)+len(update.entries) > 0 && w.broadcasterHasCaughtUp(update)

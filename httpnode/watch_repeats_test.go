@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// joinScene is a watchScene whose broadcaster fetches and publishes only when the test says so.
+// joinScene is a watchScene whose broadcaster fetches and publishes only on request.
 type joinScene struct {
 	*watchScene
 	fetcher *watchBroadcaster // fetches in place of the node's broadcaster

@@ -49,7 +49,7 @@ type watcher struct {
 
 	repeats repeatFilter // every entry passes through it before it is sent
 	// untracked is true if the client may have writes that the broadcaster has yet to publish, and that are missing from
-	// repeats and newest: those of a snapshot, of an earlier fetch or stream, or of a fetch without values.
+	// repeats and newest. They come from a snapshot, an earlier fetch or stream, or a fetch without values.
 	untracked   bool
 	needsValues bool // the next catch-up fetches values for repeats, even if the client wants none
 
