@@ -341,6 +341,20 @@ func TestNewLeaderStaysForMajority(t *testing.T) {
 	w.mustCommit("op 1")
 }
 
+// TestRecentFailureKeepsVoters checks that a leader does not count on a voter that failed just before a removal.
+func TestRecentFailureKeepsVoters(t *testing.T) {
+	w := newCluster(t, 3, 100)
+	leader := w.leader()
+	w.runFor(2 * election)
+	w.stop(w.others(leader)[0])
+	w.mustCommit(fmt.Sprintf("leave %d", leader.life))
+	w.runFor(5 * election)
+	if voters := leader.log.Status().Voters; !slices.Equal(voters, ids(1, 3)) {
+		t.Fatalf("voters are %d", voters)
+	}
+	w.mustCommit("op 1")
+}
+
 // TestSilentGoFirst checks that of two voters to remove, the silent one is removed before the live one.
 func TestSilentGoFirst(t *testing.T) {
 	w := newCluster(t, 3, 100)

@@ -151,12 +151,13 @@ func (l *Log) isAlive(id ID) bool {
 	return id == l.config.Self || !l.IsDead(id) && l.now-spoke < l.config.ElectionTimeout
 }
 
-// canRemoveVoter reports whether a majority of the voters other than id is known to be alive.
+// canRemoveVoter reports whether a majority of the voters other than id is alive, and has acknowledged all committed
+// entries. A voter that failed just before the removal was decided still seems alive, but lacks that decision.
 func (l *Log) canRemoveVoter(id ID) bool {
 	rest := l.countVoters(func(voter ID) bool { return voter != id })
 	alive := l.countVoters(func(voter ID) bool {
 		_, heard := l.lastHeard[voter]
-		return voter != id && (heard || voter == l.config.Self) && l.isAlive(voter)
+		return voter != id && (voter == l.config.Self || heard && l.isAlive(voter) && l.acknowledgedIndex(voter) >= l.status.Applied)
 	})
 	return alive > rest/2
 }
