@@ -165,7 +165,22 @@ func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
 	}
 	if m.raft.committed.Index > m.configuration.Index {
 		m.adoptConfiguration(m.raft.committed)
+	} else if n := len(entries); n > 0 && entries[n-1].Index > m.configuration.Index && m.raft.contradictsConfiguration() {
+		corrected := *m.raft.committed
+		corrected.Index = entries[n-1].Index // so that it replaces the other members' copies too
+		m.adoptReceivedConfiguration(&corrected)
 	}
+}
+
+// contradictsConfiguration reports whether the applied entries lead to another state than the current configuration.
+// If the log has passed that configuration's index, it was copied from a peer, and a false sync has undone its entries.
+func (l *configLog) contradictsConfiguration() bool {
+	if l.committed == l.configuration {
+		return false
+	}
+	state := *l.committed
+	state.Index = l.configuration.Index
+	return !bytes.Equal(view.AppendConfiguration(nil, &state), view.AppendConfiguration(nil, l.configuration))
 }
 
 // adoptEncodedConfiguration adopts a configuration received from a peer, if it is newer.
