@@ -25,6 +25,7 @@ type taskRunner struct {
 
 	last      RequestID
 	callbacks map[RequestID]func(callResult) // by pending request
+	onCancel  map[RequestID]func()           // by client request: runs if the client disconnects
 	ready     []func()
 	delayed   heap.Heap[*delayedFunc]
 	abandoned bool // the incarnation has ended: requests fail, and delayed functions run at once
@@ -38,7 +39,17 @@ type delayedFunc struct {
 
 func newTaskRunner(e *nodeEnv, submit func(call)) taskRunner {
 	pauses := heap.New(func(a, b *delayedFunc) bool { return a.due < b.due }, func(p *delayedFunc) *int { return &p.index })
-	return taskRunner{nodeEnv: e, submit: submit, callbacks: make(map[RequestID]func(callResult)), delayed: pauses}
+	return taskRunner{
+		nodeEnv: e, submit: submit, delayed: pauses,
+		callbacks: make(map[RequestID]func(callResult)), onCancel: make(map[RequestID]func()),
+	}
+}
+
+// cancel tells the task that serves a client's request, if there is one, that the client has disconnected.
+func (tr *taskRunner) cancel(id RequestID) {
+	if then := tr.onCancel[id]; then != nil {
+		tr.enqueue(then)
+	}
 }
 
 // enqueue arranges for callback to run later in this Step.

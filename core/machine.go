@@ -215,6 +215,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	case InputCancel:
 		m.cancelRequest(input.Request.ID)
 		m.changer.cancelWrite(input.Request.ID)
+		m.tasks.cancel(input.Request.ID)
 	case InputMessage:
 		m.receiveMessage(input.Message)
 	case InputStop:

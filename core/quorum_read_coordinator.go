@@ -41,7 +41,9 @@ func (m *Machine) startQuorumRead(c *call) {
 		taskRunner: &m.tasks, seen: c.context.Clone(),
 		until: m.mono + m.config.ForwardTimeout, limit: m.mono + m.config.DependencyWait + 2*m.config.ForwardTimeout,
 	}
+	m.tasks.onCancel[id] = r.cancel
 	r.respond = func(result callResult) {
+		delete(m.tasks.onCancel, id)
 		m.respond(&call{op: wire.OpList, request: id, timerIndex: -1, waitIndex: -1}, result)
 	}
 	m.tasks.enqueue(r.attempt)
@@ -56,6 +58,7 @@ type quorumRead struct {
 	prefix  string
 	bytes   int
 
+	cancelled bool         // the client has disconnected
 	contended bool         // an attempt has failed, usually because a key was locked or has changed
 	query     hidden.Query // of the current attempt
 	shards    []shardRead  // likewise, in the order in which transactions take their locks
@@ -72,7 +75,7 @@ type shardRead struct {
 // attempt begins the first round. After a conflict it holds the keys, one shard after the other, so that it and a
 // transaction cannot wait for each other.
 func (r *quorumRead) attempt() {
-	if r.task.abandoned || r.configuration == nil {
+	if r.cancelled || r.task.abandoned || r.configuration == nil {
 		r.respond(callResult{status: wire.StatusUnsatisfied})
 		return
 	}
@@ -84,6 +87,16 @@ func (r *quorumRead) attempt() {
 		return
 	}
 	r.round(r.query, func(s *shardRead) *callResult { return &s.first }, r.confirm)
+}
+
+// cancel ends the holds of a read whose client has disconnected, since they delay writers. The read itself ends with
+// its pending requests.
+func (r *quorumRead) cancel() {
+	r.cancelled = true
+	r.task.unschedule(r.renewal)
+	if held := slices.IndexFunc(r.shards, func(s shardRead) bool { return !s.first.status.Succeeded() }); held > 0 {
+		r.release(r.shards[:held])
+	}
 }
 
 func (r *quorumRead) splitByShard() (shards []shardRead) {
@@ -125,9 +138,13 @@ func (r *quorumRead) round(q hidden.Query, into func(*shardRead) *callResult, do
 
 func (r *quorumRead) readInTurn(i int) {
 	r.send(&r.shards[i], r.query, func(result callResult) {
-		if r.shards[i].first = result; i == len(r.shards)-1 || !result.status.Succeeded() {
+		switch r.shards[i].first = result; {
+		case r.cancelled:
+			r.release(r.shards[i : i+1])
+			r.respond(callResult{status: wire.StatusUnsatisfied})
+		case i == len(r.shards)-1 || !result.status.Succeeded():
 			r.confirm()
-		} else {
+		default:
 			r.readInTurn(i + 1)
 		}
 	})
