@@ -26,6 +26,8 @@ const (
 	preemptAfter, preemptAgainAfter = 1 << 26, 1 << 20
 	// timeSlice is the number of interruption points between two preemptions, once preemption has started.
 	timeSlice = 1 << 16
+	// recordedPointsPerCheck is the number of points between two calls of Program.Enough while each point is recorded.
+	recordedPointsPerCheck = 64
 )
 
 // interruptionPointCounter counts the interruption points that a process passes. The program's runtime decrements a
@@ -108,7 +110,7 @@ func (p *process) handleCountdownExpiry(m api.Memory, at uint32) int64 {
 	if c.path != nil {
 		c.path.Points += c.budget
 	}
-	if enough := p.node.program.Enough; enough != nil && c.budget > 1 && enough() {
+	if enough := p.node.program.Enough; enough != nil && (c.budget > 1 || c.passedSinceBlocked%recordedPointsPerCheck == 0) && enough() {
 		panic(sys.NewExitError(exitStatusBusyLoop))
 	}
 	next, until := p.node.out.PassPreemptionPoints(c.budget)

@@ -38,6 +38,9 @@ func hostPollOneoff(p *process, m api.Memory, a []uint64) errno {
 	}
 	if deadline != p.clock { // a blocking poll
 		p.clockReadTime, p.points.passedSinceBlocked = callTime, 0
+		if t := p.testRun(); t != nil {
+			t.workWhenIdle = t.Work
+		}
 	}
 	found := uint32(0)
 	p.suspendUntil(deadline, func() bool {

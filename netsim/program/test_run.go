@@ -24,6 +24,9 @@ type TestRun struct {
 	// Time then accelerates, so that any timer that could end the loop fires. A step is a statement, and a system call
 	// counts as several.
 	SpinLimit uint64
+	// Pace, if not zero, is the simulated duration of a statement while the process computes without blocking. It lets a
+	// timer end a loop of expensive calls, which otherwise take no time.
+	Pace netsim.Time
 
 	// LongestSpin is the highest number of steps without blocking.
 	LongestSpin uint64
@@ -47,6 +50,7 @@ type TestRun struct {
 	hostCalls     uint64
 	shortSleeps   int         // the sleeps shorter than timerResolution, counted from the start of the latest delay
 	callsWhenIdle uint64      // hostCalls soon after the process last blocked
+	workWhenIdle  uint64      // Work when the process last blocked
 	stepsAtEnd    uint64      // the value of steps at EndedAt
 	skip          netsim.Time // the duration of the last time slice that was fast-forwarded
 }
@@ -62,6 +66,8 @@ type BlockedGoroutine struct {
 const (
 	// testSlice is the number of interruption points after which a test binary may be preempted.
 	testSlice = 1 << 10
+	// With a Pace, that is after every pacedSlice points, once it has passed pacedAfter points without blocking.
+	pacedSlice, pacedAfter = 8, 32
 	// A test that passes computingAfter points without blocking is preempted, and its statements take a realistic time.
 	// After spinningAfter points it probably waits for a timer, so they take longer.
 	computingAfter, computingPointTime = 1 << 16, 2 * netsim.Nanosecond
@@ -86,9 +92,15 @@ func (p *process) testRun() *TestRun {
 	return nil
 }
 
+// BusyWork returns the part of Work that the process has done since it last blocked.
+func (t *TestRun) BusyWork() uint64 { return t.Work - t.workWhenIdle }
+
 // pointsUntilStop returns the number of interruption points until the next delay or the end of the time slice.
 func (t *TestRun) pointsUntilStop(passed uint32) uint32 {
 	next := testSlice - passed%testSlice
+	if t.Pace > 0 {
+		next = pacedSlice - passed%pacedSlice
+	}
 	for point := range t.Delays {
 		if point > passed {
 			next = min(next, point-passed)
@@ -104,11 +116,18 @@ func (p *process) scheduleTestPoint(t *TestRun) int64 {
 		c.lastDelay, t.DelayedUntil, t.skip, t.shortSleeps = delay, max(t.DelayedUntil, p.clock+delay), 0, 0
 		return int64(delay)
 	}
+	took := netsim.Time(0)
 	if c.path.Points%testSlice == 0 {
-		if took := t.sliceTime(c.passedSinceBlocked, p.clock); took > 0 {
-			p.endSlice(took)
-			return math.MinInt64
+		took = t.sliceTime(c.passedSinceBlocked, p.clock)
+	}
+	if t.Pace > 0 && c.path.Points%pacedSlice == 0 && c.passedSinceBlocked >= pacedAfter {
+		if took = max(took, pacedSlice*t.Pace); t.InGracePeriod {
+			took = max(took, (p.clock-t.EndedAt)/2)
 		}
+	}
+	if took > 0 {
+		p.endSlice(took)
+		return math.MinInt64
 	}
 	if c.path.hasReachedVisitLimit() {
 		return 0

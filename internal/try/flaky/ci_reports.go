@@ -1,6 +1,7 @@
 package flaky
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"strings"
@@ -9,41 +10,84 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
-// action returns the result of a test in the terms of go test. A test that was not tested, or whose finding is accepted,
-// has neither passed nor failed the job, so it counts as skipped.
-func (t *testReport) action() string {
-	switch {
+// testCase is an entry in the reports for CI systems: a test, or one of its failures.
+type testCase struct {
+	name, headline, details string
+	place                   string // tells the failures of one subtest apart
+	// action is the result in the terms of go test. A test that was not tested, or whose findings are accepted, has neither
+	// passed nor failed the job, so it counts as skipped.
+	action    string
+	undecided bool
+}
+
+func (f *failure) testCase(t *testReport, withNotes bool) testCase {
+	label, _ := f.label()
+	c := testCase{name: f.Test, headline: label + ": " + f.headline(), details: finding{t, []*failure{f}}.details(withNotes), action: actionSkip, undecided: f.isUndecided()}
+	if c.place = cmp.Or(f.outcome().Place, f.Assertion); f.failsJob() {
+		c.action = actionFail
+	}
+	return c
+}
+
+// testCases returns the entry of a test, followed by one for each of its failures unless a single one says it all.
+func (t *testReport) testCases() []testCase {
+	if len(t.Failures) == 1 && t.Failures[0].Test == t.Test {
+		return []testCase{t.Failures[0].testCase(t, true)}
+	}
+	all := []testCase{{name: t.Test, headline: string(t.Status) + ": " + t.headline(), details: indentedLines(t.notes()), action: actionSkip, undecided: t.isUndecided()}}
+	switch own := &all[0]; {
 	case t.failsJob():
-		return actionFail
+		own.action = actionFail
+	case t.Accepted:
+		own.headline = string(t.Status) + " (accepted): " + t.headline()
+	case t.leak != nil:
+		own.action, own.details = actionPass, finding{t, []*failure{t.leak}}.details(true)
 	case t.Status == statusOK:
-		return actionPass
+		own.action = actionPass
 	}
-	return actionSkip
+	for _, logged := range t.Logged {
+		if logged.Result == gone {
+			all[0].details += indented("GONE: "+goneHeadline) + logged.details()
+		}
+	}
+	for _, f := range t.Failures {
+		all = append(all, f.testCase(t, false))
+	}
+	return all
 }
 
-func (t *testReport) statusAndHeadline() string {
-	if t.Accepted {
-		return fmt.Sprintf("%s (accepted): %s", t.Status, t.headline())
+// testEvents returns the events of a test and of its failed subtests. Details are not split into lines, because a secret
+// that spans several could then not be masked.
+func testEvents(t *testReport) (events []event) {
+	var names []string
+	texts, actions := map[string]string{}, map[string]string{}
+	for _, c := range t.testCases() {
+		if texts[c.name] += indented(c.headline) + c.details; actions[c.name] == "" {
+			names = append(names, c.name)
+		}
+		if actions[c.name] != actionFail {
+			actions[c.name] = c.action
+		}
 	}
-	return fmt.Sprintf("%s: %s", t.Status, t.headline())
-}
-
-// testEvents returns the events of a test. Its details are not split into lines, because a secret that spans several
-// could then not be masked.
-func testEvents(t *testReport) []event {
-	return []event{
-		{Action: actionRun, Test: t.Test},
-		{Action: actionOutput, Test: t.Test, Output: "=== RUN   " + t.Test + "\n"},
-		{Action: actionOutput, Test: t.Test, Output: indented(t.statusAndHeadline()) + t.details()},
-		{Action: actionOutput, Test: t.Test, Output: fmt.Sprintf("--- %s: %s (0.00s)\n", strings.ToUpper(t.action()), t.Test)},
-		{Action: t.action(), Test: t.Test},
+	end := func(name string) {
+		result := fmt.Sprintf("--- %s: %s (0.00s)\n", strings.ToUpper(actions[name]), name)
+		events = append(events, event{Action: actionOutput, Test: name, Output: result}, event{Action: actions[name], Test: name})
 	}
+	for _, name := range names {
+		events = append(events, event{Action: actionRun, Test: name}, event{Action: actionOutput, Test: name, Output: "=== RUN   " + name + "\n"},
+			event{Action: actionOutput, Test: name, Output: texts[name]})
+		if name != t.Test {
+			end(name)
+		}
+	}
+	end(t.Test)
+	return events
 }
 
 func packageEvents(p *packageReport) []event {
 	label, style := p.label()
 	action := map[output.Style]string{output.Good: actionPass, output.Unsure: actionSkip, output.Bad: actionFail}[style]
-	return []event{{Action: actionOutput, Output: label + "\t" + p.summary()}, {Action: action, Elapsed: p.Seconds}}
+	return []event{{Action: actionOutput, Output: label + "\t" + p.summary()}, {Action: action, Elapsed: &p.Seconds}}
 }
 
 // printEvents implements -jsonfile.
@@ -123,18 +167,27 @@ func (c *command) writeJUnitFile() error {
 
 func (c *command) junitSuiteOf(p *packageReport) junitSuite {
 	suite := junitSuite{Name: p.Package, Time: fmt.Sprintf("%.3f", p.Seconds)}
-	if p.Error != "" {
+	if p.hasError() {
 		suite.Errors++
 		suite.Cases = []junitCase{{Class: p.Package, Name: "TestMain", Error: &junitMessage{"the package was not tested", c.sanitized(p.Error)}}}
 	}
+	var cases []testCase
 	for _, t := range p.Tests {
-		test := junitCase{Class: p.Package, Name: t.Test}
-		switch message := (&junitMessage{c.sanitized(t.statusAndHeadline()), c.sanitized(t.details())}); {
-		case t.failsJob():
+		cases = append(cases, t.testCases()...)
+	}
+	named := map[string]bool{}
+	for _, t := range cases {
+		test := junitCase{Class: p.Package, Name: c.sanitized(t.name)}
+		if named[t.name] {
+			test.Name += " at " + c.sanitized(t.place)
+		}
+		named[t.name] = true
+		switch message := (&junitMessage{c.sanitized(t.headline), c.sanitized(t.details)}); {
+		case t.action == actionFail:
 			suite.Failures, test.Failure = suite.Failures+1, message
-		case t.isUndecided():
+		case t.undecided:
 			suite.Errors, test.Error = suite.Errors+1, message
-		case t.action() == actionSkip:
+		case t.action == actionSkip:
 			suite.Skipped, test.Skipped = suite.Skipped+1, message
 		default:
 			test.Output = message.Message + "\n" + message.Details

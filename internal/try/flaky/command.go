@@ -39,7 +39,7 @@ type command struct {
 
 	report report
 	events strings.Builder   // for -jsonfile
-	causes map[string]string // the first test reported for each cause
+	causes map[string]string // the first test or subtest reported for each cause
 }
 
 // report is the result of the command, as -json prints it.
@@ -49,12 +49,14 @@ type report struct {
 }
 
 type packageReport struct {
-	Package  string        `json:"package"`
-	Error    string        `json:"error,omitempty"` // why it was not tested
-	Compiled float64       `json:"compiled_in_seconds"`
-	Seconds  float64       `json:"seconds"`
-	Runs     int           `json:"runs"`
-	Tests    []*testReport `json:"tests,omitempty"`
+	Package string `json:"package"`
+	Error   string `json:"error,omitempty"` // why it was not tested
+	// NotSimulated is set if Error is a limit of the simulator. It then does not affect the exit code.
+	NotSimulated bool          `json:"not_simulated,omitempty"`
+	Compiled     float64       `json:"compiled_in_seconds"`
+	Seconds      float64       `json:"seconds"`
+	Runs         int           `json:"runs"`
+	Tests        []*testReport `json:"tests,omitempty"`
 	// Unfinished is set if the time limit ended the search before it had used its budget.
 	Unfinished bool `json:"unfinished,omitempty"`
 }
@@ -71,6 +73,9 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 	}
 	if c.jsonFile == standardOutput { // gotestsum counts each line on standard error as an error
 		c.Stderr.OmitStatusLines()
+	}
+	if err := c.readLog(); err != nil {
+		return output.ExitError, fmt.Errorf("-from %s: %w", c.from, err)
 	}
 	c.nativeRace = c.race && (cgo == "1" || runtime.GOOS == "darwin")
 	c.Secrets.AddArguments("the command line", slices.Concat(c.real, c.args))
@@ -104,28 +109,22 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 		return nil, fmt.Errorf("-accepted: %w", err)
 	}
 	if c.from != "" {
-		if c.redJob, err = readTestLogFile(c.from); err != nil {
-			return nil, fmt.Errorf("-from %s: %w", c.from, err)
-		}
+		packages, err = c.loggedPackages(ctx)
+	} else {
 		if len(c.patterns) == 0 {
-			if c.patterns = c.redJob.failedPackages(); len(c.patterns) == 0 {
-				return nil, nil
-			}
+			c.patterns = []string{"."}
 		}
+		packages, err = gotest.ListPackages(ctx, "", c.listArgs(c.patterns...)...)
 	}
-	if len(c.patterns) == 0 {
-		c.patterns = []string{"."}
-	}
-	listArgs := slices.Concat(c.buildFlags(c.nativeRace), []string{"--"}, c.patterns) // a name in a log must not pass for a flag
-	if packages, err = gotest.ListPackages(ctx, "", listArgs...); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if c.since != "" && len(packages) > 0 {
-		if c.changes, err = changesSince(ctx, c.since, listArgs); err != nil {
+		if c.changes, err = changesSince(ctx, c.since, c.listArgs(c.patterns...)); err != nil {
 			return nil, fmt.Errorf("-since: %w", err)
 		}
 	}
-	if len(c.real) > 0 {
+	if len(c.real) > 0 && len(packages) > 0 {
 		var shared bool
 		if c.servers, shared, err = c.StartServers(ctx, c.real, c.schemas); shared {
 			c.workers = 1
@@ -133,6 +132,14 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 	}
 	return packages, err
 }
+
+// listArgs returns the arguments of go list. A name from a log must not pass for a flag.
+func (c *command) listArgs(patterns ...string) []string {
+	return slices.Concat(c.buildFlags(c.nativeRace), []string{"--"}, patterns)
+}
+
+// hasError reports whether the package could not be tested for a reason that its authors must fix.
+func (p *packageReport) hasError() bool { return p.Error != "" && !p.NotSimulated }
 
 func (c *command) allTests() (all []*testReport) {
 	for _, p := range c.report.Packages {
@@ -147,9 +154,9 @@ func (c *command) exitCode() int {
 	switch {
 	case slices.ContainsFunc(tests, (*testReport).failsJob):
 		return output.ExitFailed
-	case slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return p.Error != "" }):
+	case slices.ContainsFunc(c.report.Packages, (*packageReport).hasError):
 		return output.ExitError
-	case len(c.report.Packages) == 0 && c.changes != nil:
+	case c.changes != nil && !slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return !p.NotSimulated }):
 		return output.ExitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
 		slices.ContainsFunc(tests, (*testReport).isUndecided):

@@ -23,15 +23,15 @@ natively, if they touched nothing outside their process in the simulator. Each t
 not tested.
 
 Examples:
+  try test -from ci.log
   try test ./...
   try test -run TestStop -race ./server
-  try test -from go-test.json
 
 Exit codes:
-  0  no failure was found, except accepted ones
+  0  no failure was found, except accepted ones; with -from, the logged failures are gone
   1  a test is broken or flaky
   2  invalid usage or a build error
-  3  nothing was tested, or a test ran out of time or has an unconfirmed failure
+  3  nothing was tested, a test ran out of time or has an unconfirmed failure, or a logged one was not reproduced
 
 Flags:
 `
@@ -101,7 +101,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real, "-real"))
 	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas, "-schema"))
 	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")
-	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test -json")
+	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test or gotestsum, or tell whether they are gone")
 	flags.Func("again", "replay a failing `RUN` from a report; if it passes, search for other failures",
 		func(text string) (err error) { o.again, err = parseRun(text); return err })
 	flags.BoolVar(&o.keep, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")

@@ -93,11 +93,11 @@ func (s *packageSearch) resumeNatively(ctx context.Context, declared, left []str
 // repeat runs tests natively, and returns the log of the last run. After an error, that log is empty.
 func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests ...string) (*packageLog, error) {
 	if !s.guard.allows(tests...) {
-		return testLog{}.of(""), errNotRepeated
+		return newPackageLog(), errNotRepeated
 	}
 	binary, err := s.binary()
 	if err != nil {
-		return testLog{}.of(""), err
+		return newPackageLog(), err
 	}
 	timeout := time.Minute // a rare hang should not take the ten minutes of go test
 	for _, test := range tests {
@@ -115,12 +115,21 @@ func (s *packageSearch) repeat(ctx context.Context, r gotest.Repetition, tests .
 	return log.of(s.pkg.ImportPath).blameByStacks(), cmp.Or(runErr, err)
 }
 
-// canPassNatively reports whether a test that has failed can pass natively, together with only the given others. The
-// test "" is the package as a whole. It returns false if the tests may not run again.
-func (s *packageSearch) canPassNatively(ctx context.Context, test string, others ...string) bool {
-	r := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: minNativeTime + 5*s.nativeLog.elapsed(test), UntilPass: true}
-	log, err := s.repeat(ctx, r, append([]string{test}, others...)...)
-	return err == nil && log.result(test) == actionPass
+// canPassNatively reports whether a test or subtest that has failed can pass natively, together with only the given
+// other tests. The test "" is the package as a whole. It returns false if the tests may not run again.
+func (s *packageSearch) canPassNatively(ctx context.Context, name string, others ...string) bool {
+	tests := append([]string{topLevel(name)}, others...)
+	log, known := s.retries.Load(fmt.Sprint(tests)) // the subtests of a test share one attempt
+	if !known {
+		r := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: minNativeTime + 5*s.nativeLog.elapsed(tests[0]), UntilPass: true}
+		last, err := s.repeat(ctx, r, tests...)
+		if err != nil {
+			return false
+		}
+		log, _ = s.retries.LoadOrStore(fmt.Sprint(tests), last)
+	}
+	last := log.(*packageLog)
+	return last.result(name) == actionPass || last.result(tests[0]) == actionPass
 }
 
 // passingNatively returns the names of the wanted tests that passed with go test and have no finding.
@@ -147,10 +156,12 @@ func (s *packageSearch) searchNatively(ctx context.Context, r gotest.Repetition,
 		}
 		if !s.canPassNatively(ctx, failed, involved...) { // it needs another test, or cannot run twice on one computer
 			t.Notes = append(t.Notes, "cannot be repeated natively: "+log.message(failed))
-		} else if r.Count > 1 && s.failsInIteration(ctx, log.iterations, left) {
-			t.Notes = append(t.Notes, fmt.Sprintf("fails with go test -count=%d: %s", max(log.iterations, 2), log.message(failed)))
+		} else if r.Count <= 1 || !s.failsInIteration(ctx, log.iterations, left) {
+			s.addNativeFailures(t, statusFlaky, "fails in some runs of go test", log, failed)
+		} else if reason := fmt.Sprint("fails with go test -count=", max(log.iterations, 2)); s.hasTarget(log, failed) {
+			s.addNativeFailures(t, statusFlaky, reason, log, failed)
 		} else {
-			t.setFailure(statusFlaky, "fails in some runs of go test", log.message(failed))
+			t.Notes = append(t.Notes, reason+": "+log.message(failed))
 		}
 		left = slices.DeleteFunc(slices.Clone(left), func(name string) bool { return slices.Contains(involved, name) })
 	}
@@ -163,11 +174,10 @@ func (s *packageSearch) failsInIteration(ctx context.Context, n int, tests []str
 	return err != nil || log.failed() && log.iterations == n
 }
 
-// failsOnlyInSimulator reports whether a test fails in most undisturbed runs without a confirmed delay, but
-// passes repeatedly with go test. It then depends on something that is not simulated, such as speed.
-func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport) bool {
-	f := t.Finding
-	if f == nil || t.Native != actionPass || f.Cause != gotest.CauseSeed || f.Order != nil || 2*f.Failures <= f.Seeds || f.Outcome.EscapesGoTest() {
+// failsOnlyInSimulator reports whether a failure occurs in most undisturbed runs without a confirmed delay, but
+// not in repeated runs of go test. It then depends on something that is not simulated, such as speed.
+func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport, f *gotest.Finding) bool {
+	if t.Native != actionPass || f.Cause != gotest.CauseSeed || f.Order != nil || 2*f.Failures <= f.Seeds || f.Outcome.EscapesGoTest() {
 		return false
 	}
 	log, err := s.repeat(ctx, gotest.Repetition{Runs: 10, For: s.limit}, t.Test)
@@ -175,9 +185,15 @@ func (s *packageSearch) failsOnlyInSimulator(ctx context.Context, t *testReport)
 }
 
 // failsOnOneProcessor reports whether go test repeats a simulated failure if it has one processor, like the simulator.
-func (s *packageSearch) failsOnOneProcessor(ctx context.Context, t *testReport) bool {
-	log, err := s.goTestAgain(ctx, []string{t.Test}, "-exec=env GOMAXPROCS=1", "-timeout=10s")
-	return err == nil && log.failed() && !isTimeout(log.message(t.Test)) && mentionsFailure(log.message(t.Test), &t.First)
+func (s *packageSearch) failsOnOneProcessor(ctx context.Context, t *testReport, o *gotest.Outcome) bool {
+	if t.oneProcessor == nil {
+		log, err := s.goTestAgain(ctx, []string{t.Test}, "-exec=env GOMAXPROCS=1", "-timeout=10s")
+		if t.oneProcessor = log; err != nil {
+			t.oneProcessor = newPackageLog()
+		}
+	}
+	message := t.oneProcessor.message(t.Test)
+	return t.oneProcessor.failed() && !isTimeout(message) && mentionsFailure(message, o)
 }
 
 // isRefutedNatively reports whether go test passes tests in an order in which they always fail in the simulator. Tests

@@ -41,13 +41,18 @@ type packageSearch struct {
 	only      selection
 	result    *packageReport
 	nativeLog *packageLog // empty with -native=false
+	retries   sync.Map    // see canPassNatively
 	guard     *repeatGuard
+	sources   *sourceTree
+	targets   []*target // for -from
 	suite     *gotest.Suite
 	binary    func() (*gotest.NativeBinary, error) // builds it on first use
 	progress  func(format string, args ...any)
 	testMain  *testReport // for failures outside of any test
 
-	mutex   sync.Mutex // serializes publish
+	runsTogether int
+
+	mutex   sync.Mutex // serializes stopIfFailed
 	stopped bool       // by -failfast
 	stop    func()
 }
@@ -58,8 +63,8 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	if err != nil || only != nil && len(only) == 0 {
 		return err
 	}
-	s := packageSearch{command: c, pkg: p, only: only, result: &packageReport{Package: p.ImportPath}, nativeLog: testLog{}.of("")}
-	s.guard = newRepeatGuard(c.repeatAll)
+	s := packageSearch{command: c, pkg: p, only: only, result: &packageReport{Package: p.ImportPath}, nativeLog: newPackageLog()}
+	s.guard, s.sources = newRepeatGuard(c.repeatAll), newSourceTree(p)
 	s.testMain = &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Unable}}
 	dir, err := os.MkdirTemp("", "try-test-")
 	if err != nil {
@@ -98,7 +103,9 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	if err == nil {
 		s.progress("compiling the tests of %s", s.pkg.ImportPath)
 		simulated, err = s.build(ctx)
+		s.result.NotSimulated = err != nil && ctx.Err() == nil && (s.native || s.startsWithUnsupportedCall())
 	}
+	s.findTargets()
 	s.result.Compiled = time.Since(begin).Seconds()
 	if s.native && err == nil {
 		s.guard.setRisk("", s.startupRisk())
@@ -107,25 +114,24 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	if runnable := s.listTests(declared, simulated, err); len(runnable) > 0 {
 		err = s.search(ctx, runnable, simulated)
 	}
-	unpublished := slices.DeleteFunc(slices.Clone(s.result.Tests), (*testReport).isFailure)
 	for _, t := range s.result.Tests {
-		if s.result.Runs += t.Runs; t.Status == "" {
-			s.setStatus(ctx, t)
-		}
+		s.result.Runs += t.Runs
+		s.setStatus(ctx, t)
 	}
 	if nativeErr := s.repeatNatively(ctx, time.Since(begin)); ctx.Err() == nil {
 		err = cmp.Or(err, nativeErr)
 	}
-	for _, t := range unpublished {
-		s.publish(t)
+	s.judgeTargets()
+	for _, t := range s.result.Tests {
+		s.complete(t)
 	}
-	if s.checkFailureOutsideTests(ctx); !s.testMain.isFailure() {
+	if s.checkFailureOutsideTests(ctx); !s.testMain.isFailure() && s.testMain.Logged == nil {
 		s.testMain.Status, s.testMain.Reason = statusNotTested, strings.Join(s.testMain.Notes, "\n")
 	}
-	if s.testMain.Reason != "" {
+	if s.complete(s.testMain); s.testMain.isFailure() || s.testMain.Reason != "" || s.testMain.Logged != nil {
 		s.result.Tests = append(s.result.Tests, s.testMain)
-		s.publish(s.testMain)
 	}
+	s.addCommands()
 	s.result.Seconds = time.Since(begin).Seconds()
 	return err
 }
@@ -156,6 +162,15 @@ func (s *packageSearch) build(ctx context.Context) ([]string, error) {
 	}
 	s.suite = suite
 	return suite.TestNames("")
+}
+
+// startsWithUnsupportedCall reports whether TestMain or an init function makes a call that is not simulated.
+func (s *packageSearch) startsWithUnsupportedCall() bool {
+	if s.suite == nil {
+		return false
+	}
+	o, _ := s.simulateOnce("")
+	return o.Unsupported != "" || o.Effect != ""
 }
 
 // listTests creates a report for each selected test, and returns those that the simulator can run.
@@ -212,23 +227,24 @@ func (s *packageSearch) search(unlimited context.Context, tests []*testReport, s
 	return err
 }
 
-// searchAlone searches each test on its own, and publishes each finding as soon as its search ends.
+// searchAlone searches each test on its own.
 func (s *packageSearch) searchAlone(ctx, limited context.Context, tests []*testReport, options gotest.SearchOptions) (err error) {
 	searches := make([]*gotest.DelaySearch, len(tests))
 	for i, t := range tests {
-		options.Again = cmp.Or(s.only[t.Test], s.again)
-		if searches[i], err = s.suite.NewDelaySearch(t.Test, s.run, options); err != nil {
+		t.options = s.aimAt(s.targetsOf(t.Test), options)
+		if searches[i], err = s.suite.NewDelaySearch(t.Test, s.run, t.options); err != nil {
 			return err
+		}
+		if searches[i].Replay(s.only[t.Test]...); s.again != nil && s.only[t.Test] == nil {
+			searches[i].Replay(*s.again)
 		}
 	}
 	s.progress("%s: searching %s", s.pkg.ImportPath, words.Counted(len(tests), "test"))
 	var done atomic.Int64
 	gotest.SearchAll(limited, searches, s.workers, func(i int, result gotest.Result) {
 		s.guard.setRisk(result.Test, riskOf(result.Test, result.Footprint, s.nativeLog))
-		if tests[i].Result = result; tests[i].isFinding() {
-			if s.setStatus(ctx, tests[i]); tests[i].isFailure() {
-				s.publish(tests[i])
-			}
+		if tests[i].Result = result; s.failFast && (result.Findings != nil || result.Constant != nil) {
+			s.stopIfFailed(ctx, *tests[i])
 		}
 		s.progress("%s: %d of %d tests are done", s.pkg.ImportPath, done.Add(1), len(tests))
 	})
@@ -241,30 +257,44 @@ func (s *packageSearch) searchTogether(unlimited, ctx context.Context, tests []*
 	var passingNames, failingNames []string
 	for _, t := range tests {
 		switch {
+		case t.Constant != nil:
+			if t.First.Verdict == gotest.Fails && !t.First.EscapesGoTest() && !s.isConfirmed(t, &t.First) {
+				failingNames = append(failingNames, t.Test)
+			}
 		case t.First.Verdict == gotest.Passes && t.Finding == nil && t.Verdict != gotest.Unable,
-			t.Finding != nil && t.Verdict == gotest.Fails && !t.outcome().Race && !t.outcome().Over:
+			t.Finding != nil && (s.redJob != nil || t.Verdict == gotest.Fails && !t.Finding.Outcome.Race && !t.Finding.Outcome.Over):
 			passing = append(passing, t.Result)
-		case t.Verdict == gotest.Fails && !t.isFailure():
-			failingNames = append(failingNames, t.Test)
 		}
 	}
-	if len(passing)+len(failingNames) == 0 || ctx.Err() != nil {
+	unexplained := s.unexplainedTargets()
+	if len(passing)+len(failingNames) == 0 || ctx.Err() != nil || s.targets != nil && unexplained == nil {
 		return nil
+	}
+	if options = s.aimAt(unexplained, options); options.Goal != nil {
+		options.Goal.Subtests = nil
 	}
 	passing = append(passing, s.companions(ctx, simulated)...)
 	for i := range passing {
 		passingNames = append(passingNames, passing[i].Test)
 	}
 	group, err := s.suite.SearchTogether(ctx, passing, s.run, options)
-	if s.result.Runs += group.Runs; err != nil {
+	if s.result.Runs, s.runsTogether = s.result.Runs+group.Runs, group.Runs; err != nil {
 		return err
 	}
 	dependent, err := s.suite.FindTestsThatNeedOthers(ctx, passingNames, failingNames)
 	for _, t := range tests {
 		t.Needs = slices.Contains(dependent, t.Test) && !t.First.Over && !(s.native && s.canPassNatively(unlimited, t.Test))
-		if f := group.Findings[t.Test]; f != nil && !s.isRefutedNatively(unlimited, f) {
-			t.Verdict, t.Finding, t.Reason = f.Outcome.Verdict, f, ""
-		} else if group.TooSlow[t.Test] && !t.isFailure() {
+		refuted := map[string]bool{} // by run, because several subtests can fail in one
+		for _, f := range group.All[t.Test] {
+			run := formatRun(&f.Run)
+			if _, known := refuted[run]; !known {
+				refuted[run] = s.isRefutedNatively(unlimited, f)
+			}
+			if !refuted[run] {
+				t.Findings = append(t.Findings, f)
+			}
+		}
+		if group.TooSlow[t.Test] && t.Findings == nil {
 			t.Notes = append(t.Notes, "not searched together with the other tests, because those runs are too long")
 		}
 	}
@@ -288,26 +318,13 @@ func (s *packageSearch) companions(ctx context.Context, simulated []string) (pas
 	return passing
 }
 
-// publish completes the report of a test that has its status, and prints it.
-func (s *packageSearch) publish(t *testReport) {
-	s.addCommands(t)
-	if s.native {
-		t.NotRepeated = s.guard.refusal(t.Test)
-	}
-	for _, text := range append([]string{t.Reason, t.NativeMessage, t.outcome().Message}, t.Notes...) {
-		s.Secrets.AddOutput(text) // the report truncates it
-	}
+// stopIfFailed implements -failfast. It decides the status of a copy of a report, whose search has just ended.
+func (s *packageSearch) stopIfFailed(ctx context.Context, t testReport) {
+	t.Notes = nil
+	s.setStatus(ctx, &t)
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	t.Accepted = t.isFailure() && s.accepted.accepts(s.pkg.ImportPath, t, s.accept)
-	if cause := t.causeID(); cause != "" && !t.Accepted {
-		cause = s.pkg.ImportPath + " " + cause
-		if t.SameAs = s.causes[cause]; t.SameAs == "" {
-			s.causes[cause] = t.Test
-		}
-	}
-	s.printTest(s.pkg.ImportPath, t)
-	if s.failFast && t.failsJob() && s.stop != nil {
+	if s.complete(&t); t.failsJob() && s.targets == nil { // a failure that is not the logged one must not end the search
 		s.stopped = true
 		s.stop()
 	}

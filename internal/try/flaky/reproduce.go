@@ -3,6 +3,7 @@ package flaky
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +18,8 @@ import (
 )
 
 // formatRun returns the value of -again for a run. It is a seed, followed by any of these, separated by commas: a date, a
-// start time in RFC 3339 format, TZ=ZONE, tests=NAME+NAME, and delays as POINT:DURATION.
+// start time in RFC 3339 format, TZ=ZONE, tests=NAME+NAME, only=SUBTEST and skip=SUBTEST with escapes as in URLs,
+// pace=DURATION, and delays as POINT:DURATION.
 func formatRun(run *gotest.Run) string {
 	text := fmt.Sprint(run.Seed)
 	if !run.Day.IsZero() {
@@ -32,11 +34,23 @@ func formatRun(run *gotest.Run) string {
 	if run.Tests != nil {
 		text += ",tests=" + strings.Join(run.Tests, "+")
 	}
+	for _, subtest := range run.Subtests {
+		text += ",only=" + escapeName(subtest)
+	}
+	for _, subtest := range run.Skip {
+		text += ",skip=" + escapeName(subtest)
+	}
+	if run.Pace > 0 {
+		text += ",pace=" + run.Pace.Duration().String()
+	}
 	for _, h := range run.Holds {
 		text += fmt.Sprintf(",%d:%s", h.Point, h.For.Duration())
 	}
 	return text
 }
+
+// escapeName escapes the characters in the name of a subtest that have a meaning in run identifiers and in files.
+var escapeName = strings.NewReplacer("%", "%25", ",", "%2C", "#", "%23", `"`, "%22", "`", "%60").Replace
 
 // parseRun is the inverse of formatRun.
 func parseRun(text string) (*gotest.Run, error) {
@@ -59,6 +73,15 @@ func parseRunPart(run *gotest.Run, part string) bool {
 		run.Zone = zone
 	} else if tests, ok := strings.CutPrefix(part, "tests="); ok {
 		run.Tests = strings.Split(tests, "+")
+	} else if key, value, _ := strings.Cut(part, "="); key == "only" || key == "skip" {
+		list := map[string]*[]string{"only": &run.Subtests, "skip": &run.Skip}[key]
+		name, err := url.PathUnescape(value)
+		*list = append(*list, name)
+		return err == nil && name != ""
+	} else if key == "pace" {
+		pace, err := time.ParseDuration(value)
+		run.Pace = netsim.Time(pace)
+		return err == nil && pace > 0
 	} else {
 		number, duration, _ := strings.Cut(part, ":")
 		point, pointErr := strconv.ParseUint(number, 10, 32)
@@ -69,30 +92,23 @@ func parseRunPart(run *gotest.Run, part string) bool {
 	return !strings.HasSuffix(part, "=")
 }
 
-// addCommands adds the commands that reproduce a finding to its report.
-func (s *packageSearch) addCommands(t *testReport) {
-	switch {
-	case t.leaks():
-		t.Again = s.replayCommand(t, &t.Leak.Run)
-	case t.Finding != nil:
-		t.Again, t.Natively = s.replayCommand(t, &t.Finding.Run), s.nativeCommand(t)
-	case t.failsInSimulator():
-		t.Again = s.replayCommand(t, &gotest.Run{Seed: 1})
-	}
-}
-
-func (s *packageSearch) replayCommand(t *testReport, run *gotest.Run) string {
-	args := []string{"-run", gotest.NarrowPattern(s.run, t.Test), "-again", formatRun(run)}
-	if s.leaks || t.leaks() {
+// replayCommand returns the command that replays a simulated failure or leak of a test.
+func (s *packageSearch) replayCommand(test string, f *failure) string {
+	args := []string{"-run", gotest.NarrowPattern(s.run, test), "-again", formatRun(&f.simulated.Run)}
+	if s.leaks || f.Status == statusOK {
 		args = append(args, "-leaks")
 	}
-	return s.commandLine(output.Self()+" test", slices.Concat(args, s.givenFlags("native", "repeat-all"), s.serverFlags))
+	return s.commandLine(output.Self()+" test", slices.Concat(args, s.givenFlags("native", "repeat-all"), s.serverFlags), s.testFlags(s.race))
 }
 
-// nativeCommand returns a go test command that reproduces the finding of a test, or "" if there is none.
-func (s *packageSearch) nativeCommand(t *testReport) string {
-	f := t.Finding
-	args := []string{"-run", gotest.NarrowPattern(s.run, withoutDuplicates(append(slices.Clone(f.Run.Tests), t.Test))...)}
+// nativeCommand returns a go test command that reproduces a finding of a test, or "" if there is none.
+func (s *packageSearch) nativeCommand(test string, failed *failure) string {
+	f := failed.Finding
+	pattern, skip := f.Run.Patterns(gotest.NarrowPattern(s.run, withoutDuplicates(append(slices.Clone(f.Run.Tests), test))...), s.skip)
+	args, flags := []string{"-run", pattern}, s.testFlags(s.race)
+	if f.Run.Skip != nil {
+		flags = append(flags, "-skip="+skip)
+	}
 	if f.Order != nil {
 		args = append(args, shuffleFlag(f.Order))
 	}
@@ -100,14 +116,14 @@ func (s *packageSearch) nativeCommand(t *testReport) string {
 	case !f.Run.Clock.IsZero(), f.Outcome.Over: // go test can neither set the clock nor wait for leftover goroutines
 		return ""
 	case f.Run.Zone != "":
-		return s.commandLine("TZ="+words.QuoteForShell(f.Run.Zone)+" go test", append(args, "-count=1"))
+		return s.commandLine("TZ="+words.QuoteForShell(f.Run.Zone)+" go test", append(args, "-count=1"), flags)
 	case len(f.Run.Holds) > 0:
 		overlay, err := os.UserCacheDir()
 		if err == nil {
-			overlay, err = s.suite.NativeOverlay(t.Test, s.run, f, filepath.Join(overlay, "try-delays"))
+			overlay, err = s.suite.NativeOverlay(test, s.run, f, filepath.Join(overlay, "try-delays"))
 		}
 		if err != nil {
-			t.Notes = append(t.Notes, "cannot write the overlay for go test: "+err.Error())
+			failed.Notes = append(failed.Notes, "cannot write the overlay for go test: "+err.Error())
 		}
 		if err != nil || overlay == "" {
 			return ""
@@ -115,11 +131,11 @@ func (s *packageSearch) nativeCommand(t *testReport) string {
 		args = append(args, "-count=1", "-overlay", overlay)
 	case f.Cause != gotest.CauseOrder:
 		args = append(args, "-count=1000", "-failfast")
-		if risk := s.guard.knownRisk(append([]string{"", t.Test}, f.Run.Tests...)); risk != "" {
-			t.Notes = append(t.Notes, "go test -count=1000 would repeat any side effects of this test: "+risk)
+		if risk := s.guard.knownRisk(append([]string{"", test}, f.Run.Tests...)); risk != "" {
+			failed.Notes = append(failed.Notes, "go test -count=1000 would repeat any side effects of this test: "+risk)
 		}
 	}
-	return s.commandLine("go test", args)
+	return s.commandLine("go test", args, flags)
 }
 
 func shuffleFlag(order *gotest.OrderDependency) string {
@@ -132,7 +148,7 @@ func shuffleFlag(order *gotest.OrderDependency) string {
 	return fmt.Sprint("-shuffle=", order.Shuffle)
 }
 
-// commandLine returns a shell command with the given arguments, the user's test flags and the package.
-func (s *packageSearch) commandLine(line string, args []string) string {
-	return output.ShellCommand(line, slices.Concat(args, s.testFlags(s.race), s.packageAndArgs(s.pkg.ImportPath)))
+// commandLine returns a shell command with the given arguments, test flags and the package.
+func (s *packageSearch) commandLine(line string, args, flags []string) string {
+	return output.ShellCommand(line, slices.Concat(args, flags, s.packageAndArgs(s.pkg.ImportPath)))
 }

@@ -7,7 +7,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -25,21 +24,48 @@ const (
 	replayTestName = "TestLateRuns"
 
 	savedRunsHeader = `# Runs in which tests of this package failed, for "try test -kept" and ` + replayTestFile + `.
-# Each line has a test name and a run, in the format of -again.
+# Each line has a test name and a run, in the format of -again. Its comment names the failure.
 `
 )
 
-// readSavedRuns returns the runs that are saved in a package's directory, by test name.
-func readSavedRuns(dir string) (selection, error) {
-	runs := selection{}
-	_, err := readRecords(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), true, func(fields []string) (err error) {
+// savedRun is a line of savedRunsFile.
+type savedRun struct {
+	test    string
+	run     gotest.Run
+	failure string // the comment, which names the subtest and the assertion
+}
+
+// readSavedRuns returns the runs that are saved in a package's directory.
+func readSavedRuns(dir string) (saved []savedRun, err error) {
+	_, err = readRecords(filepath.Join(dir, filepath.FromSlash(savedRunsFile)), true, func(fields []string, comment string) error {
 		if len(fields) != 2 {
 			return errors.New("want a test name and a run identifier")
 		}
-		runs[fields[0]], err = parseRun(fields[1])
+		run, err := parseRun(fields[1])
+		if err == nil {
+			saved = append(saved, savedRun{fields[0], *run, comment})
+		}
 		return err
 	})
-	return runs, err
+	return saved, err
+}
+
+// withFailingRuns adds the failing runs of tests to the saved ones. A run replaces an older one of the same failure.
+func withFailingRuns(saved []savedRun, tests []*testReport) []savedRun {
+	for _, t := range tests {
+		for _, f := range t.Failures {
+			if f.Finding == nil {
+				continue
+			}
+			add := savedRun{t.Test, f.Finding.Run, strings.TrimSpace(f.Test + " " + f.Assertion)}
+			add.run.Day = time.Time{} // fixtures that are renewed later would not be valid on that day
+			saved = append(slices.DeleteFunc(saved, func(old savedRun) bool {
+				return old.test == add.test && (old.failure == add.failure || old.failure == "")
+			}), add)
+		}
+	}
+	slices.SortStableFunc(saved, func(a, b savedRun) int { return cmp.Or(cmp.Compare(a.test, b.test), cmp.Compare(a.failure, b.failure)) })
+	return saved
 }
 
 // saveFailingRuns implements -keep. It adds the failing runs of tests to the package's file of saved runs, and
@@ -49,19 +75,12 @@ func (c *command) saveFailingRuns(p *gotest.Package, tests []*testReport) error 
 	if err != nil {
 		return err
 	}
-	for _, t := range tests {
-		if t.Finding != nil {
-			run := t.Finding.Run
-			run.Day = time.Time{} // fixtures that are renewed later would not be valid on that day
-			runs[t.Test] = &run
-		}
-	}
-	if len(runs) == 0 {
+	if runs = withFailingRuns(runs, tests); len(runs) == 0 {
 		return nil
 	}
 	text := savedRunsHeader
-	for _, test := range slices.Sorted(maps.Keys(runs)) {
-		text += fmt.Sprintln(test, formatRun(runs[test]))
+	for i := range runs {
+		text += strings.TrimSuffix(fmt.Sprint(runs[i].test, " ", formatRun(&runs[i].run), " # ", runs[i].failure), " # ") + "\n"
 	}
 	if err := output.ReplaceFile(filepath.Join(p.Dir, filepath.FromSlash(savedRunsFile)), text, c.Secrets); err != nil {
 		return err

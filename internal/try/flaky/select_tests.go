@@ -52,15 +52,20 @@ func withoutDuplicates[T comparable](names []T) (unique []T) {
 	return unique
 }
 
-// selection restricts the tests of a package, in addition to -run and -skip. A nil selection includes all tests. A value
-// that is not nil is a saved failing run of that test.
-type selection map[string]*gotest.Run
+// selection restricts the tests of a package, in addition to -run and -skip. A nil selection includes all tests. The
+// values are saved failing runs.
+type selection map[string][]gotest.Run
 
 // selectTests applies -kept, -since and -from to a package.
 func (c *command) selectTests(p *gotest.Package) (selection, error) {
 	switch {
 	case c.kept:
-		return readSavedRuns(p.Dir)
+		saved, err := readSavedRuns(p.Dir)
+		runs := selection{}
+		for _, s := range saved {
+			runs[s.test] = append(runs[s.test], s.run)
+		}
+		return runs, err
 	case c.changes != nil && !c.changes.affects(p):
 		return selection{}, nil
 	case c.redJob != nil:

@@ -114,7 +114,13 @@ func riskOf(test string, f gotest.Footprint, native *packageLog) string {
 
 // simulateOnce runs tests undisturbed in one process.
 func (s *packageSearch) simulateOnce(tests ...string) (o gotest.Outcome, f gotest.Footprint) {
-	o, err := s.suite.Run(gotest.NarrowPattern(s.run, tests...), gotest.Run{Seed: 1})
+	run := gotest.Run{Seed: 1}
+	for _, t := range s.result.Tests {
+		if slices.Contains(tests, t.Test) {
+			run.Pace = max(run.Pace, t.Pace)
+		}
+	}
+	o, err := s.suite.Run(gotest.NarrowPattern(s.run, tests...), run)
 	if err == nil {
 		f.Add(&o)
 	}

@@ -1,6 +1,7 @@
 package flaky
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,93 +14,47 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
-// status is the result of a test, from the simulator and go test combined.
-type status string
-
-const (
-	statusOK        status = "ok"
-	statusFail      status = "FAIL"  // it fails in every run
-	statusFlaky     status = "FLAKY" // it has both passed and failed
-	statusNotTested status = "not tested"
-)
-
-// testReport is the result of a test. If it has failed only outside the simulator, Reason describes how.
-type testReport struct {
-	gotest.Result
-	Status        status   `json:"status"`
-	Native        string   `json:"native,omitempty"`         // the result of go test: pass, fail or skip
-	NativeMessage string   `json:"native_message,omitempty"` // the output of a failure with go test
-	NotRepeated   string   `json:"not_repeated,omitempty"`   // why it ran natively only once
-	Notes         []string `json:"notes,omitempty"`
-	SameAs        string   `json:"same_as,omitempty"` // an earlier test with the same cause
-	Accepted      bool     `json:"accepted,omitempty"`
-	Again         string   `json:"again,omitempty"`    // the command that replays the failure
-	Natively      string   `json:"natively,omitempty"` // a go test command that reproduces it
-
-	broken bool // it never passes with go test, regardless of its simulated failure
-}
-
-func (t *testReport) wasTested() bool { return t.Status != statusNotTested }
-func (t *testReport) isFailure() bool { return t.Status == statusFail || t.Status == statusFlaky }
-func (t *testReport) failsJob() bool  { return t.isFailure() && !t.Accepted }
-func (t *testReport) leaks() bool     { return t.Status == statusOK && t.Leak != nil }
-
-// isUndecided reports whether a test ran out of time, or failed in the simulator and has no native result.
-func (t *testReport) isUndecided() bool {
-	return t.Verdict == gotest.Untried || !t.wasTested() && t.Native == "" && (t.First.Verdict == gotest.Fails || t.First.Verdict == gotest.Hangs)
-}
-
-func (t *testReport) failsInSimulator() bool {
-	return t.Reason == "" && (t.Verdict == gotest.Fails || t.Verdict == gotest.Hangs)
-}
-
-// outcome returns the simulated run that the report shows.
-func (t *testReport) outcome() *gotest.Outcome {
-	switch {
-	case t.Finding != nil:
-		return &t.Finding.Outcome
-	case t.leaks():
-		return &t.Leak.Outcome
-	}
-	return &t.First
-}
-
-// isFinding reports whether a simulated failure is known to be a defect of the test, rather than of the simulator.
-func (t *testReport) isFinding() bool {
-	confirmed := t.Native == actionFail && (t.First.Verdict == gotest.Hangs || mentionsFailure(t.NativeMessage, &t.First))
-	return t.failsInSimulator() && (t.Finding != nil || t.First.EscapesGoTest() || confirmed)
-}
-
 // mentionsFailure reports whether the output of a native failure contains the position of a simulated one.
 func mentionsFailure(message string, o *gotest.Outcome) bool {
 	at, _, _ := strings.Cut(o.Position(), " ")
 	return at == "" || regexp.MustCompile(regexp.QuoteMeta(strings.ToValidUTF8(path.Base(at), "\uFFFD"))+`(\D|$)`).MatchString(message)
 }
 
-// setStatus decides the status of a test whose search is over.
+// isConfirmed reports whether the first run of go test has shown a simulated failure too.
+func (s *packageSearch) isConfirmed(t *testReport, o *gotest.Outcome) bool {
+	result := s.nativeLog.result(o.Test)
+	return t.Native == actionFail && (result == actionFail || result == "" || o.Test == "") &&
+		(o.Verdict == gotest.Hangs || mentionsFailure(t.NativeMessage, o))
+}
+
+// setStatus decides the status and the failures of a test whose search is over.
 func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
-	if s.failsOnlyInSimulator(ctx, t) {
-		t.First, t.Finding = t.Finding.Outcome, nil
-	}
-	switch t.Status = statusNotTested; {
-	case t.Finding != nil, t.Needs:
-		t.Status = statusFlaky
-	case t.isFinding() && !t.First.EscapesGoTest() && !isTimeout(t.NativeMessage) && s.canPassNatively(ctx, t.Test):
-		t.Status, t.Reason = statusFlaky, "fails in some runs of go test, and in every simulated run"
-	case t.isFinding(), t.failsInSimulator() && !s.native && t.First.Unsupported == "":
-		t.Status = statusFail
-	case t.failsInSimulator() && t.Native == actionPass && s.failsOnOneProcessor(ctx, t) && s.canPassNatively(ctx, t.Test):
-		t.Status, t.Reason, t.NativeMessage = statusFlaky, "fails if its goroutines share one processor (GOMAXPROCS=1)", t.First.Message
-	case t.failsInSimulator():
-		t.Verdict = gotest.Unable
-		if t.Reason = "passes with go test, but not in the simulator: "; t.Native == actionFail {
-			t.Reason = "fails in a different way than with go test: "
-		} else if t.First.Unsupported != "" {
-			t.Reason = "the simulator does not support " + t.First.Unsupported + ": "
-		} else if t.Native == "" {
-			t.Reason = "fails in the simulator, and go test did not run it: "
+	constant, findings := t.Constant, []*gotest.Finding(nil)
+	for _, f := range t.Findings {
+		if s.failsOnlyInSimulator(ctx, t, f) {
+			constant, t.First = append(slices.Clip(constant), f), f.Outcome
+		} else {
+			findings = append(findings, f)
 		}
-		t.Reason += strings.Join(append([]string{t.First.Message}, t.First.Waiting...), "\n")
+	}
+	t.Status, t.Finding = statusNotTested, nil
+	var untested []*gotest.Finding
+	for _, f := range constant {
+		if result, reason, isDefect := s.judgeConstant(ctx, t, &f.Outcome); isDefect {
+			t.add(s.simulatedFailure(t, f, result)).Reason = reason
+		} else {
+			untested = append(untested, f)
+		}
+	}
+	for _, f := range findings { // a test that the simulator cannot run properly can fail in any way
+		if !slices.ContainsFunc(untested, func(u *gotest.Finding) bool { return u.Name() == f.Name() }) || f.Outcome.Race {
+			t.add(s.simulatedFailure(t, f, statusFlaky)).Finding = f
+		}
+	}
+	switch {
+	case untested != nil:
+		s.setUntested(t, untested)
+	case t.isFailure():
 	case t.Verdict == gotest.Passes:
 		s.setPassed(t)
 	case t.Verdict == gotest.Skipped:
@@ -107,63 +62,73 @@ func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 	case t.Verdict == gotest.Untried && s.stopped:
 		t.Reason = "stopped by -failfast"
 	}
-	if t.Native == actionFail && t.findingKind() != "broken" && (t.Reason == "" || !t.isFailure()) {
-		s.applyNativeFailure(ctx, t)
-	}
-	if s.redJob != nil {
-		applyLoggedFailure(t, s.redJob.of(s.pkg.ImportPath))
+	if t.Native == actionFail {
+		s.applyNativeFailures(ctx, t)
 	}
 }
 
-// setFailure reports a failure that the simulator did not reproduce.
-func (t *testReport) setFailure(result status, reason, message string) {
-	switch t.Status {
-	case statusOK:
-		t.Notes = append(t.Notes, "no cause found in "+words.Counted(t.Runs, "simulated run"))
-	case statusNotTested:
-		t.Notes = append(t.Notes, "not tested in the simulator: "+t.Reason)
+// add adds a failure to a test, and returns it.
+func (t *testReport) add(f *failure) *failure {
+	if t.Failures = append(t.Failures, f); t.Status != statusFail {
+		t.Status = f.Status
+	}
+	return f
+}
+
+func (s *packageSearch) simulatedFailure(t *testReport, f *gotest.Finding, result status) *failure {
+	name := f.Name()
+	if !isPartOf(name, t.Test) { // it occurred after the test, or while another one was running
+		name = t.Test
+	}
+	return &failure{
+		Test: name, Assertion: s.sources.identify(s.sources.symptomOf(&f.Outcome)), Status: result, Message: f.Outcome.Message,
+		simulated: f, sequential: !t.Concurrent && f.Order == nil,
+	}
+}
+
+// judgeConstant decides whether a failure of every simulated run is a defect of the test, rather than of the simulator.
+func (s *packageSearch) judgeConstant(ctx context.Context, t *testReport, o *gotest.Outcome) (_ status, reason string, isDefect bool) {
+	switch confirmed := s.isConfirmed(t, o); {
+	case o.Verdict == gotest.Unable:
+		return "", "", false
+	case t.Needs:
+		return statusFlaky, "fails alone, and passes after the tests that precede it", true
+	case o.EscapesGoTest():
+	case confirmed && !isTimeout(t.NativeMessage) && s.canPassNatively(ctx, cmp.Or(o.Test, t.Test)):
+		return statusFlaky, "fails in some runs of go test, and in every simulated run", true
+	case confirmed, !s.native && o.Unsupported == "":
+	case t.Native == actionPass && s.failsOnOneProcessor(ctx, t, o) && s.canPassNatively(ctx, t.Test):
+		return statusFlaky, "fails if its goroutines share one processor (GOMAXPROCS=1)", true
 	default:
+		return "", "", false
 	}
-	t.Status, t.Verdict, t.Reason, t.NativeMessage = result, gotest.Fails, reason, message
+	return statusFail, "", true
 }
 
-// applyNativeFailure sets the status of a test that has failed with go test, but not in every simulated run.
-func (s *packageSearch) applyNativeFailure(ctx context.Context, t *testReport) {
-	switch message := t.NativeMessage; {
-	case t.isFailure() && isRace(message):
-		if !t.outcome().Race {
-			t.Notes = append(t.Notes, "go test also reports a data race: "+message)
-		}
-	case t.isFailure():
-		f := t.Finding
-		inSourceOrder := f != nil && f.Cause == gotest.CauseOrder && !f.Order.Beside && f.Order.Shuffle == 0
-		if !inSourceOrder && !s.guard.allows(t.Test) {
-			if t.broken = !mentionsFailure(message, t.outcome()); t.broken {
-				t.Status, t.Notes = statusFail, append(t.Notes, "fails in another way with go test: "+message)
-			}
-		} else if t.broken = inSourceOrder || !s.canPassNatively(ctx, t.Test) && ctx.Err() == nil; t.broken {
-			t.Status, t.Notes = statusFail, append(t.Notes, "fails in every run of go test: "+message)
-		}
-	case !s.canPassNatively(ctx, t.Test):
-		t.setFailure(statusFail, "fails with go test", message)
-	case isTimeout(message): // the limit applies to all tests together
-		s.testMain.setFailure(statusFail, "go test timed out, but the test that was running passes alone", message)
-	default:
-		t.setFailure(statusFlaky, "failed with go test, and passed when it ran again alone", message)
+// setUntested handles the failures of a test that only the simulator shows. Its other subtests still count.
+func (s *packageSearch) setUntested(t *testReport, untested []*gotest.Finding) {
+	o, reason := &untested[0].Outcome, "passes with go test, but not in the simulator: "
+	switch {
+	case o.Verdict == gotest.Unable:
+		reason = ""
+	case s.nativeLog.result(cmp.Or(o.Test, t.Test)) == actionFail:
+		reason = "fails in a different way than with go test: "
+	case o.Unsupported != "":
+		reason = "the simulator does not support " + o.Unsupported + ": "
+	case t.Native == "":
+		reason = "fails in the simulator, and go test did not run it: "
 	}
-}
-
-// applyLoggedFailure compares the result of a test with its failure in the log of -from.
-func applyLoggedFailure(t *testReport, log *packageLog) {
-	message := log.message(t.Test)
-	switch o := t.outcome(); {
-	case log.result(t.Test) != actionFail:
-	case t.failsInSimulator():
-		if !mentionsFailure(message, o) {
-			t.Notes = append(t.Notes, "the failure in the log may be a different one: "+message)
-		}
-	case t.Status == statusOK, t.Native == actionPass:
-		t.setFailure(statusFlaky, "failed in the log, but passes here", message)
+	reason += strings.Join(append([]string{o.Message}, o.Waiting...), "\n")
+	var names []string
+	for _, f := range untested {
+		names = append(names, cmp.Or(f.Name(), t.Test))
+	}
+	if !t.isFailure() && (!t.RestPasses || t.Native == "" || slices.Contains(names, t.Test)) {
+		t.Verdict, t.Reason = gotest.Unable, reason
+		return
+	}
+	if t.Notes = append(t.Notes, "not tested: "+formatTestNames(withoutDuplicates(names))+"; "+reason); !t.isFailure() {
+		t.Status, t.Verdict = statusOK, gotest.Passes
 	}
 }
 
@@ -186,39 +151,90 @@ func (s *packageSearch) setPassed(t *testReport) {
 	}
 }
 
+// addNative adds a failure that the simulator did not reproduce.
+func (s *packageSearch) addNative(t *testReport, result status, reason string, native *loggedFailure) {
+	switch {
+	case t == s.testMain:
+	case t.Status == statusOK:
+		t.Notes = append(t.Notes, "no cause found in "+words.Counted(t.Runs, "simulated run"))
+	case t.Status == statusNotTested:
+		t.Notes = append(t.Notes, "not tested in the simulator: "+t.Reason)
+	}
+	name := native.test
+	if !isPartOf(name, t.Test) {
+		name = t.Test
+	}
+	t.add(&failure{Test: name, Assertion: s.sources.identify(native.main), Status: result, Reason: reason, Message: native.message, native: native})
+}
+
+// addNativeFailures adds the failures of one test in a log. The test "" is the package as a whole.
+func (s *packageSearch) addNativeFailures(t *testReport, result status, reason string, log *packageLog, test string) {
+	for _, native := range s.sources.failuresIn(log, test) {
+		s.addNative(t, result, reason, native)
+	}
+}
+
+// applyNativeFailures compares the failures of the first run of go test with the simulated ones.
+func (s *packageSearch) applyNativeFailures(ctx context.Context, t *testReport) {
+	for _, native := range s.sources.failuresIn(s.nativeLog, t.Test) {
+		switch i := slices.IndexFunc(t.Failures, func(f *failure) bool { return f.accountsFor(native) }); {
+		case i >= 0:
+			s.checkIfBroken(ctx, t, t.Failures[i], native)
+		case !s.canPassNatively(ctx, native.test):
+			s.addNative(t, statusFail, "fails with go test", native)
+		case isTimeout(native.message) && !s.testMain.isFailure(): // the limit applies to all tests together
+			s.addNative(s.testMain, statusFail, "go test timed out, but the test that was running passes alone", native)
+		case !isTimeout(native.message):
+			s.addNative(t, statusFlaky, "failed with go test, and passed when it ran again alone", native)
+		}
+	}
+}
+
+// accountsFor reports whether a simulated failure is the one that go test has shown.
+func (f *failure) accountsFor(native *loggedFailure) bool {
+	switch o := f.outcome(); {
+	case f.simulated == nil:
+		return false
+	case native.main.kind == race || o.Race:
+		return o.Race && native.main.kind == race
+	case native.main.kind == hang:
+		return o.Verdict == gotest.Hangs
+	default:
+		return mentionsFailure(native.output, o) && (native.main.kind != assertion || matchesName(f.Test, native.test))
+	}
+}
+
+// checkIfBroken changes the status of a flaky failure that go test shows in every run.
+func (s *packageSearch) checkIfBroken(ctx context.Context, t *testReport, f *failure, native *loggedFailure) {
+	found := f.Finding
+	if found == nil || f.Status == statusFail || found.Outcome.Race {
+		return
+	}
+	inSourceOrder := found.Cause == gotest.CauseOrder && !found.Order.Beside && found.Order.Shuffle == 0
+	if inSourceOrder || s.guard.allows(t.Test) && !s.canPassNatively(ctx, native.test) && ctx.Err() == nil {
+		t.Status, f.Status, f.Notes = statusFail, statusFail, append(f.Notes, "fails in every run of go test: "+native.message)
+	}
+}
+
 // checkFailureOutsideTests sets the status of s.testMain if go test failed and no new finding accounts for that.
 func (s *packageSearch) checkFailureOutsideTests(ctx context.Context) {
 	log := s.nativeLog
 	accountsForIt := func(t *testReport) bool {
-		return t.failsJob() && (t.Native == actionFail || t.outcome().Over || t.outcome().Race)
+		return slices.ContainsFunc(t.Failures, func(f *failure) bool {
+			return f.failsJob() && (t.Native == actionFail || f.outcome().Over || f.outcome().Race)
+		})
 	}
-	if s.testMain.isFailure() || slices.ContainsFunc(s.result.Tests, accountsForIt) {
+	if s.testMain.failsJob() || slices.ContainsFunc(s.result.Tests, accountsForIt) {
 		return
 	}
 	others := s.guard.repeatable(s.passingNatively(func(*testReport) bool { return true }))
 	if len(log.failedTests()) > 0 && len(others) > 0 {
 		var err error // an accepted failure must not hide another one
 		if log, err = s.repeat(ctx, gotest.Repetition{}, others...); err != nil && ctx.Err() == nil {
-			s.testMain.setFailure(statusFail, "go test fails, and the passing tests could not be run alone", err.Error())
+			s.testMain.add(&failure{Test: s.testMain.Test, Status: statusFail, Reason: "go test fails, and the passing tests could not be run alone", Message: err.Error()})
 		}
 	}
 	if log.failed() && len(log.failedTests()) == 0 {
-		s.testMain.setFailure(statusFail, "go test fails outside of any test", log.message(""))
-	} else if s.redJob != nil && s.suite != nil && s.only == nil && !s.nativeLog.failed() && !s.redJob.of(s.pkg.ImportPath).buildFailed {
-		s.testMain.setFailure(statusFlaky, "the package failed outside of any test in the log, but not here", s.redJob.of(s.pkg.ImportPath).message(""))
+		s.addNativeFailures(s.testMain, statusFail, "go test fails outside of any test", log, "")
 	}
-}
-
-// causeID identifies the cause of a finding, so that tests which share it are explained once. It may be empty.
-func (t *testReport) causeID() string {
-	switch o, f := t.outcome(), t.Finding; {
-	case !t.failsInSimulator() && !t.leaks():
-	case o.Race, len(o.Blocked) > 0:
-		return fmt.Sprint(o.Verdict, " ", o.Position())
-	case f != nil && f.Cause == gotest.CauseDelay && len(f.Late) == 1:
-		return "delay " + f.Late[0].Place + " " + f.Late[0].Caller
-	case f != nil && f.Cause == gotest.CauseOrder:
-		return fmt.Sprint("after ", f.Order.After)
-	}
-	return ""
 }

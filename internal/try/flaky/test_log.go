@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,10 +20,10 @@ import (
 type event struct {
 	Time    time.Time `json:",omitzero"`
 	Action  string
-	Package string  `json:",omitempty"`
-	Test    string  `json:",omitempty"`
-	Elapsed float64 `json:",omitempty"`
-	Output  string  `json:",omitempty"`
+	Package string   `json:",omitempty"`
+	Test    string   `json:",omitempty"`
+	Elapsed *float64 `json:",omitempty"`
+	Output  string   `json:",omitempty"`
 
 	FailedBuild string `json:",omitempty"`
 }
@@ -53,26 +51,36 @@ type packageLog struct {
 
 type loggedTest struct {
 	action  string   // its latest state, or actionFail if any repetition has failed
-	output  []string // its last lines
+	output  []string // its last lines, or the first lines of a crash
+	before  []string // the lines before that crash
 	partial []byte   // the start of the next line
 	elapsed time.Duration
-	index   int // its position in the log
-	runs    int // how often it was started, up to its first failure
+	timed   bool      // the log has its duration
+	ended   time.Time // zero if unknown
+	index   int       // its position in the log
+	runs    int       // how often it was started, up to its first failure
 }
 
-// maxLoggedLines limits the output kept for each test.
-const maxLoggedLines = 200
+// maxKeptLines limits the output that is kept for each test, and maxLoggedLines the part of it that a report contains.
+const maxKeptLines, maxLoggedLines = 5000, 200
 
 // of returns the log of a package, which is empty if the package did not run.
 func (l testLog) of(pkg string) *packageLog {
 	if l[pkg] == nil {
-		l[pkg] = &packageLog{tests: map[string]*loggedTest{}, started: map[string]bool{}}
+		l[pkg] = newPackageLog()
 	}
 	return l[pkg]
 }
 
+func newPackageLog() *packageLog {
+	return &packageLog{tests: map[string]*loggedTest{}, started: map[string]bool{}}
+}
+
 // readTestLog parses events. It ignores other lines, and text before an event, such as the timestamps of a CI system.
-func readTestLog(r io.Reader) (testLog, error) {
+func readTestLog(r io.Reader) (testLog, error) { return readEvents(r, func(string) {}) }
+
+// readEvents is like readTestLog, but calls other for each line that is not an event.
+func readEvents(r io.Reader, other func(line string)) (testLog, error) {
 	scanner, err := lines.NewScanner(r)
 	if err != nil {
 		return nil, err
@@ -81,8 +89,10 @@ func readTestLog(r io.Reader) (testLog, error) {
 	for scanner.Scan() {
 		var e event
 		line := scanner.Bytes()
-		if at := bytes.Index(line, []byte(`{"`)); at >= 0 && json.Unmarshal(line[at:], &e) == nil && e.Action != "" {
+		if at := bytes.Index(line, []byte(`{"`)); at >= 0 && json.NewDecoder(bytes.NewReader(line[at:])).Decode(&e) == nil && e.Action != "" {
 			log.of(e.Package).add(&e)
+		} else {
+			other(string(line))
 		}
 	}
 	for _, p := range log {
@@ -91,19 +101,6 @@ func readTestLog(r io.Reader) (testLog, error) {
 		}
 	}
 	return log, scanner.Err()
-}
-
-func readTestLogFile(name string) (testLog, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	log, err := readTestLog(file)
-	if delete(log, ""); err == nil && len(log) == 0 {
-		err = errors.New("no test events found; create the log with go test -json")
-	}
-	return log, err
 }
 
 // statusLine matches the lines of package testing and of the go command.
@@ -128,10 +125,12 @@ func (p *packageLog) add(e *event) {
 	case e.Action == "cont":
 		t.action = actionRun
 	case e.Action == actionRun:
-		t.action, t.output, t.runs, p.iterations = actionRun, nil, t.runs+1, max(p.iterations, t.runs+1)
+		t.action, t.output, t.before, t.runs, p.iterations = actionRun, nil, nil, t.runs+1, max(p.iterations, t.runs+1)
 	case slices.Contains([]string{actionPause, actionPass, actionFail, actionSkip}, e.Action):
-		top := cmp.Or(p.tests[topLevel(e.Test)], t) // its own time omits parallel subtests
-		t.action, top.elapsed = e.Action, top.elapsed+time.Duration(e.Elapsed*float64(time.Second))
+		if t.action, t.timed, t.ended = e.Action, e.Elapsed != nil, e.Time; t.timed {
+			top := cmp.Or(p.tests[topLevel(e.Test)], t) // its own time omits parallel subtests
+			top.elapsed += time.Duration(*e.Elapsed * float64(time.Second))
+		}
 	}
 }
 
@@ -157,8 +156,9 @@ func (t *loggedTest) endLine() {
 func (t *loggedTest) addLine(line string) {
 	switch {
 	case isCrash(line):
-		t.output = []string{line}
-	case len(t.output) < maxLoggedLines:
+		t.before, t.output = append(t.before, t.output...), []string{line}
+		t.before = t.before[max(0, len(t.before)-maxKeptLines):]
+	case len(t.output) < maxKeptLines:
 		t.output = append(t.output, line)
 	case !isCrash(t.output[0]):
 		t.output = append(t.output[1:], line)
@@ -184,6 +184,9 @@ func (p *packageLog) blameByStacks() *packageLog {
 }
 
 func topLevel(test string) string { return strings.Split(test, "/")[0] }
+
+// isPartOf reports whether name is the given test or one of its subtests.
+func isPartOf(name, test string) bool { return name == test || strings.HasPrefix(name, test+"/") }
 
 // result returns actionPass, actionFail or actionSkip for a test, or "" if it did not run. A test that was running when
 // the process ended has failed, unless another one crashed. In a package that passed, a failure belongs to a test that
@@ -238,10 +241,18 @@ func (p *packageLog) message(test string) string {
 	var text []string
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(p.tests))) {
 		if name == test || strings.HasPrefix(name, test+"/") && p.result(name) == actionFail {
-			text = append(text, p.tests[name].output...)
+			text = append(text, shortened(p.tests[name].output)...)
 		}
 	}
 	return strings.TrimSpace(strings.Join(text, "\n"))
+}
+
+// shortened returns the last lines of a test's output, or the first lines of a crash.
+func shortened(output []string) []string {
+	if len(output) > 0 && isCrash(output[0]) {
+		return output[:min(len(output), maxLoggedLines)]
+	}
+	return output[max(0, len(output)-maxLoggedLines):]
 }
 
 func (l testLog) failedPackages() []string {

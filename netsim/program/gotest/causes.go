@@ -22,6 +22,13 @@ type Finding struct {
 	// Order lists the other tests that must run for this test to fail. It is nil if the test can fail on its own.
 	Order *OrderDependency `json:"order,omitempty"`
 
+	// Meanwhile is how far another goroutine got during the delay, if the test was not just waiting.
+	Meanwhile *Frame `json:"meanwhile,omitempty"`
+	// For CauseSeed, MapLoops and RandomCalls are statements of the failing run that appear to range over a map and to
+	// use random numbers.
+	MapLoops    []Frame `json:"map_loops,omitempty"`
+	RandomCalls []Frame `json:"random_calls,omitempty"`
+
 	Cause Cause `json:"cause"`
 	// Failures of Seeds undisturbed runs failed in the same way. Both are zero if that was not measured.
 	Failures int `json:"failures,omitempty"`
@@ -31,6 +38,9 @@ type Finding struct {
 
 	sites []delaySite
 }
+
+// Name returns the full name of the failed test or subtest. A name that differs from run to run ends in "/*".
+func (f *Finding) Name() string { return f.Outcome.name }
 
 // Cause is the circumstance that makes a flaky test fail.
 type Cause string
@@ -64,16 +74,18 @@ func (x *DelaySearch) recurs(o *Outcome, variation func(i int) Run) bool {
 // reproduces reports whether a run fails like f, and if so makes it the run of f.
 func (x *DelaySearch) reproduces(f *Finding, run Run) bool {
 	o := x.try(run, false)
-	if !o.isSameFailure(&f.Outcome) {
+	same := o.find(&f.Outcome)
+	if same == nil || same.likeness < f.Outcome.likeness {
 		return false
 	}
-	f.Run, f.Outcome = run, o
+	f.Run, f.Outcome = run, *same
 	return true
 }
 
 // investigate determines the cause of a failure.
 func (x *DelaySearch) investigate(run Run, o Outcome) {
-	if best := x.found; best != nil && best.Cause == CauseDelay && !o.Race && run.maxDelay() > best.Least/2 {
+	if run.Pace > 0 && !o.Race && !x.recursAtSlowerPace(run, &o) {
+		x.found.countAttempt(&o)
 		return
 	}
 	f := &Finding{Run: run, Outcome: o, Cause: CauseSchedule}
@@ -82,15 +94,17 @@ func (x *DelaySearch) investigate(run Run, o Outcome) {
 		fewer.Holds = slices.Delete(slices.Clone(fewer.Holds), i, i+1)
 		x.reproduces(f, fewer)
 	}
-	switch {
+	switch twin := x.found.twin(&f.Outcome); {
 	case o.Race: // the report is the explanation
+	case twin != nil: // another subtest has failed in the same way, and its cause was confirmed
+		f.Cause = twin.Cause
+		x.minimizeDelays(f, false)
 	case len(run.Holds) == 0:
 		f.Cause = CauseSeed
 		f = cmp.Or(x.sampleSeeds(&o), f)
 	default:
 		f = x.confirmDelays(f)
 	}
-	f.Least = f.Run.maxDelay()
 	x.offer(f)
 }
 
@@ -99,7 +113,7 @@ func (x *DelaySearch) investigate(run Run, o Outcome) {
 // than chance does.
 func (x *DelaySearch) confirmDelays(f *Finding) *Finding {
 	const reliable = 0.9
-	effect, plain := x.delayEffect(f), x.sampled[f.Outcome.Position()]
+	effect, plain := x.delayEffect(f), x.sampled[f.Outcome.key()]
 	for i := 0; i < 2 && effect >= reliable && plain != nil; i++ { // a frequent failure can seem reliable by chance
 		effect = x.delayEffect(f)
 	}
@@ -115,48 +129,27 @@ func (x *DelaySearch) confirmDelays(f *Finding) *Finding {
 	return f
 }
 
-// offer keeps f if it is more useful than the best finding so far.
+// offer keeps f if it is more useful than the best finding so far for its failure.
 func (x *DelaySearch) offer(f *Finding) {
-	if x.found == nil || f.isBetterThan(x.found) {
-		x.found, x.foundInRound = f, x.round
-	}
-	best := x.found
-	if plain := x.sampled[best.Outcome.Position()]; plain != nil {
+	f.Least = f.Run.maxDelay()
+	best := x.found.offer(f, x.round)
+	if plain := x.sampled[best.Outcome.key()]; plain != nil {
 		best.Failures, best.Seeds = plain.Failures, plain.Seeds
 	}
-	x.finished = x.finished || best.Outcome.Race || best.Cause == CauseDelay && best.Least <= shortestDelay && !x.options.Races
-}
-
-// isBetterThan prefers a race, then a confirmed cause, then a delay that explains the same failure as a seed, then the
-// shorter delay, and then a failure that undisturbed runs show.
-func (f *Finding) isBetterThan(other *Finding) bool {
-	switch {
-	case f.Outcome.Race != other.Outcome.Race:
-		return f.Outcome.Race
-	case (f.Cause == CauseSchedule) != (other.Cause == CauseSchedule):
-		return other.Cause == CauseSchedule
-	case f.explains(other), other.explains(f):
-		return f.Cause == CauseDelay
-	case f.Least == other.Least:
-		return f.Failures > 0 && other.Failures == 0
-	}
-	return f.Least < other.Least
-}
-
-// explains reports whether f names a delay that merely reorders goroutines, for a failure that other found by a seed.
-func (f *Finding) explains(other *Finding) bool {
-	return f.Cause == CauseDelay && f.Least <= netsim.Millisecond && other.Cause == CauseSeed && f.Outcome.isSameFailure(&other.Outcome)
+	x.finished = x.finished || x.hasReachedGoal(func(f *Finding) bool {
+		return f.Outcome.likeness == SameText && (f.Outcome.Race || f.Cause == CauseDelay && f.Least <= shortestDelay)
+	})
 }
 
 // sampleSeeds measures how often undisturbed runs fail like o. It returns one of them, or nil if none does.
 func (x *DelaySearch) sampleSeeds(o *Outcome) *Finding {
-	f, known := x.sampled[o.Position()]
-	if known {
+	f, known := x.sampled[o.key()]
+	if known && (f == nil || f.Outcome.likeness >= o.likeness) {
 		return f
 	}
 	f = &Finding{Outcome: *o, Cause: CauseSeed}
 	for f.Seeds < affordable(o, 3, 200) && f.Failures < 10 {
-		if f.Seeds++; x.reproduces(f, Run{Seed: uint64(f.Seeds), Tests: x.base.Tests}) {
+		if f.Seeds++; x.reproduces(f, x.base.withSeed(uint64(f.Seeds))) {
 			f.Failures++
 		}
 	}
@@ -165,14 +158,18 @@ func (x *DelaySearch) sampleSeeds(o *Outcome) *Finding {
 	} else {
 		x.checkStartTime(f)
 	}
-	x.sampled[o.Position()] = f
+	x.sampled[o.key()] = f
 	return f
 }
 
 // checkStartTime changes the cause of f if its seed matters only because it selects the start time.
 func (x *DelaySearch) checkStartTime(f *Finding) {
 	start := x.suite.startTime(&f.Run)
-	if x.recurs(&f.Outcome, func(i int) Run { return Run{Seed: x.base.Seed + uint64(i-1), Clock: start, Tests: f.Run.Tests} }) {
+	if x.recurs(&f.Outcome, func(i int) Run {
+		run := f.Run.withSeed(x.base.Seed + uint64(i-1))
+		run.Clock = start
+		return run
+	}) {
 		f.Cause, f.Run.Clock = CauseStartTime, start
 	}
 }

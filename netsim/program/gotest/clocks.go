@@ -58,31 +58,38 @@ func edgeDates(day time.Time) []time.Time {
 	}
 }
 
-// tryClocks runs the base with a new second beginning between two statements, in other time zones, and on edge dates.
+// tryClocks runs the base with a new second beginning between two statements, in other time zones, on edge dates, and at
+// the time of the Goal.
 func (x *DelaySearch) tryClocks() {
-	if x.found != nil || !x.hasBudget() || !x.explore(x.base, true) {
+	if !x.hasBudget() || !x.explore(x.base, true) {
 		return
 	}
-	until := x.spent + x.budget/4
-	attempt := func(clock time.Time, zone string, cause Cause) {
-		if x.found != nil || !x.hasBudget() || x.spent > until {
+	until, ticks := x.spent+x.budget/4, x.tickTimes()
+	attempt := func(clock time.Time, zone string, cause Cause, least Likeness) {
+		if !x.hasBudget() || x.spent > until {
 			return
 		}
 		run := x.base
 		run.Clock, run.Zone = clock, zone
-		if o := x.try(run, false); o.failed() {
-			x.investigateClock(&Finding{Run: run, Outcome: o, Cause: cause})
+		o := x.withStableNames(run, x.try(run, false))
+		for i := range o.failures {
+			if f := &o.failures[i]; f.likeness >= least && x.isWanted(&run, f) && x.found.mayImprove(&run, f) {
+				x.investigateClock(&Finding{Run: run, Outcome: *f, Cause: cause})
+			}
 		}
 	}
 	nextSecond := x.suite.Day.Add(morning.Truncate(time.Second) + time.Second)
-	for _, at := range x.tickTimes() {
-		attempt(nextSecond.Add(-(at.Duration()+10)%time.Second), "", CauseTick)
+	for _, at := range ticks {
+		attempt(nextSecond.Add(-(at.Duration()+10)%time.Second), "", CauseTick, Unlike)
 	}
 	for _, zone := range zones {
-		attempt(time.Time{}, zone, CauseZone)
+		attempt(time.Time{}, zone, CauseZone, Unlike)
 	}
 	for _, date := range edgeDates(x.suite.Day) {
-		attempt(date, "", CauseDate)
+		attempt(date, "", CauseDate, Unlike)
+	}
+	if goal := x.options.Goal; goal != nil && !goal.Time.IsZero() { // today's fixtures may fail in other ways on that day
+		attempt(goal.Time.UTC(), "", CauseDate, SameAssertion)
 	}
 }
 
@@ -104,7 +111,8 @@ func (x *DelaySearch) investigateClock(f *Finding) {
 	if f.Cause == CauseDate {
 		control := f.Run
 		control.Clock = f.Run.Clock.Truncate(24*time.Hour).AddDate(0, 0, 10).Add(morning)
-		if o := x.try(control, false); o.failed() {
+		if o := x.try(control, false); o.isSameFailure(&f.Outcome) {
+			x.found.countAttempt(&f.Outcome)
 			return // an ordinary day fails too, so a fixture has expired by then
 		}
 	}

@@ -13,6 +13,8 @@ import (
 type delayTarget struct {
 	role  uint64 // the first position that the goroutine passed
 	place uint64
+	// inGoal is set if a subtest with a failure of the Goal is running.
+	inGoal bool
 }
 
 // candidate is a target, with the interruption points at which a recorded run reached it.
@@ -66,11 +68,11 @@ func (x *DelaySearch) candidates(after uint32) (all []*candidate) {
 		if v.Point <= after || !x.concurrent && (!resumed || previous.Goroutine != v.Goroutine) {
 			continue // a lone goroutine notices a delay only between two reads of the clock
 		}
-		target := delayTarget{roles[v.Goroutine], v.Place}
+		target := delayTarget{roles[v.Goroutine], v.Place, x.isInGoal(v.Point)}
 		c := byTarget[target]
 		if c == nil {
 			at := x.path.Places[v.Place]
-			c = &candidate{delayTarget: target, promising: at.Column == 0 || x.suite.source(at).syncLines[at.Line]}
+			c = &candidate{delayTarget: target, promising: at.Column == 0 || x.suite.source(at).syncLines[at.Line] || x.isNearGoal(at)}
 			byTarget[target], all = c, append(all, c)
 		}
 		c.points, c.promising = append(c.points, v.Point), c.promising || resumed
@@ -107,15 +109,22 @@ func (x *DelaySearch) chooseCandidates() []*candidate {
 	return append(promising, others[:min(len(others), 20+len(promising)/3)]...)
 }
 
-// rank orders candidates: the module's go statements come first, and those of other modules last.
-func (x *DelaySearch) rank(c *candidate) int {
+// rank orders candidates: the module's go statements come first, then the statements near the Goal, and those of other
+// modules last. All candidates in the subtests of the Goal precede the others.
+func (x *DelaySearch) rank(c *candidate) (rank int) {
 	switch at := x.path.Places[c.place]; {
 	case !x.suite.isInModule(at):
-		return 2
-	case at.Column > 0:
-		return 1
+		rank = 3
+	case at.Column == 0:
+	case x.isNearGoal(at):
+		rank = 1
+	default:
+		rank = 2
 	}
-	return 0
+	if !c.inGoal {
+		rank += 4
+	}
+	return rank
 }
 
 // randomPointAfter returns a promising point of the latest, recorded run that follows the given one, or 0.

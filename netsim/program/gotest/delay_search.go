@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
 
@@ -39,6 +38,8 @@ type SearchOptions struct {
 	// FixedOrder is set, it is the only order.
 	Shuffle    int64
 	FixedOrder bool
+	// Goal, if not nil, directs the search at known failures.
+	Goal *Goal
 }
 
 // Result describes what a DelaySearch has found out about one test.
@@ -48,7 +49,7 @@ type Result struct {
 	Runs    int      `json:"runs"`
 	Places  int      `json:"places"`            // distinct source positions at which a goroutine was delayed
 	First   Outcome  `json:"first"`             // outcome of the run without delays
-	Finding *Finding `json:"finding,omitempty"` // a failing run, if others pass
+	Finding *Finding `json:"finding,omitempty"` // a failing run, if others pass; the first of Findings
 	Needs   bool     `json:"needs,omitempty"`   // the test fails alone, but passes after the preceding tests
 
 	Leak       *Finding `json:"leak,omitempty"`       // a passing run that leaves a goroutine blocked forever
@@ -59,6 +60,16 @@ type Result struct {
 	DelayLimit netsim.Time `json:"delay_limit_ns,omitempty"`
 	// Footprint records the effects of the test outside its process.
 	Footprint Footprint `json:"-"`
+
+	// Findings has a run for each failure that occurs only sometimes, the most likely one first. A failure is a subtest
+	// and an assertion, or a crash, a hang or a data race. At most MaxSubtests+1 of them have the same assertion.
+	Findings []*Finding `json:"-"`
+	// Constant lists the failures that occur in every run, and the subtests that the simulator is unable to run.
+	Constant []*Finding `json:"-"`
+	// RestPasses is set if the other subtests were searched in spite of Constant, and passed.
+	RestPasses bool `json:"-"`
+	// Pace is the Run.Pace that the test needs.
+	Pace netsim.Time `json:"-"`
 }
 
 const (
@@ -72,8 +83,8 @@ const (
 	shortestDelay = 50 * netsim.Microsecond
 )
 
-// DelaySearch runs a test repeatedly with different seeds, delays and start times, and looks for its most likely
-// failure. It proceeds in rounds, each of which varies one passing run.
+// DelaySearch runs a test repeatedly with different seeds, delays and start times, and looks for the most likely cause
+// of each of its failures. It proceeds in rounds, each of which varies one passing run.
 type DelaySearch struct {
 	*testRunner
 	options SearchOptions
@@ -81,14 +92,17 @@ type DelaySearch struct {
 	random  *rand.Rand
 
 	budget, spent, runs int
-	round, foundInRound int
-	finished            bool
+	round               int
+	finished, widened   bool
 	elapsed             time.Duration // real time, measured by SearchAll
+	replays             []Run
 
 	needsSubtest bool   // the test is a fuzz test, or the pattern selects only subtests
 	noSubtests   string // why the first run executed none of the subtests
 
-	first                        *Outcome
+	first                        *Outcome // of the subtests that are being searched; nil before their first run
+	shown                        Outcome  // for Result.First
+	paceChosen                   bool
 	firstWork                    uint64
 	concurrent, startsGoroutines bool
 	base                         Run         // the passing run that this round varies
@@ -100,10 +114,14 @@ type DelaySearch struct {
 	tried     map[delayTarget]int    // how often each target was delayed
 	places    map[program.Place]bool // where goroutines were delayed
 
-	found, leak *Finding
-	sampled     map[string]*Finding // results of sampleSeeds, by Outcome.Position
-	hasLivelock bool                // one was confirmed
-	stalled     string              // why a run could not be completed
+	found       findingSet
+	constant    []*Finding
+	leak        *Finding
+	ignored     map[failureKey]bool     // the failures of the base
+	isKnown     func(*Outcome) bool     // if not nil, selects further failures to ignore
+	sampled     map[failureKey]*Finding // results of sampleSeeds
+	hasLivelock bool                    // one was confirmed
+	stalled     string                  // why a run could not be completed
 }
 
 // NewDelaySearch prepares a search for goroutine delays that make one test fail. Only the subtests that match pattern
@@ -116,6 +134,12 @@ func (s *Suite) NewDelaySearch(test, pattern string, options SearchOptions) (*De
 	r.test, r.leaksFail = test, options.Leaks
 	x := newDelaySearch(r, options)
 	x.needsSubtest = strings.HasPrefix(test, "Fuzz") || selectsOnlySubtests(pattern, test)
+	if options.Goal != nil && !selectsOnlySubtests(pattern, test) {
+		x.base.Subtests = options.Goal.Subtests
+	}
+	if options.Again != nil {
+		x.Replay(*options.Again)
+	}
 	return x, nil
 }
 
@@ -124,9 +148,12 @@ func newDelaySearch(r *testRunner, options SearchOptions) *DelaySearch {
 		testRunner: r, options: options, random: rand.New(rand.NewPCG(1, 2)),
 		budget: cmp.Or(options.Runs, defaultRuns), base: Run{Seed: 1}, lastSeed: 1, delayLimit: options.Latest,
 		schedules: map[uint64]bool{}, attempts: map[attempt]bool{}, tried: map[delayTarget]int{},
-		places: map[program.Place]bool{}, sampled: map[string]*Finding{},
+		places: map[program.Place]bool{}, sampled: map[failureKey]*Finding{}, ignored: map[failureKey]bool{},
 	}
 }
+
+// Replay adds runs that failed in an earlier search, like SearchOptions.Again. Call it before the first Step.
+func (x *DelaySearch) Replay(runs ...Run) { x.replays = append(x.replays, runs...) }
 
 // Step runs one round of the search, and reports whether there is more to try. The first step runs the test
 // undisturbed.
@@ -144,35 +171,29 @@ func (x *DelaySearch) Step(ctx context.Context) bool {
 	}
 	if x.path.Visits = nil; ctx.Err() == nil && x.first != nil {
 		x.round++
-		x.finished = !x.hasBudget()
+		if x.finished = !x.hasBudget(); x.finished && x.base.Subtests != nil && !x.hasExplainedGoal() {
+			x.widen()
+		}
 	}
 	return x.hasBudget()
 }
 
 // Result returns the result of the search so far.
 func (x *DelaySearch) Result() Result {
-	r := Result{Test: x.test, Verdict: Untried, Runs: x.runs, Places: len(x.places), Concurrent: x.concurrent, Unfinished: !x.finished, Leak: x.leak}
-	if x.first != nil {
-		r.First = *x.first
+	r := Result{
+		Test: x.test, Runs: x.runs, Places: len(x.places), Concurrent: x.concurrent, Unfinished: !x.finished,
+		First: x.shown, Leak: x.leak, Findings: x.found.sorted(), Constant: x.constant, Pace: x.base.Pace,
 	}
+	r.Verdict, r.Reason = x.verdictOfBase()
+	r.RestPasses = x.constant != nil && r.Verdict == Passes
 	switch {
-	case x.found != nil:
-		x.explainFailure(x.found)
-		r.Verdict, r.Finding = x.found.Outcome.Verdict, x.found
-	case x.noSubtests != "": // it was searched nevertheless, because it may have checks of its own
-		r.Verdict, r.Reason = Skipped, x.noSubtests
-	case !x.finished && x.round < 2:
-		r.Reason = errCanceled.Error()
-	case r.First.failed():
-		r.Verdict = r.First.Verdict
-	case r.First.Verdict != Passes:
-		r.Verdict, r.Reason = r.First.Verdict, r.First.Message
-	case x.stalled != "":
-		r.Verdict, r.Reason = Unable, "the first run passed, but a later one could not be completed: "+x.stalled
-	case x.options.Runs != 1 && (x.runs == 1 || x.concurrent && len(x.places) == 0):
-		r.Verdict, r.Reason = Unable, fmt.Sprintf("the budget of %d runs is too small, because one run of this test counts as %d", x.budget, r.First.cost)
-	default:
-		r.Verdict = Passes
+	case len(r.Findings) > 0:
+		r.Verdict, r.Finding, r.Reason = r.Findings[0].Outcome.Verdict, r.Findings[0], ""
+	case r.First.failed() && x.constant != nil:
+		r.Verdict, r.Reason = r.First.Verdict, ""
+	}
+	for _, f := range r.Findings {
+		x.explainFailure(f)
 	}
 	if x.delayLimit < x.options.Latest {
 		r.DelayLimit = x.delayLimit
@@ -184,13 +205,32 @@ func (x *DelaySearch) Result() Result {
 	return r
 }
 
+// verdictOfBase returns the verdict of the test apart from its findings and the constant failures of its subtests.
+func (x *DelaySearch) verdictOfBase() (_ Verdict, reason string) {
+	switch first := cmp.Or(x.first, &x.shown); {
+	case x.noSubtests != "": // it was searched nevertheless, because it may have checks of its own
+		return Skipped, x.noSubtests
+	case !x.finished && x.round < 2 && (!x.widened || x.shown.Verdict == ""):
+		return Untried, errCanceled.Error()
+	case first.failed() && !first.hasPassingSubtest():
+		return first.Verdict, ""
+	case !first.failed() && first.Verdict != Passes:
+		return first.Verdict, first.Message
+	case x.stalled != "":
+		return Unable, "the first run passed, but a later one could not be completed: " + x.stalled
+	case x.options.Runs != 1 && (x.runs == 1 || x.concurrent && len(x.places) == 0):
+		return Unable, fmt.Sprintf("the budget of %d runs is too small, because one run of this test counts as %d", x.budget, first.cost)
+	}
+	return Passes, ""
+}
+
 func (x *DelaySearch) hasBudget() bool {
 	return !x.finished && x.stalled == "" && x.spent < x.budget && x.ctx.Err() == nil
 }
 
-// try executes a run and charges it to the budget.
+// try executes a run and charges it to the budget. A run that has only ignored failures passes.
 func (x *DelaySearch) try(run Run, record bool) Outcome {
-	o := x.runAndConfirmLivelock(run, record)
+	o := x.sift(x.runAndConfirmLivelock(run, record))
 	x.runs++
 	x.spent += o.cost
 	if o.Verdict == Unable && !errors.Is(x.abandoned, errCanceled) && !errors.Is(x.abandoned, errSlowDelay) {
@@ -205,7 +245,7 @@ func (x *DelaySearch) try(run Run, record bool) Outcome {
 	return o
 }
 
-// explore tries a new run, investigates it if it fails, and reports whether it passed.
+// explore tries a new run, examines its failures, and reports whether it passed.
 func (x *DelaySearch) explore(run Run, record bool) bool {
 	if x.cancel = x.ctx.Done(); run.maxDelay() > commonDelay {
 		x.workLimit = 4*x.firstWork + 20*workPerRun
@@ -215,110 +255,20 @@ func (x *DelaySearch) explore(run Run, record bool) bool {
 	if errors.Is(x.abandoned, errSlowDelay) {
 		x.delayLimit = min(x.delayLimit, max(run.maxDelay()/4, commonDelay))
 	}
-	if o.failed() && !o.Race && x.tripsTimeout(run) {
-		run.Holds = []GoroutineDelay{{run.Holds[0].Point, x.options.Timeouts}}
-		return x.explore(run, record)
-	}
-	if o.failed() {
-		x.investigate(run, o)
+	switch {
+	case !o.failed():
+	case x.options.Timeouts > 0 && run.maxDelay() > x.options.Timeouts && len(x.path.Held) > 0:
+		x.spareTimeouts(run, &o)
+	default:
+		if delay := x.examine(run, o); delay > 0 && len(run.Holds) == 1 && x.hasBudget() {
+			x.explore(run.withOnlyDelay(delay), false)
+		}
 	}
 	return o.Verdict == Passes
-}
-
-// tripsTimeout reports whether options.Timeouts rules out the latest run, which has failed.
-func (x *DelaySearch) tripsTimeout(run Run) bool {
-	if x.options.Timeouts == 0 || run.maxDelay() <= x.options.Timeouts || len(x.path.Held) == 0 {
-		return false
-	}
-	held := x.path.Held[0]
-	return !slices.ContainsFunc(parseGoroutines(x.goroutineStacksAt(run, held.At+held.For/2)), func(g dumpedGoroutine) bool {
-		return g.isRunningTest() && g.state == "sleep" && g.number != held.Goroutine
-	})
-}
-
-// runBaseline runs the test undisturbed, and then replays options.Again.
-func (x *DelaySearch) runBaseline() {
-	x.cancel, x.spinLimit = x.ctx.Done(), 0
-	first := x.try(x.base, true)
-	if x.slice = 0; errors.Is(x.abandoned, errPostponed) {
-		x.runs, x.spent, x.stalled, x.cancel = 0, 0, "", nil
-		return
-	}
-	if errors.Is(x.abandoned, errTimeout) && x.passesQuicklyWithOtherSeed() {
-		first = x.try(x.base, true)
-	} else {
-		x.spinLimit = spinFactor*x.path.Test.LongestSpin + minSpinLimit
-	}
-	if x.cancel = nil; errors.Is(x.abandoned, errCanceled) {
-		return
-	}
-	starts, parallel := x.concurrency()
-	x.first, x.firstWork, x.startsGoroutines = &first, x.path.Test.Work, starts
-	x.concurrent = starts || parallel || len(x.path.Visits) == maxVisits // the rest of the run is unknown
-	if x.options.Runs == 0 && !starts && x.base.Tests == nil {
-		x.budget = max(defaultSeeds, min(x.budget, 4*first.cost))
-	}
-	if x.schedules[x.scheduleHash()] = true; first.Verdict == Passes {
-		x.learnFinishers()
-		x.noteMissingSubtests()
-	}
-	switch again := x.options.Again; {
-	case first.failed() && x.options.Runs != 1 && x.findPassingSeed():
-		x.investigate(Run{Seed: 1, Tests: x.base.Tests}, first)
-	case first.Verdict != Passes:
-		if x.finished = true; first.Verdict == Fails && x.test != "" && x.footprint.Effect == "" {
-			x.traceWithProcessors()
-		}
-	case again != nil:
-		x.delayLimit = max(x.delayLimit, 2*again.maxDelay()) // an edit may have renumbered the points
-		if x.options.Timeouts != 0 && again.maxDelay() > x.options.Timeouts {
-			x.options.Timeouts = 0
-		}
-	}
-	if x.options.Again != nil && !x.finished {
-		x.replay(*x.options.Again)
-	}
-}
-
-// noteMissingSubtests sets noSubtests after the first run has passed.
-func (x *DelaySearch) noteMissingSubtests() {
-	if reason, skipped := x.output.allSubtestsSkipped(); skipped && x.test != "" {
-		x.noSubtests = cmp.Or(reason, "all of its subtests")
-	} else if x.needsSubtest && len(x.output.tests) == 1 {
-		x.noSubtests = "it has no matching subtest or fuzz seed"
-	}
-}
-
-// replay repeats a run of an earlier search. If it still fails, the search is over.
-func (x *DelaySearch) replay(run Run) {
-	args := x.program.Args
-	if run.Tests != nil {
-		x.program.Args = slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return strings.HasPrefix(arg, "-test.run=") })
-	}
-	if o := x.try(run, false); o.failed() {
-		x.found, x.finished = &Finding{Run: run, Outcome: o, Least: run.maxDelay(), Cause: CauseReplay}, true
-		if len(run.Tests) > 1 {
-			all, _ := x.suite.shuffledTests() // without them, the value of -shuffle is unknown
-			x.found.setOrder(x.test, all)
-		}
-	} else {
-		x.program.Args = args
-	}
 }
 
 // nextSeed returns an undisturbed run with a new seed.
 func (x *DelaySearch) nextSeed() Run {
 	x.lastSeed++
-	return Run{Seed: x.lastSeed, Tests: x.base.Tests}
-}
-
-// findPassingSeed reports whether a test whose first run failed passes with another seed, which becomes the base.
-func (x *DelaySearch) findPassingSeed() bool {
-	for range affordable(x.first, 1, 30) {
-		if run := x.nextSeed(); x.try(run, false).Verdict == Passes {
-			x.base = run
-			return true
-		}
-	}
-	return false
+	return x.base.withSeed(x.lastSeed)
 }

@@ -70,7 +70,7 @@ func (s *Suite) NativeOverlay(test, pattern string, f *Finding, dir string) (str
 		helper := textEdit{len(file.text), 0, fmt.Sprintf(nativeHelper, i, visit, int64(lengthen(site.delay)))}
 		edits[file] = append(append(edits[file], sleep...), helper)
 	}
-	id := sha256.Sum256([]byte(s.Package.Dir + " " + test))
+	id := sha256.Sum256([]byte(fmt.Sprint(s.Package.Dir, " ", test, f.Outcome.key())))
 	dir = filepath.Join(dir, fmt.Sprintf("%x", id[:6]))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err

@@ -5,7 +5,6 @@ package gotest
 import (
 	"cmp"
 	"context"
-	"math/rand" //nolint:depguard // go test -shuffle uses this generator
 	"slices"
 	"strings"
 
@@ -23,7 +22,7 @@ type OrderDependency struct {
 const (
 	ordersPerPackage = 6    // runs of all tests together: source order, -shuffle=1 and so on
 	seedsPerPackage  = 1000 // runs together, including those of only the quick tests
-	maxShuffleSeeds  = 1000 // -shuffle values tried to reproduce a minimal order
+	maxOrdersPerTest = 4    // failing runs that are explained for one test
 	expensiveCost    = 10   // a test is expensive if one run of it counts as more runs than this
 )
 
@@ -32,20 +31,23 @@ type groupSearch struct {
 	*DelaySearch
 	all      []string // the package's tests, in source order
 	passing  map[string]*Result
-	findings map[string]*Finding
+	findings map[string][]*Finding
 	tooSlow  map[string]bool
+	// explained counts the failing runs that were explained for each test.
+	explained map[string]int
 }
 
 // GroupResult is the result of Suite.SearchTogether.
 type GroupResult struct {
-	Findings map[string]*Finding // by test
-	TooSlow  map[string]bool     // the tests that could not run together with the others
+	Findings map[string]*Finding   // by test; the first of All
+	All      map[string][]*Finding // by test, one for each failure
+	TooSlow  map[string]bool       // the tests that could not run together with the others
 	Runs     int
 }
 
 // SearchTogether runs tests that pass alone in one process: in several orders, with many seeds, and with delays in the
-// parallel ones. A test that already has a Finding takes part in every other order, because it can make others fail, but
-// its own failures are ignored.
+// parallel ones. A test that already has findings takes part in every other order, because it can make others fail,
+// or fail in other ways. With a Goal, all other failures are ignored.
 func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern string, options SearchOptions) (GroupResult, error) {
 	all, err := s.shuffledTests()
 	if err != nil {
@@ -55,12 +57,12 @@ func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern st
 	if err != nil {
 		return GroupResult{}, err
 	}
-	options.Again = nil
-	g := groupSearch{DelaySearch: newDelaySearch(r, options), passing: map[string]*Result{}, findings: map[string]*Finding{}}
-	g.ctx, g.all, g.tooSlow = ctx, all, map[string]bool{}
+	g := groupSearch{DelaySearch: newDelaySearch(r, options), passing: map[string]*Result{}, findings: map[string][]*Finding{}}
+	g.ctx, g.all, g.tooSlow, g.isKnown = ctx, all, map[string]bool{}, g.isReported
+	g.explained = map[string]int{}
 	total := netsim.Time(0)
 	for i := range passing {
-		if took := passing[i].First.Took; total+took < s.Limit/2 { // exceeding the limit would look like a hang
+		if took := passing[i].First.Took; total+took < s.Limit/2 && passing[i].Pace == 0 { // exceeding the limit would look like a hang
 			total, g.passing[passing[i].Test] = total+took, &passing[i]
 		} else if len(passing) > 1 {
 			g.tooSlow[passing[i].Test] = true
@@ -69,13 +71,49 @@ func (s *Suite) SearchTogether(ctx context.Context, passing []Result, pattern st
 	g.tryOrders()
 	for options.Latest > 0 && g.delayParallelTests() {
 	}
-	return GroupResult{g.findings, g.tooSlow, g.runs}, nil
+	result := GroupResult{Findings: map[string]*Finding{}, All: g.findings, TooSlow: g.tooSlow, Runs: g.runs}
+	for test, findings := range g.findings {
+		result.Findings[test] = findings[0]
+	}
+	return result, nil
 }
 
-// remaining returns the wanted tests that have not failed yet, in the order of go test -shuffle=seed.
+// findingsOf returns the findings of a test, both alone and together with others.
+func (g *groupSearch) findingsOf(test string) []*Finding {
+	if r := g.passing[test]; r != nil && r.Findings == nil && r.Finding != nil {
+		return append([]*Finding{r.Finding}, g.findings[test]...)
+	} else if r != nil {
+		return slices.Concat(r.Findings, g.findings[test])
+	}
+	return nil
+}
+
+// isReported reports whether a failure needs no explanation, because its assertion already has one or is not the Goal.
+func (g *groupSearch) isReported(o *Outcome) bool {
+	if g.options.Goal != nil {
+		return o.likeness < SameAssertion || sharesPlace(o, g.findings[topLevel(o.Test)])
+	}
+	if !o.Race && !o.fatal {
+		return sharesPlace(o, g.findingsOf(topLevel(o.Test)))
+	}
+	for test := range g.passing { // Go reports it under whichever test is running
+		if sharesPlace(o, g.findingsOf(test)) {
+			return true
+		}
+	}
+	return false
+}
+
+func sharesPlace(o *Outcome, findings []*Finding) bool {
+	return slices.ContainsFunc(findings, func(f *Finding) bool { return f.Outcome.key().place == o.key().place })
+}
+
+// remaining returns the wanted tests in the order of go test -shuffle=seed. It omits those whose failure together with
+// others would hide further ones.
 func (g *groupSearch) remaining(seed int64, wanted func(*Result) bool) []string {
 	return slices.DeleteFunc(shuffledOrder(g.all, seed), func(name string) bool {
-		return g.passing[name] == nil || g.tooSlow[name] || g.findings[name] != nil || !wanted(g.passing[name])
+		hides := slices.ContainsFunc(g.findings[name], func(f *Finding) bool { return f.Outcome.fatal || f.Outcome.Over || f.Outcome.Race })
+		return g.passing[name] == nil || g.tooSlow[name] || hides || g.explained[name] >= maxOrdersPerTest || !wanted(g.passing[name])
 	})
 }
 
@@ -88,18 +126,17 @@ func (g *groupSearch) tryOrders() {
 			shuffle += i
 		}
 		run := Run{Seed: uint64(i + defaultRuns), Tests: g.remaining(shuffle, func(r *Result) bool {
-			return (i < ordersPerPackage || r.First.cost <= 2) && (r.Finding == nil || i%2 == 1)
+			return (i < ordersPerPackage || r.First.cost <= 2) && (g.isUnreported(r.Test) || i%2 == 1 || g.options.Goal != nil)
 		})}
-		if len(run.Tests) < 2 || !slices.ContainsFunc(run.Tests, g.isUnreported) {
+		if len(run.Tests) < 2 || g.hasExplainedGoal() {
 			continue
 		}
 		g.cancel = g.ctx.Done()
 		o := g.try(run, false)
 		switch g.cancel = nil; {
-		case o.failed() && !g.isUnreported(g.culprit(&o, run.Tests)):
 		case o.failed():
 			spent := g.spent
-			if f := g.explainOrder(run, o); f.Cause == CauseOrder && !f.Order.Beside && !o.Race {
+			if f := g.explainOrder(run, o); f.Cause == CauseOrder && !f.Order.Beside && !f.Outcome.Race && g.options.Goal == nil {
 				g.findOtherVictims(f)
 			}
 			g.spent = spent
@@ -114,7 +151,7 @@ func (g *groupSearch) tryOrders() {
 	}
 }
 
-func (g *groupSearch) isUnreported(test string) bool { return g.passing[test].Finding == nil }
+func (g *groupSearch) isUnreported(test string) bool { return len(g.findingsOf(test)) == 0 }
 
 // omitSlowest excludes tests after a run of them could not be completed: the one that was running, and the most
 // expensive ones until half of the cost is left.
@@ -131,9 +168,10 @@ func (g *groupSearch) omitSlowest(tests []string) {
 	}
 }
 
-// explainOrder determines whether a failure needs other tests, and which. It records and returns the finding.
+// explainOrder determines whether the first failure of a run needs other tests, and which. It records and returns the finding.
 func (g *groupSearch) explainOrder(run Run, o Outcome) *Finding {
-	test := g.culprit(&o, run.Tests)
+	o = g.withStableNames(run, o).failures[0]
+	test := culprit(&o, run.Tests)
 	f, seeds := &Finding{Run: run, Outcome: o, Cause: CauseOrder}, uint64(1)
 	if !g.recurs(&o, func(i int) Run { return Run{Seed: run.Seed + uint64(i), Tests: run.Tests} }) {
 		if alone := g.searchSubset([]string{test}, g.budget); alone != nil && alone.Outcome.isSameFailure(&o) {
@@ -168,7 +206,7 @@ func (g *groupSearch) findOtherVictims(f *Finding) {
 		run := Run{Seed: f.Run.Seed, Tests: append(slices.Clone(polluters), test)}
 		g.cancel = g.ctx.Done()
 		o := g.try(run, false)
-		if g.cancel, g.stalled = nil, ""; o.failed() && g.culprit(&o, run.Tests) == test {
+		if g.cancel, g.stalled = nil, ""; o.failed() && culprit(&o.failures[0], run.Tests) == test {
 			g.explainOrder(run, o)
 		}
 	}
@@ -176,8 +214,10 @@ func (g *groupSearch) findOtherVictims(f *Finding) {
 
 // delayParallelTests searches for a delay that fails one of the parallel tests, and reports whether it found one.
 func (g *groupSearch) delayParallelTests() bool {
-	tests := g.remaining(0, func(r *Result) bool { return r.Finding == nil && len(r.First.Tests) > 0 && r.First.Tests[0].Parallel })
-	if len(tests) < 2 {
+	tests := g.remaining(0, func(r *Result) bool {
+		return g.findings[r.Test] == nil && len(r.First.Tests) > 0 && r.First.Tests[0].Parallel
+	})
+	if len(tests) < 2 || g.hasExplainedGoal() {
 		return false
 	}
 	f := g.searchSubset(tests, g.options.Runs)
@@ -185,7 +225,7 @@ func (g *groupSearch) delayParallelTests() bool {
 		return false
 	}
 	g.try(f.Run, true)
-	test, sites := g.culprit(&f.Outcome, tests), g.delaySites(&f.Run)
+	test, sites := culprit(&f.Outcome, tests), g.delaySites(&f.Run)
 	g.minimizeTests(test, f, func(tests []string) {
 		for i := range uint64(affordable(&f.Outcome, 2, 8)) {
 			run := f.Run
@@ -204,26 +244,27 @@ func (g *groupSearch) searchSubset(tests []string, runs int) *Finding {
 	options := g.options
 	options.Runs = runs
 	x, spinLimit := newDelaySearch(g.testRunner, options), g.spinLimit
-	for x.base.Tests = tests; x.Step(g.ctx); {
+	for x.base.Tests, x.isKnown = tests, g.isKnown; x.Step(g.ctx) && (len(x.found.best) == 0 || x.round <= x.found.latestRound+2); {
 	}
 	g.spinLimit = spinLimit
 	for _, test := range tests {
 		g.tooSlow[test] = x.stalled != ""
 	}
-	if g.runs += x.runs; x.found == nil && x.first != nil && x.first.failed() { // no seed passes
-		return &Finding{Run: x.base, Outcome: *x.first, Cause: CauseOrder}
+	g.runs += x.runs
+	if all := slices.Concat(x.found.sorted(), x.constant); len(all) > 0 && all[0].Outcome.failed() {
+		all[0].Cause = cmp.Or(all[0].Cause, CauseOrder) // no seed passes
+		return all[0]
 	}
-	return x.found
+	return nil
 }
 
-// culprit returns the test to report a failure under. It must be called right after the failing run.
-func (g *groupSearch) culprit(o *Outcome, tests []string) string {
-	running, _, _ := strings.Cut(o.Test, "/")
-	stacks := o.Message
-	if !o.Race {
-		stacks = strings.Join(g.output.panicLines, "\n")
+// culprit returns the test to report a failure under.
+func culprit(o *Outcome, tests []string) string {
+	stacks := o.stacks
+	if o.Race {
+		stacks = o.Message
 	}
-	return cmp.Or(BlamedTest(stacks, running, tests), tests[len(tests)-1])
+	return cmp.Or(BlamedTest(stacks, topLevel(o.Test), tests), tests[len(tests)-1])
 }
 
 // BlamedTest returns the one of the tests that has caused a panic or a data race, or "". Go reports those under whichever
@@ -262,15 +303,29 @@ func (g *groupSearch) minimizeTests(test string, f *Finding, attempt func(tests 
 	}
 }
 
-// record completes the finding for a test.
+// record completes the finding for a test, and adds one for each other subtest that fails in the same run.
 func (g *groupSearch) record(test string, f *Finding) {
 	if len(f.Run.Tests) > 1 {
 		f.setOrder(test, g.all)
 	} else if f.Cause == CauseOrder {
 		f.Cause = CauseSchedule
 	}
-	g.explainFailure(f)
-	g.findings[test] = f
+	o, all := g.withStableNames(f.Run, g.try(f.Run, false)), []*Finding{f}
+	if same := o.find(&f.Outcome); same != nil {
+		f.Outcome = *same
+	}
+	for i := range o.failures {
+		if other := *f; topLevel(o.failures[i].Test) == test && !o.failures[i].follows && !o.failures[i].isSameFailure(&f.Outcome) && len(all) <= MaxSubtests {
+			other.Outcome = o.failures[i]
+			all = append(all, &other)
+		}
+	}
+	for _, f := range all {
+		g.explainFailure(f)
+		g.found.offer(f, 0)
+	}
+	g.findings[test] = append(g.findings[test], all...)
+	g.explained[test]++
 }
 
 // setOrder describes the other tests in the run of f. all is the result of shuffledTests.
@@ -281,12 +336,6 @@ func (f *Finding) setOrder(test string, all []string) {
 		Beside:  tests[len(tests)-1] != test || len(f.Outcome.Tests) > 0 && f.Outcome.Tests[0].Parallel,
 		Shuffle: findShuffleSeed(all, tests),
 	}
-}
-
-// shuffledTests returns the tests that go test -shuffle reorders, in source order. That excludes examples and fuzz tests.
-func (s *Suite) shuffledTests() ([]string, error) {
-	all, err := s.TestNames("")
-	return slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }), err
 }
 
 // FindTestsThatNeedOthers finds tests that pass only after other tests have run. failing lists tests that fail on their
@@ -312,25 +361,4 @@ func (s *Suite) FindTestsThatNeedOthers(ctx context.Context, passing, failing []
 		}
 	}
 	return pass, err
-}
-
-// shuffledOrder returns the order of tests under go test -shuffle=seed. Seed 0 means source order.
-func shuffledOrder(tests []string, seed int64) []string {
-	order := slices.Clone(tests)
-	if seed != 0 {
-		rand.New(rand.NewSource(seed)).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-	}
-	return order
-}
-
-// findShuffleSeed returns a value for go test -shuffle that produces the given relative order of some tests. all lists
-// every test of the package. It returns -1 if it finds no such value.
-func findShuffleSeed(all, order []string) int64 {
-	for seed := range int64(maxShuffleSeeds) {
-		some := slices.DeleteFunc(shuffledOrder(all, seed), func(name string) bool { return !slices.Contains(order, name) })
-		if slices.Equal(some, order) {
-			return seed
-		}
-	}
-	return -1
 }

@@ -44,7 +44,12 @@ type Outcome struct {
 	Unsupported string `json:"unsupported,omitempty"`
 	// Effect describes something outside its process that the run tried to touch; see program.TestRun.ExternalEffect.
 	Effect string `json:"-"`
+	// Place is the position of the failed assertion or the panic, or that at which a test hangs. If it lies in a helper
+	// function, Caller is the test's own line.
+	Place  string `json:"place,omitempty"`
+	Caller string `json:"caller,omitempty"`
 
+	failure
 	cost      int  // the number of runs that this one counts as in a budget
 	latePanic bool // a leftover goroutine panicked, and a limit of the simulator is not the likely cause
 }
@@ -65,13 +70,6 @@ func (o *Outcome) failed() bool { return o.Verdict == Fails || o.Verdict == Hang
 // EscapesGoTest reports whether a failure is one that go test usually misses, because it does not wait for leftover
 // goroutines or sees another schedule. A passing native run does not contradict such a failure.
 func (o *Outcome) EscapesGoTest() bool { return o.Race || o.latePanic || o.Over && o.Verdict == Hangs }
-
-// isSameFailure reports whether two runs fail at the same position.
-func (o *Outcome) isSameFailure(other *Outcome) bool {
-	test, _, _ := strings.Cut(o.Test, "/")
-	otherTest, _, _ := strings.Cut(other.Test, "/")
-	return o.Verdict == other.Verdict && (o.Race || test == otherTest) && o.Position() == other.Position()
-}
 
 var (
 	sourcePosition = regexp.MustCompile(`[\w.-]+\.go:\d+`)
@@ -127,9 +125,8 @@ func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
 	}
 	switch {
 	case t.Races > 0:
-		o.Verdict, o.Race, o.Message = Fails, true, strings.Join(r.output.race, "\n")
-		if o.Message == "" && result.Failure != nil { // a race before the first test ends the process
-			o.Message = explanation(result.Failure)
+		if o.Verdict = Fails; result.Failure != nil && r.abandoned == nil && !t.InGracePeriod {
+			r.classifyAbnormalEnd(&o, result.Failure)
 		}
 	case r.abandoned != nil && o.Verdict == Passes:
 		o.Verdict, o.Message = Unable, r.abandoned.Error()
@@ -139,7 +136,7 @@ func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
 	case o.Verdict == Passes && run.Tests == nil:
 		r.classifyLeftovers(&o)
 	}
-	if o.Verdict == Passes && r.test != "" {
+	if r.listFailures(&o, selected, result.Failure); o.Verdict == Passes && r.test != "" {
 		if i := r.output.index[r.test]; i > 0 && o.Tests[i-1].Result == "SKIP" {
 			o.Verdict, o.Message = Skipped, lastLogEntry(o.Tests[i-1].lines)
 		} else if i == 0 || o.Tests[i-1].Result == "" {
@@ -173,11 +170,16 @@ func (r *testRunner) classifyAbnormalEnd(o *Outcome, f *lab.Failure) {
 		if r.exceededSpinLimit() {
 			o.Message = livelockMessage
 		}
-		o.setBlocked(r.describeBlocked(parseGoroutines(cmp.Or(r.node.stacks, crash))))
+		goroutines := parseGoroutines(cmp.Or(r.node.stacks, crash))
+		o.setBlocked(r.describeBlocked(goroutines))
+		if o.fatal = true; o.Message != livelockMessage { // a loop is interrupted at a different line each time
+			r.locateHang(o, goroutines)
+		}
 	case strings.HasPrefix(crash, "fatal error: out of memory"):
 		o.Verdict, o.Message = Unable, "the test needs more than the 1 GiB of memory available to a simulated process"
 	case crash != "":
-		o.Verdict, o.Test, o.Message = Fails, max(o.Test, running), r.panicMessage(crash)
+		o.Verdict, o.Test, o.fatal = Fails, cmp.Or(r.output.panicked.test, running), true
+		r.describePanic(o, crash)
 		o.Over = o.Test == "" && len(o.Tests) > 0
 		usedFinishedTest := strings.Contains(r.output.panicLines[0], " in goroutine after ")
 		o.latePanic = o.Over && (usedFinishedTest || r.path.Test.InGracePeriod && o.Unsupported == "")
@@ -188,7 +190,7 @@ func (r *testRunner) classifyAbnormalEnd(o *Outcome, f *lab.Failure) {
 		o.Verdict, o.Over = Fails, true
 		o.Message = fmt.Sprintf("the test binary exited with status %d\n%s", r.node.ExitStatus(), strings.Join(r.output.other, "\n"))
 	default:
-		o.Verdict, o.Test, o.Message = Fails, running, "the test binary "+explanation(f)
+		o.Verdict, o.Test, o.Message, o.fatal = Fails, running, "the test binary "+explanation(f), true
 	}
 }
 
@@ -199,13 +201,25 @@ func explanation(f *lab.Failure) string {
 	return withoutMarkers(simulatorAdvice.ReplaceAllString(f.Explanation, ""))
 }
 
-// panicMessage returns the message of a panic, with its position in the module.
-func (r *testRunner) panicMessage(crash string) string {
-	text := strings.TrimSuffix(r.output.panicLines[0], " [recovered, repanicked]")
+// describePanic sets the message of a panic, and its position in the module.
+func (r *testRunner) describePanic(o *Outcome, crash string) {
+	o.Message, o.stacks = strings.TrimSuffix(r.output.panicLines[0], " [recovered, repanicked]"), crash
+	o.at, o.point, o.goroutine = r.output.panicked.at, r.output.panicked.point, r.output.panicked.goroutine
 	for _, g := range parseGoroutines(crash) {
 		if at := g.innermostFrameIn(r.suite.Package.Module); at != nil && g.state == "running" {
-			return fmt.Sprintf("%s: %s\n%s", r.suite.formatPosition(*at), text, trimPackagePath(at.Function))
+			o.Place, o.Caller = r.suite.formatPosition(*at), r.suite.callerOf(*at, g.testFrames())
+			o.Message = fmt.Sprintf("%s: %s\n%s", o.Place, o.Message, trimPackagePath(at.Function))
+			return
 		}
 	}
-	return text
+}
+
+// locateHang sets the position at which the running test is blocked.
+func (r *testRunner) locateHang(o *Outcome, goroutines []dumpedGoroutine) {
+	for _, g := range goroutines {
+		if at := g.innermostFrameIn(r.suite.Package.Module); at != nil && g.isRunningTest() {
+			o.Place, o.Caller = r.suite.formatPosition(*at), r.suite.callerOf(*at, g.testFrames())
+			return
+		}
+	}
 }

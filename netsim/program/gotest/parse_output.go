@@ -3,11 +3,14 @@
 package gotest
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // TestResult holds the result and the output of one test, as parsed from the output of the test binary.
@@ -17,22 +20,40 @@ type TestResult struct {
 	Parallel       bool
 	paused         bool
 	lines          []string
-	linesAtFailure int // len(lines) when the test failed
+	linesAtFailure int // len(lines) at its latest failure
 }
 
-// testOutput is the parsed output of a test binary, grouped by test. A test can print anything, so race and
+// testOutput is the parsed output of a test binary, grouped by test. A test can print anything, so races and
 // panicLines count only if the race detector or the exit status confirms them.
 type testOutput struct {
 	tests        []TestResult
 	index        map[string]int // 1-based indexes of tests, by name
 	current      int            // 1-based index of the test that is printing; 0 if none
 	panicLines   []string       // a panic or fatal error, and the lines after it
-	race         []string       // the first data race report
-	inRace       bool           // that report is not complete yet
+	races        []failureEvent // the data race reports
+	inRace       bool           // the last of them is not complete yet
+	failures     []failureEvent // the failed assertions
+	panicked     failureEvent   // a panic in the goroutine of a test
 	other        []string       // the first lines after the latest test
 	lastOutputAt netsim.Time
-	// failedAt is when the first test reported a failure.
-	failedAt netsim.Time
+	point        uint32        // the latest interruption point, which the runner sets
+	turns        []subtestTurn // in chronological order
+}
+
+// subtestTurn records that a test began or resumed after an interruption point.
+type subtestTurn struct {
+	after uint32
+	test  string
+}
+
+// failureEvent is a failure that a test has reported.
+type failureEvent struct {
+	test      string
+	message   string
+	at        netsim.Time
+	point     uint32          // the latest interruption point; exact only in a recorded run
+	goroutine uint64          // zero if unknown
+	stack     []program.Place // the calls in test files, innermost first
 }
 
 const maxOtherLines = 20
@@ -62,7 +83,7 @@ func cutFrame(line string) (before, frame string, found bool) {
 }
 
 var (
-	statusLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME|FAIL) +(.*)$`)
+	statusLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME|FAIL|PANIC) +([^\t]*)\t?(.*)$`)
 	resultLine = regexp.MustCompile(`^ *--- (PASS|FAIL|SKIP): (.+) \([0-9.]+s\)$`)
 )
 
@@ -75,19 +96,8 @@ func (w *testOutput) parseLine(at netsim.Time, line string) {
 		}
 		line = frame
 		if m := statusLine.FindStringSubmatch(line); m != nil {
-			if w.current, w.other = w.findOrAddTest(m[2]), nil; w.current == 0 {
-				return
-			}
-			switch t := &w.tests[w.current-1]; m[1] {
-			case "PAUSE":
-				t.Parallel, t.paused = true, true
-			case "CONT":
-				t.paused = false
-			case "FAIL":
-				t.linesAtFailure = len(t.lines)
-				if w.failedAt == 0 {
-					w.failedAt = at
-				}
+			if w.current, w.other = w.findOrAddTest(m[2]), nil; w.current > 0 {
+				w.parseStatus(at, m[1], m[3])
 			}
 			return
 		}
@@ -100,14 +110,77 @@ func (w *testOutput) parseLine(at netsim.Time, line string) {
 	switch {
 	case w.inRace && line == raceLine:
 		w.inRace = false
-	case w.inRace, w.race == nil && line == "WARNING: DATA RACE":
-		w.inRace, w.race = true, append(w.race, line)
+	case w.inRace:
+		w.races[len(w.races)-1].message += "\n" + line
+	case line == "WARNING: DATA RACE":
+		w.inRace, w.races = true, append(w.races, failureEvent{test: w.runningTestName(), message: line})
 	case strings.HasPrefix(line, "panic: "), strings.HasPrefix(line, "fatal error: "):
 		w.panicLines = []string{line}
 	case w.panicLines != nil:
 		w.panicLines = append(w.panicLines, line)
 	}
-	w.appendLine(line)
+	if w.appendLine(line); w.current > 0 && strings.Contains(line, " at: ") {
+		w.parseGinkgoFailure(at)
+	}
+}
+
+// parseStatus handles a status line of the current test. details follows the name in a line of worldFailed.
+func (w *testOutput) parseStatus(at netsim.Time, status, details string) {
+	t := &w.tests[w.current-1]
+	switch status {
+	case "PAUSE":
+		t.Parallel, t.paused = true, true
+	case "RUN", "CONT", "NAME":
+		t.paused, w.turns = t.paused && status == "NAME", append(w.turns, subtestTurn{w.point, t.Name})
+	case "PANIC":
+		w.panicked = w.parseFailureEvent(t.Name, at, details)
+	case "FAIL":
+		e, logged := w.parseFailureEvent(t.Name, at, details), t.lines[t.linesAtFailure:]
+		isRepeated := t.linesAtFailure > 0 && !slices.ContainsFunc(logged, logLine.MatchString) // FailNow after Errorf
+		if e.message, t.linesAtFailure = lastLogEntry(logged), len(t.lines); !isRepeated && t.Result == "" {
+			w.failures = append(w.failures, e)
+		}
+	}
+}
+
+func (w *testOutput) parseFailureEvent(test string, at netsim.Time, details string) failureEvent {
+	e, fields := failureEvent{test: test, at: at, point: w.point}, strings.Split(details, "\t")
+	e.goroutine, _ = strconv.ParseUint(fields[0], 10, 64)
+	for _, field := range fields[1:] {
+		if colon := strings.LastIndexByte(field, ':'); colon > 0 {
+			line, _ := strconv.Atoi(field[colon+1:])
+			e.stack = append(e.stack, program.Place{File: field[:colon], Line: line})
+		}
+	}
+	return e
+}
+
+var (
+	colorCode   = regexp.MustCompile(`\x1b\[[0-9;]*m`)
+	ginkgoStart = regexp.MustCompile(`^\s*\[(FAILED|PANICKED|TIMEDOUT)\] `)
+	ginkgoEnd   = regexp.MustCompile(`^\s*In \[[^\]]+\] at: (?:\S*/)?(\S+\.go:\d+)`)
+)
+
+// parseGinkgoFailure records a failure if the latest line ends Ginkgo's description of one. Ginkgo runs all its specs in
+// one test, and fails that only at the end.
+func (w *testOutput) parseGinkgoFailure(at netsim.Time) {
+	t := &w.tests[w.current-1]
+	end := ginkgoEnd.FindStringSubmatch(colorCode.ReplaceAllString(t.lines[len(t.lines)-1], ""))
+	var text []string
+	for i := len(t.lines) - 2; end != nil && i >= t.linesAtFailure; i-- {
+		if text = append(text, colorCode.ReplaceAllString(t.lines[i], "")); ginkgoStart.MatchString(text[len(text)-1]) {
+			slices.Reverse(text)
+			w.failures = append(w.failures, failureEvent{test: t.Name, at: at, point: w.point, message: end[1] + ": " + strings.TrimSpace(strings.Join(text, "\n"))})
+			t.linesAtFailure = len(t.lines)
+			return
+		}
+	}
+}
+
+// turnAt returns the index of the turn to which an interruption point belongs, or -1 if it precedes the tests.
+func (w *testOutput) turnAt(point uint32) int {
+	next, _ := slices.BinarySearchFunc(w.turns, point, func(t subtestTurn, point uint32) int { return cmp.Compare(t.after, point) })
+	return next - 1
 }
 
 // appendLine adds a line to the output of the current test.
@@ -173,15 +246,14 @@ func (w *testOutput) runningTestName() (name string) {
 	return name
 }
 
-// failureMessage returns the failure message of the test t. If t has none, it returns that of another test, because a
-// subtest can report its failure through its parent's testing.T.
+// failureMessage returns the first failure message of the test t. If t has none, it returns that of another test,
+// because a subtest can report its failure through its parent's testing.T.
 func (w *testOutput) failureMessage(t *TestResult) string {
-	if text := t.lastLogEntry(); text != "" {
-		return text
-	}
-	for i := range w.tests {
-		if text := w.tests[i].lastLogEntry(); text != "" {
-			return text
+	for _, ownOnly := range []bool{true, false} {
+		for _, e := range w.failures {
+			if e.message != "" && (e.test == t.Name || !ownOnly) {
+				return e.message
+			}
 		}
 	}
 	return strings.TrimSpace(strings.Join(t.lines, "\n"))
@@ -189,9 +261,7 @@ func (w *testOutput) failureMessage(t *TestResult) string {
 
 var logLine = regexp.MustCompile(`^ +\S+\.go:\d+: `)
 
-// lastLogEntry returns the last entry that the test logged before it failed, starting with its source position.
-func (t *TestResult) lastLogEntry() string { return lastLogEntry(t.lines[:t.linesAtFailure]) }
-
+// lastLogEntry returns the last entry of a log, starting with its source position.
 func lastLogEntry(log []string) string {
 	var entry []string
 	for _, line := range log {

@@ -30,12 +30,28 @@ type Run struct {
 	Day   time.Time        `json:"day,omitzero"`    // zero means Suite.Day
 	Zone  string           `json:"zone,omitempty"`  // overrides the environment variable TZ
 	Tests []string         `json:"tests,omitempty"` // if not nil, only these tests run, in this order
+	// Subtests, if not nil, are the only subtests that run, and Skip lists those that do not. Both hold full names.
+	Subtests []string    `json:"subtests,omitempty"`
+	Skip     []string    `json:"skip,omitempty"`
+	Pace     netsim.Time `json:"pace_ns,omitempty"` // see program.TestRun.Pace
+}
+
+// withSeed returns an undisturbed run of the same tests with another seed.
+func (run *Run) withSeed(seed uint64) Run {
+	return Run{Seed: seed, Tests: run.Tests, Subtests: run.Subtests, Skip: run.Skip, Pace: run.Pace}
 }
 
 // withDelay returns a copy of the run with one more delay.
 func (run *Run) withDelay(point uint32, delay netsim.Time) Run {
 	other := *run
 	other.Holds = append(slices.Clone(run.Holds), GoroutineDelay{point, delay})
+	return other
+}
+
+// withOnlyDelay returns a copy of a run that has one delay, with another duration.
+func (run *Run) withOnlyDelay(delay netsim.Time) Run {
+	other := *run
+	other.Holds = []GoroutineDelay{{run.Holds[0].Point, delay}}
 	return other
 }
 
@@ -68,6 +84,7 @@ var (
 	errManyEvents = fmt.Errorf("a simulated run did not end within %d timer and network events", maxEvents)
 	errCanceled   = errors.New("out of time")
 	errPostponed  = errors.New("the run has exceeded its time slice")
+	errBusy       = errors.New("the run computes for long without blocking")
 	errSlowDelay  = errors.New("a fast ticker makes the delay too expensive to simulate")
 )
 
@@ -78,12 +95,14 @@ type testRunner struct {
 	system  lab.Runner
 	draw    func(seed uint64) lab.Case
 
+	pattern    string          // as for go test -run
 	test       string          // the only test selected, or ""
 	leaksFail  bool            // see SearchOptions.Leaks
 	finishers  map[string]bool // the go statements whose goroutines did not get stuck in the first run
 	cancel     <-chan struct{} // abandons the run
 	slice      time.Duration   // if not zero, abandons a run after this much real time
 	workLimit  uint64          // if not zero, abandons a run that exceeds it during a delay
+	busyLimit  uint64          // if not zero, abandons a run that does more work without blocking
 	spinLimit  uint64          // see program.TestRun.SpinLimit
 	processors bool            // runtime.GOMAXPROCS returns the value of this computer instead of 1
 
@@ -94,7 +113,8 @@ type testRunner struct {
 	deadline  time.Time // by the clock of nowMinusCompileTime
 	abandoned error
 
-	footprint Footprint // of all runs
+	footprint Footprint      // of all runs
+	generated generatedNames // nil until a subtest has failed
 }
 
 // testNode is the node that runs the tests. It captures the goroutine stacks when the run ends or is stopped for
@@ -112,15 +132,12 @@ func (m *testNode) Inside() []string {
 
 // newRunner creates a runner for the tests that match pattern, as for go test -run.
 func (s *Suite) newRunner(pattern string) (*testRunner, error) {
-	args := []string{"-test.v=test2json", "-test.timeout=0", "-test.paniconexit0", "-test.run=" + pattern}
-	if s.Short {
-		args = append(args, "-test.short")
+	r := &testRunner{suite: s, program: s.program.With(), pattern: pattern}
+	r.program.Path, r.program.Enough = &r.path, r.shouldAbandon
+	r.program.Prints = func(at netsim.Time, line string) {
+		r.output.point = r.path.Points
+		r.output.parseLine(at, line)
 	}
-	if s.Skip != "" {
-		args = append(args, "-test.skip="+s.Skip)
-	}
-	r := &testRunner{suite: s, program: s.program.With(append(args, s.Args...)...)}
-	r.program.Prints, r.program.Path, r.program.Enough = r.output.parseLine, &r.path, r.shouldAbandon
 	r.program.Forward = map[int]string{}
 	plan := lab.Plan[program.Message]{
 		Name: "test", Faults: netsim.Swarm{Kinds: []netsim.FaultKind{}}, Heals: s.Limit, Ends: s.Limit + netsim.Second,
@@ -150,6 +167,22 @@ func (s *Suite) newRunner(pattern string) (*testRunner, error) {
 	return r, nil
 }
 
+// arguments returns the command line of a run.
+func (r *testRunner) arguments(run *Run) []string {
+	args := []string{"-test.v=test2json", "-test.timeout=0", "-test.paniconexit0"}
+	pattern, skip := run.Patterns(r.pattern, r.suite.Skip)
+	if run.Tests == nil || r.test == "" { // a replayed run of one test can include others
+		args = append(args, "-test.run="+pattern)
+	}
+	if r.suite.Short {
+		args = append(args, "-test.short")
+	}
+	if skip != "" {
+		args = append(args, "-test.skip="+skip)
+	}
+	return append(args, r.suite.Args...)
+}
+
 // nowMinusCompileTime returns the current real time, minus the time spent so far on generating machine code.
 func (r *testRunner) nowMinusCompileTime() time.Time {
 	return time.Now().Add(-r.program.CompileTime())
@@ -163,7 +196,9 @@ func (r *testRunner) shouldAbandon() bool {
 	case <-r.cancel:
 		r.abandoned = errCanceled
 	default:
-		if r.nowMinusCompileTime().After(r.deadline) {
+		if r.busyLimit > 0 && r.path.Test.BusyWork() > r.busyLimit {
+			r.abandoned = errBusy
+		} else if r.nowMinusCompileTime().After(r.deadline) {
 			if r.abandoned = errTimeout; r.slice > 0 {
 				r.abandoned = errPostponed
 			}
@@ -186,7 +221,7 @@ func (r *testRunner) checkLimits(w *netsim.World[program.Message]) error {
 
 // simulate executes a run. If record is set, r.path then lists the interruption points that it passed.
 func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Result {
-	control := &program.TestRun{Delays: map[uint32]netsim.Time{}, SpinLimit: r.spinLimit, Handoffs: handoffs[run.Seed%uint64(len(handoffs))]}
+	control := &program.TestRun{Delays: map[uint32]netsim.Time{}, SpinLimit: r.spinLimit, Pace: run.Pace, Handoffs: handoffs[run.Seed%uint64(len(handoffs))]}
 	for _, h := range run.Holds {
 		control.Delays[h.Point] = h.For
 	}
@@ -209,6 +244,7 @@ func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Re
 
 // runOnce executes a run and classifies its result.
 func (r *testRunner) runOnce(run Run, record bool) Outcome {
+	r.program.Args = r.arguments(&run)
 	result := r.simulate(&run, record, lab.Options{})
 	o := r.classify(&run, &result)
 	r.footprint.Add(&o)
@@ -217,6 +253,7 @@ func (r *testRunner) runOnce(run Run, record bool) Outcome {
 
 // goroutineStacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
 func (r *testRunner) goroutineStacksAt(run Run, at netsim.Time) string {
+	r.program.Args = r.arguments(&run)
 	r.simulate(&run, false, lab.Options{Look: &lab.Breakpoint{At: at}})
 	return r.node.stacks
 }

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	defaultRounds = 10
+	// A test that is known to fail gets goalRounds rounds, unless the failure is found.
+	defaultRounds, goalRounds = 10, 40
 	// The first round has few seeds, so that each test of a package soon has had one round.
 	firstSeeds, seedsPerRound = 4, 25
 )
@@ -23,18 +24,15 @@ type attempt struct {
 // runSequentialRound searches a test with one goroutine, which only time and random numbers can fail, in two rounds.
 func (x *DelaySearch) runSequentialRound() {
 	if x.round == 1 {
-		if x.found == nil {
-			x.trySingleDelays(x.delayLimit)
-		}
+		x.trySingleDelays(x.delayLimit)
 		x.trySeeds()
-		x.finished = x.found != nil
 		return
 	}
 	x.tryClocks()
 	if x.options.Runs == 0 && len(x.schedules) == 1 {
 		x.budget = min(x.budget, x.spent+cmp.Or(x.options.Seeds, defaultSeeds))
 	}
-	for x.found == nil && x.hasBudget() {
+	for !x.hasExplainedGoal() && x.hasBudget() {
 		x.explore(x.nextSeed(), false)
 	}
 	x.finished = x.ctx.Err() == nil
@@ -45,13 +43,19 @@ func (x *DelaySearch) runConcurrentRound() {
 	if x.round == 2 {
 		x.tryClocks()
 		x.tryLateStarts()
+		x.tryStartsInSubtests()
 	}
 	exhausted := x.trySingleDelays(x.roundDelay())
-	if x.round > 1 && x.found == nil && (exhausted || x.round%2 == 1) {
+	if x.round > 1 && !x.hasExplainedGoal() && (exhausted || x.round%2 == 1) {
 		x.trySeveralDelays()
 	}
 	x.trySeeds()
-	if x.options.Runs == 0 && x.round == defaultRounds || x.found != nil && !x.options.Races && x.round > x.foundInRound+1 {
+	x.findAffectedSubtests()
+	rounds := defaultRounds
+	if x.options.Goal != nil && !x.hasReachedGoal(func(*Finding) bool { return true }) {
+		rounds = goalRounds
+	}
+	if x.options.Runs == 0 && x.round >= rounds || x.hasExplainedGoal() && x.round > x.found.latestRound+1 {
 		x.finished = true
 	}
 }
@@ -86,24 +90,26 @@ func (x *DelaySearch) trySeeds() {
 }
 
 // trySingleDelays runs the base once for each candidate, and reports whether a round's share of the budget covered
-// them all. After a failure, it looks only for failures that need half the delay, and so are more likely.
+// them all.
 func (x *DelaySearch) trySingleDelays(delay netsim.Time) (exhausted bool) {
 	if !x.hasBudget() || !x.explore(x.base, true) {
 		return false
 	}
 	schedule, until := x.scheduleHash(), x.spent+x.budget/3
 	for _, c := range x.chooseCandidates() {
-		if delay = min(delay, x.delayLimit); x.found != nil && x.found.Cause == CauseDelay && !x.options.Races {
-			delay = min(delay, x.found.Least/2)
-		}
-		if !x.hasBudget() || x.spent > until {
+		if delay = min(delay, x.delayLimit); !x.hasBudget() || x.spent > until {
 			return false
 		}
 		x.tried[c.delayTarget]++
-		if a := (attempt{schedule, GoroutineDelay{c.point, delay}}); !x.attempts[a] {
-			x.attempts[a] = true
-			x.explore(x.base.withDelay(c.point, delay), false)
-		}
+		x.tryDelayOnce(schedule, c.point, delay)
 	}
 	return true
+}
+
+// tryDelayOnce explores the base with one delay, unless a base with the same schedule has had it.
+func (x *DelaySearch) tryDelayOnce(schedule uint64, point uint32, delay netsim.Time) {
+	if a := (attempt{schedule, GoroutineDelay{point, delay}}); !x.attempts[a] {
+		x.attempts[a] = true
+		x.explore(x.base.withDelay(point, delay), false)
+	}
 }

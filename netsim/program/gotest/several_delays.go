@@ -13,7 +13,7 @@ import (
 // trySeveralDelays adds delays to a run one at a time. Each is at a point that the run reaches after the previous
 // delay has begun, so it can be in code that only a delay leads to. Their sum is at most delayLimit.
 func (x *DelaySearch) trySeveralDelays() {
-	for until := x.spent + min(4*len(x.tried), x.budget/12); x.spent < until && x.found == nil; {
+	for until := x.spent + min(4*len(x.tried), x.budget/12); x.spent < until; {
 		run, after, left := x.nextSeed(), uint32(0), min(x.delayLimit, cmp.Or(x.options.Timeouts, x.delayLimit))
 		for x.hasBudget() && x.explore(run, true) && len(run.Holds) < maxDelays && left > 0 {
 			if after = x.randomPointAfter(after); after == 0 {
@@ -35,7 +35,7 @@ func (x *DelaySearch) tryLateStarts() {
 	until := x.spent + x.budget/4
 	// visit executes a run, and returns the promising candidates among the wanted visits to test files.
 	visit := func(run Run, wanted func(program.InterruptionPointVisit, program.Place) bool) []*candidate {
-		if x.found != nil || x.spent >= until || !x.hasBudget() || !x.explore(run, true) || len(x.path.Held) < len(run.Holds) {
+		if x.spent >= until || !x.hasBudget() || !x.explore(run, true) || len(x.path.Held) < len(run.Holds) {
 			return nil
 		}
 		x.path.Visits = slices.DeleteFunc(x.path.Visits, func(v program.InterruptionPointVisit) bool {

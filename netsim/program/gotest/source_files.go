@@ -8,6 +8,7 @@ import (
 	"go/parser"
 	"go/token"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,6 +24,7 @@ type sourceFile struct {
 	syntax    *ast.File
 	positions *token.File
 	loopLines map[int]bool // the lines inside a loop of the same function that may be endless
+	pollLines map[int]bool // the lines inside a loop of the same function that waits for a condition
 	sendLines map[int]bool // the select statements that send
 	syncLines map[int]bool // the lines that appear to synchronize with other goroutines or to use the clock
 }
@@ -60,6 +62,47 @@ func (f *sourceFile) isInsideCall(at program.Place) bool {
 	return at.Column > 0 && offset < len(f.text) && f.text[offset] == ')'
 }
 
+// declarationAt returns the top-level declaration that contains a line, or nil.
+func (f *sourceFile) declarationAt(line int) ast.Decl {
+	if f.syntax == nil {
+		return nil
+	}
+	for _, d := range f.syntax.Decls {
+		if f.positions.Line(d.Pos()) <= line && line <= f.positions.Line(d.End()) {
+			return d
+		}
+	}
+	return nil
+}
+
+// callerOf returns the outermost of the frames in test files, unless it is in the same function as the position at.
+func (s *Suite) callerOf(at program.Place, testFrames []program.Place) string {
+	if len(testFrames) == 0 {
+		return ""
+	}
+	own := testFrames[len(testFrames)-1]
+	if file := s.source(own); path.Base(own.File) == path.Base(at.File) && file.declarationAt(own.Line) == file.declarationAt(at.Line) {
+		return ""
+	}
+	return s.formatPosition(own)
+}
+
+// endsEarly reports whether the body of a loop has a break or return statement.
+func endsEarly(body *ast.BlockStmt) (found bool) {
+	ast.Inspect(body, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return false
+		case *ast.ReturnStmt:
+			found = true
+		case *ast.BranchStmt:
+			found = found || n.Tok == token.BREAK || n.Tok == token.GOTO
+		}
+		return !found
+	})
+	return found
+}
+
 func isSendCase(clause ast.Stmt) bool {
 	_, sends := clause.(*ast.CommClause).Comm.(*ast.SendStmt)
 	return sends
@@ -75,27 +118,34 @@ func parseSourceFile(name string) *sourceFile {
 	if err != nil {
 		return &sourceFile{}
 	}
-	f := &sourceFile{path: name, text: text, syntax: syntax, positions: set.File(syntax.Pos()), loopLines: map[int]bool{}, syncLines: map[int]bool{}, sendLines: map[int]bool{}}
+	f := &sourceFile{path: name, text: text, syntax: syntax, positions: set.File(syntax.Pos()), loopLines: map[int]bool{}, pollLines: map[int]bool{}, syncLines: map[int]bool{}, sendLines: map[int]bool{}}
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		f.syncLines[i+1] = synchronization.Match(line)
 	}
-	mark := func(n ast.Node, inLoop bool) {
+	mark := func(lines map[int]bool, n ast.Node, value bool) {
 		for line := f.positions.Line(n.Pos()); line <= f.positions.Line(n.End()); line++ {
-			f.loopLines[line] = inLoop
+			lines[line] = value
 		}
 	}
 	for n := range ast.Preorder(syntax) {
 		switch n := n.(type) {
 		case *ast.ForStmt:
-			mark(n, true)
+			mark(f.loopLines, n, true)
+			if and, _ := n.Cond.(*ast.BinaryExpr); n.Post == nil || and == nil || and.Op == token.LAND || endsEarly(n.Body) {
+				mark(f.pollLines, n, true)
+			}
 		case *ast.RangeStmt:
 			if n.Value == nil { // it may range over a channel
-				mark(n, true)
+				mark(f.loopLines, n, true)
+			}
+			if endsEarly(n.Body) {
+				mark(f.pollLines, n, true)
 			}
 		case *ast.SelectStmt:
 			f.sendLines[f.positions.Line(n.Pos())] = slices.ContainsFunc(n.Body.List, isSendCase)
 		case *ast.FuncLit, *ast.GoStmt:
-			mark(n, false)
+			mark(f.loopLines, n, false)
+			mark(f.pollLines, n, false)
 		}
 	}
 	return f

@@ -64,12 +64,18 @@ func (g *dumpedGoroutine) innermostTestFrame() *program.Place {
 	return nil
 }
 
-// isRunningTest reports whether the goroutine runs a test and is not just waiting for a subtest.
+// testFrames returns the goroutine's frames in test files, innermost first.
+func (g *dumpedGoroutine) testFrames() []program.Place {
+	return slices.DeleteFunc(slices.Clone(g.frames), func(at program.Place) bool { return !strings.HasSuffix(at.File, "_test.go") })
+}
+
+// isRunningTest reports whether the goroutine runs a test or a spec of Ginkgo, and is not just waiting for other tests.
 func (g *dumpedGoroutine) isRunningTest() bool {
 	has := func(name string) bool {
-		return slices.ContainsFunc(g.frames, func(f program.Place) bool { return f.Function == name })
+		return slices.ContainsFunc(g.frames, func(f program.Place) bool { return strings.HasSuffix(f.Function, name) })
 	}
-	return has("testing.tRunner") && !has("testing.(*T).Run")
+	return has("testing.tRunner") && !g.waitsForTests() && !has("/ginkgo/v2.RunSpecs") ||
+		strings.HasSuffix(g.started.Function, "/ginkgo/v2/internal.(*Suite).runNode")
 }
 
 // trimPackagePath returns a function name without its package path.

@@ -3,6 +3,7 @@
 package gotest
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -84,3 +85,29 @@ func NarrowPattern(pattern string, tests ...string) string {
 	}
 	return strings.Join(slices.Compact(narrowed), "|")
 }
+
+// exactPattern returns a pattern that matches the named tests or subtests, and their subtests.
+func exactPattern(names []string) string {
+	var alternatives []string
+	for _, name := range names {
+		alternatives = append(alternatives, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
+	}
+	return strings.Join(alternatives, "|")
+}
+
+// Patterns returns the values of go test -run and -skip that select the subtests of the run, given those of the user.
+func (run *Run) Patterns(pattern, skip string) (_, _ string) {
+	if skip != "" && run.Skip != nil {
+		skip += "|"
+	}
+	return cmp.Or(exactPattern(run.Subtests), pattern), skip + exactPattern(run.Skip)
+}
+
+// topLevel returns the test to which a subtest belongs.
+func topLevel(name string) string {
+	top, _, _ := strings.Cut(name, "/")
+	return top
+}
+
+// isWithin reports whether name is the given test or one of its subtests.
+func isWithin(name, test string) bool { return name == test || strings.HasPrefix(name, test+"/") }
