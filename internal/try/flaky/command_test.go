@@ -22,6 +22,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "try-cache-")
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	cacheDir = func() (string, error) { return dir, nil }
+	m.Run()
+}
+
 // shareBuilds makes the commands of a test build its package only once. They must all use the same source and build
 // flags, and their simulated runs get the environment of the first command.
 func shareBuilds(t *testing.T) {
@@ -77,12 +87,13 @@ func write(t *testing.T, name, text string) {
 }
 
 func TestAgain(t *testing.T) {
-	for _, text := range []string{"7", "1,56:1.02ms", "2,2026-12-31T23:59:59.99Z", "3,5:1s,9:2µs", "4,2026-12-28,TZ=Asia/Tokyo,tests=TestB+TestA,7:1ms"} {
+	for _, text := range []string{"7", "1,56:1.02ms", "2,2026-12-31T23:59:59.99Z", "3,5:1s,9:2µs", "4,2026-12-28,TZ=Asia/Tokyo,tests=TestB+TestA,7:1ms",
+		"1,only=TestA/a%2Cb%2301,skip=TestA/c=d,pace=97µs,5:1ms"} {
 		if run, err := parseRun(text); err != nil || formatRun(run) != text {
 			t.Errorf("%q is read as %+v, %v", text, run, err)
 		}
 	}
-	for _, text := range []string{"", "x", "1,", "1,5", "1,0:1s", "1,5:-1s", "1,5:1", "1,TZ=", "1,tests="} {
+	for _, text := range []string{"", "x", "1,", "1,5", "1,0:1s", "1,5:-1s", "1,5:1", "1,TZ=", "1,tests=", "1,only=", "1,skip=%", "1,pace=0s"} {
 		if _, err := parseRun(text); err == nil {
 			t.Errorf("%q passes", text)
 		}
@@ -119,7 +130,7 @@ func TestVerdicts(t *testing.T) {
 	events, junit, accepted := filepath.Join(dir, "events"), filepath.Join(dir, "junit"), filepath.Join(dir, "accepted")
 	common := []string{"-count=30", "-p=1", "-skip=Excluded", "./testdata/verdicts", "-args", "-greeting=hello"}
 	out := try(t, output.ExitFailed, append([]string{"-v", "-jsonfile", events, "-junitfile", junit}, common...)...)
-	// Findings are printed as they arrive, and the first of these two explains their common cause.
+	// The first of these two explains their common cause.
 	first := "TestStart"
 	if strings.Index(out, "FLAKY: TestStartToo ") < strings.Index(out, "FLAKY: TestStart ") {
 		first = "TestStartToo"
@@ -131,7 +142,7 @@ func TestVerdicts(t *testing.T) {
 		"--- FLAKY: TestVictim  fails after TestPolluter, and passes alone",
 		"--- NOT TESTED: TestSkips\n    skipped: ", "--- NOT TESTED: TestNativeOnly\n    missing",
 		"--- NOT TESTED: TestFailsOnlySimulated\n    the simulator does not support os/exec", "--- NOT TESTED: TestMostlyFailsSimulated\n    passes with go test",
-		"--- ok: TestTimeoutGuard", "--- FAIL: TestFlakyAndBroken  fails if a goroutine is delayed by 10",
+		"--- ok: TestTimeoutGuard", "--- FLAKY: TestFlakyAndBroken  fails if a goroutine is delayed by 10", "--- FAIL: TestFlakyAndBroken  fails with go test",
 		"--- FLAKY: TestNeedsProcessors  fails if its goroutines share", "16 tests: 4 ok, 1 ok with a leak, 3 FAIL, 4 FLAKY, 4 not tested")
 
 	contains(t, try(t, output.ExitUndecided, "-native=false", "-count=9", "-run=OnlySimulated|Victim", "./testdata/verdicts"), "1 ok, 1 not tested")
@@ -152,8 +163,8 @@ func TestVerdicts(t *testing.T) {
 		if err := cmp.Or(err, xml.Unmarshal(text, &document)); err != nil {
 			t.Fatal(err)
 		}
-		if s := document.Suites[0]; s.Tests != 16 || s.Failures != 7 || s.Skipped != 4 {
-			t.Errorf("got %d tests, %d failures, %d skipped; want 16, 7, 4", s.Tests, s.Failures, s.Skipped)
+		if s := document.Suites[0]; s.Tests != 18 || s.Failures != 9 || s.Skipped != 4 {
+			t.Errorf("got %d tests, %d failures, %d skipped; want 18, 9, 4", s.Tests, s.Failures, s.Skipped)
 		}
 		contains(t, string(text), `&lt;\x1b[2J&gt;`)
 	})
@@ -162,8 +173,10 @@ func TestVerdicts(t *testing.T) {
 		contains(t, out, "FAIL (accepted): TestBroken", "FLAKY (accepted): TestVictim  fails after TestPolluter", "2 tests: 2 accepted")
 		const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/verdicts"
 		file, err := readAccepted(accepted, false)
-		victim := gotest.Result{Test: "TestVictim"}
-		if err != nil || !file.accepts(pkg, &testReport{Result: victim, Status: statusFlaky}, false) || file.accepts(pkg, &testReport{Result: victim, Status: statusFail}, false) {
+		accepts := func(kind string) bool {
+			return file.accepts(pkg, &testReport{}, &failure{Test: "TestVictim", Kind: kind, Assertion: `t.Error("polluted")`})
+		}
+		if err != nil || !accepts(kindFlaky) || accepts(kindBroken) {
 			t.Errorf("want TestVictim accepted only as flaky, got %q, %v", file.text, err)
 		}
 	})
@@ -223,7 +236,7 @@ func TestRaceAndFailFast(t *testing.T) {
 	}
 	out := try(t, output.ExitFailed, "-json", "-race", "-native=false", "-failfast", "-count=10", "-run=Racy", "./testdata/hidden", "./testdata/verdicts")
 	var got report
-	if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Packages) != 1 || got.Packages[0].Tests[0].findingKind() != "race" {
+	if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Packages) != 1 || got.Packages[0].Tests[0].Failures[0].Kind != kindRace {
 		t.Errorf("want a race in the first package, and no second one; got %v\n%s", err, out)
 	}
 	contains(t, out, `"verdict": "violated"`, `"compiled_in_seconds": `, `"test": "TestRacy"`, `"race": true`)
@@ -250,7 +263,10 @@ func TestPackageThatBuildsOnlyNatively(t *testing.T) {
 	write(t, "go.mod", "module native\n\ngo 1.26\n")
 	write(t, "a.go", "package native\n\nimport \"runtime\"\n\nvar _ = map[string]int{runtime.GOARCH: 0, \"wasm\": 1}\n")
 	write(t, "a_test.go", "package native\n\nimport \"testing\"\n\nfunc TestA(*testing.T) {}\n")
-	contains(t, try(t, output.ExitError, "-count=2"), "NOT TESTED: TestA", "duplicate key")
+	contains(t, try(t, output.ExitUndecided, "-count=2"), "NOT TESTED: TestA", "duplicate key")
+	contains(t, try(t, output.ExitError, "-native=false"), "duplicate key") // nothing shows that it builds at all
+	write(t, "plain/a_test.go", "package plain\n\nimport \"testing\"\n\nfunc TestB(*testing.T) {}\n")
+	contains(t, try(t, output.ExitOK, "-count=2", "./..."), "?  native\n", "2 tests: 1 ok, 1 not tested")
 }
 
 func TestExitCode(t *testing.T) {
@@ -263,8 +279,10 @@ func TestExitCode(t *testing.T) {
 		{[]*testReport{ok, skipped}, output.ExitOK},
 		{[]*testReport{skipped}, output.ExitUndecided},
 		{[]*testReport{ok, untried}, output.ExitUndecided},
-		{[]*testReport{untried, {Status: statusFlaky}}, output.ExitFailed},
-		{[]*testReport{{Status: statusFlaky, Accepted: true}}, output.ExitOK},
+		{[]*testReport{untried, {Status: statusFlaky, Failures: []*failure{{}}}}, output.ExitFailed},
+		{[]*testReport{{Status: statusFlaky, Failures: []*failure{{Accepted: true}}}}, output.ExitOK},
+		{[]*testReport{{Status: statusFlaky, Failures: []*failure{{Accepted: true}, {}}}}, output.ExitFailed},
+		{[]*testReport{ok, {Status: statusFlaky, Failures: []*failure{{Logged: notReproduced}}}}, output.ExitUndecided},
 	} {
 		c := command{report: report{Packages: []*packageReport{{Tests: test.tests}}}}
 		if got := c.exitCode(); got != test.want {
@@ -354,7 +372,7 @@ func TestKeptSchemaIsRelativeToPackage(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := &gotest.Package{Dir: filepath.Join(root, "store"), Files: []string{"a_test.go"}}
-	if err := c.saveFailingRuns(p, []*testReport{{Result: gotest.Result{Test: "TestA", Finding: &gotest.Finding{}}}}); err != nil {
+	if err := c.saveFailingRuns(p, []*testReport{{Result: gotest.Result{Test: "TestA"}, Failures: []*failure{{Finding: &gotest.Finding{}}}}}); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(filepath.Join(p.Dir, replayTestFile))

@@ -103,9 +103,9 @@ func condition(f *gotest.Finding) string {
 // explanation returns the lines that follow the headline of a failure, without its commands.
 func (f *failure) explanation() (text []string) {
 	switch o := f.outcome(); {
-	case f.SameAs != "":
+	case f.SameAs != "" && f.Logged == "":
 		if text = append(text, "same cause as "+f.SameAs); !o.Race && len(o.Blocked) == 0 {
-			text = append(text, describeOutcome(o, f.Test)...)
+			text = slices.Concat(text, describeWait(f.Finding.Waits), describeOutcome(o, f.Test))
 		}
 	case f.simulated != nil:
 		text = append(describeCause(f.Finding), describeOutcome(o, f.Test)...)
@@ -134,7 +134,7 @@ func (found finding) details(withNotes bool) string {
 	if f.Again != "" && !(f.Status == statusOK && f.SameAs != "") {
 		text = append(text, "again: "+f.Again)
 	}
-	if f.Natively != "" && f.SameAs == "" {
+	if f.Natively != "" && (f.SameAs == "" || f.Logged != "") {
 		text = append(text, "natively: "+f.Natively)
 	}
 	return indentedLines(text)
@@ -210,14 +210,7 @@ func describeCause(f *gotest.Finding) (text []string) {
 			text = append(text, atPlace(late.Caller, "called from here"))
 		}
 	}
-	if w := f.Waits; w != nil && w.For == "sleep" {
-		text = append(text, atPlace(w.Place, "the test sleeps here instead of waiting for it"))
-	} else if w != nil {
-		text = append(text, atPlace(w.Place, "the test waits here meanwhile: "+w.For))
-	}
-	if w := f.Waits; w != nil && w.Caller != "" {
-		text = append(text, atPlace(w.Caller, "called from here"))
-	}
+	text = append(text, describeWait(f.Waits)...)
 	if at := f.Meanwhile; at != nil {
 		text = append(text, atPlace(at.Place, at.Function+" gets here in the meantime"))
 	} else if f.Waits == nil && len(f.Late) == 1 && f.Least > netsim.Millisecond {
@@ -228,6 +221,20 @@ func describeCause(f *gotest.Finding) (text []string) {
 	}
 	for _, at := range f.RandomCalls {
 		text = append(text, atPlace(at.Place, at.Function+" uses random numbers here"))
+	}
+	return text
+}
+
+func describeWait(w *gotest.BlockedTestPosition) []string {
+	if w == nil {
+		return nil
+	}
+	text := []string{atPlace(w.Place, "the test waits here meanwhile: "+w.For)}
+	if w.For == "sleep" {
+		text[0] = atPlace(w.Place, "the test sleeps here instead of waiting for it")
+	}
+	if w.Caller != "" {
+		text = append(text, atPlace(w.Caller, "called from here"))
 	}
 	return text
 }

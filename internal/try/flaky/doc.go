@@ -25,6 +25,7 @@
 //	text_log.go           reading the text output of go test and gotestsum
 //	log_packages.go       reading the file, and finding its packages in the module
 //	symptom.go            the assertions, crashes and races in the output of a test
+//	locate.go             finding the statement that has printed a message
 //	target.go             comparing a failure with a target
 //	from.go               directing the search, and its result: reproduced, gone or not reproduced
 //	reproduction.go       remembering a reproduction, and following its lines through edits

@@ -191,10 +191,11 @@ func (t *target) differences(f *failure, likeness gotest.Likeness) (notes []stri
 		notes = append(notes, "this only resembles the failure in the log, which may have another cause: "+t.Message)
 	case t.main.kind == unknown && t.main.text == "":
 		notes = append(notes, "the log has no message for this test, so it may have failed in another way")
-	case t.earlier != nil:
-		notes = append(notes, "the failure in the log is NOT gone, although the code has changed since it was last reproduced")
 	default:
 		notes = append(notes, "this is the failure in the log")
+	}
+	if t.earlier != nil && likeness > gotest.Similar {
+		notes = append(notes, "it is not gone, although the code has changed since it was last reproduced")
 	}
 	hasMoved := t.main.kind == assertion && found.kind == assertion && found.places != nil && found.places[0].line != t.main.loggedLine
 	if likeness > gotest.Similar && t.Message != "" && (hasMoved || found.kind != hang && compareMessages(t.main.text, found.text) != gotest.SameText) {

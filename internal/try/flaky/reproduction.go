@@ -16,7 +16,7 @@ import (
 // reproduction records that a target was reproduced. A search that finds nothing shows that a failure is gone only if
 // the same search found it before the code changed. The record is kept in the user's cache, and has no source text.
 type reproduction struct {
-	Code   string // gotest.Suite.Digest
+	Code   string // see sourceTree.digest
 	Kind   symptomKind
 	Places []*rememberedLine
 	Delay  netsim.Time
@@ -34,9 +34,11 @@ type rememberedLine struct {
 	kept     map[int]bool // the current lines that the earlier version had too
 }
 
+var cacheDir = os.UserCacheDir // tests replace it
+
 // reproductionFile returns the file for a target of a package. Other flags make another search.
 func (s *packageSearch) reproductionFile(t *target) (string, error) {
-	dir, err := os.UserCacheDir()
+	dir, err := cacheDir()
 	id := sha256.Sum256(fmt.Appendln(nil, s.pkg.ImportPath, t.Test, strings.Fields(t.output), t.main.kind == race, s.race, s.short, s.givenFlags("tags", "skip"), s.args))
 	return filepath.Join(dir, "try-reproduced", fmt.Sprintf("%x.json", id[:12])), err
 }
@@ -44,7 +46,7 @@ func (s *packageSearch) reproductionFile(t *target) (string, error) {
 // remember records that a target has been reproduced by a simulated failure.
 func (s *packageSearch) remember(t *target, f *failure, runs int) error {
 	found := s.sources.symptomOf(f.outcome())
-	r := reproduction{Code: fmt.Sprintf("%x", s.suite.Digest), Kind: found.kind, Delay: f.delay(), Runs: runs}
+	r := reproduction{Code: s.sources.digest(), Kind: found.kind, Delay: f.delay(), Runs: runs}
 	for _, at := range found.places {
 		if file := s.sources.file(at.file); file != nil {
 			r.Places = append(r.Places, &rememberedLine{File: file.path, Line: at.line, Hashes: hashLines(file.text)})
@@ -67,17 +69,19 @@ func (s *packageSearch) remember(t *target, f *failure, runs int) error {
 // recall returns the reproduction of a target in other code than the current, or nil.
 func (s *packageSearch) recall(t *target) *reproduction {
 	name, err := s.reproductionFile(t)
-	if err != nil || s.suite == nil {
+	if err != nil {
 		return nil
 	}
 	var r reproduction
-	if text, err := os.ReadFile(name); err != nil || json.Unmarshal(text, &r) != nil || r.Code == fmt.Sprintf("%x", s.suite.Digest) || slices.Contains(r.Places, nil) {
+	if text, err := os.ReadFile(name); err != nil || json.Unmarshal(text, &r) != nil || r.Code == s.sources.digest() || slices.Contains(r.Places, nil) {
 		return nil
 	}
 	for _, at := range r.Places {
-		if at.edited = true; s.sources.file("/"+at.File) != nil {
-			at.follow(hashLines(s.sources.file("/" + at.File).text))
+		var current []uint32
+		if file := s.sources.file("/" + at.File); file != nil && file.path == at.File {
+			current = hashLines(file.text)
 		}
+		at.follow(current)
 	}
 	return &r
 }

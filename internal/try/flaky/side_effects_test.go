@@ -99,8 +99,8 @@ func TestSideEffects(t *testing.T) {
 		{"-run=InFiles", "-startup", "--- NOT REPEATED NATIVELY: TestInFiles\n    TestMain or an init function changes /var/run/shop.pid\n    -repeat-all",
 			output.ExitOK, []string{"TestMain", "TestInFiles"}},
 		{"-run=Joint", "", "one of them changes /joint", output.ExitOK, []string{"TestMain", "TestJointFirst", "TestJointSecond"}},
-		{"-run=OutWrite -from=" + log, "", "FLAKY: TestOutWrite  failed in the log",
-			output.ExitFailed, []string{"TestMain", "TestOutWrite"}},
+		{"-run=OutWrite -from=" + log, "", "NOT REPRODUCED: TestOutWrite  failed in the log",
+			output.ExitUndecided, []string{"TestMain", "TestOutWrite"}},
 		{"-run=OutWrite -again=2 -native", "", "it changes /tmp/orders", output.ExitOK, []string{"TestMain", "TestOutWrite"}},
 		{"-run=Crash", "", "had ended\n    not repeated natively, because it changes /paused; -repeat-all", output.ExitFailed, []string{"TestCrashPaused", "TestCrashNow", "TestCrashAfter"}},
 		{"-run=Crash -accepted=" + accepted, "-startup", "FAIL (accepted): TestCrashNow", output.ExitOK, []string{"TestMain", "TestCrashPaused", "TestCrashNow"}},
@@ -124,8 +124,8 @@ func TestWarningOfRepeatingCommand(t *testing.T) {
 	for _, risk := range []string{"", "it connects to localhost:5432"} {
 		s := packageSearch{command: &command{}, pkg: &gotest.Package{ImportPath: "shop"}, guard: newRepeatGuard(false)}
 		s.guard.setRisk("TestOrder", risk)
-		report := &testReport{Result: gotest.Result{Test: "TestOrder", Finding: &gotest.Finding{Cause: gotest.CauseSeed}}}
-		contains(t, s.nativeCommand(report), "-count=1000")
+		report := &failure{Finding: &gotest.Finding{Cause: gotest.CauseSeed}}
+		contains(t, s.nativeCommand("TestOrder", report), "-count=1000")
 		if notes := strings.Join(report.Notes, "\n"); (notes == "") != (risk == "") || !strings.HasSuffix(notes, risk) {
 			t.Errorf("the risk %q gives the notes %q", risk, notes)
 		}

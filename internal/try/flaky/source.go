@@ -1,7 +1,8 @@
 package flaky
 
 import (
-	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -11,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -25,6 +25,7 @@ type sourceTree struct {
 	byName map[string]*sourceFile // by the names that were asked for
 	byPath map[string]*sourceFile
 	paths  func() []string // of all Go files, relative to the module
+	digest func() string   // of those files and go.mod
 }
 
 // sourceFile is a parsed file of the module.
@@ -45,7 +46,8 @@ type statement struct {
 }
 
 func newSourceTree(p *gotest.Package) *sourceTree {
-	return &sourceTree{pkg: p, byName: map[string]*sourceFile{}, byPath: map[string]*sourceFile{}, paths: sync.OnceValue(func() (all []string) {
+	t := &sourceTree{pkg: p, byName: map[string]*sourceFile{}, byPath: map[string]*sourceFile{}}
+	t.paths = sync.OnceValue(func() (all []string) {
 		_ = fs.WalkDir(os.DirFS(p.Root), ".", func(name string, entry fs.DirEntry, err error) error { // unreadable files are not in the build
 			if err == nil && entry.IsDir() && name != "." && (entry.Name()[0] == '.' || entry.Name() == "vendor" || entry.Name() == "node_modules") {
 				return fs.SkipDir
@@ -55,7 +57,16 @@ func newSourceTree(p *gotest.Package) *sourceTree {
 			return nil
 		})
 		return all
-	})}
+	})
+	t.digest = sync.OnceValue(func() string {
+		hash := sha256.New()
+		for _, name := range append([]string{"go.mod"}, t.paths()...) {
+			text, _ := os.ReadFile(filepath.Join(p.Root, filepath.FromSlash(name)))
+			fmt.Fprintf(hash, "%s %d %s", name, len(text), text)
+		}
+		return fmt.Sprintf("%x", hash.Sum(nil))
+	})
+	return t
 }
 
 // file returns a file by its base name, or by a path that may be from another computer. It returns nil if the module has
@@ -80,10 +91,10 @@ func (t *sourceTree) resolve(name string) string {
 		return ""
 	}
 	candidates := []string{path.Join(t.pkg.PathInModule(), name)}
+	if path.IsAbs(name) {
+		candidates = nil
+	}
 	for rest, more := name, true; more; _, rest, more = strings.Cut(rest, "/") {
-		if rest == path.Base(name) && rest == name {
-			break
-		}
 		candidates = append(candidates, rest)
 	}
 	for _, candidate := range append(candidates, path.Join(t.pkg.PathInModule(), path.Base(name))) {
@@ -232,67 +243,4 @@ func (t *sourceTree) identify(s *symptom) string {
 		return file.statementAt(s.caller.line).code + codeSeparator + text
 	}
 	return text
-}
-
-// evidence is what a statement says about a message that a test has logged.
-type evidence int
-
-const (
-	cannotPrint evidence = iota
-	mayPrint             // it calls a helper, or prints only values
-	printsLog            // it has the words of the message, and does not fail the test
-	printsError          // it has the words of the message, and fails the test
-)
-
-var (
-	printingMethod = regexp.MustCompile(`^(Log|Error|Fatal|Skip)f?$`)
-	formatVerb     = regexp.MustCompile(`%[-+# 0-9.*\[\]]*[a-zA-Z%]`)
-)
-
-// evidenceFor compares a statement, which may be nil, with a message.
-func (s *statement) evidenceFor(message string) evidence {
-	if s == nil || !strings.Contains(s.code, "(") || strings.HasPrefix(s.code, "time.Sleep(") || strings.HasPrefix(s.code, "go ") && !strings.Contains(s.code, "{…}") {
-		return cannotPrint
-	}
-	method, _ := cmp.Or(s.call, &ast.CallExpr{}).Fun.(*ast.SelectorExpr)
-	if method == nil || !printingMethod.MatchString(method.Sel.Name) {
-		return mayPrint
-	}
-	isLog, literals := !strings.HasPrefix(method.Sel.Name, "Error") && !strings.HasPrefix(method.Sel.Name, "Fatal"), 0
-	message = strings.Join(strings.Fields(message), " ")
-	for _, arg := range s.call.Args {
-		if literal, ok := arg.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-			text, _ := strconv.Unquote(literal.Value) // the file has been parsed
-			for _, part := range formatVerb.Split(text, -1) {
-				if part = strings.Join(strings.Fields(part), " "); !strings.Contains(message, part) {
-					return cannotPrint
-				}
-				literals += len(wordsOf(part))
-			}
-		}
-	}
-	switch {
-	case literals == 0:
-		return mayPrint
-	case isLog:
-		return printsLog
-	}
-	return printsError
-}
-
-// locate returns the line that has printed a message, which a log attributes to the given line. If the file has been
-// edited since, that is the nearest statement with the words of the message.
-func (f *sourceFile) locate(line int, message string) (int, evidence) {
-	best := f.statementAt(line).evidenceFor(message)
-	if best != cannotPrint {
-		return line, best
-	}
-	found, distance := line, len(f.text)
-	for i := range f.statements {
-		s := &f.statements[i]
-		if d := max(s.from-line, line-s.from); d < distance && s.evidenceFor(message) >= printsLog {
-			found, best, distance = s.from, s.evidenceFor(message), d
-		}
-	}
-	return found, best
 }

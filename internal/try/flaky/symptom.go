@@ -59,7 +59,7 @@ var (
 	positionText  = regexp.MustCompile(`((?:[A-Za-z]:)?[^\s:]+\.go):(\d+)`)
 	logEntry      = regexp.MustCompile(`^(\s*)(?:Test\S*: )?((?:[A-Za-z]:)?[^\s:]+\.go:\d+):(?:\s(.*))?$`)
 	testifyField  = regexp.MustCompile(`^\s*(Error Trace|Error|Test|Messages|expected|actual) *:`)
-	testifyPlace  = regexp.MustCompile(`^\s*(?:Error Trace:\s*)?(\S+\.go:\d+)\s*$`)
+	testifyPlace  = regexp.MustCompile(`^\s*(?:Error Trace:\s*)?(\S+\.(?:go|s):\d+)\s*$`)
 	ginkgoStart   = regexp.MustCompile(`^\s*\[(FAILED|PANICKED|TIMEDOUT)\] `)
 	ginkgoEnd     = regexp.MustCompile(`^\s*In \[[^\]]+\] at: (\S+\.go:\d+)`)
 	frameText     = regexp.MustCompile(`(?m)^\s*(?:created by )?(\S+?)(?:\([^()]*\))?(?: in goroutine \d+)?\n\s*((?:[A-Za-z]:)?[^\n:]+\.go):(\d+)`)
@@ -133,7 +133,9 @@ func parseEntry(lines []string) *symptom {
 			s.places, line = []position{parsePosition(m[2])}, m[3]
 		}
 		if m := testifyPlace.FindStringSubmatch(line); m != nil && (inTrace || strings.Contains(line, "Error Trace:")) {
-			s.stack, inTrace = append(s.stack, parsePosition(m[1])), true
+			if inTrace = true; positionText.MatchString(m[1]) {
+				s.stack = append(s.stack, parsePosition(m[1]))
+			}
 		} else if line, inTrace = strings.TrimSpace(line), false; line != "" && !strings.HasPrefix(line, "Test:") {
 			text = append(text, line)
 		}
@@ -284,23 +286,6 @@ func (t *sourceTree) parseFailures(log *packageLog, name string, isLeaf bool) (a
 		all = append(all, &other)
 	}
 	return all
-}
-
-// locate updates the position of a logged entry, whose file may have been edited since.
-func (t *sourceTree) locate(s *symptom) {
-	if s.kind != assertion || s.places == nil {
-		return
-	}
-	at := s.places[0]
-	if s.loggedLine = at.line; t.file(at.file) == nil {
-		return
-	}
-	if len(s.stack) == 0 {
-		at.line, s.evidence = t.file(at.file).locate(at.line, s.text)
-	} else if statement := t.file(at.file).statementAt(at.line); statement != nil && strings.Contains(statement.code, "(") {
-		s.evidence = min(statement.evidenceFor(statement.code), mayPrint) // the message of testify is not in the source
-	}
-	s.places = []position{at}
 }
 
 // mainSymptom returns the symptom that most likely is the first failure of a test, or nil.

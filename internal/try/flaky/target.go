@@ -39,10 +39,8 @@ func (t *target) likeness(name string, s *symptom, ran []gotest.TestResult) (bes
 	} else {
 		best = t.likenessToLog(s)
 	}
-	if s.kind == crash || s.kind == race || s.kind == hang && best >= gotest.SameWords && s.places != nil && t.main.places != nil {
-		if t.main.kind != unknown { // Go reports these under whichever test is running
-			return best
-		}
+	if s.kind != assertion && s.places != nil && t.main.places != nil { // Go reports it under whichever test is running
+		return best
 	}
 	return min(best, t.likenessOfName(name, s.kind, ran))
 }
@@ -119,10 +117,12 @@ func (t *target) compareAssertions(logged, s *symptom) gotest.Likeness {
 		return gotest.Unlike
 	case file == nil: // the line depends on the version of another module
 		return unlessSimilar(byMessage)
-	case isSameStatement(file, a.line, b.line) && hasOtherCaller(logged, s):
+	case isSameStatement(file, a.line, b.line) && logged.evidence != cannotPrint && hasOtherCaller(logged, s):
 		return gotest.Unlike
 	case isSameStatement(file, a.line, b.line) && logged.evidence != cannotPrint:
 		return byMessage
+	case logged.evidence == cannotPrint && byMessage == gotest.SameWords && a.line != b.line: // only numbers tell assertions apart
+		return gotest.SameAssertion
 	case logged.evidence == cannotPrint:
 		return unlessSimilar(byMessage)
 	case logged.evidence == mayPrint && byMessage >= gotest.SameWords:

@@ -59,10 +59,13 @@ func TestReportsMaskCutSecrets(t *testing.T) {
 		secrets.AddSetting("the environment", "API_TOKEN", token)
 		c := &command{Host: Host{Stdout: output.NewWriter(&out, secrets), Stderr: output.NewWriter(io.Discard, secrets), Secrets: secrets}}
 		c.jsonFile, c.junitFile = filepath.Join(dir, "events"), filepath.Join(dir, "junit")
-		test := &testReport{}
-		test.setFailure(statusFail, "fails with go test", logOf(t, outputs...).message("TestA"))
-		c.report.Packages = []*packageReport{{Tests: []*testReport{test}}}
-		(&packageSearch{command: c, pkg: &gotest.Package{}}).publish(test)
+		test, p := &testReport{Result: gotest.Result{Test: "TestA"}}, &gotest.Package{Root: dir}
+		s := &packageSearch{command: c, pkg: p, sources: newSourceTree(p), result: &packageReport{Tests: []*testReport{test}}}
+		s.addNativeFailures(test, statusFail, "fails with go test", logOf(t, outputs...), "TestA")
+		s.complete(test)
+		s.addCommands()
+		c.report.Packages = []*packageReport{s.result}
+		c.printPackage(s.result)
 		c.json = true
 		if err := c.finish(output.ExitFailed); err != nil {
 			t.Fatal(err)
@@ -121,10 +124,6 @@ go: downloading something
 		p := log.of("p")
 		if got, want := fmt.Sprintln(log.failedPackages(), p.failedTests(), p.shuffle, p.message("TestA")), "[p] [TestA TestKilled] 7 a_test.go:3: wrong\n"; got != want {
 			t.Errorf("encoding %d: got %q, want %q", i, got, want)
-		}
-		passing := &testReport{Result: gotest.Result{Test: "TestA"}, Status: statusOK}
-		if applyLoggedFailure(passing, p); passing.Status != statusFlaky {
-			t.Errorf("a test that failed only in the log is %s", passing.Status)
 		}
 	}
 }

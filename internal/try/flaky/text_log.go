@@ -184,7 +184,7 @@ func (l *textLog) endCrash() {
 	var running []string
 	for _, line := range l.crash[:min(len(l.crash), maxLoggedLines)] {
 		if m := runningTest.FindStringSubmatch(line); m != nil && isTimeout(l.crash[0]) {
-			running = append(running, m[1])
+			running = append(slices.DeleteFunc(running, func(parent string) bool { return isPartOf(m[1], parent) }), m[1])
 		}
 	}
 	named := testsInStacks(l.crash)

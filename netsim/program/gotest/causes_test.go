@@ -44,6 +44,7 @@ func TestCauses(t *testing.T) {
 		{"SkippedSubtest", Fails, CauseDelay, 1, 0},
 		{"OnlySkips", Skipped, "", 0, 0},
 		{"Watchdog", Passes, "", 0, 0},
+		{"ExpensiveWorker", Passes, "", 0, 0},
 	} {
 		r := searched(t, suite, "TestCause"+test.name, test.verdict)
 		f, blocked := cmp.Or(r.Finding, r.Leak, &Finding{Repeats: true}), 0
@@ -52,6 +53,21 @@ func TestCauses(t *testing.T) {
 		}
 		if r.Verdict != test.verdict || f.Cause != test.cause || len(f.Late) != test.delays || blocked != test.blocked || !f.Repeats || r.Places > r.Runs {
 			t.Errorf("want %+v, got %s %q after %d runs at %d places: %+v", test, r.Verdict, r.Reason, r.Runs, r.Places, f)
+		}
+	}
+}
+
+// TestLongDelaysOnlyOutlastSleeps checks that a timeout is spared however the test waits, unless it only sleeps.
+func TestLongDelaysOnlyOutlastSleeps(t *testing.T) {
+	for name, want := range map[string]Verdict{"Polls": Passes, "PollsUntilDeadline": Passes, "SleepsThenWaits": Passes, "SleepsInTable": Fails} {
+		x, err := built(t).NewDelaySearch("TestCause"+name, "", SearchOptions{Runs: 60, Latest: 110 * netsim.Millisecond, Timeouts: 85 * netsim.Millisecond})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for x.Step(t.Context()) {
+		}
+		if r := x.Result(); r.Verdict != want {
+			t.Errorf("%s: got %s %+v, want %s", name, r.Verdict, r.Finding, want)
 		}
 	}
 }

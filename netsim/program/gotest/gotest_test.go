@@ -150,9 +150,10 @@ func TestOutputParsing(t *testing.T) {
     a_test.go:1: only a remark
     a_test.go:2: wrong:
         more
-=== FAIL  TestA/b
-=== FAIL  TestA
-    a_test.go:3: too late
+=== FAIL TestA/b	7	m/a_test.go:2
+=== FAIL TestA/b	7	m/a_test.go:2
+    a_test.go:3: also wrong
+=== FAIL TestA/b	7	m/a_test.go:3
 === RUN   TestA/c
 --- FAIL: TestA/b (0.01s)
 --- FAIL: TestA (0.01s)
@@ -164,8 +165,8 @@ func TestOutputParsing(t *testing.T) {
 		w.parseLine(netsim.Time(i), line)
 	}
 	f := w.firstFailedTest()
-	if f == nil || f.Name != "TestA/b" || f.lastLogEntry() != "a_test.go:2: wrong:\n    more" || w.failedAt != 5 {
-		t.Errorf("%+v at %v", f, w.failedAt)
+	if f == nil || f.Name != "TestA/b" || w.failureMessage(f) != "a_test.go:2: wrong:\n    more" || len(w.failures) != 2 || w.failures[0].at != 5 || w.failures[0].goroutine != 7 {
+		t.Errorf("%+v, with the failures %+v", f, w.failures)
 	}
 	if name := w.runningTestName(); name != "TestA/c" || !w.tests[3].Parallel {
 		t.Errorf("%s runs, %+v", name, w.tests)

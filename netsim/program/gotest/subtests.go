@@ -88,15 +88,18 @@ func (x *DelaySearch) tryStartsInSubtests() {
 }
 
 // findAffectedSubtests tries the delay of each new finding in the other subtests that reach its position. Otherwise
-// chance would decide which rows of a table are reported.
+// chance would decide which rows of a table are reported. Like an explanation, this is not charged to the budget.
 func (x *DelaySearch) findAffectedSubtests() {
-	for i := 0; i < len(x.found.best) && x.options.Goal == nil && x.hasBudget(); i++ {
+	spent, budget := x.spent, x.budget
+	defer func() { x.spent, x.budget = spent, budget }()
+	x.budget = max(budget, defaultRuns)
+	for i := 0; i < len(x.found.best) && x.options.Goal == nil && x.ctx.Err() == nil; i++ {
 		f := x.found.best[i]
 		place := f.Outcome.key().place
 		if f.Cause != CauseDelay || len(f.Run.Holds) != 1 || !strings.Contains(f.Outcome.name, "/") || x.found.spread[place+f.Outcome.delayed] {
 			continue
 		}
-		x.found.spread[place+f.Outcome.delayed] = true
+		x.found.spread[place+f.Outcome.delayed], x.spent = true, 0
 		if x.try(f.Run, false); len(x.path.Held) == 1 {
 			held := x.path.Held[0].Place
 			x.delayInSubtests(func(at program.Place) bool { return at == held }, func() bool { return x.found.subtests[place] > MaxSubtests })
@@ -134,6 +137,9 @@ func (x *DelaySearch) delayInSubtests(wanted func(program.Place) bool, enough fu
 		if x.spent >= until || !x.hasBudget() || enough() {
 			return
 		}
-		x.tryDelayOnce(schedule, point, x.delayLimit)
+		spent, found := x.spent, len(x.found.best)
+		if x.tryDelayOnce(schedule, point, x.delayLimit); len(x.found.best) > found {
+			x.spent = spent
+		}
 	}
 }

@@ -5,7 +5,6 @@ package gotest
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path"
@@ -42,8 +41,6 @@ type Suite struct {
 	Day time.Time
 	// Servers are the servers that the tests can connect to.
 	Servers []Server
-	// Digest identifies the compiled code.
-	Digest [sha256.Size]byte
 
 	program      *program.Program
 	inheritedEnv func() []string
@@ -78,7 +75,6 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.PathInModule(), "TMPDIR=/tmp"}
 	s := &Suite{Package: p, Limit: defaultLimit, Day: time.Now().UTC().Truncate(24 * time.Hour), program: made, sources: &sync.Map{}}
-	s.Digest = sha256.Sum256(wasm)
 	s.inheritedEnv = sync.OnceValue(func() []string { return slices.DeleteFunc(slices.Clone(s.Env), hostVariable.MatchString) })
 	return s, nil
 }

@@ -1,6 +1,8 @@
 package late
 
 import (
+	"context"
+	"crypto/sha256"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -252,4 +254,71 @@ func TestCauseLatePanic(*testing.T) {
 	c := make(chan bool, 1)
 	defer close(c)
 	go func() { time.Sleep(50 * time.Millisecond); c <- true }()
+}
+
+func TestCauseExpensiveWorker(t *testing.T) {
+	var stop atomic.Bool
+	done, block := make(chan bool), make([]byte, 1<<14)
+	go func() {
+		defer close(done)
+		for !stop.Load() {
+			sha256.Sum256(block)
+		}
+	}()
+	time.Sleep(time.Second)
+	stop.Store(true)
+	select {
+	case <-done:
+	case <-time.After(time.Second):
+		t.Error("the worker does not stop")
+	}
+}
+
+// startWithTimeout starts a job that fails if it takes 100 ms.
+func startWithTimeout() chan error {
+	result := make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		defer cancel()
+		result <- ctx.Err()
+	}()
+	return result
+}
+
+func TestCausePolls(t *testing.T) {
+	result := startWithTimeout()
+	for len(result) == 0 {
+		time.Sleep(20 * time.Millisecond)
+	}
+	if err := <-result; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCausePollsUntilDeadline(t *testing.T) {
+	result := startWithTimeout()
+	for range 10 {
+		if time.Sleep(10 * time.Millisecond); len(result) > 0 {
+			return
+		}
+	}
+	t.Error("timeout")
+}
+
+func TestCauseSleepsThenWaits(t *testing.T) {
+	result := startWithTimeout()
+	time.Sleep(200 * time.Millisecond)
+	if err := <-result; err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCauseSleepsInTable(t *testing.T) {
+	for range 2 {
+		done := make(chan bool, 1)
+		go func() { done <- true }()
+		if time.Sleep(100 * time.Millisecond); len(done) == 0 {
+			t.Error("not done")
+		}
+	}
 }
