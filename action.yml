@@ -2,7 +2,7 @@ name: Try Go tests, or a Go program
 description: Finds flaky Go tests by delaying goroutines, or checks a Go service for lost writes under simulated faults
 inputs:
   test:
-    description: Arguments for "try test", such as ./... or -since origin/main -race ./...
+    description: Arguments for "try test", such as -from test.log, ./... or -since origin/main -race ./...
   try:
     description: Arguments for "try", such as --faults power ./cmd/server -listen :3000. Ignored if "test" is set
     default: .

@@ -123,6 +123,9 @@ func normalizeOutput(output string) string {
 		if strings.HasPrefix(line, "  … ") {
 			continue // a progress line
 		}
+		if strings.HasPrefix(line, "    it is not gone, ") {
+			continue // try remembers that another tree has run the page
+		}
 		line = cache.ReplaceAllString(today.ReplaceAllString(line, "$1,2026-12-28"), "-overlay ~/.cache/try-delays/5f0c")
 		b.WriteString(tried.ReplaceAllString(timed.ReplaceAllString(line, "(0.4s)"), "in 1 s, compiled in 9 s"))
 	}

@@ -196,7 +196,7 @@ func (s *packageSearch) addCommands() {
 			}
 		}
 		for _, f := range found.failures {
-			if f.SameAs = sameAs; f.simulated != nil && f.Reason == "" {
+			if f.SameAs = sameAs; f.simulated != nil {
 				f.Again = s.replayCommand(found.test.Test, f)
 			}
 			if sameAs == "" && f.causeID() != "" {

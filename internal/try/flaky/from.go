@@ -106,6 +106,11 @@ func (s *packageSearch) unexplainedTargets() (left []*target) {
 	return left
 }
 
+// isLogged reports whether the log of -from has a simulated failure, which therefore is not an artifact of the simulator.
+func (s *packageSearch) isLogged(o *gotest.Outcome) bool {
+	return slices.ContainsFunc(s.targets, func(t *target) bool { return t.likeness(o.Test, s.sources.symptomOf(o), o.Tests) >= gotest.SameWords })
+}
+
 // hasTarget reports whether a test has failed in a native log as it did in that of -from.
 func (s *packageSearch) hasTarget(log *packageLog, test string) bool {
 	return slices.ContainsFunc(s.sources.failuresIn(log, test), func(native *loggedFailure) bool {

@@ -199,7 +199,7 @@ func TestMail(t *testing.T) {
 	}
 	from(output.ExitFailed, strings.Replace("// Package mail.\n"+source, "20 *", "400 *", 1), "mail_test.go:28: not sent", "it is not gone")
 	from(output.ExitFailed, fixSecond(source), "GONE: TestMail/send", "mail_test.go:24: not sent", "this is not the failure in the log")
-	from(output.ExitOK, fixed, "GONE: TestMail/send", "the same search reproduced it with a delay of 4")
+	from(output.ExitOK, fixed, "GONE: TestMail/send", "the same search reproduced it with a delay of 2")
 	from(output.ExitUndecided, strings.Replace(fixed, "first := start()", "t.Skip()\n\t\tfirst := start()", 1), "NOT REPRODUCED", "is skipped")
 	write(t, "log", "--- FAIL: TestMail (0.02s)\n")
 	contains(t, try(t, output.ExitError, "-from=log"), "post/mail and post/other; add the right package")

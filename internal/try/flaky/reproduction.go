@@ -19,7 +19,7 @@ type reproduction struct {
 	Code   string // see sourceTree.digest
 	Kind   symptomKind
 	Places []*rememberedLine
-	Delay  netsim.Time
+	Delay  netsim.Time // the shortest of all reproductions
 	Runs   int // of the search
 }
 
@@ -47,6 +47,9 @@ func (s *packageSearch) reproductionFile(t *target) (string, error) {
 func (s *packageSearch) remember(t *target, f *failure, runs int) error {
 	found := s.sources.symptomOf(f.outcome())
 	r := reproduction{Code: s.sources.digest(), Kind: found.kind, Delay: f.delay(), Runs: runs}
+	if first := s.load(t); first != nil { // a fix that only lengthens a sleep must not raise the limit for the next one
+		r.Delay = min(r.Delay, first.Delay)
+	}
 	for _, at := range found.places {
 		if file := s.sources.file(at.file); file != nil {
 			r.Places = append(r.Places, &rememberedLine{File: file.path, Line: at.line, Hashes: hashLines(file.text)})
@@ -66,14 +69,23 @@ func (s *packageSearch) remember(t *target, f *failure, runs int) error {
 	return os.WriteFile(name, text, 0o600)
 }
 
-// recall returns the reproduction of a target in other code than the current, or nil.
-func (s *packageSearch) recall(t *target) *reproduction {
+// load returns the latest reproduction of a target, or nil.
+func (s *packageSearch) load(t *target) *reproduction {
 	name, err := s.reproductionFile(t)
 	if err != nil {
 		return nil
 	}
 	var r reproduction
-	if text, err := os.ReadFile(name); err != nil || json.Unmarshal(text, &r) != nil || r.Code == s.sources.digest() || slices.Contains(r.Places, nil) {
+	if text, err := os.ReadFile(name); err != nil || json.Unmarshal(text, &r) != nil || slices.Contains(r.Places, nil) {
+		return nil
+	}
+	return &r
+}
+
+// recall is like load, but only for a reproduction in other code than the current.
+func (s *packageSearch) recall(t *target) *reproduction {
+	r := s.load(t)
+	if r == nil || r.Code == s.sources.digest() {
 		return nil
 	}
 	for _, at := range r.Places {
@@ -83,7 +95,7 @@ func (s *packageSearch) recall(t *target) *reproduction {
 		}
 		at.follow(current)
 	}
-	return &r
+	return r
 }
 
 func hashLines(text string) (hashes []uint32) {

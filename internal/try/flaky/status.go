@@ -31,7 +31,7 @@ func (s *packageSearch) isConfirmed(t *testReport, o *gotest.Outcome) bool {
 func (s *packageSearch) setStatus(ctx context.Context, t *testReport) {
 	constant, findings := t.Constant, []*gotest.Finding(nil)
 	for _, f := range t.Findings {
-		if s.failsOnlyInSimulator(ctx, t, f) {
+		if !s.isLogged(&f.Outcome) && s.failsOnlyInSimulator(ctx, t, f) {
 			constant, t.First = append(slices.Clip(constant), f), f.Outcome
 		} else {
 			findings = append(findings, f)
@@ -96,9 +96,11 @@ func (s *packageSearch) judgeConstant(ctx context.Context, t *testReport, o *got
 	case o.EscapesGoTest():
 	case confirmed && !isTimeout(t.NativeMessage) && s.canPassNatively(ctx, cmp.Or(o.Test, t.Test)):
 		return statusFlaky, "fails in some runs of go test, and in every simulated run", true
-	case confirmed, !s.native && o.Unsupported == "":
+	case confirmed, !s.native && o.Unsupported == "" && t.First.Unsupported == "":
 	case t.Native == actionPass && s.failsOnOneProcessor(ctx, t, o) && s.canPassNatively(ctx, t.Test):
 		return statusFlaky, "fails if its goroutines share one processor (GOMAXPROCS=1)", true
+	case t.Native == actionPass && o.Unsupported == "" && s.isLogged(o):
+		return statusFlaky, "fails in the log and in every simulated run, but passes with go test", true
 	default:
 		return "", "", false
 	}

@@ -65,7 +65,7 @@ func (x *DelaySearch) runFirst() (first Outcome, done bool) {
 	}
 	timedOut := errors.Is(x.abandoned, errTimeout)
 	if timedOut && (x.choosePace(0) || x.passesQuicklyWithOtherSeed()) {
-		x.stalled = ""
+		x.spent, x.stalled = spent, ""
 		first = x.try(x.base, true)
 	}
 	if !timedOut || x.base.Pace > 0 {

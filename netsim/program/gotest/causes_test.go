@@ -145,17 +145,22 @@ func TestAllVictimsAreFound(t *testing.T) {
 }
 
 func TestPostponingDoesNotChangeResult(t *testing.T) {
-	want := searched(t, built(t), "TestCauseFastTicker", Fails)
-	x, err := built(t).NewDelaySearch(want.Test, "", SearchOptions{Latest: 500 * netsim.Millisecond})
-	if err != nil {
-		t.Fatal(err)
+	var searches [2]*DelaySearch
+	for i := range searches {
+		var err error
+		if searches[i], err = built(t).NewDelaySearch("TestCauseFastTicker", "", SearchOptions{Runs: 40, Latest: 500 * netsim.Millisecond}); err != nil {
+			t.Fatal(err)
+		}
 	}
+	for searches[0].Step(t.Context()) {
+	}
+	want, x := searches[0].Result(), searches[1]
 	if x.slice = time.Nanosecond; !x.Step(t.Context()) || x.first != nil {
 		t.Fatal("the first run was not postponed")
 	}
 	var got Result
 	SearchAll(t.Context(), []*DelaySearch{x}, 2, func(_ int, r Result) { got = r })
-	if !reflect.DeepEqual(got, want) {
+	if !reflect.DeepEqual(got, want) || want.Finding == nil {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -38,9 +38,10 @@ func built(t *testing.T) *Suite {
 }
 
 // searched searches one test. A test that is expected to pass would use its whole budget, so it gets a smaller one.
+// The search of any other test ends when a round has not improved its finding.
 func searched(t *testing.T, s *Suite, test string, expected Verdict) Result {
 	t.Helper()
-	options := SearchOptions{Latest: 500 * netsim.Millisecond}
+	options := SearchOptions{Latest: 500 * netsim.Millisecond, Seeds: 30}
 	if expected == Passes {
 		options.Runs = 80
 	}
@@ -48,7 +49,7 @@ func searched(t *testing.T, s *Suite, test string, expected Verdict) Result {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for x.Step(context.Background()) {
+	for x.Step(context.Background()) && (x.found.best == nil || x.round <= x.found.latestRound+1 && x.found.best[0].Least != shortestDelay) {
 	}
 	return x.Result()
 }

@@ -48,7 +48,8 @@ func (x *DelaySearch) choosePace(limit uint64) bool {
 		case o.Verdict == Passes && run.Pace <= o.Took/minPacedPoints:
 			x.base.Pace = run.Pace
 			return true
-		case o.Verdict == Passes:
+		case o.Verdict == Passes: // it does end with time, so a slower pace is worth more work
+			x.busyLimit = limit * paceFactor
 			run.Pace = min(run.Pace, o.Took/(2*minPacedPoints)/netsim.Microsecond*netsim.Microsecond*paceFactor)
 		}
 	}

@@ -258,7 +258,7 @@ func TestCauseLatePanic(*testing.T) {
 
 func TestCauseExpensiveWorker(t *testing.T) {
 	var stop atomic.Bool
-	done, block := make(chan bool), make([]byte, 1<<14)
+	done, block := make(chan bool), make([]byte, 1<<12)
 	go func() {
 		defer close(done)
 		for !stop.Load() {
