@@ -36,6 +36,7 @@ type devRandom struct {
 }
 
 func (e devRandom) read(buf []byte) (int, errno) {
+	e.process.inputs().vary(VariesAtRandom)
 	_, _ = e.process.random.Read(buf) // never fails
 	return len(buf), ok
 }

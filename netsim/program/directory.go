@@ -22,6 +22,14 @@ func (i *inode) sortedNames() []string {
 	return names
 }
 
+// path returns the absolute path of a directory, or "" for the root.
+func (i *inode) path() (whole string) {
+	for ; i.parent != nil; i = i.parent {
+		whole = "/" + i.name + whole
+	}
+	return whole
+}
+
 // isAncestorOf reports whether directory is i itself or lies anywhere below i.
 func (i *inode) isAncestorOf(directory *inode) bool {
 	if i == directory {
@@ -54,6 +62,7 @@ func hostReadDir(p *process, m api.Memory, f *openFile, a []uint64) errno {
 		return eNoEnt // the directory was removed
 	case a[3] == 0:
 		f.listing = f.inode.shuffledEntries(p.node.order)
+		p.inputs().readDirectory(f.inode)
 	}
 	var all []byte
 	for k := min(a[3], uint64(len(f.listing))); k < uint64(len(f.listing)); k++ {

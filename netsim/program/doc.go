@@ -80,6 +80,7 @@
 //	execution_path.go                 recording the interruption points that a process passes
 //	test_run.go                       test binaries: delays, busy loops, and goroutines that can never continue
 //	external_effects.go               test binaries: their effects outside the process
+//	test_inputs.go                    test binaries: what they read, and what can make their runs differ
 //	races.go                          -race: passes memory accesses to package races
 //	file_trace.go, process_status.go  for failure traces: file operations; why a program does not respond
 //	crash.go                          the invariant that no process panics or exits unexpectedly

@@ -104,6 +104,7 @@ const (
 	reportBindsUDP
 	reportBindsUnix
 	reportReachesUnix
+	reportReadsVariable
 )
 
 // report handles the host call test_touch.
@@ -168,6 +169,7 @@ var filesChangedBy = map[string]func(a []uint64) []pathArg{
 // changeFiles records an attempt to change files. It is called before the change.
 func (e *externalEffects) changeFiles(p *process, m api.Memory, files []pathArg) {
 	for _, arg := range files {
+		p.inputs().vary(VariesWithClock | VariesAtRandom)
 		f := p.openFileByFD(arg.directory)
 		if e == nil || e.first != "" || f == nil {
 			return
@@ -183,11 +185,7 @@ func (e *externalEffects) changeFiles(p *process, m api.Memory, files []pathArg)
 // absolutePath returns the path that name, relative to from, has without symbolic links. Unlike walkPath, it changes
 // nothing, and continues past elements that do not exist.
 func (p *process) absolutePath(from *inode, name string, followLast bool, depth int) string {
-	whole := ""
-	for in := from; in.parent != nil; in = in.parent {
-		whole = "/" + in.name + whole
-	}
-	parts := strings.FieldsFunc(path.Join("/", whole, name), func(c rune) bool { return c == '/' })
+	parts := strings.FieldsFunc(path.Join("/", from.path(), name), func(c rune) bool { return c == '/' })
 	at := p.node.disk.root
 	for i, part := range parts {
 		if at = at.entries[part]; at == nil {

@@ -66,7 +66,7 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 		}
 	}
 	isPolling, clock := pollingCalls[c.name], c.name == "clock_time_get"
-	changedFiles := filesChangedBy[c.name]
+	changedFiles, variation := filesChangedBy[c.name], variationOfCall[c.name]
 	do := func(ctx context.Context, mod api.Module, a []uint64) {
 		p := ctx.Value(processContextKey{}).(*process)
 		for i, t := range params {
@@ -76,6 +76,7 @@ func exportHostCall(builder wazero.HostModuleBuilder, c *hostCall, results ...ap
 		}
 		p.callHash = netsim.Seed(p.callHash.At(a[:len(params)]...))
 		p.testRun().countWork(1)
+		p.inputs().vary(variation)
 		p.advanceClockForHostCall(isPolling, !clock || a[0] != 0)
 		if changedFiles != nil {
 			p.effects().changeFiles(p, mod.Memory(), changedFiles(a))

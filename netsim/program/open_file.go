@@ -163,9 +163,11 @@ func (p *process) resolvePathArg(m api.Memory, directory, path, length uint64, f
 	if strings.Contains(whole, "\x00") {
 		return resolvedPath{}, eInval
 	}
+	p.inputs().readFile(f.inode, whole)
 	at, err := p.walkPath(f.inode, whole, followLast, 0)
 	if at.inode == nil {
 		if inTree, found := p.node.program.Tree.cutRootAlias(whole); found {
+			p.inputs().readFile(p.node.disk.root, inTree)
 			return p.walkPath(p.node.disk.root, inTree, followLast, 0)
 		}
 	}

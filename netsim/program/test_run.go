@@ -46,6 +46,7 @@ type TestRun struct {
 	Work uint64
 
 	effects       externalEffects
+	inputs        testInputs
 	fuel          api.Global
 	hostCalls     uint64
 	shortSleeps   int         // the sleeps shorter than timerResolution, counted from the start of the latest delay
@@ -225,7 +226,14 @@ func exportTestCalls(builder wazero.HostModuleBuilder) {
 		}
 	})
 	export("test_touch", []api.ValueType{i32, i32, i32, i32}, nil, func(p *process, m api.Memory, a []uint64) {
-		p.effects().report(uint32(a[0]), readString(m, a[1], a[2]), uint16(a[3]))
+		if kind, text := uint32(a[0]), readString(m, a[1], a[2]); kind == reportReadsVariable {
+			p.inputs().readVariable(text)
+		} else {
+			p.effects().report(kind, text, uint16(a[3]))
+		}
+	})
+	export("test_variation", []api.ValueType{i32, i32, i32}, nil, func(p *process, m api.Memory, a []uint64) {
+		p.inputs().report(Variation(uint32(a[0])), readString(m, a[1], a[2]))
 	})
 	export("test_grace", nil, []api.ValueType{i64}, func(p *process, _ api.Memory, a []uint64) {
 		p.points.reportPassedPoints(p.node.out)

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
@@ -33,6 +34,8 @@ type command struct {
 	options
 
 	servers  []gotest.Server
+	graph    packageGraph // for -since and the cache
+	cache    *resultCache
 	changes  *changeSet       // for -since
 	redJob   testLog          // for -from
 	accepted acceptedFindings // for -accepted
@@ -59,21 +62,22 @@ type packageReport struct {
 	Tests        []*testReport `json:"tests,omitempty"`
 	// Unfinished is set if the time limit ended the search before it had used its budget.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// Cached is set if this is the result of an earlier search, which Runs and Tests then describe.
+	Cached bool `json:"cached,omitempty"`
 }
 
 // Run executes "try test" with the given arguments, and returns its exit code.
 func Run(ctx context.Context, args []string, host Host) (int, error) {
-	c := command{Host: host, causes: map[string]string{}}
-	env, _ := commandOutput(ctx, "", "go", "env", "CGO_ENABLED", "GOFLAGS") // go list reports a broken installation
-	cgo, goFlags, _ := strings.Cut(env, "\n")
+	c, began := command{Host: host, causes: map[string]string{}}, time.Now()
+	env, _ := commandOutput(ctx, "", "go", append([]string{"env"}, buildSettings...)...) // go list reports a broken installation
+	cgo, others, _ := strings.Cut(env, "\n")
+	goFlags, _, _ := strings.Cut(others, "\n")
 	if err := c.parse(append(inheritedFlags(goFlags), args...), c.Stderr); errors.Is(err, flag.ErrHelp) {
 		return output.ExitOK, nil
 	} else if err != nil {
 		return output.ExitError, fmt.Errorf("test: %w", err)
 	}
-	if c.jsonFile == standardOutput { // gotestsum counts each line on standard error as an error
-		c.Stderr.OmitStatusLines()
-	}
+	c.Stderr.OmitStatusLines()
 	if err := c.readLog(); err != nil {
 		return output.ExitError, fmt.Errorf("-from %s: %w", c.from, err)
 	}
@@ -83,6 +87,7 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 	if err != nil {
 		return output.ExitError, err
 	}
+	c.cache = c.openCache(env, began)
 	for i := range packages {
 		p := &packages[i]
 		if i == 0 || p.Root != packages[i-1].Root {
@@ -119,8 +124,13 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 	if err != nil {
 		return nil, err
 	}
+	if (c.since != "" || c.isCacheable()) && len(packages) > 0 {
+		if c.graph, err = loadGraph(ctx, c.listArgs(c.patterns...)); err != nil {
+			return nil, err
+		}
+	}
 	if c.since != "" && len(packages) > 0 {
-		if c.changes, err = changesSince(ctx, c.since, c.listArgs(c.patterns...)); err != nil {
+		if c.changes, err = changesSince(ctx, c.since, c.graph); err != nil {
 			return nil, fmt.Errorf("-since: %w", err)
 		}
 	}

@@ -311,13 +311,21 @@ func TestSince(t *testing.T) {
 	for name, text := range map[string]string{
 		"go.mod": "module m\n", "a/a.go": "package a\n\nimport _ \"m/b\"\n", "a/a_test.go": tests, "a/testdata/in.bin": "\x00\x01",
 		"b/b.go": "package b\n\nimport _ \"m/c\"\n", "c/c.go": "package c\n", "a/unused/u.go": "package unused\n", "shared/in.md": "",
+		"a/files_test.go": "package a\n\nvar files = []string{\"../b/fixture.json\", \"unused/%s.md\", \"testdata\"}\n",
+		"b/embed.go":      "package b\n\nimport _ \"embed\"\n\n//go:embed *.html\nvar page string\nvar dir, config = \"file:///db/migrations\", \"settings\"\n",
+		"b/page.html":     "",
 	} {
 		write(t, name, text)
 	}
-	shell("ln -s ../../shared a/testdata/shared; git init -q; git add .; git -c user.name=x -c user.email=x@example.com commit -qm first")
+	shell("ln -s ../../shared a/testdata/shared; git init -q; git config user.name x; git config user.email x@example.com; git add .; git commit -qm first; git branch base")
 	p := gotest.Package{ImportPath: "m/a", Dir: filepath.Join(link, "a"), Files: []string{"a_test.go", "new_test.go"}}
 	for _, change := range [][2]string{
 		{"echo >>a/unused/u.go; echo package b >b/b_test.go; echo >README.md", "false"},
+		{"mkdir -p .github c/testdata; echo >.github/ci.yml; echo >a/NOTES.txt; echo >b/other.json; echo >c/testdata/x", "false"},
+		{"git checkout -q base; echo >>c/c.go; git commit -qam other; git checkout -q -", "false"},
+		{"echo >>b/page.html", "true"},
+		{"mkdir -p db/migrations; echo >db/migrations/1.sql", "true"},
+		{"echo >settings.yaml", "true"},
 		{"echo var x int >>a/a_test.go", "true"},
 		{"echo package a >a/new_test.go", "true"},
 		{"echo >>a/testdata/in.bin", "true"},
@@ -327,14 +335,22 @@ func TestSince(t *testing.T) {
 		{"echo >b/fixture.json", "true"},
 		{"echo >a/unused/case.md", "true"},
 		{"echo >>go.mod", "true"},
+		{"echo >>c/c.go; git commit -qam own", "true"},
 	} {
 		shell("git reset -q --hard; git clean -qfd; " + change[0])
-		changes, err := changesSince(t.Context(), "HEAD", []string{"./a"})
-		if err != nil {
+		graph, graphErr := loadGraph(t.Context(), []string{"./a"})
+		changes, err := changesSince(t.Context(), "base", graph)
+		if err := cmp.Or(graphErr, err); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(changes.affects(&p)); got != change[1] {
+		if got := fmt.Sprint(changes.affects(&p, nil)); got != change[1] {
 			t.Errorf("%s: got %s, want %s", change[0], got, change[1])
+		}
+	}
+	recorded := changeSet{files: []string{filepath.Join(realPath(link), "c", "gone")}}
+	for want, in := range map[bool]gotest.Inputs{true: {Files: []string{filepath.Join(link, "c", "gone")}}, false: {Listings: []string{link}}} {
+		if recorded.changesInputs(in) != want {
+			t.Errorf("changesInputs(%v) = %t", in, !want)
 		}
 	}
 	contains(t, try(t, output.ExitError, "-since", "nothing", "./a"), "-since: ")

@@ -6,6 +6,10 @@
 //	command.go, flags.go  Run, the exit codes and the flags
 //	select_tests.go       the tests that a package declares, and those that the flags select
 //	changed_tests.go      -since: the tests that a change can affect
+//	file_names.go         the strings in source code that may name a changed file
+//	package_graph.go      the dependencies of a test binary, and their files
+//	result_cache.go       caching the result of a package
+//	test_inputs.go        the variables and files that its tests have read
 //	native.go             running go test, and repeating tests natively
 //	side_effects.go       deciding whether a test may run natively again
 //	test_log.go           reading the events of go test -json

@@ -89,7 +89,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.BoolVar(&o.race, "race", false, "enable the race detector")
 	flags.BoolVar(&o.failFast, "failfast", false, "stop after the first finding")
 	flags.BoolVar(&o.verbose, "v", false, "also list the tests that pass")
-	flags.IntVar(&o.runs, "count", 0, "budget of `RUNS` per test (default: up to 2,000); 1 only bypasses the cache of go test")
+	flags.IntVar(&o.runs, "count", 0, "budget of `RUNS` per test (default: up to 2,000); 1 only bypasses the cache")
 	flags.IntVar(&o.parallel, "parallel", 8, "maximum `NUMBER` of parallel tests in a run")
 	flags.IntVar(&o.workers, "p", runtime.GOMAXPROCS(0), "`NUMBER` of tests to search at the same time")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "`TIME` limit of go test and, up to 590s of simulated time, of each run")

@@ -17,7 +17,7 @@ import (
 
 // goTest runs go test on a package. Failing tests are not an error.
 func (c *command) goTest(ctx context.Context, pkg, pattern string, flags ...string) (*packageLog, error) {
-	args := slices.Concat([]string{"test", "-json", "-vet=off", "-run=" + pattern}, c.testFlags(c.nativeRace), flags, c.packageAndArgs(pkg))
+	args := slices.Concat([]string{"test", pkg, "-json", "-vet=off", "-run=" + pattern}, c.testFlags(c.nativeRace), flags, c.packageAndArgs(pkg)[1:])
 	cmd := exec.CommandContext(ctx, "go", args...)
 	var stderr strings.Builder
 	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
@@ -46,6 +46,9 @@ func (s *packageSearch) runNatively(ctx context.Context, declared, wanted []stri
 	flags := slices.DeleteFunc(s.givenFlags("shuffle"), func(flag string) bool { return flag == "-shuffle=on" })
 	if s.isSet("count") {
 		flags = append(flags, "-count=1")
+	}
+	if s.actionLog != "" {
+		flags = append(flags, "-test.testlogfile="+s.actionLog)
 	}
 	wanted, pattern := slices.DeleteFunc(slices.Clone(wanted), func(name string) bool { return name == replayTestName }), s.run
 	if len(wanted) == 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,8 @@ const (
 	// A native repetition gets nativeRuns runs, within 1/nativeShare of the time limit. A quick test fits quickRuns times.
 	nativeRuns, nativeShare, quickRuns = 500, 12, 50
 	loopRuns, runsPerProcess           = 5000, 64 // for repetitions within a process; more could exhaust ports or files
+	// A test whose runs cannot differ gets invariantRuns in loops, for leftover state and for code that runs only natively.
+	invariantRuns = 14
 )
 
 var minNativeTime = 2 * time.Second // for a native repetition, even after a short search; tests raise it
@@ -51,6 +54,8 @@ type packageSearch struct {
 	testMain  *testReport // for failures outside of any test
 
 	runsTogether int
+	actionLog    string   // the file in which go test lists what the tests read, for the cache
+	overlays     []string // the directories that the commands of the findings need
 
 	mutex   sync.Mutex // serializes stopIfFailed
 	stopped bool       // by -failfast
@@ -63,6 +68,12 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	if err != nil || only != nil && len(only) == 0 {
 		return err
 	}
+	if cached := c.cachedResult(p); cached != nil {
+		c.report.Packages = append(c.report.Packages, cached)
+		c.printEvents(p.ImportPath, event{Action: "start"})
+		c.printPackage(cached)
+		return nil
+	}
 	s := packageSearch{command: c, pkg: p, only: only, result: &packageReport{Package: p.ImportPath}, nativeLog: newPackageLog()}
 	s.guard, s.sources = newRepeatGuard(c.repeatAll), newSourceTree(p)
 	s.testMain = &testReport{Result: gotest.Result{Test: "TestMain", Verdict: gotest.Unable}}
@@ -71,6 +82,9 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
+	if c.cache != nil {
+		s.actionLog = filepath.Join(dir, "actions")
+	}
 	s.binary = sync.OnceValues(func() (*gotest.NativeBinary, error) {
 		return buildNative(ctx, *p, dir, c.buildFlags(c.nativeRace)...)
 	})
@@ -84,6 +98,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 	}
 	endProgress()
 	c.printPackage(s.result)
+	s.cacheResult(ctx)
 	if c.keep {
 		if err := c.saveFailingRuns(p, s.result.Tests); err != nil {
 			return fmt.Errorf("-keep: %w", err)
@@ -136,17 +151,22 @@ func (s *packageSearch) runStages(ctx context.Context) error {
 	return err
 }
 
-// repeatNatively runs the three native stages after a search of the given duration.
+// repeatNatively runs the native stages after a search of the given duration.
 func (s *packageSearch) repeatNatively(ctx context.Context, searched time.Duration) error {
 	s.progress("%s: repeating the tests natively", s.pkg.ImportPath)
 	s.checkJointEffects(ctx)
 	limit := min(s.limit/nativeShare, minNativeTime+searched/4)
 	fresh := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: limit}
 	isQuick := func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns }
+	mayVary := func(t *testReport) bool {
+		return isQuick(t) && (s.runs > 0 || s.targets != nil || t.Footprint.MayVaryNatively())
+	}
+	isInvariant := func(t *testReport) bool { return isQuick(t) && !mayVary(t) }
 	return cmp.Or(
 		s.searchNatively(ctx, fresh, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit }),
-		s.searchNatively(ctx, fresh, isQuick),
-		s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, isQuick))
+		s.searchNatively(ctx, fresh, mayVary),
+		s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, mayVary),
+		s.searchNatively(ctx, gotest.Repetition{Runs: invariantRuns, For: limit, Count: runsPerProcess}, isInvariant))
 }
 
 // build compiles the package for the simulator, and returns the tests in the binary.

@@ -133,8 +133,13 @@ func (p *packageReport) label() (string, output.Style) {
 }
 
 func (p *packageReport) summary() string {
-	if p.Error != "" {
+	switch {
+	case p.Error != "" && p.Cached:
+		return p.Package + "  (cached)\n" + indented(output.Truncate(p.Error))
+	case p.Error != "":
 		return p.Package + "\n" + indented(output.Truncate(p.Error))
+	case p.Cached:
+		return fmt.Sprintf("%s  %s; %s (cached)\n", p.Package, countTests(p.Tests), words.Counted(p.Runs, "run"))
 	}
 	text := fmt.Sprintf("%s  %s; %s in %.0f s, compiled in %.0f s\n", p.Package, countTests(p.Tests), words.Counted(p.Runs, "run"), p.Seconds, p.Compiled)
 	if p.Unfinished {

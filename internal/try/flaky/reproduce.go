@@ -128,6 +128,7 @@ func (s *packageSearch) nativeCommand(test string, failed *failure) string {
 		if err != nil || overlay == "" {
 			return ""
 		}
+		s.overlays = append(s.overlays, filepath.Dir(overlay))
 		args = append(args, "-count=1", "-overlay", overlay)
 	case f.Cause != gotest.CauseOrder:
 		args = append(args, "-count=1000", "-failfast")

@@ -20,7 +20,7 @@ type reproduction struct {
 	Kind   symptomKind
 	Places []*rememberedLine
 	Delay  netsim.Time // the shortest of all reproductions
-	Runs   int // of the search
+	Runs   int         // of the search
 }
 
 // rememberedLine is a position in an earlier version of a file.

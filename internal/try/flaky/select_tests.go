@@ -66,7 +66,7 @@ func (c *command) selectTests(p *gotest.Package) (selection, error) {
 			runs[s.test] = append(runs[s.test], s.run)
 		}
 		return runs, err
-	case c.changes != nil && !c.changes.affects(p):
+	case c.changes != nil && !c.changes.affects(p, c.cache.read(p)):
 		return selection{}, nil
 	case c.redJob != nil:
 		log, failed := c.redJob.of(p.ImportPath), selection{}

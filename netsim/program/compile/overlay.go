@@ -38,6 +38,8 @@ var stdlibAdditions = map[string]string{
 	"syscall/world_calls_wasip1.go":      "std/calls.go.txt",
 	"runtime/world_wasip1.go":            "std/runtime.go.txt",
 	"runtime/world_tests_wasip1.go":      "std/runtime-tests.go.txt",
+	"runtime/world_variation_wasip1.go":  "std/variation.go.txt",
+	"internal/runtime/maps/world.go":     "std/maps.go.txt",
 	"testing/world_wasip1.go":            "std/testing.go.txt",
 }
 

@@ -7,7 +7,7 @@ import "slices"
 // stdlibEdits are all edits of the standard library, in the order in which they are applied. The functions that the
 // inserted code calls are in the directory std.
 var stdlibEdits = slices.Concat(testingEdits, runtimeEdits, socketEdits, socketOptionEdits, processEdits, fileSystemEdits, machineEdits,
-	effectEdits)
+	effectEdits, variationEdits)
 
 // These are the paths, relative to GOROOT/src, of the standard library files that several edits apply to.
 const (

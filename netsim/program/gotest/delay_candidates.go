@@ -38,13 +38,7 @@ func (r *testRunner) concurrency() (startsGoroutines, parallel bool) {
 		goroutines[v.Goroutine] = true
 		startsGoroutines = startsGoroutines || r.path.Places[v.Place].Column == 0
 	}
-	parallelTests := 0
-	for i := range r.output.tests {
-		if r.output.tests[i].Parallel {
-			parallelTests++
-		}
-	}
-	return startsGoroutines || len(goroutines) > 1+len(r.output.tests), parallelTests > 1
+	return startsGoroutines || len(goroutines) > 1+len(r.output.tests), r.parallelTests() > 1
 }
 
 // scheduleHash identifies the sequence of statements in the latest, recorded run.

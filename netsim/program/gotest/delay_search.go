@@ -166,6 +166,8 @@ func (x *DelaySearch) Step(ctx context.Context) bool {
 		x.runBaseline()
 	case x.concurrent:
 		x.runConcurrentRound()
+	case x.options.Runs == 0 && !x.footprint.variation.needsSeeds() && len(x.schedules) == 1:
+		x.runInvariantRound()
 	default:
 		x.runSequentialRound()
 	}
@@ -265,6 +267,26 @@ func (x *DelaySearch) explore(run Run, record bool) bool {
 		}
 	}
 	return o.Verdict == Passes
+}
+
+// runInvariantRound searches a test that uses nothing that a seed decides. Another seed confirms that: if it executes other
+// statements, the ordinary search follows.
+func (x *DelaySearch) runInvariantRound() {
+	v := &x.footprint.variation
+	if x.round == 1 && v.uses(seeded) {
+		x.trySeeds()
+	} else if x.round == 1 && x.explore(x.nextSeed(), true) {
+		x.schedules[x.scheduleHash()] = true
+	}
+	if v.needsSeeds() || len(x.schedules) > 1 {
+		return
+	}
+	if v.uses(program.VariesWithClock | program.VariesWithZone) {
+		x.tryClocks()
+	}
+	if !v.needsSeeds() && x.ctx.Err() == nil {
+		x.budget = x.spent
+	}
 }
 
 // nextSeed returns an undisturbed run with a new seed.

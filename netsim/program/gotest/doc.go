@@ -42,6 +42,7 @@
 //	randomness.go               the map loops and random numbers of a failing run
 //	native_overlay.go           reproducing a delay with go test -overlay
 //	footprint.go                the effects of a test outside its process, over all of its runs
+//	inputs.go                   what the tests read, and what can make their runs differ
 //	native_binary.go            repeating tests outside the simulator
 //	deprecated.go               former names, kept for compatibility
 //

@@ -2,7 +2,11 @@
 
 package gotest
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
 
 // Footprint records the effects of a test outside its process, over all of its simulated runs. The zero value means
 // that they are unknown.
@@ -12,13 +16,22 @@ type Footprint struct {
 	// Completed lists the tests and subtests of the first run that passed, or failed only after its tests. A test that
 	// failed or was skipped did not execute all of its code, so it may have effects even if Effect is empty.
 	Completed []TestResult
+
+	variation variation
 }
 
 // Add adds the outcome of a run.
 func (f *Footprint) Add(o *Outcome) {
+	f.variation.add(o.variation)
 	if f.Effect = cmp.Or(f.Effect, o.Effect); f.Completed == nil && (o.Verdict == Passes || o.Over) {
 		f.Completed = o.Tests
 	}
+}
+
+// MayVaryNatively reports whether two native runs of the test may differ, because it uses goroutines, the clock, anything
+// random or the number of processors, or because that is unknown.
+func (f *Footprint) MayVaryNatively() bool {
+	return f.Completed == nil || f.variation.needsSeeds() || f.variation.own&program.VariesWithProcessors != 0
 }
 
 // traceWithProcessors extends the footprint of a test that may have failed only because it requires several processors.

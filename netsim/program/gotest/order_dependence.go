@@ -22,6 +22,7 @@ type OrderDependency struct {
 const (
 	ordersPerPackage = 6    // runs of all tests together: source order, -shuffle=1 and so on
 	seedsPerPackage  = 1000 // runs together, including those of only the quick tests
+	invariantOrders  = 100  // their limit if only the order can make a difference
 	maxOrdersPerTest = 4    // failing runs that are explained for one test
 	expensiveCost    = 10   // a test is expensive if one run of it counts as more runs than this
 )
@@ -120,6 +121,7 @@ func (g *groupSearch) remaining(seed int64, wanted func(*Result) bool) []string 
 // tryOrders runs the tests without delays. Starting a process takes longer than most tests, so this is also the
 // cheapest way to give them hundreds of further seeds.
 func (g *groupSearch) tryOrders() {
+	passed := map[string]bool{} // by order
 	for i := int64(0); g.ctx.Err() == nil && (i < ordersPerPackage || i < seedsPerPackage && g.hasBudget()); i++ {
 		shuffle := g.options.Shuffle
 		if !g.options.FixedOrder {
@@ -128,7 +130,8 @@ func (g *groupSearch) tryOrders() {
 		run := Run{Seed: uint64(i + defaultRuns), Tests: g.remaining(shuffle, func(r *Result) bool {
 			return (i < ordersPerPackage || r.First.cost <= 2) && (g.isUnreported(r.Test) || i%2 == 1 || g.options.Goal != nil)
 		})}
-		if len(run.Tests) < 2 || g.hasExplainedGoal() {
+		order := strings.Join(run.Tests, " ")
+		if len(run.Tests) < 2 || g.hasExplainedGoal() || g.isRedundant(i, passed[order]) {
 			continue
 		}
 		g.cancel = g.ctx.Done()
@@ -146,9 +149,16 @@ func (g *groupSearch) tryOrders() {
 			g.spent, g.stalled = g.spent-o.cost, ""
 			i--
 		default:
+			passed[order] = true
 			g.spinLimit = max(g.spinLimit, spinFactor*g.path.Test.Work+minSpinLimit) // in another order, all of it may be without a break
 		}
 	}
+}
+
+// isRedundant reports whether order number i needs no run, because the seed has made no difference so far.
+func (g *groupSearch) isRedundant(i int64, hasPassed bool) bool {
+	v := g.footprint.variation
+	return g.options.Runs == 0 && !v.needsSeeds() && (i >= invariantOrders || hasPassed && !v.uses(seeded))
 }
 
 func (g *groupSearch) isUnreported(test string) bool { return len(g.findingsOf(test)) == 0 }

@@ -50,6 +50,7 @@ type Outcome struct {
 	Caller string `json:"caller,omitempty"`
 
 	failure
+	variation variation
 	cost      int  // the number of runs that this one counts as in a budget
 	latePanic bool // a leftover goroutine panicked, and a limit of the simulator is not the likely cause
 }
@@ -114,7 +115,7 @@ func accessPosition(stack string) string {
 func (r *testRunner) classify(run *Run, result *lab.Result) Outcome {
 	t, work := r.path.Test, int(r.path.Test.Work/workPerRun)
 	o := Outcome{Verdict: Passes, Took: cmp.Or(t.EndedAt, r.output.lastOutputAt), Digest: result.Digest, Tests: r.output.tests, Unsupported: t.Unsupported}
-	o.Effect = t.ExternalEffect()
+	o.Effect, o.variation = t.ExternalEffect(), r.observedVariation()
 	o.cost = 1 + min(work, 10+work/4) // the discount leaves slow tests a useful number of runs
 	selected := run.Tests
 	if selected == nil && r.test != "" {

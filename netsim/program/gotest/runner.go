@@ -239,7 +239,9 @@ func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Re
 	for node := range netsim.NodeID(1 + len(r.suite.Servers)) {
 		c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Skew, For: r.suite.Limit, Amount: skew, Nodes: netsim.Nodes(node)})
 	}
-	return r.system.Replay(&c, options)
+	result := r.system.Replay(&c, options)
+	r.suite.inputs.add(control.Inputs(), r.observedVariation())
+	return result
 }
 
 // runOnce executes a run and classifies its result.

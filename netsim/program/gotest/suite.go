@@ -44,6 +44,7 @@ type Suite struct {
 
 	program      *program.Program
 	inheritedEnv func() []string
+	inputs       *inputRecord
 	sources      *sync.Map // file name → *sourceFile
 }
 
@@ -75,6 +76,7 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.PathInModule(), "TMPDIR=/tmp"}
 	s := &Suite{Package: p, Limit: defaultLimit, Day: time.Now().UTC().Truncate(24 * time.Hour), program: made, sources: &sync.Map{}}
+	s.inputs = newInputRecord()
 	s.inheritedEnv = sync.OnceValue(func() []string { return slices.DeleteFunc(slices.Clone(s.Env), hostVariable.MatchString) })
 	return s, nil
 }
