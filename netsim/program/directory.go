@@ -22,8 +22,8 @@ func (i *inode) sortedNames() []string {
 	return names
 }
 
-// path returns the absolute path of a directory, or "" for the root.
-func (i *inode) path() (whole string) {
+// directoryPath returns the absolute path of a directory, or "" for the root.
+func (i *inode) directoryPath() (whole string) {
 	for ; i.parent != nil; i = i.parent {
 		whole = "/" + i.name + whole
 	}

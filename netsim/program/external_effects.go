@@ -185,7 +185,7 @@ func (e *externalEffects) changeFiles(p *process, m api.Memory, files []pathArg)
 // absolutePath returns the path that name, relative to from, has without symbolic links. Unlike walkPath, it changes
 // nothing, and continues past elements that do not exist.
 func (p *process) absolutePath(from *inode, name string, followLast bool, depth int) string {
-	parts := strings.FieldsFunc(path.Join("/", from.path(), name), func(c rune) bool { return c == '/' })
+	parts := strings.FieldsFunc(path.Join("/", from.directoryPath(), name), func(c rune) bool { return c == '/' })
 	at := p.node.disk.root
 	for i, part := range parts {
 		if at = at.entries[part]; at == nil {

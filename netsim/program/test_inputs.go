@@ -95,13 +95,13 @@ func (in *testInputs) readVariable(name string) {
 // readFile records a use of the file that has the given name relative to a directory.
 func (in *testInputs) readFile(from *inode, name string) {
 	if in != nil {
-		addPath(&in.Files, path.Join("/", from.path(), name))
+		addPath(&in.Files, path.Join("/", from.directoryPath(), name))
 	}
 }
 
 func (in *testInputs) readDirectory(directory *inode) {
 	if in != nil {
-		addPath(&in.Listings, path.Join("/", directory.path()))
+		addPath(&in.Listings, path.Join("/", directory.directoryPath()))
 	}
 }
 
