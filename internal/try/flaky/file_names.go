@@ -16,8 +16,8 @@ import (
 type fileName []string
 
 var (
-	pathLike   = regexp.MustCompile(`^[\pL\pN_.*?%/@+~ \[\]-]{1,200}$`)
-	formatVerb = regexp.MustCompile(`%[\d.]*[sdvx]`)
+	pathLike = regexp.MustCompile(`^[\pL\pN_.*?%/@+~ \[\]-]{1,200}$`)
+	nameVerb = regexp.MustCompile(`%[\d.]*[sdvx]`)
 )
 
 // fileNamesIn returns the strings in a Go file that may name files.
@@ -44,7 +44,7 @@ func appendFileName(names []fileName, text string) []fileName {
 	if !pathLike.MatchString(text) {
 		return names
 	}
-	elements := strings.Split(formatVerb.ReplaceAllString(text, "*"), "/")
+	elements := strings.Split(nameVerb.ReplaceAllString(text, "*"), "/")
 	elements = slices.DeleteFunc(elements, func(e string) bool { return strings.Trim(e, ".") == "" })
 	switch {
 	case strings.Trim(strings.Join(elements, ""), "*?. ") != "":
