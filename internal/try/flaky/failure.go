@@ -129,7 +129,7 @@ func (t *testReport) groups() (all [][]*failure) {
 	for _, f := range t.Failures {
 		id := fmt.Sprintln(f.Assertion, f.causeID(), cmp.Or(f.Finding, &gotest.Finding{}).Cause)
 		if f.simulated != nil && f.Finding == nil {
-			subtest := f.Test + " " + f.Kind
+			subtest := f.outcome().Test + " " + f.Kind
 			firstConstant[subtest] = cmp.Or(firstConstant[subtest], id)
 			id = firstConstant[subtest]
 		}

@@ -42,6 +42,8 @@ const (
 	defaultDelay, defaultTimeoutDelay = 110 * time.Millisecond, 85 * time.Millisecond
 	// redJobDelay is the default with -from. Those tests are known to fail, so a rare cause is of interest too.
 	redJobDelay = 1100 * time.Millisecond
+	// defaultBudget is the budget of gotest for a test, in runs, if -count is not set.
+	defaultBudget = 2000
 	// standardOutput is the file name that makes -jsonfile print its events.
 	standardOutput = "-"
 )

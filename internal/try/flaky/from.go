@@ -93,13 +93,14 @@ func (t *target) longestDelay() time.Duration {
 	return max(limit, defaultTimeoutDelay)
 }
 
-// unexplainedTargets returns the targets that have no convincing finding yet.
+// unexplainedTargets returns the targets that have no convincing finding yet, and that other tests may have caused.
 func (s *packageSearch) unexplainedTargets() (left []*target) {
 	for _, t := range s.targets {
 		explains := func(f *gotest.Finding) bool {
 			return f.IsConvincing() && t.likeness(f.Outcome.Test, s.sources.symptomOf(&f.Outcome), f.Outcome.Tests) >= gotest.SameWords
 		}
-		if !slices.ContainsFunc(s.result.Tests, func(test *testReport) bool { return slices.ContainsFunc(test.Findings, explains) }) {
+		isExplained := slices.ContainsFunc(s.result.Tests, func(test *testReport) bool { return slices.ContainsFunc(test.Findings, explains) })
+		if !isExplained && (t.earlier == nil || t.earlier.Together) {
 			left = append(left, t)
 		}
 	}
@@ -148,7 +149,7 @@ func (s *packageSearch) judgeTargets() {
 		if t.Result = reproduced; likeness == gotest.Similar {
 			t.Result = similar
 		} else if best.simulated != nil {
-			if err := s.remember(t, best, owner.Runs); err != nil {
+			if err := s.remember(t, best); err != nil {
 				best.Notes = append(best.Notes, "cannot record this reproduction, so no later search will report it as gone: "+err.Error())
 			}
 		}
@@ -277,14 +278,14 @@ func (s *packageSearch) obstacle(t *target, tests []*testReport) string {
 			return r.Result == "PASS" && (r.Name == t.Test || hasGeneratedName(t.Test, r.Name) && !s.nativeLog.started[t.Test])
 		}
 		switch {
-		case test.Unfinished || s.result.Unfinished:
+		case test.Unfinished || s.result.Unfinished && (t.earlier == nil || t.earlier.Together):
 			return "the search ended before it had used its budget; -for sets the time limit"
 		case t.Test == "":
 		case test.Runs == 0 || !test.wasTested():
 			return "not tested in the simulator: " + test.Reason
-		case !slices.ContainsFunc(test.First.Tests, ran) && !slices.ContainsFunc(test.Findings, func(f *gotest.Finding) bool { return f.Outcome.Test == t.Test }):
+		case !slices.ContainsFunc(slices.Concat(test.First.Tests, test.Footprint.Completed), ran) && !slices.ContainsFunc(test.Findings, func(f *gotest.Finding) bool { return f.Outcome.Test == t.Test }):
 			return t.Test + " is missing, is skipped, or fails in another way in the simulator"
-		case t.earlier != nil && (s.runs > 0 && test.Runs < t.earlier.Runs || cmp.Or(test.DelayLimit, test.options.Latest) < t.earlier.Delay):
+		case t.earlier != nil && (s.runs > 0 && s.runs < cmp.Or(t.earlier.Runs, defaultBudget) || cmp.Or(test.DelayLimit, test.options.Latest) < t.earlier.Delay):
 			return "this search was smaller than the one that reproduced it"
 		}
 	}

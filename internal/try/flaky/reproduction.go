@@ -20,7 +20,9 @@ type reproduction struct {
 	Kind   symptomKind
 	Places []*rememberedLine
 	Delay  netsim.Time // the shortest of all reproductions
-	Runs   int // of the search
+	Runs   int         // the value of -count
+	// Together is set if it needed other tests.
+	Together bool
 }
 
 // rememberedLine is a position in an earlier version of a file.
@@ -44,9 +46,9 @@ func (s *packageSearch) reproductionFile(t *target) (string, error) {
 }
 
 // remember records that a target has been reproduced by a simulated failure.
-func (s *packageSearch) remember(t *target, f *failure, runs int) error {
+func (s *packageSearch) remember(t *target, f *failure) error {
 	found := s.sources.symptomOf(f.outcome())
-	r := reproduction{Code: s.sources.digest(), Kind: found.kind, Delay: f.delay(), Runs: runs}
+	r := reproduction{Code: s.sources.digest(), Kind: found.kind, Delay: f.delay(), Runs: s.runs, Together: f.simulated.Order != nil}
 	if first := s.load(t); first != nil { // a fix that only lengthens a sleep must not raise the limit for the next one
 		r.Delay = min(r.Delay, first.Delay)
 	}
