@@ -266,7 +266,7 @@ func TestPackageThatBuildsOnlyNatively(t *testing.T) {
 	contains(t, try(t, output.ExitUndecided, "-count=2"), "NOT TESTED: TestA", "duplicate key")
 	contains(t, try(t, output.ExitError, "-native=false"), "duplicate key") // nothing shows that it builds at all
 	write(t, "plain/a_test.go", "package plain\n\nimport \"testing\"\n\nfunc TestB(*testing.T) {}\n")
-	contains(t, try(t, output.ExitOK, "-count=2", "./..."), "?  native\n", "2 tests: 1 ok, 1 not tested")
+	contains(t, try(t, output.ExitOK, "-count=2", "./..."), "?  native  (cached)\n", "2 tests: 1 ok, 1 not tested")
 }
 
 func TestExitCode(t *testing.T) {

@@ -87,19 +87,19 @@ func TestReportsMaskCutSecrets(t *testing.T) {
 }
 
 // TestEventsComeAlone checks the requirements of gotestsum: nothing on standard error, and only events on standard
-// output.
+// output. Progress stays out of other logs too.
 func TestEventsComeAlone(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	write(t, log, `{"Action":"pass","Package":"p"}`)
-	for file, want := range map[string]string{standardOutput: "", log + ".out": "working\n"} {
+	for _, file := range []string{standardOutput, log + ".out"} {
 		var out, progress strings.Builder
 		secrets := &secret.Set{}
 		host := Host{Stdout: output.NewWriter(&out, secrets), Stderr: output.NewWriter(&progress, secrets), Secrets: secrets}
 		if _, err := Run(t.Context(), []string{"-from", log, "-jsonfile", file}, host); err != nil {
 			t.Fatal(err)
 		}
-		if host.Stderr.ShowStatus("working"); progress.String() != want || file == standardOutput && out.Len() > 0 {
-			t.Errorf("-jsonfile %s: got the progress %q and the output %q, want the progress %q", file, &progress, &out, want)
+		if host.Stderr.ShowStatus("working"); progress.Len() > 0 || file == standardOutput && out.Len() > 0 {
+			t.Errorf("-jsonfile %s: got the progress %q and the output %q, want no progress", file, &progress, &out)
 		}
 	}
 }

@@ -56,6 +56,8 @@ var variationEdits = slices.Concat(
 		insertInEach(ignoresVariation, "Init", "parseCpuList", "common.frameSkip")...),
 	fileEditsWithReason("the bookkeeping of package testing is no variation", "testing/testing_other.go",
 		insertInEach("defer worldSetVaried(worldVaried())", "highPrecisionTimeNow", "highPrecisionTimeSince")...),
+	fileEditsWithReason("caching the current offset of a zone is no variation", "time/zoneinfo_read.go",
+		insertInEach(ignoresVariation, "LoadLocationFromTZData")...),
 	fileEditsWithReason("the size of a pool is no variation", "sync/pool.go", insertInEach(ignoresVariation, "Pool.pinSlow")...),
 
 	fileEditsWithReason("a test reports the environment variables that it reads", "syscall/env_unix.go",

@@ -35,8 +35,11 @@ func (v variation) needsSeeds() bool {
 }
 
 // observedVariation returns the variation of the latest run. The initialization of the standard library has none that
-// a test could notice.
+// a test could notice. An abandoned run does not count, because that depends on the speed of the computer.
 func (r *testRunner) observedVariation() (v variation) {
+	if r.abandoned != nil {
+		return v
+	}
 	own, inits := r.path.Test.Variation()
 	if v.own = own; r.parallelTests() > 1 {
 		v.own |= program.VariesWithSchedule
