@@ -52,7 +52,7 @@ func (e *acceptedEntry) String() string {
 	return strings.Join([]string{e.pkg, escapeName(e.test), e.kind, quoted}, " ")
 }
 
-// duplicateNumber matches the number that package testing gives to a subtest without a name, or with that of another one.
+// duplicateNumber matches the number that package testing gives to a subtest with an empty or duplicate name.
 var duplicateNumber = regexp.MustCompile(`(/)#\d\d+(/|$)|()#0\d(/|$)`)
 
 // withoutNumbers removes those numbers from a name, because they change when a row is added to a table.

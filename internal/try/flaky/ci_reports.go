@@ -13,7 +13,7 @@ import (
 // testCase is an entry in the reports for CI systems: a test, or one of its failures.
 type testCase struct {
 	name, headline, details string
-	place                   string // tells the failures of one subtest apart
+	place                   string // distinguishes the failures of one subtest
 	// action is the result in the terms of go test. A test that was not tested, or whose findings are accepted, has neither
 	// passed nor failed the job, so it counts as skipped.
 	action    string
@@ -29,7 +29,8 @@ func (f *failure) testCase(t *testReport, withNotes bool) testCase {
 	return c
 }
 
-// testCases returns the entry of a test, followed by one for each of its failures unless a single one says it all.
+// testCases returns the entry of a test, followed by one for each failure. A test whose only failure is its own has
+// a single entry.
 func (t *testReport) testCases() []testCase {
 	if len(t.Failures) == 1 && t.Failures[0].Test == t.Test {
 		return []testCase{t.Failures[0].testCase(t, true)}

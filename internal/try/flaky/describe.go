@@ -124,7 +124,7 @@ func (f *failure) explanation() (text []string) {
 	return append(text, truncated(f.Notes)...)
 }
 
-// details returns the indented lines that follow the headline of a finding. withNotes adds those of its test.
+// details returns the indented lines that follow the headline of a finding. withNotes adds the test's notes.
 func (found finding) details(withNotes bool) string {
 	f := found.failures[0]
 	text := append(f.explanation(), describeOthers(found.failures)...)

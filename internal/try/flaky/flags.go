@@ -103,7 +103,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real, "-real"))
 	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas, "-schema"))
 	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")
-	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test or gotestsum, or tell whether they are gone")
+	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test or gotestsum, or confirm that they are gone")
 	flags.Func("again", "replay a failing `RUN` from a report; if it passes, search for other failures",
 		func(text string) (err error) { o.again, err = parseRun(text); return err })
 	flags.BoolVar(&o.keep, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")

@@ -112,7 +112,7 @@ func (s *packageSearch) isLogged(o *gotest.Outcome) bool {
 	return slices.ContainsFunc(s.targets, func(t *target) bool { return t.likeness(o.Test, s.sources.symptomOf(o), o.Tests) >= gotest.SameWords })
 }
 
-// hasTarget reports whether a test has failed in a native log as it did in that of -from.
+// hasTarget reports whether a test has one of the targets in a native log.
 func (s *packageSearch) hasTarget(log *packageLog, test string) bool {
 	return slices.ContainsFunc(s.sources.failuresIn(log, test), func(native *loggedFailure) bool {
 		return slices.ContainsFunc(s.targets, func(t *target) bool { return t.likenessOf(&failure{native: native}) >= gotest.SameAssertion })
@@ -247,7 +247,7 @@ func (s *packageSearch) judgeMissing(t *target, owner *testReport) {
 	}
 }
 
-// describeSearch says how hard the simulator has looked for a failure of some tests.
+// describeSearch describes the runs and delays that some tests have had.
 func (s *packageSearch) describeSearch(tests []*testReport) string {
 	runs, places, limit, whileSleeping := 0, 0, netsim.Time(0), netsim.Time(0)
 	for _, t := range tests {
@@ -268,7 +268,7 @@ func (s *packageSearch) describeSearch(tests []*testReport) string {
 	return text
 }
 
-// obstacle returns why the search of some tests cannot have found a target, or "".
+// obstacle returns the reason why the search of some tests could not find a target, or "".
 func (s *packageSearch) obstacle(t *target, tests []*testReport) string {
 	if t.main.kind == race && !s.race {
 		return "the log has a data race, but -race is off"

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// evidence is what a statement says about a message that a test has logged.
+// evidence classifies a statement as the possible origin of a logged message.
 type evidence int
 
 const (

@@ -22,7 +22,7 @@ import (
 type sourceTree struct {
 	pkg    *gotest.Package
 	mutex  sync.Mutex
-	byName map[string]*sourceFile // by the names that were asked for
+	byName map[string]*sourceFile // by the argument of file
 	byPath map[string]*sourceFile
 	paths  func() []string // of all Go files, relative to the module
 	digest func() string   // of those files and go.mod
@@ -202,7 +202,7 @@ func (f *sourceFile) functionAt(line int) *ast.FuncDecl {
 	return nil
 }
 
-// genericCall matches a statement such as t.Fatal(err), which says nothing about the failure.
+// genericCall matches a statement such as t.Fatal(err), which does not identify the failure.
 var genericCall = regexp.MustCompile(`^[\w.]+(\(\)\.\w+)?\((\w+(, )?)*\)$`)
 
 // describe returns the code at a line. It includes the context of a statement that is generic, or not unique in its
@@ -221,7 +221,7 @@ func (f *sourceFile) describe(line int) string {
 	return s.code
 }
 
-// codeSeparator precedes the last part of a failure's identity. The earlier parts only tell similar failures apart.
+// codeSeparator precedes the last part of a failure's identity. The earlier parts only distinguish similar failures.
 const codeSeparator = " → "
 
 // identify returns the identity of a failure within its subtest. That consists of source text instead of line numbers, so

@@ -28,7 +28,7 @@ type symptom struct {
 	kind    symptomKind
 	printed string // as the test printed it
 	text    string // the message, without positions and stacks
-	// places has the position of an assertion or a panic, those of the two accesses of a race, or those of blocked tests.
+	// places locates the assertion, the panic, the two accesses of a race, or the blocked tests.
 	places []position
 	caller position   // the test's own line, if it is known and differs
 	stack  []position // all known positions in the module

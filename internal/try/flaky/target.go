@@ -121,7 +121,7 @@ func (t *target) compareAssertions(logged, s *symptom) gotest.Likeness {
 		return gotest.Unlike
 	case isSameStatement(file, a.line, b.line) && logged.evidence != cannotPrint:
 		return byMessage
-	case logged.evidence == cannotPrint && byMessage == gotest.SameWords && a.line != b.line: // only numbers tell assertions apart
+	case logged.evidence == cannotPrint && byMessage == gotest.SameWords && a.line != b.line: // another assertion may have the same words
 		return gotest.SameAssertion
 	case logged.evidence == cannotPrint:
 		return unlessSimilar(byMessage)
@@ -241,7 +241,7 @@ func compareMessages(logged, found string) gotest.Likeness {
 		return gotest.SameText
 	case shareOf(a, b) == 1 && shareOf(b, a) == 1:
 		return gotest.SameWords
-	case shareOf(a, b) >= 0.75: // an excerpt may lack the end
+	case shareOf(a, b) >= 0.75: // an excerpt may be truncated
 		return gotest.SameAssertion
 	}
 	return gotest.Similar

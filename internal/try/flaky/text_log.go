@@ -12,11 +12,11 @@ import (
 // unknownPackage holds the tests of a log that does not name their package.
 const unknownPackage = "?"
 
-// textLog reads the text output of go test, with or without -v, and that of gotestsum. The name of a package follows its
-// tests, and an excerpt can lack any line.
+// textLog reads the text output of gotestsum and go test, with or without -v. The name of a package follows its
+// tests, and any line can be missing from an excerpt.
 type textLog struct {
 	log    testLog
-	prefix *regexp.Regexp // what a CI system has put before the latest status line
+	prefix *regexp.Regexp // the prefix of the latest status line
 	now    time.Time      // the latest timestamp
 
 	section
@@ -42,7 +42,7 @@ type header struct {
 }
 
 var (
-	// ciPrefix matches what GitHub Actions, its command line, Jenkins, Docker and Markdown put before a line.
+	// ciPrefix matches the line prefixes of GitHub Actions, its command line, Jenkins, Docker and Markdown.
 	ciPrefix = regexp.MustCompile(`^\x{FEFF}?(?:> ?)*(?:[^\t]+\t[^\t]+\t\x{FEFF}?)??(?:\[?(\d{4}-\d\d-\d\dT[\d:.]+Z)\]? ?)(?:##\[(?:error|group|warning)\])?|` +
 		`^\x{FEFF}?(?:#\d+ \d+\.\d+ |(?:> ?)+|##\[error\]|Error: (\s+\S+\.go:\d+:))|^\x{FEFF}`)
 	progressLine = regexp.MustCompile(`^(.*?)=== (RUN|PAUSE|CONT|NAME)\s+(\S*)\s*$`)
@@ -236,7 +236,7 @@ func (l *textLog) endPackage(name, result string) {
 		l.tests.add(&event{Action: result})
 	}
 	for _, t := range l.tests.tests {
-		if t.action == actionRun && (result != actionFail || l.tests.crash() != nil) { // an excerpt lacks its result
+		if t.action == actionRun && (result != actionFail || l.tests.crash() != nil) { // its result is missing from an excerpt
 			t.action = actionPause
 		}
 	}

@@ -17,7 +17,7 @@
 //	list_packages.go, suite.go  listing packages, and building one
 //	test_patterns.go            the patterns of -run and -skip
 //	runner.go, outcome.go       executing one run, and its verdict
-//	failures.go                 the failures of a run, and what makes two of them the same
+//	failures.go                 the failures of a run, and their identity across runs
 //	parse_output.go             the output of a test binary: which test failed, and its message
 //	stack_dump.go               parsing goroutine stacks
 //	blocked_goroutines.go       deadlocks, leaks and idle workers

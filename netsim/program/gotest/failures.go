@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// failure is the part of an Outcome that tells failures apart. A run can have several, and each of them is an Outcome
+// failure is the part of an Outcome that identifies a failure. A run can have several, and each of them is an Outcome
 // of its own.
 type failure struct {
 	failures []Outcome // of the whole run, in chronological order; nil in each of them

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// MaxSubtests is the number of subtests that a search tells apart if they fail at the same assertion. If it reports
+// MaxSubtests is the number of subtests that a search distinguishes if they fail at the same assertion. If it reports
 // more, then any other subtest may fail there too.
 const MaxSubtests = 20
 

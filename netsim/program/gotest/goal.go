@@ -88,7 +88,7 @@ func (f *Finding) IsConvincing() bool {
 	return f.Outcome.likeness >= SameWords && f.Least <= commonDelay && (f.Cause != CauseSchedule || f.Outcome.Race)
 }
 
-// widen starts over with all subtests, because those of the Goal may fail, or pass, only together with others.
+// widen starts over with all subtests, because the Goal's subtests may fail, or pass, only together with others.
 func (x *DelaySearch) widen() {
 	x.base = Run{Seed: 1, Pace: x.base.Pace}
 	x.first, x.constant, x.finished, x.widened, x.stalled, x.noSubtests = nil, nil, false, true, "", ""

@@ -95,7 +95,7 @@ func exactPattern(names []string) string {
 	return strings.Join(alternatives, "|")
 }
 
-// Patterns returns the values of go test -run and -skip that select the subtests of the run, given those of the user.
+// Patterns returns the values of go test -run and -skip that select the subtests of the run, given the user's values.
 func (run *Run) Patterns(pattern, skip string) (_, _ string) {
 	if skip != "" && run.Skip != nil {
 		skip += "|"
