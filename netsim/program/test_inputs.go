@@ -16,7 +16,7 @@ const (
 	VariesWithZone                             // it uses the local time zone
 	VariesAtRandom                             // random numbers, the order of a map, select or directory, ports and temporary names
 	VariesWithSchedule                         // it starts a goroutine
-	VariesWithProcessors                       // it asks for their number, which differs only natively
+	VariesWithProcessors                       // it reads their number, which differs only natively
 	VariesWithGenerator                        // it uses a generator of math/rand, which is random only if its seed is
 
 	VariesWithAnything = VariesWithGenerator<<1 - 1
@@ -25,7 +25,7 @@ const (
 // AllVariables stands in Inputs.Variables for the whole environment. No variable can have this name.
 const AllVariables = "="
 
-// Inputs lists what a test binary has read or looked for. Paths belong to the simulated disk, and omit /tmp.
+// Inputs lists the variables and files that a test binary has looked up. Paths belong to the simulated disk, and omit /tmp.
 type Inputs struct {
 	Variables, Files map[string]bool
 	Listings         map[string]bool // the directories whose entries it has read

@@ -133,7 +133,7 @@ func (c *changeSet) changesBuild(p *listedPackage, withTests bool) bool {
 	})
 }
 
-// beginsWith reports whether the first elements of a path match the patterns, which are those of path.Match.
+// beginsWith reports whether the first elements of a path match patterns of path.Match.
 func beginsWith(elements, patterns []string) bool {
 	return len(patterns) <= len(elements) && slices.EqualFunc(elements[:len(patterns)], patterns, func(element, pattern string) bool {
 		matches, _ := path.Match(pattern, element) // a malformed pattern can still be a name

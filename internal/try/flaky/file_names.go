@@ -92,7 +92,7 @@ func (n fileName) mayName(f changedFile, inTestFile bool) bool {
 	if len(n) == 1 && !f.isCode && f.isNear && n[0] == strings.TrimSuffix(base, filepath.Ext(base)) {
 		return true
 	}
-	if len(n) == 1 && n[0] == "testdata" { // those of unrelated packages have the same name
+	if len(n) == 1 && n[0] == "testdata" { // unrelated packages use this name too
 		return f.inSharedTestdata
 	}
 	for i := range f.elements {

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// packageGraph holds the test binaries of the selected packages and all that they import, by import path.
+// packageGraph holds the test binaries of the selected packages and their dependencies, by import path.
 type packageGraph map[string]*listedPackage
 
 // listedPackage is a package as printed by go list -json.
@@ -114,7 +114,7 @@ func (g packageGraph) ignoredImports(p *listedPackage) (imports []string) {
 	return imports
 }
 
-// sourcesIn returns the names of the source files in a directory, whatever their build constraints.
+// sourcesIn returns the names of the source files in a directory, regardless of build constraints.
 func sourcesIn(dir string) (names []string) {
 	entries, _ := os.ReadDir(dir) // the build reports an unreadable directory
 	for _, e := range entries {

@@ -54,7 +54,7 @@ type packageSearch struct {
 	testMain  *testReport // for failures outside of any test
 
 	runsTogether int
-	actionLog    string   // the file in which go test lists what the tests read, for the cache
+	actionLog    string   // the value of -test.testlogfile, for the cache
 	overlays     []string // the directories that the commands of the findings need
 
 	mutex   sync.Mutex // serializes stopIfFailed

@@ -37,7 +37,7 @@ var (
 	// Each of these flags in GOFLAGS changes the build in a way that go list does not show.
 	opaqueBuildFlag = regexp.MustCompile(`(^|\s)--?(overlay|toolexec|exec)=`)
 	countOneFlag    = regexp.MustCompile(`(^|\s)--?count=1(\s|$)`)
-	// compilerMessage tells a failed build from a failure of the computer, such as a full disk.
+	// compilerMessage distinguishes a failed build from a failure of the computer, such as a full disk.
 	compilerMessage = regexp.MustCompile(`\.go:\d+|build constraints exclude|cgo`)
 )
 
@@ -90,7 +90,7 @@ func (c *command) openCache(goEnv string, began time.Time) *resultCache {
 	}
 }
 
-// isCacheable reports whether the flags ask for an ordinary search, which depends on no server, log or saved run.
+// isCacheable reports whether the flags select an ordinary search, which depends on no server, log or saved run.
 func (o *options) isCacheable() bool {
 	return o.real == nil && o.from == "" && o.again == nil && !o.keep && !o.kept
 }
@@ -223,7 +223,7 @@ func (s *packageSearch) cacheResult(ctx context.Context) {
 	if s.suite != nil {
 		simulated = s.suite.Inputs()
 	}
-	// The simulator cannot tell whether the code that it did not run reads the clock.
+	// Code that the simulator did not run may read the clock.
 	native.Clock = s.result.Error != "" || slices.ContainsFunc(s.result.Tests, func(t *testReport) bool { return !t.wasTested() })
 	_ = s.cache.store(s.pkg, s.result, mergeInputs(s.pkg.Root, native, simulated), s.overlays) // the result stands without the cache
 }

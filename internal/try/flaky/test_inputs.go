@@ -18,7 +18,7 @@ import (
 var shellVariables = []string{"_", "PWD", "OLDPWD", "SHLVL"}
 
 // readActionLog returns the inputs in the file that a test binary in dir has written for -test.testlogfile. As for the
-// cache of go test, they omit what was read before the first test.
+// cache of go test, they omit the reads before the first test.
 func readActionLog(name, dir string) (in gotest.Inputs, ok bool) {
 	text, err := os.ReadFile(name)
 	actions, ok := strings.CutPrefix(string(text), "# test log\n")
@@ -67,7 +67,7 @@ func mergeInputs(root string, a, b gotest.Inputs) gotest.Inputs {
 	}
 }
 
-// digestInputs returns a digest of the present values of inputs. The date is that of now.
+// digestInputs returns a digest of the present values of inputs. It takes the date from now.
 func digestInputs(in gotest.Inputs, now time.Time) string {
 	hash := sha256.New()
 	for _, name := range in.Variables {

@@ -5,7 +5,7 @@ package compile
 import "slices"
 
 const (
-	reportsVariation = "a test reports what can make its runs differ"
+	reportsVariation = "a test reports its sources of variation"
 	importRuntime    = `; "runtime"`
 	usesRandom       = "runtime.WorldVary(runtime.WorldRandom)"
 	usesGenerator    = "runtime.WorldVary(runtime.WorldGenerator)"

@@ -17,7 +17,7 @@
 //	list_packages.go, suite.go  listing packages, and building one
 //	test_patterns.go            the patterns of -run and -skip
 //	runner.go, outcome.go       executing one run, and its verdict
-//	failures.go                 the failures of a run, and what makes two of them the same
+//	failures.go                 the failures of a run, and their identity across runs
 //	parse_output.go             the output of a test binary: which test failed, and its message
 //	stack_dump.go               parsing goroutine stacks
 //	blocked_goroutines.go       deadlocks, leaks and idle workers
@@ -42,7 +42,7 @@
 //	randomness.go               the map loops and random numbers of a failing run
 //	native_overlay.go           reproducing a delay with go test -overlay
 //	footprint.go                the effects of a test outside its process, over all of its runs
-//	inputs.go                   what the tests read, and what can make their runs differ
+//	inputs.go                   the inputs of the tests, and their sources of variation
 //	native_binary.go            repeating tests outside the simulator
 //	deprecated.go               former names, kept for compatibility
 //

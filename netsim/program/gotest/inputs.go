@@ -64,7 +64,7 @@ func (r *testRunner) parallelTests() (n int) {
 	return n
 }
 
-// Inputs lists what the simulated runs of a suite have read or looked for, in addition to its code.
+// Inputs lists the variables and files that the simulated runs of a suite have looked up.
 type Inputs struct {
 	Variables []string // of the environment; may include program.AllVariables
 	Files     []string // paths on this computer, which need not exist
