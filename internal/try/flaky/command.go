@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
@@ -33,13 +34,15 @@ type command struct {
 	options
 
 	servers  []gotest.Server
+	graph    packageGraph // for -since and the cache
+	cache    *resultCache
 	changes  *changeSet       // for -since
 	redJob   testLog          // for -from
 	accepted acceptedFindings // for -accepted
 
 	report report
 	events strings.Builder   // for -jsonfile
-	causes map[string]string // the first test reported for each cause
+	causes map[string]string // the first test or subtest reported for each cause
 }
 
 // report is the result of the command, as -json prints it.
@@ -49,28 +52,34 @@ type report struct {
 }
 
 type packageReport struct {
-	Package  string        `json:"package"`
-	Error    string        `json:"error,omitempty"` // why it was not tested
-	Compiled float64       `json:"compiled_in_seconds"`
-	Seconds  float64       `json:"seconds"`
-	Runs     int           `json:"runs"`
-	Tests    []*testReport `json:"tests,omitempty"`
+	Package string `json:"package"`
+	Error   string `json:"error,omitempty"` // why it was not tested
+	// NotSimulated is set if Error is a limit of the simulator. It then does not affect the exit code.
+	NotSimulated bool          `json:"not_simulated,omitempty"`
+	Compiled     float64       `json:"compiled_in_seconds"`
+	Seconds      float64       `json:"seconds"`
+	Runs         int           `json:"runs"`
+	Tests        []*testReport `json:"tests,omitempty"`
 	// Unfinished is set if the time limit ended the search before it had used its budget.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// Cached is set if this is the result of an earlier search, which Runs and Tests then describe.
+	Cached bool `json:"cached,omitempty"`
 }
 
 // Run executes "try test" with the given arguments, and returns its exit code.
 func Run(ctx context.Context, args []string, host Host) (int, error) {
-	c := command{Host: host, causes: map[string]string{}}
-	env, _ := commandOutput(ctx, "", "go", "env", "CGO_ENABLED", "GOFLAGS") // go list reports a broken installation
-	cgo, goFlags, _ := strings.Cut(env, "\n")
+	c, began := command{Host: host, causes: map[string]string{}}, time.Now()
+	env, _ := commandOutput(ctx, "", "go", append([]string{"env"}, buildSettings...)...) // go list reports a broken installation
+	cgo, others, _ := strings.Cut(env, "\n")
+	goFlags, _, _ := strings.Cut(others, "\n")
 	if err := c.parse(append(inheritedFlags(goFlags), args...), c.Stderr); errors.Is(err, flag.ErrHelp) {
 		return output.ExitOK, nil
 	} else if err != nil {
 		return output.ExitError, fmt.Errorf("test: %w", err)
 	}
-	if c.jsonFile == standardOutput { // gotestsum counts each line on standard error as an error
-		c.Stderr.OmitStatusLines()
+	c.Stderr.OmitStatusLines()
+	if err := c.readLog(); err != nil {
+		return output.ExitError, fmt.Errorf("-from %s: %w", c.from, err)
 	}
 	c.nativeRace = c.race && (cgo == "1" || runtime.GOOS == "darwin")
 	c.Secrets.AddArguments("the command line", slices.Concat(c.real, c.args))
@@ -78,6 +87,7 @@ func Run(ctx context.Context, args []string, host Host) (int, error) {
 	if err != nil {
 		return output.ExitError, err
 	}
+	c.cache = c.openCache(env, began)
 	for i := range packages {
 		p := &packages[i]
 		if i == 0 || p.Root != packages[i-1].Root {
@@ -104,28 +114,27 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 		return nil, fmt.Errorf("-accepted: %w", err)
 	}
 	if c.from != "" {
-		if c.redJob, err = readTestLogFile(c.from); err != nil {
-			return nil, fmt.Errorf("-from %s: %w", c.from, err)
-		}
+		packages, err = c.loggedPackages(ctx)
+	} else {
 		if len(c.patterns) == 0 {
-			if c.patterns = c.redJob.failedPackages(); len(c.patterns) == 0 {
-				return nil, nil
-			}
+			c.patterns = []string{"."}
 		}
+		packages, err = gotest.ListPackages(ctx, "", c.listArgs(c.patterns...)...)
 	}
-	if len(c.patterns) == 0 {
-		c.patterns = []string{"."}
-	}
-	listArgs := slices.Concat(c.buildFlags(c.nativeRace), []string{"--"}, c.patterns) // a name in a log must not pass for a flag
-	if packages, err = gotest.ListPackages(ctx, "", listArgs...); err != nil {
+	if err != nil {
 		return nil, err
 	}
+	if (c.since != "" || c.isCacheable()) && len(packages) > 0 {
+		if c.graph, err = loadGraph(ctx, c.listArgs(c.patterns...)); err != nil {
+			return nil, err
+		}
+	}
 	if c.since != "" && len(packages) > 0 {
-		if c.changes, err = changesSince(ctx, c.since, listArgs); err != nil {
+		if c.changes, err = changesSince(ctx, c.since, c.graph); err != nil {
 			return nil, fmt.Errorf("-since: %w", err)
 		}
 	}
-	if len(c.real) > 0 {
+	if len(c.real) > 0 && len(packages) > 0 {
 		var shared bool
 		if c.servers, shared, err = c.StartServers(ctx, c.real, c.schemas); shared {
 			c.workers = 1
@@ -133,6 +142,14 @@ func (c *command) prepare(ctx context.Context) (packages []gotest.Package, err e
 	}
 	return packages, err
 }
+
+// listArgs returns the arguments of go list. A name from a log must not pass for a flag.
+func (c *command) listArgs(patterns ...string) []string {
+	return slices.Concat(c.buildFlags(c.nativeRace), []string{"--"}, patterns)
+}
+
+// hasError reports whether the package could not be tested for a reason that its authors must fix.
+func (p *packageReport) hasError() bool { return p.Error != "" && !p.NotSimulated }
 
 func (c *command) allTests() (all []*testReport) {
 	for _, p := range c.report.Packages {
@@ -147,9 +164,9 @@ func (c *command) exitCode() int {
 	switch {
 	case slices.ContainsFunc(tests, (*testReport).failsJob):
 		return output.ExitFailed
-	case slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return p.Error != "" }):
+	case slices.ContainsFunc(c.report.Packages, (*packageReport).hasError):
 		return output.ExitError
-	case len(c.report.Packages) == 0 && c.changes != nil:
+	case c.changes != nil && !slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return !p.NotSimulated }):
 		return output.ExitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
 		slices.ContainsFunc(tests, (*testReport).isUndecided):

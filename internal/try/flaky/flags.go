@@ -23,15 +23,15 @@ natively, if they touched nothing outside their process in the simulator. Each t
 not tested.
 
 Examples:
+  try test -from ci.log
   try test ./...
   try test -run TestStop -race ./server
-  try test -from go-test.json
 
 Exit codes:
-  0  no failure was found, except accepted ones
+  0  no failure was found, except accepted ones; with -from, the logged failures are gone
   1  a test is broken or flaky
   2  invalid usage or a build error
-  3  nothing was tested, or a test ran out of time or has an unconfirmed failure
+  3  nothing was tested, a test ran out of time or has an unconfirmed failure, or a logged one was not reproduced
 
 Flags:
 `
@@ -42,6 +42,8 @@ const (
 	defaultDelay, defaultTimeoutDelay = 110 * time.Millisecond, 85 * time.Millisecond
 	// redJobDelay is the default with -from. Those tests are known to fail, so a rare cause is of interest too.
 	redJobDelay = 1100 * time.Millisecond
+	// defaultBudget is the budget of gotest for a test, in runs, if -count is not set.
+	defaultBudget = 2000
 	// standardOutput is the file name that makes -jsonfile print its events.
 	standardOutput = "-"
 )
@@ -89,7 +91,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.BoolVar(&o.race, "race", false, "enable the race detector")
 	flags.BoolVar(&o.failFast, "failfast", false, "stop after the first finding")
 	flags.BoolVar(&o.verbose, "v", false, "also list the tests that pass")
-	flags.IntVar(&o.runs, "count", 0, "budget of `RUNS` per test (default: up to 2,000); 1 only bypasses the cache of go test")
+	flags.IntVar(&o.runs, "count", 0, "budget of `RUNS` per test (default: up to 2,000); 1 only bypasses the cache")
 	flags.IntVar(&o.parallel, "parallel", 8, "maximum `NUMBER` of parallel tests in a run")
 	flags.IntVar(&o.workers, "p", runtime.GOMAXPROCS(0), "`NUMBER` of tests to search at the same time")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "`TIME` limit of go test and, up to 590s of simulated time, of each run")
@@ -101,7 +103,7 @@ func (o *options) flagSet() *flag.FlagSet {
 	flags.Func("real", "let tests reach a real `SERVER`: postgres, mysql or redis starts one, and a URL selects a running one (repeatable)", appendTo(&o.real, "-real"))
 	flags.Func("schema", "with -real, create the tables from the SQL file or directory at `PATH` (repeatable)", appendTo(&o.schemas, "-schema"))
 	flags.StringVar(&o.since, "since", "", "test only the packages that the changes since `COMMIT` can affect")
-	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test -json")
+	flags.StringVar(&o.from, "from", "", "explain the failures in `FILE`, a log of go test or gotestsum, or confirm that they are gone")
 	flags.Func("again", "replay a failing `RUN` from a report; if it passes, search for other failures",
 		func(text string) (err error) { o.again, err = parseRun(text); return err })
 	flags.BoolVar(&o.keep, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")

@@ -59,10 +59,13 @@ func TestReportsMaskCutSecrets(t *testing.T) {
 		secrets.AddSetting("the environment", "API_TOKEN", token)
 		c := &command{Host: Host{Stdout: output.NewWriter(&out, secrets), Stderr: output.NewWriter(io.Discard, secrets), Secrets: secrets}}
 		c.jsonFile, c.junitFile = filepath.Join(dir, "events"), filepath.Join(dir, "junit")
-		test := &testReport{}
-		test.setFailure(statusFail, "fails with go test", logOf(t, outputs...).message("TestA"))
-		c.report.Packages = []*packageReport{{Tests: []*testReport{test}}}
-		(&packageSearch{command: c, pkg: &gotest.Package{}}).publish(test)
+		test, p := &testReport{Result: gotest.Result{Test: "TestA"}}, &gotest.Package{Root: dir}
+		s := &packageSearch{command: c, pkg: p, sources: newSourceTree(p), result: &packageReport{Tests: []*testReport{test}}}
+		s.addNativeFailures(test, statusFail, "fails with go test", logOf(t, outputs...), "TestA")
+		s.complete(test)
+		s.addCommands()
+		c.report.Packages = []*packageReport{s.result}
+		c.printPackage(s.result)
 		c.json = true
 		if err := c.finish(output.ExitFailed); err != nil {
 			t.Fatal(err)
@@ -84,19 +87,19 @@ func TestReportsMaskCutSecrets(t *testing.T) {
 }
 
 // TestEventsComeAlone checks the requirements of gotestsum: nothing on standard error, and only events on standard
-// output.
+// output. Progress stays out of other logs too.
 func TestEventsComeAlone(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	write(t, log, `{"Action":"pass","Package":"p"}`)
-	for file, want := range map[string]string{standardOutput: "", log + ".out": "working\n"} {
+	for _, file := range []string{standardOutput, log + ".out"} {
 		var out, progress strings.Builder
 		secrets := &secret.Set{}
 		host := Host{Stdout: output.NewWriter(&out, secrets), Stderr: output.NewWriter(&progress, secrets), Secrets: secrets}
 		if _, err := Run(t.Context(), []string{"-from", log, "-jsonfile", file}, host); err != nil {
 			t.Fatal(err)
 		}
-		if host.Stderr.ShowStatus("working"); progress.String() != want || file == standardOutput && out.Len() > 0 {
-			t.Errorf("-jsonfile %s: got the progress %q and the output %q, want the progress %q", file, &progress, &out, want)
+		if host.Stderr.ShowStatus("working"); progress.Len() > 0 || file == standardOutput && out.Len() > 0 {
+			t.Errorf("-jsonfile %s: got the progress %q and the output %q, want no progress", file, &progress, &out)
 		}
 	}
 }
@@ -121,10 +124,6 @@ go: downloading something
 		p := log.of("p")
 		if got, want := fmt.Sprintln(log.failedPackages(), p.failedTests(), p.shuffle, p.message("TestA")), "[p] [TestA TestKilled] 7 a_test.go:3: wrong\n"; got != want {
 			t.Errorf("encoding %d: got %q, want %q", i, got, want)
-		}
-		passing := &testReport{Result: gotest.Result{Test: "TestA"}, Status: statusOK}
-		if applyLoggedFailure(passing, p); passing.Status != statusFlaky {
-			t.Errorf("a test that failed only in the log is %s", passing.Status)
 		}
 	}
 }
