@@ -35,7 +35,7 @@ type Place struct {
 	Function, File string
 	Line           int
 	// Column is set for the interruption points of a test binary, except for those that delay a new goroutine at its go
-	// statement.
+	// statement. It is -1 in a library.
 	Column int
 }
 

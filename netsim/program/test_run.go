@@ -5,6 +5,7 @@ package program
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
@@ -44,6 +45,10 @@ type TestRun struct {
 	Races int
 	// Work estimates the processor time used, in loop iterations. It does not depend on the speed of the computer.
 	Work uint64
+	// Starts maps goroutines to their creation. It is filled only while libraries have interruption points.
+	Starts map[uint64]GoroutineStart
+	// Zones lists the names that the process has passed to time.LoadLocation, without duplicates.
+	Zones []string
 
 	effects       externalEffects
 	fuel          api.Global
@@ -53,6 +58,12 @@ type TestRun struct {
 	workWhenIdle  uint64      // Work when the process last blocked
 	stepsAtEnd    uint64      // the value of steps at EndedAt
 	skip          netsim.Time // the duration of the last time slice that was fast-forwarded
+}
+
+// GoroutineStart is the creation of a goroutine.
+type GoroutineStart struct {
+	Creator uint64 // zero for a timer
+	Point   uint32 // the latest interruption point; exact while visits are recorded
 }
 
 // BlockedGoroutine is a goroutine that can never continue.
@@ -218,7 +229,7 @@ func exportTestCalls(builder wazero.HostModuleBuilder) {
 	}
 	export("test_place", []api.ValueType{i64, i32, i32, i32, i32, i32, i32, i64}, nil, func(p *process, m api.Memory, a []uint64) {
 		at := readPlace(m, a[1:])
-		if at.Column = int(uint32(a[6])); a[7] != 0 {
+		if at.Column = int(int32(a[6])); a[7] != 0 {
 			p.recordInterruption(a[7], at)
 		} else {
 			p.points.path.Places[a[0]] = at
@@ -226,6 +237,20 @@ func exportTestCalls(builder wazero.HostModuleBuilder) {
 	})
 	export("test_touch", []api.ValueType{i32, i32, i32, i32}, nil, func(p *process, m api.Memory, a []uint64) {
 		p.effects().report(uint32(a[0]), readString(m, a[1], a[2]), uint16(a[3]))
+	})
+	export("test_created", []api.ValueType{i64, i64}, nil, func(p *process, _ api.Memory, a []uint64) {
+		if t := p.testRun(); t != nil {
+			if t.countWork(0); t.Starts == nil {
+				t.Starts = map[uint64]GoroutineStart{}
+			}
+			t.Starts[a[0]] = GoroutineStart{Creator: a[1], Point: p.node.program.Path.Points}
+		}
+	})
+	export("test_zone", []api.ValueType{i32, i32}, nil, func(p *process, m api.Memory, a []uint64) {
+		t, name := p.testRun(), readString(m, a[0], a[1])
+		if t.countWork(0); t != nil && !slices.Contains(t.Zones, name) {
+			t.Zones = append(t.Zones, name)
+		}
 	})
 	export("test_grace", nil, []api.ValueType{i64}, func(p *process, _ api.Memory, a []uint64) {
 		p.points.reportPassedPoints(p.node.out)

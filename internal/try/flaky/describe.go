@@ -85,7 +85,7 @@ func condition(f *gotest.Finding) string {
 	case gotest.CauseTick:
 		return " if a new second begins between two reads of the clock"
 	case gotest.CauseDate:
-		return " on " + f.Run.Clock.Format("2 January 2006 at 15:04:05 MST")
+		return strings.TrimSuffix(" on "+f.Run.Clock.Format("2 January 2006 at 15:04:05 MST")+" with TZ="+f.Run.Zone, " with TZ=")
 	case gotest.CauseZone:
 		return " in the time zone " + f.Run.Zone
 	case gotest.CauseOrder:
@@ -208,6 +208,8 @@ func describeCause(f *gotest.Finding) (text []string) {
 		}
 		if text = append(text, atPlace(late.Place, line)); late.Caller != "" {
 			text = append(text, atPlace(late.Caller, "called from here"))
+		} else if late.Origin != "" {
+			text = append(text, atPlace(late.Origin, "this statement led to that goroutine"))
 		}
 	}
 	text = append(text, describeWait(f.Waits)...)

@@ -19,7 +19,7 @@ import (
 
 // formatRun returns the value of -again for a run. It is a seed, followed by any of these, separated by commas: a date, a
 // start time in RFC 3339 format, TZ=ZONE, tests=NAME+NAME, only=SUBTEST and skip=SUBTEST with escapes as in URLs,
-// pace=DURATION, and delays as POINT:DURATION.
+// pace=DURATION, the word libraries, and delays as POINT:DURATION.
 func formatRun(run *gotest.Run) string {
 	text := fmt.Sprint(run.Seed)
 	if !run.Day.IsZero() {
@@ -42,6 +42,9 @@ func formatRun(run *gotest.Run) string {
 	}
 	if run.Pace > 0 {
 		text += ",pace=" + run.Pace.Duration().String()
+	}
+	if run.Libraries {
+		text += ",libraries"
 	}
 	for _, h := range run.Holds {
 		text += fmt.Sprintf(",%d:%s", h.Point, h.For.Duration())
@@ -78,6 +81,8 @@ func parseRunPart(run *gotest.Run, part string) bool {
 		name, err := url.PathUnescape(value)
 		*list = append(*list, name)
 		return err == nil && name != ""
+	} else if part == "libraries" {
+		run.Libraries = true
 	} else if key == "pace" {
 		pace, err := time.ParseDuration(value)
 		run.Pace = netsim.Time(pace)

@@ -21,6 +21,7 @@
 //	                           errors (Linux's messages), net, os, poll, runtime (scheduling), signal, testing, race
 //	machine_edits.go           the edits for signals, pipes, time zones and Unix sockets
 //	effect_edits.go            the edits that report the effects of a test outside its process
+//	test_edits.go              the edits for test binaries only: interruption points in libraries, loaded time zones
 //	overlay.go                 applies the edits to the installed Go, and caches the overlay
 //	linux.go, linux_stubs.go   finding the Linux declarations that a package lacks; generating constants and stubs
 //	linux_port.go              building a package from its Linux files

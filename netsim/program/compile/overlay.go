@@ -123,6 +123,11 @@ func (g *buildEnv) stdlibOverlayFiles() (map[string][]byte, error) {
 			return nil, err
 		}
 	}
+	if g.tests {
+		if err := g.addTestOverlay(files); err != nil {
+			return nil, err
+		}
+	}
 	names, syscalls, err := generateLinuxStubs(g.stdlibPath("syscall"), files, nil)
 	if err != nil {
 		return nil, fmt.Errorf("compile: generating Linux stubs for package syscall of %s: %w", g.Version, err)

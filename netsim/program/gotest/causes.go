@@ -203,7 +203,7 @@ func (r *testRunner) pointsAt(at program.Place) (points []uint32) {
 // delayAtSites replaces the delays of a run with delays at the given sites, as far as it reaches them. It also reports
 // whether the run passes without delays.
 func (x *DelaySearch) delayAtSites(run Run, sites []delaySite) (_ Run, passes bool) {
-	run.Holds = nil
+	run.Holds, run.Libraries = nil, slices.ContainsFunc(sites, func(site delaySite) bool { return site.Column == inLibrary })
 	for _, site := range sites {
 		if o := x.try(run, true); o.Verdict != Passes {
 			return run, run.Holds != nil
@@ -223,7 +223,7 @@ func (x *DelaySearch) delayEffect(f *Finding) float64 {
 	for i := 0; tries < wanted && i < 8*wanted; i++ {
 		if run, passes := x.delayAtSites(x.nextSeed(), sites); passes {
 			tries++
-			if o := x.try(run, false); o.isSameFailure(&f.Outcome) {
+			if o := x.try(run, false); o.isSameFailure(&f.Outcome) || o.failsLikePair(f, sites) {
 				failures++
 			}
 		}

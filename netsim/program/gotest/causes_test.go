@@ -44,6 +44,7 @@ func TestCauses(t *testing.T) {
 		{"SkippedSubtest", Fails, CauseDelay, 1, 0},
 		{"OnlySkips", Skipped, "", 0, 0},
 		{"Watchdog", Passes, "", 0, 0},
+		{"RestoredVariable", Fails, CauseDelay, 2, 0},
 		{"ExpensiveWorker", Passes, "", 0, 0},
 	} {
 		r := searched(t, suite, "TestCause"+test.name, test.verdict)

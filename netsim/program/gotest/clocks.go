@@ -4,6 +4,7 @@ package gotest
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -16,8 +17,8 @@ const morning = 10*time.Hour + 22*time.Minute + 33*time.Second + 450*time.Millis
 // third has daylight saving time and an offset that is not a whole hour.
 var zones = []string{"Pacific/Kiritimati", "Pacific/Pago_Pago", "America/St_Johns"}
 
-// maxTicks limits the moments of a test at which the search lets a new second begin.
-const maxTicks = 24
+// maxTicks and maxWaits limit the moments of a test at which the search lets a new second and a new year begin.
+const maxTicks, maxWaits = 24, 6
 
 // startTime returns the time at which a run starts. It varies with the seed, because tests seed random numbers from it.
 func (s *Suite) startTime(run *Run) time.Time {
@@ -37,34 +38,13 @@ func (run *Run) SecondEnds() bool {
 	return run.Clock.Sub(run.Clock.Truncate(24*time.Hour)).Truncate(time.Second) == morning.Truncate(time.Second)
 }
 
-// edgeDates returns the next unusual start times after day. They expose tests that pass on most days.
-func edgeDates(day time.Time) []time.Time {
-	next := func(month time.Month, wanted func(time.Time) bool) time.Time {
-		date := day
-		for date.Month() != month || !wanted(date) {
-			date = date.AddDate(0, 0, 1)
-		}
-		return date
-	}
-	isDay := func(n int) func(time.Time) bool { return func(t time.Time) bool { return t.Day() == n } }
-	isLastSunday := func(t time.Time) bool { return t.Day() >= 25 && t.Weekday() == time.Sunday }
-	const beforeMidnight = 24*time.Hour - 10*time.Millisecond
-	return []time.Time{
-		day.Add(beforeMidnight),
-		next(time.May, isDay(31)).Add(9 * time.Hour),           // the adjacent months have no day 31
-		next(time.October, isLastSunday).Add(30 * time.Minute), // daylight saving time ends in Europe
-		next(time.December, isDay(31)).Add(beforeMidnight),
-		next(time.February, isDay(29)).Add(12 * time.Hour),
-	}
-}
-
-// tryClocks runs the base with a new second beginning between two statements, in other time zones, on edge dates, and at
-// the time of the Goal.
+// tryClocks runs the base with a new second beginning between two statements, in other time zones, at the time of the Goal,
+// on edge dates, with a new year beginning during a wait, and when daylight saving time changes.
 func (x *DelaySearch) tryClocks() {
 	if !x.hasBudget() || !x.explore(x.base, true) {
 		return
 	}
-	until, ticks := x.spent+x.budget/4, x.tickTimes()
+	until, ticks, waits, loaded := x.spent+x.budget/4, x.tickTimes(), x.waitTimes(), x.path.Test.Zones
 	attempt := func(clock time.Time, zone string, cause Cause, least Likeness) {
 		if !x.hasBudget() || x.spent > until {
 			return
@@ -74,7 +54,10 @@ func (x *DelaySearch) tryClocks() {
 		o := x.withStableNames(run, x.try(run, false))
 		for i := range o.failures {
 			if f := &o.failures[i]; f.likeness >= least && x.isWanted(&run, f) && x.found.mayImprove(&run, f) {
-				x.investigateClock(&Finding{Run: run, Outcome: *f, Cause: cause})
+				found := &Finding{Run: run, Outcome: *f, Cause: cause}
+				if cause != CauseDate || !x.hasExpired(found) {
+					x.investigateClock(found)
+				}
 			}
 		}
 	}
@@ -91,6 +74,15 @@ func (x *DelaySearch) tryClocks() {
 	if goal := x.options.Goal; goal != nil && !goal.Time.IsZero() { // today's fixtures may fail in other ways on that day
 		attempt(goal.Time.UTC(), "", CauseDate, SameAssertion)
 	}
+	for _, at := range waits {
+		attempt(nextYear(x.suite.Day).Add(-at.Duration()), "", CauseDate, Unlike)
+	}
+	for _, run := range seasonalRuns(x.suite.Day, loaded) {
+		attempt(run.Clock, run.Zone, CauseDate, Unlike)
+	}
+	for i := 0; i < len(ticks) && x.options.Goal != nil; i++ { // too rare to report, unless it has happened
+		attempt(nextYear(x.suite.Day).Add(-ticks[i].Duration()-10), "", CauseDate, SameAssertion)
+	}
 }
 
 // tickTimes returns times of the latest, recorded run that may lie between two reads of the clock.
@@ -105,17 +97,35 @@ func (x *DelaySearch) tickTimes() (times []netsim.Time) {
 	return times[:min(len(times), affordable(x.first, 2, maxTicks))]
 }
 
+// waitTimes returns the middles of the longest waits between two statements of the tests in the latest, recorded run.
+func (x *DelaySearch) waitTimes() (times []netsim.Time) {
+	var waits []netsim.Range
+	for i := 1; i < len(x.path.Visits) && x.path.Visits[i].At <= x.path.Test.EndedAt; i++ {
+		if wait := (netsim.Range{Min: x.path.Visits[i-1].At, Max: x.path.Visits[i].At}); wait.Max-wait.Min >= netsim.Millisecond {
+			waits = append(waits, wait)
+		}
+	}
+	slices.SortStableFunc(waits, func(a, b netsim.Range) int { return cmp.Compare(b.Max-b.Min, a.Max-a.Min) })
+	for _, wait := range waits[:min(len(waits), maxWaits)] {
+		times = append(times, (wait.Min+wait.Max)/2)
+	}
+	return times
+}
+
+// hasExpired reports whether a failure on an edge date also occurs on ordinary days in two later months. Then a fixture
+// has expired, or the zone is the cause.
+func (x *DelaySearch) hasExpired(f *Finding) bool {
+	return !slices.ContainsFunc([]int{10, 45}, func(days int) bool {
+		control := f.Run
+		control.Clock = f.Run.Clock.Truncate(24*time.Hour).AddDate(0, 0, days).Add(morning)
+		o := x.try(control, false)
+		return !o.isSameFailure(&f.Outcome)
+	})
+}
+
 // investigateClock confirms the cause of a failure from tryClocks: the failure must recur when irrelevant details
 // change.
 func (x *DelaySearch) investigateClock(f *Finding) {
-	if f.Cause == CauseDate {
-		control := f.Run
-		control.Clock = f.Run.Clock.Truncate(24*time.Hour).AddDate(0, 0, 10).Add(morning)
-		if o := x.try(control, false); o.isSameFailure(&f.Outcome) {
-			x.found.countAttempt(&f.Outcome)
-			return // an ordinary day fails too, so a fixture has expired by then
-		}
-	}
 	confirmed := x.recurs(&f.Outcome, func(i int) Run {
 		run := f.Run
 		switch f.Cause {

@@ -15,6 +15,8 @@ type delayTarget struct {
 	place uint64
 	// inGoal is set if a subtest with a failure of the Goal is running.
 	inGoal bool
+	// paired is set if two goroutines are held at the position.
+	paired bool
 }
 
 // candidate is a target, with the interruption points at which a recorded run reached it.
@@ -68,7 +70,7 @@ func (x *DelaySearch) candidates(after uint32) (all []*candidate) {
 		if v.Point <= after || !x.concurrent && (!resumed || previous.Goroutine != v.Goroutine) {
 			continue // a lone goroutine notices a delay only between two reads of the clock
 		}
-		target := delayTarget{roles[v.Goroutine], v.Place, x.isInGoal(v.Point)}
+		target := delayTarget{role: roles[v.Goroutine], place: v.Place, inGoal: x.isInGoal(v.Point)}
 		c := byTarget[target]
 		if c == nil {
 			at := x.path.Places[v.Place]

@@ -114,6 +114,8 @@ type DelaySearch struct {
 	tried     map[delayTarget]int    // how often each target was delayed
 	places    map[program.Place]bool // where goroutines were delayed
 
+	pairsDone, librariesDone bool // tryPairs and tryLibraryDelays have nothing left to try
+
 	found       findingSet
 	constant    []*Finding
 	leak        *Finding

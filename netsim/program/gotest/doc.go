@@ -31,10 +31,13 @@
 //	share_time.go               sharing a time limit among the searches of a package
 //	delay_candidates.go         choosing where to delay a goroutine
 //	several_delays.go           runs with more than one delay
+//	same_line.go                holding two goroutines at the same statement
+//	library_delays.go           delays in dependencies and net/http
 //	subtests.go                 delays in each subtest, and generated names
 //	timeouts.go                 long delays, which may outlast sleeps but must spare timeouts
 //	pace.go                     tests that compute until a timer stops them
-//	clocks.go                   start times, clock ticks, time zones and edge dates
+//	clocks.go                   start times, clock ticks and time zones
+//	calendar.go                 the ends of months and years, and the changes of daylight saving time
 //	causes.go                   confirming the cause of a failure, and finding the shortest delay
 //	order_dependence.go         running tests together, in several orders and in parallel
 //	shuffle.go                  the orders of go test -shuffle

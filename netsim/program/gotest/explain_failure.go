@@ -23,6 +23,9 @@ type DelayedGoroutine struct {
 	Caller   string      `json:"caller,omitempty"`   // the call in a test file that led to Place
 	Deferred bool        `json:"deferred,omitempty"` // it was delayed after the call that Place defers
 	InCall   bool        `json:"in_call,omitempty"`  // it was delayed after evaluating the arguments of the call at Place
+	// If Place is in a library, Caller may be in any file of the module. In a goroutine of the library, there is no Caller,
+	// and Origin is the statement of the module that led to the goroutine.
+	Origin string `json:"origin,omitempty"`
 }
 
 // BlockedTestPosition describes where the test was blocked just before it failed.
@@ -54,8 +57,12 @@ func (r *testRunner) explainFailure(f *Finding) {
 		return
 	}
 	meanwhile := r.progressDuring(held[0], f.Run.Holds[0].Point, o)
-	for _, h := range held {
-		f.Late = append(f.Late, r.describeDelay(&f.Run, h))
+	var origins []program.Place
+	for i, h := range held {
+		origins = append(origins, r.originInModule(h.Goroutine, f.Run.Holds[i].Point))
+	}
+	for i, h := range held {
+		f.Late = append(f.Late, r.describeDelay(&f.Run, h, origins[i]))
 	}
 	if f.Order == nil || o.goroutine != 0 { // otherwise several tests may be waiting
 		f.Waits = r.findWait(&f.Run, held[0], o)
@@ -65,8 +72,8 @@ func (r *testRunner) explainFailure(f *Finding) {
 	}
 }
 
-// describeDelay describes one delay of a run.
-func (r *testRunner) describeDelay(run *Run, h program.RecordedDelay) DelayedGoroutine {
+// describeDelay describes one delay of a run. origin is the result of originInModule.
+func (r *testRunner) describeDelay(run *Run, h program.RecordedDelay, origin program.Place) DelayedGoroutine {
 	late := DelayedGoroutine{For: h.For, Function: trimPackagePath(h.Function), Place: r.suite.formatPosition(h.Place), AtStart: h.Column == 0}
 	late.Function, _, late.Deferred = strings.Cut(late.Function, deferWrapper)
 	if late.InCall = r.suite.source(h.Place).isInsideCall(h.Place); late.InCall { // the point is in a generated closure
@@ -82,6 +89,12 @@ func (r *testRunner) describeDelay(run *Run, h program.RecordedDelay) DelayedGor
 		if at := g.innermostTestFrame(); at != nil && !late.AtStart && !strings.HasSuffix(h.File, "_test.go") {
 			late.Caller = r.suite.formatPosition(*at)
 		}
+		if i := slices.IndexFunc(g.frames, r.suite.isInModule); i >= 0 && h.Column == inLibrary {
+			late.Caller = r.suite.formatPosition(g.frames[i])
+		}
+	}
+	if late.Caller == "" && !r.suite.isInModule(h.Place) {
+		late.Origin = r.suite.formatPosition(origin)
 	}
 	return late
 }

@@ -93,6 +93,7 @@ func (x *DelaySearch) widen() {
 	x.base = Run{Seed: 1, Pace: x.base.Pace}
 	x.first, x.constant, x.finished, x.widened, x.stalled, x.noSubtests = nil, nil, false, true, "", ""
 	x.round, x.found.latestRound, x.spent, x.budget, x.generated = 0, 0, 0, x.fullBudget(), nil
+	x.pairsDone, x.librariesDone = false, false
 	clear(x.ignored)
 	clear(x.sampled)
 	clear(x.schedules)

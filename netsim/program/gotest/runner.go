@@ -34,6 +34,8 @@ type Run struct {
 	Subtests []string    `json:"subtests,omitempty"`
 	Skip     []string    `json:"skip,omitempty"`
 	Pace     netsim.Time `json:"pace_ns,omitempty"` // see program.TestRun.Pace
+	// Libraries adds interruption points where dependencies and net/http synchronize, and so renumbers the others.
+	Libraries bool `json:"libraries,omitempty"`
 }
 
 // withSeed returns an undisturbed run of the same tests with another seed.
@@ -239,7 +241,11 @@ func (r *testRunner) simulate(run *Run, record bool, options lab.Options) lab.Re
 	for node := range netsim.NodeID(1 + len(r.suite.Servers)) {
 		c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Skew, For: r.suite.Limit, Amount: skew, Nodes: netsim.Nodes(node)})
 	}
-	return r.system.Replay(&c, options)
+	result := r.system.Replay(&c, options)
+	if run.Libraries { // the position 0 is an operation that no library has called
+		r.path.Visits = slices.DeleteFunc(r.path.Visits, func(v program.InterruptionPointVisit) bool { return v.Place == 0 })
+	}
+	return result
 }
 
 // runOnce executes a run and classifies its result.

@@ -46,6 +46,10 @@ func (x *DelaySearch) runConcurrentRound() {
 		x.tryStartsInSubtests()
 	}
 	exhausted := x.trySingleDelays(x.roundDelay())
+	if !x.hasExplainedGoal() && (exhausted || x.round > 1) {
+		x.tryPairs()
+		x.tryLibraryDelays()
+	}
 	if x.round > 1 && !x.hasExplainedGoal() && (exhausted || x.round%2 == 1) {
 		x.trySeveralDelays()
 	}

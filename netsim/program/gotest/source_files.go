@@ -34,7 +34,7 @@ var synchronization = regexp.MustCompile(`<-|\b(select|go)\b|\b(atomic|time|cont
 	`(?i:lock|wait|done|signal|broadcast|load|store|swap|close|cancel|stop|reset|\.add|\.do|\.err|read|write)\(`)
 
 func (s *Suite) isInModule(at program.Place) bool {
-	return strings.HasPrefix(at.File, s.Package.Module+"/")
+	return strings.HasPrefix(at.File, s.Package.Module+"/") && !strings.Contains(at.File, "@") // a dependency can have a longer path
 }
 
 func (s *Suite) isInLoop(at program.Place) bool { return s.source(at).loopLines[at.Line] }

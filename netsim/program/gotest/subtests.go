@@ -102,7 +102,9 @@ func (x *DelaySearch) findAffectedSubtests() {
 		x.found.spread[place+f.Outcome.delayed], x.spent = true, 0
 		if x.try(f.Run, false); len(x.path.Held) == 1 {
 			held := x.path.Held[0].Place
+			x.base.Libraries = f.Run.Libraries
 			x.delayInSubtests(func(at program.Place) bool { return at == held }, func() bool { return x.found.subtests[place] > MaxSubtests })
+			x.base.Libraries = false
 		}
 	}
 }
@@ -132,13 +134,16 @@ func (x *DelaySearch) delayInSubtests(wanted func(program.Place) bool, enough fu
 		}
 		seen[own] = true
 	}
-	until := x.spent + x.budget/4
+	until, delay := x.spent+x.budget/4, x.delayLimit
+	if x.base.Libraries {
+		delay = min(delay, reorderingDelay)
+	}
 	for _, point := range append(firsts, others...) {
 		if x.spent >= until || !x.hasBudget() || enough() {
 			return
 		}
 		spent, found := x.spent, len(x.found.best)
-		if x.tryDelayOnce(schedule, point, x.delayLimit); len(x.found.best) > found {
+		if x.tryDelayOnce(schedule, point, delay); len(x.found.best) > found {
 			x.spent = spent
 		}
 	}

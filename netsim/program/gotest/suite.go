@@ -89,6 +89,9 @@ func (s *Suite) environment(run *Run) []string {
 	if run.Zone != "" {
 		env = append(env, "TZ="+run.Zone)
 	}
+	if run.Libraries {
+		env = append(env, "NETSIM_LIBRARIES="+s.Package.Module+"/")
+	}
 	if run.Tests != nil {
 		env = append(env, "NETSIM_TESTS="+strings.Join(run.Tests, ","))
 	}
@@ -128,10 +131,10 @@ var testName = regexp.MustCompile(`^(Test|Example|Fuzz)[\p{L}\p{N}_]*$`)
 // shortenPath shortens a file path for display. The result is relative to the package or module if possible, and
 // otherwise the last two elements.
 func (s *Suite) shortenPath(file string) string {
-	if below, is := strings.CutPrefix(file, s.Package.ImportPath+"/"); is {
+	if below, is := strings.CutPrefix(file, s.Package.ImportPath+"/"); is && !strings.Contains(file, "@") {
 		return below
 	}
-	if below, is := strings.CutPrefix(file, s.Package.Module+"/"); is {
+	if below, is := strings.CutPrefix(file, s.Package.Module+"/"); is && !strings.Contains(file, "@") {
 		return below
 	}
 	return path.Join(path.Base(path.Dir(file)), path.Base(file))

@@ -322,3 +322,18 @@ func TestCauseSleepsInTable(t *testing.T) {
 		}
 	}
 }
+
+var language = "en"
+
+func TestCauseRestoredVariable(t *testing.T) {
+	for _, name := range []string{"de", "fr", "it", "nl", "pl", "sv"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			defer func(old string) { language = old }(language)
+			language = name
+			if language != name {
+				t.Error("another language")
+			}
+		})
+	}
+}

@@ -1,0 +1,3 @@
+module example.com/app/pool
+
+go 1.26
