@@ -45,7 +45,7 @@ type TestRun struct {
 	Races int
 	// Work estimates the processor time used, in loop iterations. It does not depend on the speed of the computer.
 	Work uint64
-	// Starts maps goroutines to their creation. It is filled only while libraries have interruption points.
+	// Starts maps goroutines to their creation.
 	Starts map[uint64]GoroutineStart
 	// Zones lists the names that the process has passed to time.LoadLocation, without duplicates.
 	Zones []string

@@ -20,6 +20,9 @@ var zones = []string{"Pacific/Kiritimati", "Pacific/Pago_Pago", "America/St_John
 // maxTicks and maxWaits limit the moments of a test at which the search lets a new second and a new year begin.
 const maxTicks, maxWaits = 24, 6
 
+// minWait is the shortest wait in which a new year begins. Midnight practically never falls into a shorter one.
+const minWait = 10 * netsim.Millisecond
+
 // startTime returns the time at which a run starts. It varies with the seed, because tests seed random numbers from it.
 func (s *Suite) startTime(run *Run) time.Time {
 	if !run.Clock.IsZero() {
@@ -97,11 +100,15 @@ func (x *DelaySearch) tickTimes() (times []netsim.Time) {
 	return times[:min(len(times), affordable(x.first, 2, maxTicks))]
 }
 
-// waitTimes returns the middles of the longest waits between two statements of the tests in the latest, recorded run.
+// waitTimes returns the middles of the longest waits of the tests in the latest, recorded run.
 func (x *DelaySearch) waitTimes() (times []netsim.Time) {
 	var waits []netsim.Range
-	for i := 1; i < len(x.path.Visits) && x.path.Visits[i].At <= x.path.Test.EndedAt; i++ {
-		if wait := (netsim.Range{Min: x.path.Visits[i-1].At, Max: x.path.Visits[i].At}); wait.Max-wait.Min >= netsim.Millisecond {
+	for i, v := range x.path.Visits {
+		wait := netsim.Range{Min: v.At, Max: x.path.Test.EndedAt}
+		if i+1 < len(x.path.Visits) {
+			wait.Max = min(wait.Max, x.path.Visits[i+1].At)
+		}
+		if wait.Max-wait.Min >= minWait {
 			waits = append(waits, wait)
 		}
 	}
