@@ -25,6 +25,10 @@ func TestInstalledGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkChanged(t, installed, files, stdlibEdits)
+	if err := installed.addTestOverlay(files); err != nil {
+		t.Fatal(err)
+	}
+	checkChanged(t, installed, files, testEdits)
 	for name := range stdlibAdditions {
 		if _, err := os.Stat(installed.stdlibPath(name)); err == nil {
 			t.Errorf("%s has a file %s of its own, which the overlay would hide", installed.Version, name)

@@ -31,7 +31,7 @@ var testEdits = slices.Concat(
 	fileEditsWithReason("libraries have interruption points while the tests run", "testing/testing.go",
 		locateFunc("M.Run").callOf("parseCpuList").insertAfter("runtime.WorldEnableLibraries()")),
 	fileEditsWithReason("a goroutine of a library can be traced to the test", "runtime/proc.go",
-		locateFunc("newproc1").assignmentTo("newg.goid").wrap("", `; if worldTesting { worldCreated(int64(newg.goid), int64(callergp.goid)) }`)),
+		locateFunc("newproc1").assignmentTo("newg.goid").wrap("", `; if worldTesting { worldReportStart(int64(newg.goid), int64(callergp.goid)) }`)),
 	fileEditsWithReason("a test reports the time zones that it loads", "time/zoneinfo.go",
 		locateFunc("LoadLocation").insertAtStart("worldLoadsZone(name)")),
 )
