@@ -102,7 +102,7 @@ func (tm *transferManager) input() transfer.Input {
 	}
 	return transfer.Input{
 		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.MinRelease >= release.V060,
-		Busy: unsynced > tm.config.Limits.WindowBytes, Fragmented: len(tm.store.Applied()) > 2*tm.mergeThreshold(),
+		Busy: unsynced > tm.config.Limits.WindowBytes, Fragmented: len(tm.store.Applied()) > tm.holdThreshold(),
 	}
 }
 

@@ -85,6 +85,10 @@ func (tm *transferManager) repairableSlots() shard.Set {
 // mergeThreshold returns the number of distinct applied vectors above which a node merges them.
 func (tm *transferManager) mergeThreshold() int { return tm.config.Limits.Pulls/4 + 1 }
 
+// holdThreshold returns the number of distinct applied vectors above which long transfers wait for a merge. The pulls in
+// flight can add one vector each, so a lower number would leave the link idle during most merges.
+func (tm *transferManager) holdThreshold() int { return tm.mergeThreshold() + tm.config.Limits.Pulls }
+
 // mergeInstalledRanges starts a repair of the ranges that a long transfer has installed, if they have many different
 // applied vectors. Each has the source's vector of another moment, unless the replication streams have evened them out.
 func (tm *transferManager) mergeInstalledRanges(last *transfer.Range) {
