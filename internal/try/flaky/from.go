@@ -80,7 +80,7 @@ func (s *packageSearch) aimAt(targets []*target, options gotest.SearchOptions) g
 
 // longestDelay returns the longest delay that can have caused a target. A longer one would trip any timeout, and so
 // explain a failure that the log does not show. A delay cannot have lasted longer than the logged test. After an edit, it
-// must also be comparable to the delay that caused the failure before.
+// must also be comparable to the delay that caused the failure before, which -late may have allowed.
 func (t *target) longestDelay() time.Duration {
 	const rounding, growth = 20 * time.Millisecond, 4
 	limit := redJobDelay
@@ -88,7 +88,8 @@ func (t *target) longestDelay() time.Duration {
 		limit = min(limit, t.took+t.took/4+rounding)
 	}
 	if t.earlier != nil {
-		limit = min(limit, growth*t.earlier.Delay.Duration())
+		before := t.earlier.Delay.Duration()
+		limit = max(min(limit, growth*before), before+before/4)
 	}
 	return max(limit, defaultTimeoutDelay)
 }
@@ -241,7 +242,7 @@ func (s *packageSearch) judgeMissing(t *target, owner *testReport) {
 	}
 	if owner.wasTested() || owner.Native == actionPass {
 		owner.add(&failure{
-			Test: cmp.Or(t.Test, owner.Test), Assertion: s.sources.identify(t.main), Status: statusFlaky,
+			Test: cmp.Or(t.Test, owner.Test), Assertion: s.identify(t.main), Status: statusFlaky,
 			Reason: "failed in the log, but not here", Message: t.Message, Notes: t.Search, Logged: notReproduced,
 		})
 	}
@@ -273,6 +274,10 @@ func (s *packageSearch) obstacle(t *target, tests []*testReport) string {
 	if t.main.kind == race && !s.race {
 		return "the log has a data race, but -race is off"
 	}
+	hasFailedBefore := func(test *testReport) bool { return test.Test == t.earlier.Test && test.Runs > 0 && test.wasTested() }
+	if t.earlier != nil && t.Test == "" && !slices.ContainsFunc(tests, hasFailedBefore) {
+		return t.earlier.Test + ", which reproduced it before, is missing or was not tested in the simulator"
+	}
 	for _, test := range tests {
 		ran := func(r gotest.TestResult) bool {
 			return r.Result == "PASS" && (r.Name == t.Test || hasGeneratedName(t.Test, r.Name) && !s.nativeLog.started[t.Test])
@@ -280,12 +285,12 @@ func (s *packageSearch) obstacle(t *target, tests []*testReport) string {
 		switch {
 		case test.Unfinished || s.result.Unfinished && (t.earlier == nil || t.earlier.Together):
 			return "the search ended before it had used its budget; -for sets the time limit"
-		case t.Test == "":
+		case t.Test == "" && (t.earlier == nil || test.Test != t.earlier.Test):
 		case test.Runs == 0 || !test.wasTested():
 			return "not tested in the simulator: " + test.Reason
-		case !slices.ContainsFunc(slices.Concat(test.First.Tests, test.Footprint.Completed), ran) && !slices.ContainsFunc(test.Findings, func(f *gotest.Finding) bool { return f.Outcome.Test == t.Test }):
+		case t.Test != "" && !slices.ContainsFunc(slices.Concat(test.First.Tests, test.Footprint.Completed), ran) && !slices.ContainsFunc(test.Findings, func(f *gotest.Finding) bool { return f.Outcome.Test == t.Test }):
 			return t.Test + " is missing, is skipped, or fails in another way in the simulator"
-		case t.earlier != nil && (s.runs > 0 && s.runs < cmp.Or(t.earlier.Runs, defaultBudget) || cmp.Or(test.DelayLimit, test.options.Latest) < t.earlier.Delay):
+		case t.earlier != nil && (cmp.Or(s.runs, defaultBudget) < cmp.Or(t.earlier.Runs, defaultBudget) || cmp.Or(test.DelayLimit, test.options.Latest) < t.earlier.Delay):
 			return "this search was smaller than the one that reproduced it"
 		}
 	}

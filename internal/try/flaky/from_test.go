@@ -6,8 +6,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
@@ -49,6 +52,8 @@ func shopFailures(t *testing.T, text string) (packages []string, all []*loggedFa
 }
 
 const (
+	addHeader, addEntry = "--- FAIL: TestCart/add (0.01s)\n", "    cart_test.go:6: got 1 items, want 2\n"
+
 	plainLog = "ok  \tshop/db\t0.1s\n--- FAIL: TestCart (0.02s)\n    cart_test.go:4: starting\n    --- FAIL: TestCart/add (0.01s)\n" +
 		"        cart_test.go:6: got 1 items, want 2\nFAIL\nFAIL\tshop/cart\t0.03s\nFAIL\n"
 	testifyEntry = "    cart_test.go:7: \n        \tError Trace:\t/home/runner/work/shop/cart/cart_test.go:7\n        \t            \t\t\t\t/go/src/runtime/asm_amd64.s:1700\n" +
@@ -84,6 +89,22 @@ func TestLogFormats(t *testing.T) {
 		raceLog: "[?] TestCart 3 cart_test.go:13",
 		"  [FAILED] Expected\n      <int>: 1\n  to equal\n  In [It] at: /w/cart/cart_test.go:7 @ 03/01/26 10:00:00\n--- FAIL: TestCart (0.1s)\n": "[?] TestCart 0 cart_test.go:7",
 		"--- FAIL: TestInner (0.00s)\nok  \tshop/cart\t0.1s\n": "[]",
+
+		// An excerpt of -v can begin after "=== RUN", and end before the name of its package.
+		"    cart_test.go:6: got 1 items, want 2\n--- FAIL: TestCart (0.02s)\n    --- FAIL: TestCart/add (0.01s)\n": "[?] " + add,
+		testifyEntry + "--- FAIL: TestCart (0.02s)\n    --- FAIL: TestCart/add (0.01s)\n":                           "[?] TestCart/add 0 cart_test.go:7",
+		addHeader + "Error: cart_test.go:6: got 1 items, want 2\nFAIL\nok  \tshop/db\t0.1s\n":                       "[?] " + add,
+
+		// The output of a test can resemble an event, a result or a crash.
+		addHeader + `    cart_test.go:7: got {"action":"fail"}`:                                "[?] TestCart/add 0 cart_test.go:7",
+		addHeader + `    cart_test.go:7: got {"Action":"s3:GetObject"}`:                        "[?] TestCart/add 0 cart_test.go:7",
+		addHeader + "    cart_test.go:7: --- FAIL: TestInner (0.00s)\n":                        "[?] TestCart/add 0 cart_test.go:7",
+		strings.Replace(plainLog, "\nFAIL\n", "\nok true\nFAIL\n", 1):                          "[shop/cart] " + add,
+		"=== RUN   TestB\npanic: in a child\n--- PASS: TestB (0.00s)\n" + addHeader + addEntry: "[?] " + add,
+
+		prefixed("10:00:01  ", "=== RUN   TestCart\npanic: boom\n\ngoroutine 7 [running]:\n"+testStack): "[?] TestCart 1 cart_test.go:11",
+		addHeader + "    cart_test.go:5: got 1 items, want 2\n":                                         "[?] " + add, // another call has taken its line
+		addHeader + "    cart_test.go:4: error starting the cart\n":                                     "[?] TestCart/add 0 cart_test.go:4",
 	} {
 		packages, failures, _ := shopFailures(t, text)
 		got := fmt.Sprint(packages)
@@ -97,8 +118,68 @@ func TestLogFormats(t *testing.T) {
 	}
 }
 
+func TestMessagesInLogs(t *testing.T) {
+	for entry, want := range map[string]string{
+		"cart_test.go:9:\nError Trace: /w/cart/cart_test.go:9\n/w/cart/cart_test.go:5\nError: Received unexpected error:\nno route\nTest: TestCart/add\nnoise\n": "Error: Received unexpected error:\nno route",
+		"    cart_test.go:7: waited [30ms 40ms]\n": "waited [30ms 40ms]",
+		"    cart_test.go:7: [31mlate[0m\n":        "late",
+	} {
+		if _, failures, _ := shopFailures(t, addHeader+entry); failures[0].main.text != want {
+			t.Errorf("got %q, want %q", failures[0].main.text, want)
+		}
+	}
+}
+
+func TestLogKeepsNoOutputOfPassedTests(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "log")
+	write(t, name, "=== RUN   TestB\n    b_test.go:1: noise\n--- PASS: TestB (0.00s)\n"+addHeader+addEntry)
+	if log, err := readTestLogFile(name); err != nil || log[unknownPackage].tests["TestB"].output != nil {
+		t.Errorf("the output of TestB is kept, or reading has failed: %v", err)
+	}
+}
+
+func TestIdentityHasNoSecret(t *testing.T) {
+	s := &packageSearch{command: &command{Host: Host{Secrets: &secret.Set{}}}, sources: newSourceTree(&gotest.Package{Root: t.TempDir()})}
+	s.Secrets.AddSetting("the environment", "DB_PASSWORD", "purple-walrus-Teapot-91x")
+	if got := s.identify(&symptom{kind: unknown, text: "cannot log in with purple-walrus-Teapot-91x"}); strings.Contains(got, "walrus") || !strings.Contains(got, "cannot log in") {
+		t.Errorf("got %q, want the message without the password", got)
+	}
+}
+
+func TestGoneNeedsAnEqualSearch(t *testing.T) {
+	const ms = netsim.Millisecond
+	searched := &testReport{Status: statusOK, options: gotest.SearchOptions{Latest: 1100 * ms, Timeouts: 85 * ms}}
+	searched.Test, searched.Runs, searched.First.Tests = "TestA", 100, []gotest.TestResult{{Name: "TestA", Result: "PASS"}}
+	skipped := &testReport{Result: gotest.Result{Test: "TestB"}, Status: statusNotTested}
+	s := &packageSearch{command: &command{}, result: &packageReport{Tests: []*testReport{searched, skipped}}}
+	for _, test := range []struct {
+		logged  string
+		earlier reproduction
+		want    bool
+	}{
+		{"TestA", reproduction{Test: "TestA", Delay: 10 * ms}, true},
+		{"TestA", reproduction{Test: "TestA", Runs: 2 * defaultBudget}, false},
+		{"TestA", reproduction{Test: "TestA", Delay: 2000 * ms}, false},
+		{"", reproduction{Test: "TestA"}, true},
+		{"", reproduction{Test: "TestB"}, false},
+		{"", reproduction{Test: "TestDeleted"}, false},
+	} {
+		logged := &target{Test: test.logged, loggedFailure: &loggedFailure{main: &symptom{}}, earlier: &test.earlier}
+		tests := s.result.Tests
+		if test.logged != "" {
+			tests = tests[:1]
+		}
+		if got := s.obstacle(logged, tests); (got == "") != test.want {
+			t.Errorf("%q after %+v: the obstacle is %q, want gone = %v", test.logged, test.earlier, got, test.want)
+		}
+	}
+	foundWithLate := &target{loggedFailure: &loggedFailure{took: 10 * time.Millisecond}, earlier: &reproduction{Delay: 500 * ms}}
+	if got := foundWithLate.longestDelay(); got <= 500*time.Millisecond {
+		t.Errorf("delays are limited to %v, but the failure needed 500ms", got)
+	}
+}
+
 func TestLikeness(t *testing.T) {
-	const header = "--- FAIL: TestCart/add (0.01s)\n"
 	testify := func(line, expected int) string {
 		return fmt.Sprintf("cart_test.go:%d: \n\tError Trace:\tshop/cart/cart_test.go:%[1]d\n\tError:\tNot equal:\n\texpected: %d\n\tactual  : 1", line, expected)
 	}
@@ -111,14 +192,14 @@ func TestLikeness(t *testing.T) {
 		{plainLog, "TestCart/add", "cart_test.go:6: got 0 items, want 2", gotest.SameWords},
 		{plainLog, "TestCart/remove", "cart_test.go:6: got 1 items, want 2", gotest.Unlike},
 		{plainLog, "TestCart/add", "cart_test.go:10: timeout", gotest.Unlike},
-		{header + "cart_test.go:10: timeout", "TestCart/add", "cart_test.go:14: timeout", gotest.Unlike},
-		{header + "cart_test.go:10: got 1 items, want 2", "TestCart/add", "cart_test.go:10: timeout", gotest.Unlike},
-		{header + "cart_test.go:10: got 1 items, want 2", "TestCart/add", "cart_test.go:6: got 1 items, want 2", gotest.SameText},
+		{addHeader + "cart_test.go:10: timeout", "TestCart/add", "cart_test.go:14: timeout", gotest.Unlike},
+		{addHeader + "cart_test.go:10: got 1 items, want 2", "TestCart/add", "cart_test.go:10: timeout", gotest.Unlike},
+		{addHeader + "cart_test.go:10: got 1 items, want 2", "TestCart/add", "cart_test.go:6: got 1 items, want 2", gotest.SameText},
 		{"--- FAIL: TestCart/port_81\ncart_test.go:10: timeout", "TestCart/port_4711", "cart_test.go:10: timeout", gotest.SameText},
-		{header + testifyEntry, "TestCart/add", testify(7, 2), gotest.SameText},
-		{header + testifyEntry, "TestCart/add", testify(8, 5), gotest.Similar},
-		{header + strings.ReplaceAll(testifyEntry, "go:7", "go:9"), "TestCart/add", testify(7, 2), gotest.SameText},
-		{header + strings.ReplaceAll(testifyEntry, "go:7", "go:9"), "TestCart/add", testify(8, 5), gotest.SameAssertion},
+		{addHeader + testifyEntry, "TestCart/add", testify(7, 2), gotest.SameText},
+		{addHeader + testifyEntry, "TestCart/add", testify(8, 5), gotest.Similar},
+		{addHeader + strings.ReplaceAll(testifyEntry, "go:7", "go:9"), "TestCart/add", testify(7, 2), gotest.SameText},
+		{addHeader + strings.ReplaceAll(testifyEntry, "go:7", "go:9"), "TestCart/add", testify(8, 5), gotest.SameAssertion},
 		{"panic: boom 1\n\ngoroutine 7 [running]:\n" + testStack, "TestCart", "cart_test.go:11: panic: boom 2", gotest.SameWords},
 		{"panic: boom 1\n\ngoroutine 7 [running]:\n" + testStack, "TestCart", "cart_test.go:13: panic: send on closed channel", gotest.Unlike},
 		{"panic: boom 1\n\ngoroutine 7 [running]:\n" + testStack, "TestCart", "cart_test.go:11: boom 1", gotest.Unlike},

@@ -41,6 +41,9 @@ func (s *statement) evidenceFor(message string) evidence {
 	}
 	isLog, literals := !strings.HasPrefix(method.Sel.Name, "Error") && !strings.HasPrefix(method.Sel.Name, "Fatal"), 0
 	message = strings.Join(strings.Fields(message), " ")
+	if !strings.HasPrefix(message, s.leadingText()) {
+		return cannotPrint
+	}
 	for _, arg := range s.call.Args {
 		if literal, ok := arg.(*ast.BasicLit); ok && literal.Kind == token.STRING {
 			text, _ := strconv.Unquote(literal.Value) // the file has been parsed
@@ -61,6 +64,21 @@ func (s *statement) evidenceFor(message string) evidence {
 	return printsError
 }
 
+// format returns the first argument of a call if it is a string literal, or else "".
+func (s *statement) format() (text string) {
+	if len(s.call.Args) > 0 {
+		if literal, ok := s.call.Args[0].(*ast.BasicLit); ok && literal.Kind == token.STRING {
+			text, _ = strconv.Unquote(literal.Value) // the file has been parsed
+		}
+	}
+	return text
+}
+
+// leadingText returns the constant text with which a call begins its message.
+func (s *statement) leadingText() string {
+	return strings.Join(strings.Fields(formatVerb.Split(s.format()+" ", 2)[0]), " ")
+}
+
 // isInHelper reports whether a line follows a call of t.Helper, so that a log has the line of the caller instead.
 func (f *sourceFile) isInHelper(line int) bool {
 	return slices.ContainsFunc(f.statements, func(s statement) bool {
@@ -72,13 +90,19 @@ func (f *sourceFile) isInHelper(line int) bool {
 // edited since, that is the nearest statement with the words of the message.
 func (f *sourceFile) locate(line int, message string) (int, evidence) {
 	best := f.statementAt(line).evidenceFor(message)
-	if best != cannotPrint {
+	if best > mayPrint {
 		return line, best
+	}
+	// A statement that can print anything yields only to an error with several words of the message.
+	isPossible := best == mayPrint
+	fits := func(s *statement) bool {
+		e := s.evidenceFor(message)
+		return !isPossible && e >= printsLog || e == printsError && s.leadingText() != "" && len(wordsOf(formatVerb.ReplaceAllString(s.format(), " "))) > 1
 	}
 	found, distance := line, len(f.text)
 	for i := range f.statements {
 		s := &f.statements[i]
-		if d := max(s.from-line, line-s.from); d < distance && s.evidenceFor(message) >= printsLog && !f.isInHelper(s.from) {
+		if d := max(s.from-line, line-s.from); d < distance && fits(s) && !f.isInHelper(s.from) {
 			found, best, distance = s.from, s.evidenceFor(message), d
 		}
 	}

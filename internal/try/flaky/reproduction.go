@@ -17,6 +17,7 @@ import (
 // the same search found it before the code changed. The record is kept in the user's cache, and has no source text.
 type reproduction struct {
 	Code   string // see sourceTree.digest
+	Test   string // the top-level test that failed
 	Kind   symptomKind
 	Places []*rememberedLine
 	Delay  netsim.Time // the shortest of all reproductions
@@ -41,14 +42,14 @@ var cacheDir = os.UserCacheDir // tests replace it
 // reproductionFile returns the file for a target of a package. Other flags make another search.
 func (s *packageSearch) reproductionFile(t *target) (string, error) {
 	dir, err := cacheDir()
-	id := sha256.Sum256(fmt.Appendln(nil, s.pkg.ImportPath, t.Test, strings.Fields(t.output), t.main.kind == race, s.race, s.short, s.givenFlags("tags", "skip"), s.args))
+	id := sha256.Sum256(fmt.Appendln(nil, s.pkg.ImportPath, t.Test, strings.Fields(t.output), t.main.kind == race, s.race, s.short, s.givenFlags("tags", "run", "skip", "shuffle", "parallel"), s.args))
 	return filepath.Join(dir, "try-reproduced", fmt.Sprintf("%x.json", id[:12])), err
 }
 
 // remember records that a target has been reproduced by a simulated failure.
 func (s *packageSearch) remember(t *target, f *failure) error {
 	found := s.sources.symptomOf(f.outcome())
-	r := reproduction{Code: s.sources.digest(), Kind: found.kind, Delay: f.delay(), Runs: s.runs, Together: f.simulated.Order != nil}
+	r := reproduction{Code: s.sources.digest(), Test: topLevel(f.Test), Kind: found.kind, Delay: f.delay(), Runs: s.runs, Together: f.simulated.Order != nil}
 	if first := s.load(t); first != nil { // a fix that only lengthens a sleep must not raise the limit for the next one
 		r.Delay = min(r.Delay, first.Delay)
 	}

@@ -75,13 +75,21 @@ func (t *testReport) add(f *failure) *failure {
 	return f
 }
 
+// identify is like sourceTree.identify. It masks secrets first, because their separate words would not be recognized.
+func (s *packageSearch) identify(found *symptom) string {
+	s.Secrets.AddOutput(found.text)
+	masked := *found
+	masked.text = s.sanitized(found.text)
+	return s.sources.identify(&masked)
+}
+
 func (s *packageSearch) simulatedFailure(t *testReport, f *gotest.Finding, result status) *failure {
 	name := f.Name()
 	if !isPartOf(name, t.Test) { // it occurred after the test, or while another one was running
 		name = t.Test
 	}
 	return &failure{
-		Test: name, Assertion: s.sources.identify(s.sources.symptomOf(&f.Outcome)), Status: result, Message: f.Outcome.Message,
+		Test: name, Assertion: s.identify(s.sources.symptomOf(&f.Outcome)), Status: result, Message: f.Outcome.Message,
 		simulated: f, sequential: !t.Concurrent && f.Order == nil,
 	}
 }
@@ -166,7 +174,7 @@ func (s *packageSearch) addNative(t *testReport, result status, reason string, n
 	if !isPartOf(name, t.Test) {
 		name = t.Test
 	}
-	t.add(&failure{Test: name, Assertion: s.sources.identify(native.main), Status: result, Reason: reason, Message: native.message, native: native})
+	t.add(&failure{Test: name, Assertion: s.identify(native.main), Status: result, Reason: reason, Message: native.message, native: native})
 }
 
 // addNativeFailures adds the failures of one test in a log. The test "" is the package as a whole.

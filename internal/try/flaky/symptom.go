@@ -55,7 +55,8 @@ type loggedFailure struct {
 }
 
 var (
-	colorCode     = regexp.MustCompile(`(?:\x1b|\^\[|␛|\x{FFFD})\[[0-9;]*[A-Za-z]|\[[0-9;]+m`)
+	colorCode     = regexp.MustCompile(`(?:\x1b|\^\[|␛|\x{FFFD})\[[0-9;]*[A-Za-z]`)
+	bareColorCode = regexp.MustCompile(`\[[0-9;]+m`)
 	positionText  = regexp.MustCompile(`((?:[A-Za-z]:)?[^\s:]+\.go):(\d+)`)
 	logEntry      = regexp.MustCompile(`^(\s*)(?:Test\S*: )?((?:[A-Za-z]:)?[^\s:]+\.go:\d+):(?:\s(.*))?$`)
 	testifyField  = regexp.MustCompile(`^\s*(Error Trace|Error|Test|Messages|expected|actual) *:`)
@@ -69,6 +70,18 @@ var (
 )
 
 const raceStart, raceEnd = "WARNING: DATA RACE", "=================="
+
+// withoutColors removes color codes. Those that have lost their escape character count only if one resets the color,
+// because they resemble a list of durations.
+func withoutColors(text string) string {
+	if !strings.Contains(text, "[") {
+		return text
+	}
+	if text = colorCode.ReplaceAllString(text, ""); strings.Contains(text, "[0m") {
+		return bareColorCode.ReplaceAllString(text, "")
+	}
+	return text
+}
 
 func parsePosition(text string) position {
 	m := positionText.FindStringSubmatch(text)
@@ -89,7 +102,7 @@ func indentation(line string) int { return len(line) - len(strings.TrimLeft(line
 
 // parseSymptoms returns the entries, the data races and the crash in the output of a test.
 func (t *sourceTree) parseSymptoms(output string) (all []*symptom) {
-	lines := strings.Split(colorCode.ReplaceAllString(output, ""), "\n")
+	lines := strings.Split(withoutColors(output), "\n")
 	for i := 0; i < len(lines); i++ {
 		// take consumes the current line, and those after it that belong to it.
 		take := func(belongs func(line string) bool) []string {
@@ -111,7 +124,13 @@ func (t *sourceTree) parseSymptoms(output string) (all []*symptom) {
 			}
 		case logEntry.MatchString(line), strings.Contains(line, "Error Trace:"):
 			inTestify := !logEntry.MatchString(line)
+			isOpen := inTestify // between "Error Trace:" and "Test:", where a paste may have lost the indentation
 			entry := take(func(next string) bool {
+				if m := testifyField.FindStringSubmatch(next); m != nil {
+					isOpen = m[1] == "Error Trace" || isOpen && m[1] != "Test"
+				} else if isOpen && next != "" && !logEntry.MatchString(next) && !isCrash(next) {
+					return true
+				}
 				return indentation(next) > indentation(line) && (inTestify || !logEntry.MatchString(next) || indentation(next) > indentation(line)+2) ||
 					testifyField.MatchString(next) && !(inTestify && strings.Contains(next, "Error Trace:"))
 			})
@@ -214,7 +233,7 @@ func (t *sourceTree) symptomOf(o *gotest.Outcome) *symptom {
 	case isCrash(text) && !strings.Contains(o.Message, "Error Trace:"):
 		s.kind, s.text = crash, recoveredNote.ReplaceAllString(text, "")
 	case o.Place != "":
-		s = parseEntry(strings.Split(o.Message, "\n"))
+		s = parseEntry(strings.Split(withoutColors(o.Message), "\n"))
 	}
 	if s.caller = parsePosition(o.Caller); o.Place != "" && s.places == nil {
 		s.places = []position{parsePosition(o.Place)}

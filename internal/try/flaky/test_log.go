@@ -76,6 +76,9 @@ func newPackageLog() *packageLog {
 	return &packageLog{tests: map[string]*loggedTest{}, started: map[string]bool{}}
 }
 
+// isEvent distinguishes an event from other JSON that a test has printed.
+var isEvent = regexp.MustCompile(`"Action": ?"(?:start|run|pause|cont|pass|bench|fail|output|skip|attr|artifacts|build-output|build-fail)"`).Match
+
 // readTestLog parses events. It ignores other lines, and text before an event, such as the timestamps of a CI system.
 func readTestLog(r io.Reader) (testLog, error) { return readEvents(r, func(string) {}) }
 
@@ -89,7 +92,7 @@ func readEvents(r io.Reader, other func(line string)) (testLog, error) {
 	for scanner.Scan() {
 		var e event
 		line := scanner.Bytes()
-		if at := bytes.Index(line, []byte(`{"`)); at >= 0 && json.NewDecoder(bytes.NewReader(line[at:])).Decode(&e) == nil && e.Action != "" {
+		if at := bytes.Index(line, []byte(`{"`)); at >= 0 && isEvent(line[at:]) && json.NewDecoder(bytes.NewReader(line[at:])).Decode(&e) == nil {
 			log.of(e.Package).add(&e)
 		} else {
 			other(string(line))
@@ -127,6 +130,9 @@ func (p *packageLog) add(e *event) {
 	case e.Action == actionRun:
 		t.action, t.output, t.before, t.runs, p.iterations = actionRun, nil, nil, t.runs+1, max(p.iterations, t.runs+1)
 	case slices.Contains([]string{actionPause, actionPass, actionFail, actionSkip}, e.Action):
+		if e.Action == actionPass && e.Test != "" {
+			t.output, t.before = nil, nil
+		}
 		if t.action, t.timed, t.ended = e.Action, e.Elapsed != nil, e.Time; t.timed {
 			top := cmp.Or(p.tests[topLevel(e.Test)], t) // its own time omits parallel subtests
 			top.elapsed += time.Duration(*e.Elapsed * float64(time.Second))
