@@ -341,6 +341,20 @@ func TestNewLeaderStaysForMajority(t *testing.T) {
 	w.mustCommit("op 1")
 }
 
+// TestRecentFailureKeepsVoters checks that a leader does not count on a voter that failed just before a removal.
+func TestRecentFailureKeepsVoters(t *testing.T) {
+	w := newCluster(t, 3, 100)
+	leader := w.leader()
+	w.runFor(2 * election)
+	w.stop(w.others(leader)[0])
+	w.mustCommit(fmt.Sprintf("leave %d", leader.life))
+	w.runFor(5 * election)
+	if voters := leader.log.Status().Voters; !slices.Equal(voters, ids(1, 3)) {
+		t.Fatalf("voters are %d", voters)
+	}
+	w.mustCommit("op 1")
+}
+
 // TestSilentGoFirst checks that of two voters to remove, the silent one is removed before the live one.
 func TestSilentGoFirst(t *testing.T) {
 	w := newCluster(t, 3, 100)
@@ -509,6 +523,25 @@ func TestRepeatedProposals(t *testing.T) {
 	w.propose(leader, "op 0")
 	if grown := leader.log.Status().Last - before; grown != 3 {
 		t.Errorf("the log has grown by %d entries, want 3", grown)
+	}
+}
+
+// TestUpdatedProposals checks that a leader holds at most one uncommitted proposal of those that repeat each other.
+func TestUpdatedProposals(t *testing.T) {
+	w := newCluster(t, 2, 100)
+	w.updates = true
+	w.mustCommit("a 0")
+	leader := w.leader()
+	follower := w.others(leader)[0]
+	before := leader.log.Status().Last
+	w.sever(leader, follower)
+	for i := 1; i <= 3; i++ {
+		w.propose(leader, fmt.Sprint("a ", i))
+		w.propose(follower, fmt.Sprint("b ", i))
+		w.runFor(10 * time.Millisecond)
+	}
+	if grown := leader.log.Status().Last - before; grown != 2 {
+		t.Errorf("the log has grown by %d entries, want 2", grown)
 	}
 }
 

@@ -38,6 +38,8 @@ var stdlibAdditions = map[string]string{
 	"syscall/world_calls_wasip1.go":      "std/calls.go.txt",
 	"runtime/world_wasip1.go":            "std/runtime.go.txt",
 	"runtime/world_tests_wasip1.go":      "std/runtime-tests.go.txt",
+	"runtime/world_variation_wasip1.go":  "std/variation.go.txt",
+	"internal/runtime/maps/world.go":     "std/maps.go.txt",
 	"testing/world_wasip1.go":            "std/testing.go.txt",
 }
 
@@ -120,6 +122,11 @@ func (g *buildEnv) stdlibOverlayFiles() (map[string][]byte, error) {
 	}
 	if g.compiler != "" {
 		if err := g.addRaceOverlay(files); err != nil {
+			return nil, err
+		}
+	}
+	if g.tests {
+		if err := g.addTestOverlay(files); err != nil {
 			return nil, err
 		}
 	}

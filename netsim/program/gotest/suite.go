@@ -44,6 +44,7 @@ type Suite struct {
 
 	program      *program.Program
 	inheritedEnv func() []string
+	inputs       *inputRecord
 	sources      *sync.Map // file name → *sourceFile
 }
 
@@ -75,6 +76,7 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.PathInModule(), "TMPDIR=/tmp"}
 	s := &Suite{Package: p, Limit: defaultLimit, Day: time.Now().UTC().Truncate(24 * time.Hour), program: made, sources: &sync.Map{}}
+	s.inputs = newInputRecord()
 	s.inheritedEnv = sync.OnceValue(func() []string { return slices.DeleteFunc(slices.Clone(s.Env), hostVariable.MatchString) })
 	return s, nil
 }
@@ -88,6 +90,9 @@ func (s *Suite) environment(run *Run) []string {
 	env := append(slices.Clone(s.program.Env), fmt.Sprint("NETSIM_PARALLEL=", cmp.Or(s.Parallel, defaultParallel)))
 	if run.Zone != "" {
 		env = append(env, "TZ="+run.Zone)
+	}
+	if run.Libraries {
+		env = append(env, "NETSIM_LIBRARIES="+s.Package.Module+"/")
 	}
 	if run.Tests != nil {
 		env = append(env, "NETSIM_TESTS="+strings.Join(run.Tests, ","))
@@ -128,10 +133,10 @@ var testName = regexp.MustCompile(`^(Test|Example|Fuzz)[\p{L}\p{N}_]*$`)
 // shortenPath shortens a file path for display. The result is relative to the package or module if possible, and
 // otherwise the last two elements.
 func (s *Suite) shortenPath(file string) string {
-	if below, is := strings.CutPrefix(file, s.Package.ImportPath+"/"); is {
+	if below, is := strings.CutPrefix(file, s.Package.ImportPath+"/"); is && !strings.Contains(file, "@") {
 		return below
 	}
-	if below, is := strings.CutPrefix(file, s.Package.Module+"/"); is {
+	if below, is := strings.CutPrefix(file, s.Package.Module+"/"); is && !strings.Contains(file, "@") {
 		return below
 	}
 	return path.Join(path.Base(path.Dir(file)), path.Base(file))
