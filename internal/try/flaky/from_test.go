@@ -278,6 +278,9 @@ func TestMail(t *testing.T) {
 	if strings.Count(out, "--- ") != 1 {
 		t.Errorf("want only the logged failure, got:\n%s", out)
 	}
+	write(t, ".try-accepted", "post/mail TestMail flaky\n")
+	from(output.ExitOK, source, "FLAKY (accepted): TestMail/send", "mail_test.go:26        the test sleeps")
+	write(t, ".try-accepted", "")
 	from(output.ExitFailed, strings.Replace("// Package mail.\n"+source, "20 *", "400 *", 1), "mail_test.go:28: not sent", "it is not gone")
 	from(output.ExitFailed, fixSecond(source), "GONE: TestMail/send", "mail_test.go:24: not sent", "this is not the failure in the log")
 	from(output.ExitOK, fixed, "GONE: TestMail/send", "the same search reproduced it with a delay of 2")

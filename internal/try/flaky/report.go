@@ -60,7 +60,7 @@ func (c *command) printResults(p *packageReport) {
 		}
 		for failures := range slices.Chunk(group.failures, size) {
 			f, details := failures[0], ""
-			if !f.Accepted || c.verbose {
+			if !f.Accepted || c.verbose || f.Logged != "" && f.Logged != notLogged {
 				details, noted[group.test] = finding{group.test, failures}.details(!noted[group.test]), true
 			}
 			label, style := f.label()
