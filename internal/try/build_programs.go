@@ -26,6 +26,7 @@ type machineGroup struct {
 	count     int
 	pkg       string
 	arguments []string
+	prepares  bool             // it runs before the service, on its first node; see preparedNode
 	built     *program.Program // with the user's settings only
 	program   *program.Program // also with the requirements in use
 }
@@ -48,7 +49,7 @@ func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
 		if len(fields) < 2 {
 			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of the simulated servers %s", text, simulatedServerNames())
 		}
-		all = append(all, &machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
+		all = append(all, &machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:], prepares: preparationName.MatchString(fields[0])})
 		names = append(names, fields[0])
 	}
 	for _, s := range t.servers {
@@ -180,8 +181,15 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 
 // simulatedMachines returns the simulated machines of all programs and servers, for the Nodes field of a lab.Plan.
 func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message]) {
-	for _, m := range t.machines {
-		all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)
+	first := slices.IndexFunc(t.machines, func(m *machineGroup) bool { return m.prepares })
+	for i, m := range t.machines {
+		switch {
+		case m.prepares:
+		case first < 0 || 0 < i && i < first: // a preparation may need the programs that precede it
+			all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)
+		default:
+			all = append(all, lab.Nodes(m.name, m.count, bootAfter(t.preparations(), m.program))...)
+		}
 	}
 	for _, s := range t.servers {
 		all = append(all, lab.Nodes(s.name, 1, s.boot)...)

@@ -39,6 +39,7 @@ Examples:
   try --check "select * from accounts where balance < 0" ./cmd/server
   try --request "curl -X PUT -d hello localhost:8080/value" ./cmd/server -listen :8080
   try --real db=localhost:5432 --with kafka ./cmd/server
+  try --with "migrate ./cmd/migrate up" --with "seed ./cmd/seed" ./cmd/server
   try --name front --with "back ./cmd/store" ./cmd/front -store back1:9000
   try --version
 
@@ -100,7 +101,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 	flags.StringArrayVar(&t.headers, "header", nil, "add the header `\"NAME: VALUE\"` to every request (repeatable)")
 	flags.StringVar(&t.nodeName, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
 	flags.IntVar(&t.nodeCount, "machines", 1, "number of nodes that run the service, from 1 to 9")
-	flags.StringArrayVar(&t.withFlags, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or a simulated server: "+simulatedServerNames()+" (repeatable)")
+	flags.StringArrayVar(&t.withFlags, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or before the service if NAME is migrate or seed; or a simulated server: "+simulatedServerNames()+" (repeatable)")
 	flags.StringArrayVar(&t.realFlags, "real", nil, "use a real `SERVER`: postgres, mysql or redis starts one; db=localhost:5432 or a URL selects a running one (repeatable)")
 	flags.StringArrayVar(&t.schemas, "schema", nil, "create the tables from the SQL file or directory at `PATH` (default: the repository's migrations)")
 	flags.StringArrayVar(&t.env, "env", nil, "set the environment variable `NAME=VALUE` for all programs (repeatable)")

@@ -60,6 +60,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 	})
 	chosen := len(t.named) > 0 && !t.scenario.Discover
 	var namedRoutes, namedChecked int
+	covered := map[string]bool{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		c := routeCoverage{Route: name, Races: slices.Contains(raced, name), ReadBack: wasRead && slices.Contains(readable, name)}
 		if strings.Contains(name, "{rest}") && t.registrationName(name) == name {
@@ -74,7 +75,7 @@ func (t *serviceCommand) measureCoverage() (why string) {
 		case slices.Contains(t.writeRouteNames(t.unchanged), name):
 			c.Skipped = "succeeded, but changed no data"
 		case slices.Contains(t.writeRouteNames(t.script), name):
-			c.Skipped, hasInvariants = "sent, but neither interleaved nor read back", len(t.checks()) > 0
+			c.Skipped, hasInvariants = "sent, but neither interleaved nor read back", len(t.checks()) > 0 && !slices.Equal(t.faultNames, []string{racesGroup})
 		case statuses[name] != 0:
 			c.Skipped = "used only for the login or the setup"
 		case chosen:
@@ -83,22 +84,13 @@ func (t *serviceCommand) measureCoverage() (why string) {
 			c.Skipped = "no safe and valid request was found"
 		}
 		t.report.Routes = append(t.report.Routes, c)
-		if slices.Contains(named, name) {
-			if namedRoutes++; c.Skipped == "" || hasInvariants {
+		if covered[name] = c.Skipped == "" || hasInvariants; slices.Contains(named, name) {
+			if namedRoutes++; covered[name] {
 				namedChecked++
 			}
 		}
 	}
-	required := t.named
-	if t.requestsFile != "" { // a recording or an API description often has requests that cannot succeed
-		required = t.named[:len(t.requestFlags)]
-	}
-	for _, r := range required {
-		name := t.routeName(r)
-		if status, sent := statuses[name]; sent && (status == 0 || status >= http.StatusBadRequest) && !r.Opens && !slices.Contains(raced, name) {
-			why = "no request to " + name + " succeeded; --verbose prints the responses"
-		}
-	}
+	why = t.uncheckedRequest(statuses, covered)
 	if why == "" && t.seed == 0 && 2*namedChecked < namedRoutes {
 		why = "fewer than half of the write routes that you named were checked"
 	}
@@ -106,6 +98,31 @@ func (t *serviceCommand) measureCoverage() (why string) {
 		return `fewer than half of the write routes were checked; "try init" drafts a scenario file in which you can correct or select the requests`
 	}
 	return why
+}
+
+// uncheckedRequest returns the reason why a route that the user has named was not checked, or "". statuses and covered
+// are indexed by the names of routes.
+func (t *serviceCommand) uncheckedRequest(statuses map[string]int, covered map[string]bool) string {
+	required := t.named
+	if t.requestsFile != "" { // a recording or an API description often has requests that cannot succeed
+		required = t.named[:len(t.requestFlags)]
+	}
+	for _, r := range required {
+		name := t.routeName(r)
+		if status, sent := statuses[name]; sent && (status == 0 || status >= http.StatusBadRequest) && !r.Opens && !slices.Contains(t.writeRouteNames(t.raced), name) {
+			return "no request to " + name + " succeeded; --verbose prints the responses"
+		}
+	}
+	if t.seed != 0 || t.targetNodes(realServerNodes) != 0 && !t.selectsRaces() { // the user has asked for only a part of the checks
+		return ""
+	}
+	for _, c := range t.report.Routes {
+		isLogin := slices.ContainsFunc(t.login, func(r web.Request) bool { return t.routeName(r) == c.Route }) // "try init" repeats it as a test
+		if !covered[c.Route] && !isLogin && slices.Contains(t.writeRouteNames(required), c.Route) {
+			return c.Route + " was not checked: " + c.Skipped + `; correct or remove the request, or move it below "# try: setup" in a scenario`
+		}
+	}
+	return ""
 }
 
 // registrationName returns the name of a route, unless its path is a guess about a handler that inspects the request

@@ -17,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
 // analyzeSource finds the program's routes and requirements in its source. Errors in the source are left for the
@@ -109,10 +110,15 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 	if len(t.routes) == 0 { // fall back to catch-all routes
 		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
 	}
-	if t.targetNodes(realServerNodes) != 0 && (len(t.named) == 0 || options.Discover) {
-		if other, tables, err := t.startWithTables(ctx); err == nil { // the rows are only hints
+	if t.targetNodes(realServerNodes) != 0 {
+		if other, tables, err := t.startWithTables(ctx); err == nil { // the rows and enumerations are only hints
+			enumerations, _ := outside.Enumerations(other.World)
 			other.Close()
 			options.Tables = tables
+			for _, r := range t.routes {
+				addSchemaHints(r.Fields, r.Path, enumerations)
+				addSchemaHints(r.Query, r.Path, enumerations)
+			}
 		}
 	}
 	if err = s.Wait(warmUpTime); err == nil {

@@ -6,8 +6,10 @@
 //	service.go            the phases of testing a service
 //	user_requests.go      --request, --login, --scenario, --check and "try init"; packages pasted and scenario parse them
 //	discover_workload.go  source analysis (packages routes, needs) and trial requests (package survey)
+//	schema_hints.go       values for request fields, from the enumerations in the database
 //	build_programs.go     compiling the programs and setting up their simulated machines
 //	servers.go            --real, --with and --schema: the servers that a program depends on
+//	prepare_commands.go   the commands that migrate or seed before the service starts
 //	start_program.go      adding servers and settings until the program starts, and finding its port
 //	start_fallbacks.go    a second start with the guesses of package fallback, if the first cannot be tested
 //	survey_simulation.go  the simulation without faults in which trial requests are sent

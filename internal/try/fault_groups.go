@@ -87,7 +87,7 @@ func (t *serviceCommand) selectedFaultGroups() (all []faultGroup) {
 		case selected && t.targetNodes(g.targets) == 0:
 			t.warn("--faults " + g.name + " was skipped: the program has no such server")
 		case g.name == racesGroup && !selected:
-			if t.seed == 0 && t.targetNodes(g.targets) != 0 && (len(t.faultNames) == 0 || slices.Contains(t.faultNames, "none")) {
+			if t.seed == 0 && t.targetNodes(g.targets) != 0 && t.selectsRaces() {
 				all = append(all, g)
 			}
 		case selected, len(t.faultNames) == 0 && !idle && t.targetNodes(g.targets) != 0:
@@ -97,9 +97,14 @@ func (t *serviceCommand) selectedFaultGroups() (all []faultGroup) {
 	return all
 }
 
+// selectsRaces reports whether --faults includes the search for races.
+func (t *serviceCommand) selectsRaces() bool {
+	return len(t.faultNames) == 0 || slices.Contains(t.faultNames, "none") || slices.Contains(t.faultNames, racesGroup)
+}
+
 // targetNodes returns the set of simulated machines into which faults with the given target are injected.
 func (t *serviceCommand) targetNodes(which faultTarget) (set netsim.NodeSet) {
-	first := t.nodeCount + len(t.machines) - 1 // the ID of the first server
+	first := t.nodeCount + len(t.machines) - len(t.preparations()) - 1 // the ID of the first server
 	if which == programNodes || which == allNodes {
 		set = netsim.FirstNodes(first)
 	}
@@ -144,8 +149,10 @@ func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.
 		}
 		return failure
 	}
-	if len(t.servers) > 0 { // use the latency of a local network, and delay faults until migrations have run
+	if len(t.servers) > 0 { // use the latency of a local network
 		plan.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond / 4, Max: netsim.Millisecond}}
+	}
+	if len(t.servers)+len(t.preparations()) > 0 { // delay faults until migrations have run
 		plan.Begins = starts + netsim.Second/10
 	}
 	plan.Clients.Ask, plan.Clients.Patience = t.nodeCount, max(netsim.Second/2, 3*t.survey.Slowest)

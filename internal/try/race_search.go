@@ -18,7 +18,8 @@ func (t *serviceCommand) searchRaces(ctx context.Context) {
 	module, _ := goList(ctx, ".", "{{.Module.Path}}", t.pkg) // without it, only package main has source lines
 	found, err := interleave.Search(ctx, interleave.Options{
 		Machines: t.simulatedMachines(), Startup: t.readyAt(), Pace: t.pace,
-		Script: slices.Concat(t.script, t.survey.Rejected), Checks: t.checks(), Module: cmp.Or(module...),
+		Script: slices.Concat(t.script, t.survey.Rejected), Unsent: t.survey.Unsent, Routes: t.routes,
+		Checks: t.checks(), Module: cmp.Or(module...),
 		Workers: t.workerCount(), TimeLimit: t.timeLimit, Schedules: t.seeds, Only: t.seed,
 		Progress: func(runs int) { step.setText("races, %s", words.Counted(runs, "run")) },
 	})

@@ -263,6 +263,9 @@ func (t *serviceCommand) schemaScripts(s *server) []needs.SQLScript {
 	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
 		return t.schema
 	}
+	if t.hasMigrateCommand() {
+		return nil
+	}
 	return t.needs.Schema[needs.ServerKind(s.kind)]
 }
 

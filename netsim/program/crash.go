@@ -13,13 +13,18 @@ import (
 // CrashRule is the rule name of the failures that NoCrashes returns.
 const CrashRule = "crash"
 
+// programHost is implemented by Node, and by a supervisor that embeds one.
+type programHost interface{ host() *Node }
+
+func (n *Node) host() *Node { return n }
+
 // NoCrashes is an invariant for lab.Plan.Always. It fails if a process exits after it has received a request, even if
 // Program.Restart restarts it, or if an HTTP handler panics and the server recovers. A process may give up during
 // startup, for example while its database is unreachable, but not with a runtime error.
 func NoCrashes(w *netsim.World[Message]) error {
 	for id := range netsim.NodeID(w.Len()) {
-		if n, ok := w.Node(id).(*Node); ok && n.crash != nil {
-			return Failure{CrashRule, strings.Join(n.crash, "\n")}
+		if n, ok := w.Node(id).(programHost); ok && n.host().crash != nil {
+			return Failure{CrashRule, strings.Join(n.host().crash, "\n")}
 		}
 	}
 	return nil

@@ -42,10 +42,11 @@ func (r ServerResponse) Release() {
 // Stack returns the stack trace of the goroutine that is waiting for the response, or "" if there is none. It takes no
 // simulated time, but it changes the digest of the run.
 func (r ServerResponse) Stack(w *netsim.World[Message]) string {
-	n, isProgram := w.Node(r.Client).(*Node)
+	client, isProgram := w.Node(r.Client).(programHost)
 	if !isProgram {
 		return ""
 	}
+	n := client.host()
 	for _, d := range n.process.descriptors {
 		if c, isTCP := d.(*tcpConn); isTCP && c.dialer && c.number == r.conn.conn.number {
 			for stack := range strings.SplitSeq(n.GoroutineStacks(), "\n\n") {

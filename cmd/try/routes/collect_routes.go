@@ -117,6 +117,8 @@ func (w *interpreter) buildRoute(f analyzedHandler, m routerMount) Route {
 	if r.Body == None && isWriteMethod(r.Method) && (v.handler == "" || v.escaped) {
 		r.Body = Unknown
 	}
+	w.addConstantHints(r.Fields, r.Path)
+	w.addConstantHints(r.Query, r.Path)
 	return r
 }
 

@@ -33,4 +33,5 @@
 //	request_fields.go    the request fields that a Go type describes
 //	validation.go        constraints on fields, from struct tags and library calls
 //	field_conditions.go  constraints on fields, from the conditions under which a handler rejects a request
+//	field_hints.go       likely values of fields, from the names of constants
 package routes

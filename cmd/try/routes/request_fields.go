@@ -28,7 +28,7 @@ func toExportedFields(inputs []*requestField) (fields []Field) {
 	for _, in := range inputs {
 		f := in.Field
 		if !in.exhaustive && !in.enforced && len(f.OneOf) < 2 && !isOneOf(strings.Join(f.OneOf, ""), "true", "1", "on") {
-			f.OneOf = nil // a comparison with one special value does not tell which values are valid
+			f.OneOf, f.Hints = nil, slices.Clone(f.OneOf) // a comparison with one special value does not tell which values are valid
 		}
 		f.Fields = toExportedFields(in.members)
 		fields = append(fields, f)

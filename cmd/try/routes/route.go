@@ -45,6 +45,9 @@ type Field struct {
 	OneOf    []string // from oneof tags, the constants of its type, or the literals that the code compares it with
 	Same     string   // the Name of the field that it must equal
 	Fields   []Field  // the fields of an Object, or the single element type of a List
+	// Hints are values that may select a branch of the handler, but need not be valid: a single literal that the code
+	// compares the field with, and constants that are named after it.
+	Hints []string
 }
 
 // Encoding is the encoding of a request body.

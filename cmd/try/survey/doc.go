@@ -15,5 +15,6 @@
 //	write_read_pairs.go  classifying a write and its read: appending or replacing, asynchronous, idempotent
 //	false_positives.go   ruling out false positives: interfering writes, accounts, expiry, warm-up, pagination
 //	script.go            the list of all requests, and values that refer to existing rows
+//	token_routes.go      requests that may issue or redeem a token, which the survey does not send
 //	result.go            assembling the result, with a description of each request
 package survey

@@ -42,6 +42,7 @@ func (s *surveyor) exploreRoutes() {
 		}
 	}
 	s.completeScript()
+	s.draftTokenRequests()
 	for i := range s.Routes {
 		if r := &s.Routes[i]; r.Method == http.MethodDelete && !s.isNamed(r) {
 			s.attachDelete(web.Request{Method: r.Method, Path: s.fillPathParameters(r.Path, ""), Header: s.headersForRoute(r)})

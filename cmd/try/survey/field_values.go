@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	testPassword = "Tr7-quiet!Sq"
-	constantUUID = "5e900000-0000-4000-8000-00000000000a"
+	testPassword  = "Tr7-quiet!Sq"
+	otherPassword = "Vk4-other!Sq"
+	constantUUID  = "5e900000-0000-4000-8000-00000000000a"
 )
 
 var (
@@ -63,6 +64,8 @@ func (s *surveyor) candidateValues(f routes.Field, style bodyStyle) []string {
 		all = slices.DeleteFunc(slices.Clone(f.OneOf), func(one string) bool { return one == "" })
 		slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(privilegeRank(b), privilegeRank(a)) })
 		all = append(all[:min(3, len(all))], "$value")
+	case style == hintedValues && len(f.Hints) > 0:
+		all = slices.Clone(f.Hints)
 	case party != "":
 		all = []string{party}
 	case style >= existingValues && !isReference(f.Name) && existing != "":

@@ -87,7 +87,7 @@ func (s *surveyor) findSignUpAndLogin() web.Requests {
 				continue
 			}
 			account, chosen := made, d.fields
-			account.Body = perClientValues.Replace(made.Body)
+			account.Body, s.accountFields = perClientValues.Replace(made.Body), chosen
 			for _, in := range logins {
 				for _, d := range s.draftsForRoute(in, in.Path) {
 					d.copyValues(chosen)

@@ -24,6 +24,7 @@ const (
 	uniqueNumbers                    // every field, with the unique value in the numeric ones
 	existingValues                   // every field, with the values of existing rows, such as a coupon code
 	smallestAmounts                  // like existingValues, with numbers that fit any stock or balance
+	hintedValues                     // like existingValues, with routes.Field.Hints
 )
 
 // requestDraft is a generated request whose field values can still be changed if the service rejects it.
@@ -47,7 +48,7 @@ type draftField struct {
 
 // draftsForRoute returns candidate requests for a route, most likely first.
 func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestDraft) {
-	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields} {
+	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields, hintedValues} {
 		d := s.draftInStyle(r, path, style)
 		if !slices.ContainsFunc(all, func(other *requestDraft) bool { return other.toRequest() == d.toRequest() }) {
 			all = append(all, d)

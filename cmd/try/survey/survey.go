@@ -52,6 +52,9 @@ type Result struct {
 	Script web.Requests
 	// Rejected holds a request for each route in Skipped. It may succeed when the service is in another state.
 	Rejected web.Requests
+	// Unsent holds requests that may issue or redeem a token, and are not in Script: those that could end the session,
+	// such as a password reset, and the reads that failed. Their tokens are made up.
+	Unsent web.Requests
 
 	Requests web.Requests
 	Traits   []Trait
@@ -89,6 +92,7 @@ type surveyor struct {
 	values           int
 	client           *clientSession
 	loginRequests    web.Requests // the requests that log in
+	accountFields    []draftField // the fields of the sign-up, if the survey has found it
 	header           string       // header lines for every request, including authentication
 	resources        []resourceType
 	successfulWrites web.Requests // in the order in which they succeeded

@@ -16,9 +16,18 @@ import (
 
 // The rules that Search checks in addition to program.CrashRule and outside.CheckRule.
 const (
-	RaceRule     = "race"
-	DeadlockRule = "deadlock"
+	RaceRule        = "race"
+	DeadlockRule    = "deadlock"
+	ServerErrorRule = "server error"
 )
+
+// ruleOf returns the rule of a crash or a failed check, or "".
+func ruleOf(violation error) string {
+	if failure, ok := violation.(interface{ Rule() string }); ok {
+		return failure.Rule()
+	}
+	return ""
+}
 
 // A group is a set of calls that race, and what is known about their serial outcomes.
 type group struct {
@@ -30,15 +39,21 @@ type group struct {
 	volatile      volatileFields
 	longest       netsim.Time // the duration of the slowest of the initial serial orders
 	settle        netsim.Time // the delay before the state is read
+	prompt        bool        // the calls follow the setup at once, before a job takes what they need
 	delayed       *group      // the same calls with a longer delay; created on demand
 	undecided     []string    // the reasons why the group has no verdict
 }
 
 func (s *search) newGroup(setup, racing []call, symmetric bool, settle netsim.Time) *group {
-	g := &group{search: s, setup: setup, racing: racing, symmetric: symmetric, settle: settle, volatile: volatileFields{}}
+	return (&group{search: s, setup: setup, racing: racing, symmetric: symmetric, settle: settle}).runSerial()
+}
+
+// runSerial runs the initial serial orders, plans the others, and returns g.
+func (g *group) runSerial() *group {
+	g.volatile = volatileFields{}
 	orders := [][]int{{}} // of every subset of the calls
 	for i := 0; i < len(orders); i++ {
-		for next := range racing {
+		for next := range g.racing {
 			if !slices.Contains(orders[i], next) {
 				orders = append(orders, append(slices.Clone(orders[i]), next))
 			}
@@ -46,7 +61,7 @@ func (s *search) newGroup(setup, racing []call, symmetric bool, settle netsim.Ti
 	}
 	slices.SortStableFunc(orders, func(a, b []int) int { return len(b) - len(a) })
 	for i, order := range orders {
-		if i == 0 || !symmetric && len(order) == len(racing) {
+		if i == 0 || !g.symmetric && len(order) == len(g.racing) {
 			g.serial = append(g.serial, g.run(schedule{order: order}))
 			g.longest = max(g.longest, g.serial[i].duration)
 		} else {
@@ -87,21 +102,34 @@ func (g *group) schedules(pauses int) (all []schedule) {
 	return all
 }
 
-// explore returns the first failure among the schedules with the given number of pauses, or nil.
-func (g *group) explore(pauses int) *Finding {
+// explore returns the first failure among the schedules with the given number of pauses, or nil. If wantsErrors is
+// true, it also returns the first server error, which must not hide wrong data.
+func (g *group) explore(pauses int, wantsErrors bool) (failure, serverError *Finding) {
 	if f := g.serialFailure(); f != nil || !g.isViable() {
-		return f
+		return f, nil
 	}
 	for _, plan := range g.schedules(pauses) {
 		o := g.run(plan)
-		if rule, _ := g.check(o); rule == "" || g.fail(nil) {
+		if g.prompt && g.includesJob(o) {
+			continue
+		}
+		rule, _ := g.check(o)
+		if rule == "" && wantsErrors && serverError == nil {
+			serverError = g.serverError(o)
+		}
+		if rule == "" || g.fail(nil) {
 			continue
 		}
 		if f := g.confirm(o, g.rerun(o)); f != nil && (f.Rule != RaceRule || !g.catchesUp(o)) {
-			return f
+			return f, serverError
 		}
 	}
-	return g.serialFailure() // check may have run more serial orders
+	return g.serialFailure(), serverError // check may have run more serial orders
+}
+
+// includesJob reports whether a background job changed data while the calls ran.
+func (g *group) includesJob(o *outcome) bool {
+	return slices.ContainsFunc(changes(statementsIn(o.events)), func(text string) bool { return g.polls[text] > 0 })
 }
 
 // serialFailure returns the first crash or failed check among the serial outcomes, or nil.
@@ -143,7 +171,7 @@ func (g *group) catchesUp(o *outcome) bool {
 		return false
 	}
 	if g.delayed == nil {
-		g.delayed = g.newGroup(g.setup, g.racing, g.symmetric, settleTime+catchUpTime)
+		g.delayed = (&group{search: g.search, setup: g.setup, racing: g.racing, symmetric: g.symmetric, settle: settleTime + catchUpTime, prompt: g.prompt}).runSerial()
 	}
 	if rule, _ := g.delayed.check(g.delayed.run(o.schedule)); rule != "" {
 		return false
@@ -163,8 +191,8 @@ func (g *group) String() string {
 
 // check returns the rule that an outcome violates and a description, or "".
 func (g *group) check(o *outcome) (rule, text string) {
-	if failure, ok := o.violation.(interface{ Rule() string }); ok {
-		return failure.Rule(), o.violation.Error()
+	if rule := ruleOf(o.violation); rule != "" {
+		return rule, o.violation.Error()
 	}
 	for _, response := range o.responses {
 		isNew := !slices.ContainsFunc(g.serial, func(s *outcome) bool {
@@ -175,7 +203,7 @@ func (g *group) check(o *outcome) (rule, text string) {
 			return DeadlockRule, fmt.Sprintf("deadlock: one of the %s gets no response", g)
 		case web.Status(response) >= http.StatusInternalServerError && o.hasDeadlock():
 			return DeadlockRule, fmt.Sprintf("deadlock: the database aborts one of the %s, which fails with status %d", g, response.Status)
-		case isNew && response.Status >= http.StatusInternalServerError:
+		case isNew && response.Status >= http.StatusInternalServerError && !isServerError(response):
 			g.warn(fmt.Sprintf("one of the %s can fail with status %d", g, response.Status))
 		}
 	}
@@ -344,7 +372,8 @@ func (g *group) classify(o *outcome) (rule, text string) {
 		return slices.ContainsFunc(g.serial, func(s *outcome) bool { return slices.Index(s.order, call) == 0 && g.sameResponse(o, s, call) })
 	})
 	text = fmt.Sprintf("%s get responses that no serial order produces", g)
-	if competes && (tooManySucceed || allWereFirst) {
+	redeemsByRead := g.symmetric && g.racing[0].request.Reads() // such as a link that confirms an address
+	if competes && allWereFirst || (competes || redeemsByRead) && tooManySucceed {
 		return RaceRule, "race: " + text
 	}
 	g.warn(text + ", although the data ends up correct")

@@ -28,6 +28,8 @@ type Finding struct {
 	steps []int
 }
 
+func (f *Finding) isServerError() bool { return f.Rule == ServerErrorRule }
+
 // A Step is a statement of a request, or the response to the request.
 type Step struct {
 	Request int `json:"request"` // index in Finding.Requests
@@ -40,11 +42,17 @@ func describe(m program.Message) string {
 	return m.String()
 }
 
-func (g *group) newFinding(o *outcome, rule, text string) *Finding {
-	f := &Finding{Rule: rule, Text: text, Messages: slices.Concat(o.sent, o.responses), Steps: o.steps(g.Module)}
+// newFinding returns a finding with the setup and the steps of an outcome.
+func newFinding(o *outcome, rule, text, module string) *Finding {
+	f := &Finding{Rule: rule, Text: text, Messages: slices.Concat(o.sent, o.responses), Steps: o.steps(module)}
 	for _, e := range o.setup {
 		f.Setup, f.Messages = append(f.Setup, fmt.Sprint(describe(e.sent), " → ", e.response.Status)), append(f.Messages, e.sent, e.response)
 	}
+	return f
+}
+
+func (g *group) newFinding(o *outcome, rule, text string) *Finding {
+	f := newFinding(o, rule, text, g.Module)
 	for i, m := range o.sent {
 		text := describe(m)
 		if i == 1 && g.replica > 0 {
@@ -57,7 +65,7 @@ func (g *group) newFinding(o *outcome, rule, text string) *Finding {
 		}
 		f.Requests = append(f.Requests, text)
 	}
-	if rule == RaceRule {
+	if rule == RaceRule || rule == ServerErrorRule {
 		f.Outcomes = g.describeOutcomes(o)
 	} else if o.pauses == nil {
 		f.Outcomes = []string{"These requests ran one after the other, so the failure does not need concurrency."}
@@ -149,18 +157,18 @@ func (g *group) describeOutcomes(o *outcome) (lines []string) {
 			lines = append(lines, "serial: "+strings.Join(calls, "; then "))
 		}
 		for _, name := range names {
-			lines = append(lines, "  "+name+": "+cmp.Or(strings.Join(g.ownRows(one, name, all), ", "), "no such row"))
+			lines = append(lines, g.volatile.describeRows(one, name, all))
 		}
 	}
 	return lines
 }
 
-// ownRows returns the rows of a table or read in o, except those that occur equally often in all of others.
-func (g *group) ownRows(o *outcome, name string, others []*outcome) []string {
+// describeRows lists the rows of a table or read in o, except those that occur equally often in all of others.
+func (v volatileFields) describeRows(o *outcome, name string, others []*outcome) string {
 	counts := map[*outcome]map[string]int{}
 	for _, one := range others {
 		counts[one] = map[string]int{}
-		for _, row := range g.volatile.formatItems("."+name, one.state[name]) {
+		for _, row := range v.formatItems("."+name, one.state[name]) {
 			counts[one][row]++
 		}
 	}
@@ -170,7 +178,7 @@ func (g *group) ownRows(o *outcome, name string, others []*outcome) []string {
 			rows = append(rows, strings.TrimPrefix(fmt.Sprint(counts[o][row], " × ", row), "1 × "))
 		}
 	}
-	return rows
+	return "  " + name + ": " + cmp.Or(strings.Join(rows, ", "), "no such row")
 }
 
 // Lines formats the finding with one column for each request. It applies mask to each text before it wraps the text.

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
@@ -16,13 +15,6 @@ type call struct {
 	request web.Request
 	actor   int
 	value   int // for $value, $number and $newid
-}
-
-// A profile describes what a request does when it runs alone.
-type profile struct {
-	setup []int // the steps after which it succeeds, as indexes in Script
-	exchange
-	caches bool // it is a read that runs other statements the second time
 }
 
 var placeholder = regexp.MustCompile(`\$[A-Za-z]\w*`)
@@ -86,6 +78,18 @@ func (s *search) setups(steps []int, candidates ...[]int) (all [][]int) {
 	return all
 }
 
+// setupCalls returns the calls that precede those of a variation.
+func (s *search) setupCalls(step int, v variation) []call {
+	steps := without(s.profiles[step].setup, v.omitted...)
+	calls := s.calls(steps, 0)
+	for i, step := range steps {
+		if text, found := v.replaced[step]; found {
+			calls[i].request = withText(calls[i].request, text)
+		}
+	}
+	return calls
+}
+
 // The generated values of setup calls and of racing calls start at these numbers.
 const setupValues, racingValues = 10_000, 90_000
 
@@ -94,114 +98,6 @@ func (s *search) calls(steps []int, actor int) (all []call) {
 		all = append(all, call{s.Script[i], actor, setupValues + actor*len(s.Script) + i})
 	}
 	return all
-}
-
-// profileScript profiles each request, and returns the writes.
-func (s *search) profileScript() (writes []int) {
-	s.profiles = make([]profile, len(s.Script))
-	var reads, working []int
-	for i := range s.Script {
-		if s.Script[i].Reads() {
-			reads = append(reads, i)
-		} else if !s.Script[i].Opens {
-			writes = append(writes, i)
-		}
-	}
-	for _, i := range writes {
-		if s.profileWrite(i, working, writes); s.profiles[i].succeeded() && s.Script[i].Method != http.MethodDelete {
-			working = append(working, i)
-		}
-	}
-	for _, i := range reads {
-		setup := s.prerequisites(i)
-		twice := s.rehearse(i, s.calls(slices.Concat(setup, []int{i, i}), 0))[len(setup):]
-		s.profiles[i] = profile{setup, twice[0], len(twice[0].statements) != len(twice[1].statements)}
-	}
-	return writes
-}
-
-// profileWrite looks for a setup after which a write changes data, or at least succeeds. The script's own order is
-// best, but an earlier write may prevent this one (cancel, then pay), or a later one may enable it.
-func (s *search) profileWrite(step int, earlier, writes []int) {
-	const nearest = 4
-	candidates := [][]int{earlier}
-	for _, i := range slices.Backward(earlier[max(0, len(earlier)-nearest):]) {
-		candidates = append(candidates, without(earlier, i))
-	}
-	candidates = append(candidates, nil)
-	at := slices.Index(writes, step)
-	for _, i := range without(writes[max(0, at-nearest):min(len(writes), at+nearest+1)], step) {
-		if s.Script[i].Method != http.MethodDelete && !slices.Contains(s.prerequisites(i), step) {
-			candidates = append(candidates, []int{i})
-		}
-	}
-	p := &s.profiles[step]
-	for i, setup := range s.setups([]int{step}, candidates...) {
-		e := s.rehearseWrite(step, setup)
-		if i == 0 || e.tookEffect() || e.succeeded() && !p.succeeded() {
-			*p = profile{setup: setup, exchange: e}
-		}
-		if e.tookEffect() || len(e.statements) == 0 { // without a statement, the data cannot matter
-			break
-		}
-	}
-	s.shortenSetup(step)
-}
-
-// shortenSetup removes the setup steps that change no table which the request depends on, if it still behaves the same.
-func (s *search) shortenSetup(step int) {
-	p, needed := &s.profiles[step], []int{step}
-	for _, i := range slices.Backward(p.setup) {
-		if other := &s.profiles[i]; !other.tookEffect() || slices.ContainsFunc(needed, func(j int) bool { return other.affects(&s.profiles[j]) }) {
-			needed = append(needed, i)
-		}
-	}
-	if setup := s.setups([]int{step}, needed[1:])[0]; len(setup) < len(p.setup) && p.tookEffect() {
-		if e := s.rehearseWrite(step, setup); e.tookEffect() && len(e.statements) == len(p.statements) {
-			p.setup = setup
-		}
-	}
-}
-
-func (s *search) rehearseWrite(step int, setup []int) exchange {
-	return s.rehearse(step, append(s.calls(setup, 0), call{s.Script[step], 0, racingValues}))[len(setup)]
-}
-
-// planTasks returns the tasks with one pause and those with two, each with the most promising ones first.
-func (s *search) planTasks(writes []int) (shallow, deep []task) {
-	var basic, limits, varied, mixed, triples []task
-	add := func(to *[]task, group func() *group, steps ...int) {
-		*to = append(*to, task{steps, sync.OnceValue(group)})
-	}
-	for _, i := range writes {
-		p := &s.profiles[i]
-		if len(p.statements) == 0 {
-			continue
-		}
-		fresh := s.newValues(i)
-		add(&basic, func() *group { return s.repeat(i, fresh, 0, 2) }, i)
-		if p.succeeded() && len(p.statements) == 1 { // only state outside the database can race
-			continue
-		}
-		add(&limits, func() *group { return s.repeatAtLimit(i, fresh) }, i)
-		add(&triples, func() *group { return s.repeat(i, fresh, 0, 3) }, i)
-		if calls := partialUpdates(s.Script[i]); calls != nil {
-			add(&varied, func() *group { return s.newGroup(s.calls(p.setup, 0), calls, false, settleTime) }, i)
-		}
-		for _, v := range s.variations(i) {
-			add(&varied, func() *group { return s.repeat(i, v, 0, 2) }, i)
-			add(&limits, func() *group { return s.repeatAtLimit(i, v) }, i)
-		}
-	}
-	for _, i := range writes {
-		for j := range s.Script {
-			if (j > i || s.Script[j].Reads()) && conflicts(&s.profiles[i], &s.profiles[j]) {
-				add(&mixed, func() *group { return s.pair(i, j) }, i, j)
-			}
-		}
-	}
-	shallow = slices.Concat(basic, varied, limits, mixed)
-	return slices.Concat(shallow, s.crashes), slices.Concat(shallow, triples)
 }
 
 var tableName = regexp.MustCompile("(?i)\\b(?:from|join|into|update)\\s+(?:only\\s+)?(?:\\S+\\.)?[\"`]?(\\w+)")
@@ -251,7 +147,7 @@ func (s *search) pair(i, j int) (best *group) {
 
 // repeat returns a group of count calls of one request. Its setup includes the calls that precede number first.
 func (s *search) repeat(step int, v variation, first, count int) *group {
-	setup, racing := s.calls(without(s.profiles[step].setup, v.omitted...), 0), []call{}
+	setup, racing := s.setupCalls(step, v), []call{}
 	for n := range first + count {
 		prepare, c := v.nth(n)
 		if setup = append(setup, prepare...); n < first {
@@ -260,7 +156,11 @@ func (s *search) repeat(step int, v variation, first, count int) *group {
 			racing = append(racing, c)
 		}
 	}
-	return s.newGroup(setup, racing, true, settleTime)
+	g := s.newGroup(setup, racing, true, settleTime)
+	if s.profiles[step].tookEffect() && !g.serial[0].succeeded(0) && s.meetsJob(step) { // a job may have been faster
+		g = (&group{search: s, setup: setup, racing: racing, symmetric: true, settle: settleTime, prompt: true}).runSerial()
+	}
+	return g
 }
 
 // repeatAtLimit repeats a request until it has no effect, for example because the stock has run out. It returns a
@@ -271,7 +171,7 @@ func (s *search) repeatAtLimit(step int, v variation) *group {
 	}
 	r := s.start(0)
 	defer r.sim.Close()
-	r.sendAll(s.calls(without(s.profiles[step].setup, v.omitted...), 0))
+	r.sendAll(s.setupCalls(step, v))
 	for n := range v.repeats {
 		prepare, c := v.nth(n)
 		if e := r.sendAll(append(prepare, c))[len(prepare)]; e.tookEffect() && !r.hasCrashed() {

@@ -28,7 +28,13 @@ type exchange struct {
 	call
 	sent, response program.Message
 	statements     []program.Statement
+	output         []string // the lines that the service printed meanwhile
+	duration       netsim.Time
 }
+
+type statement = program.Statement
+
+func succeeded(s statement) bool { return !s.Failed }
 
 func isSuccess(response program.Message) bool {
 	return response.Status != 0 && web.Status(response) < http.StatusBadRequest
@@ -61,6 +67,20 @@ func (s *search) start(noise int) *run {
 	return r
 }
 
+// startAfter starts the service and sends the steps of a setup.
+func (s *search) startAfter(setup []int) *run {
+	r := s.start(0)
+	r.sendAll(s.calls(setup, 0))
+	return r
+}
+
+// sendText sends call number n of a step, with another text.
+func (r *run) sendText(step int, text string, n int) exchange {
+	request := withText(r.Script[step], text)
+	request.As, request.Captures = "", ""
+	return r.sendAll([]call{{request, 0, racingValues + n}})[0]
+}
+
 // wait advances the simulation by limit, or until done, if it is not nil, returns true.
 func (r *run) wait(limit netsim.Time, done func() bool) {
 	if !r.fail(nil) {
@@ -78,7 +98,7 @@ func (s *search) rehearse(step int, calls []call) []exchange {
 	exchanges := r.sendAll(calls)
 	if last := len(calls) - 1; r.hasCrashed() {
 		repeat := func() *group { return s.newGroup(calls[:last], []call{calls[last], calls[last]}, true, settleTime) }
-		s.crashes = append(s.crashes, task{[]int{step}, repeat})
+		s.crashes = append(s.crashes, newTask(repeat, step))
 	}
 	return exchanges
 }
@@ -91,6 +111,7 @@ func (r *run) message(c call) (m program.Message, resolved bool) {
 	for i := range r.history {
 		if e := &r.history[i]; e.actor == 0 || e.actor == c.actor {
 			known.Record(&e.request, e.value, e.response)
+			e.recordTokens(&known)
 		}
 	}
 	request := withText(c.request, clientPlaceholder.ReplaceAllString(joined(&c.request), fmt.Sprint(1+c.actor)))
@@ -108,10 +129,13 @@ func (r *run) sendAll(calls []call) []exchange {
 		e := exchange{call: c}
 		e.sent, _ = r.message(c)
 		r.sim.OnStatements = func(response program.ServerResponse) { e.statements = append(e.statements, response.Statements...) }
-		id := r.sim.Send(0, e.sent)
+		begin, printed, id := r.sim.Now(), len(r.sim.Service().Output()), r.sim.Send(0, e.sent)
 		r.wait(responseTimeout, func() bool { return r.sim.Response(id).Status != 0 })
 		e.response, r.sim.OnStatements = r.sim.Response(id), nil
-		e.statements = filter(e.statements, usesData)
+		e.statements, e.duration, e.output = filter(e.statements, usesData), r.sim.Now()-begin, r.sim.Service().Output()
+		if printed <= len(e.output) { // otherwise the node has dropped old lines
+			e.output = e.output[printed:]
+		}
 		r.history = append(r.history, e)
 		r.wait(r.Pace, nil)
 	}
@@ -161,7 +185,10 @@ func (g *group) run(plan schedule) *outcome {
 		m, _ := r.message(c)
 		o.sent = append(o.sent, m)
 	}
-	if r.wait(settleTime/2, nil); plan.noise > 0 {
+	if !g.prompt {
+		r.wait(settleTime/2, nil)
+	}
+	if plan.noise > 0 {
 		r.fail(outside.SkipIDs(r.sim.World, 37*plan.noise))
 	}
 	var before map[string]any // reveals the writes of stored functions, which look like reads
@@ -272,7 +299,7 @@ func (r *run) observe(o *outcome, racing []call) {
 	for _, c := range racing {
 		for i, read := range r.Script {
 			c.request = read
-			if m, resolved := r.message(c); read.Reads() && resolved && !sent[m] && r.profiles[i].response.Status != 0 {
+			if m, resolved := r.message(c); read.Reads() && resolved && !sent[m] && r.profiles[i].role == given && r.profiles[i].response.Status != 0 {
 				name := read.String()
 				for o.state[name] != nil {
 					name += "'"

@@ -15,9 +15,10 @@ import (
 
 // A variation generates calls of one request that differ in one respect, and share everything else.
 type variation struct {
-	nth     func(n int) (prepare []call, c call)
-	repeats int   // how many calls to send in search of a limit
-	omitted []int // from the request's setup
+	nth      func(n int) (prepare []call, c call)
+	repeats  int            // how many calls to send in search of a limit
+	omitted  []int          // from the request's setup
+	replaced map[int]string // other texts for steps of that setup
 }
 
 // These numbers of calls reach a limit of 100, or of 10 if each call is expensive.
@@ -42,7 +43,7 @@ func withText(r web.Request, text string) web.Request {
 
 // edited returns a variation with new generated values, in which call n has the text that edit returns.
 func (s *search) edited(step int, edit func(n int) string) variation {
-	v := variation{func(n int) ([]call, call) { return nil, call{withText(s.Script[step], edit(n)), 0, racingValues + n} }, manyRepeats, nil}
+	v := variation{nth: func(n int) ([]call, call) { return nil, call{withText(s.Script[step], edit(n)), 0, racingValues + n} }, repeats: manyRepeats}
 	if mentions(s.Script[step].Body, "passw") { // hashing is slow
 		v.repeats = fewRepeats
 	}
@@ -54,6 +55,11 @@ func (s *search) newValues(step int) variation {
 	return s.edited(step, func(int) string { return joined(&s.Script[step]) })
 }
 
+// fixValues expands the generated placeholders of text for value.
+func fixValues(text string, value int) string {
+	return generated.ReplaceAllStringFunc(text, func(name string) string { return (&web.Request{Body: name}).With(value).Body })
+}
+
 // withFixedValues returns copies of text with all generated placeholders, or a single one, expanded for value.
 func withFixedValues(text string, value int) (all []string) {
 	shared := generated.FindAllStringIndex(text, maxFields)
@@ -61,8 +67,7 @@ func withFixedValues(text string, value int) (all []string) {
 		shared = slices.Insert(shared, 0, []int{0, len(text)})
 	}
 	for _, at := range shared {
-		fixed := generated.ReplaceAllStringFunc(text[at[0]:at[1]], func(name string) string { return (&web.Request{Body: name}).With(value).Body })
-		all = append(all, text[:at[0]]+fixed+text[at[1]:])
+		all = append(all, text[:at[0]]+fixValues(text[at[0]:at[1]], value)+text[at[1]:])
 	}
 	return all
 }
@@ -94,7 +99,8 @@ func (s *search) siblings(step, provider int) (all []variation) {
 	p, original, value := &s.profiles[step], s.Script[provider], setupValues+provider
 	var own []int
 	for _, i := range p.setup {
-		isSignUp := i < provider && s.Script[i].Opens && original.Opens && strings.Contains(joined(&original), "$client")
+		signsIn := s.Script[i].Opens && original.Opens || s.profiles[i].role == secondUser && s.profiles[provider].role == secondUser
+		isSignUp := i < provider && signsIn && strings.Contains(joined(&original), "$client")
 		usesOwn := slices.ContainsFunc(s.providers(i), func(j int) bool { return slices.Contains(own, j) })
 		isShared := slices.ContainsFunc(append([]int{step}, p.setup...), func(user int) bool { return slices.Contains(s.providers(user), i) })
 		if i == provider || isSignUp || usesOwn && !isShared {
@@ -110,13 +116,13 @@ func (s *search) siblings(step, provider int) (all []variation) {
 	}
 	spares := filter(without(p.setup, s.prerequisites(union(p.setup, []int{step})...)...), func(i int) bool { return p.succeeded() && s.seed(i) == s.seed(provider) })
 	for _, creator := range creators {
-		all = append(all, variation{func(n int) (prepare []call, _ call) {
+		all = append(all, variation{nth: func(n int) (prepare []call, _ call) {
 			if n > 0 {
 				prepare = s.calls(own, n)
 				prepare[slices.Index(own, provider)].request = withText(original, creator)
 			}
 			return prepare, call{s.Script[step], n, racingValues + n}
-		}, fewRepeats, spares[:min(1, len(spares))]})
+		}, repeats: fewRepeats, omitted: spares[:min(1, len(spares))]})
 	}
 	return all
 }
@@ -149,25 +155,6 @@ func (s *search) reversed(step int) []variation {
 		}}}
 	}
 	return nil
-}
-
-var boolean = regexp.MustCompile(`(?:":\s*|=)(true|false)\b`)
-
-// withNegations returns the script, followed by copies of its writes in which one boolean is negated. Often only one of
-// the two values is guarded, like going off call.
-func withNegations(script web.Requests) web.Requests {
-	all := slices.Clone(script)
-	for _, r := range filter(script, func(r web.Request) bool { return !r.Opens && !r.Reads() }) {
-		text := joined(&r)
-		r.As, r.Captures = "", ""
-		for _, at := range boolean.FindAllStringSubmatchIndex(text, maxFields) {
-			negated := withText(r, text[:at[2]]+strconv.FormatBool(text[at[2]:at[3]] == "false")+text[at[3]:])
-			if !slices.ContainsFunc(all, func(other web.Request) bool { return other.String() == negated.String() }) {
-				all = append(all, negated)
-			}
-		}
-	}
-	return all
 }
 
 var scalarMember = regexp.MustCompile(`"[^"]+"\s*:\s*("(?:[^"\\]|\\.)*"|[\w$.-]+)\s*,?`)

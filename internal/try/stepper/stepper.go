@@ -60,7 +60,12 @@ func New(ctx context.Context, machines []lab.Machines[program.Message], seed net
 }
 
 // Service returns the first node of the service.
-func (s *Simulation) Service() *program.Node { return s.Node(0).(*program.Node) }
+func (s *Simulation) Service() *program.Node {
+	if supervisor, ok := s.Node(0).(interface{ Unwrap() *program.Node }); ok {
+		return supervisor.Unwrap()
+	}
+	return s.Node(0).(*program.Node)
+}
 
 // Send queues a request to a node, and returns its ID.
 func (s *Simulation) Send(to netsim.NodeID, m program.Message) int {
@@ -90,6 +95,15 @@ func (s *Simulation) Release(r program.ServerResponse) {
 // Wait advances the simulation by d.
 func (s *Simulation) Wait(d netsim.Time) error { return s.WaitFor(d, func() bool { return false }) }
 
+// Idle is like Wait, but is much cheaper for a long time, because the client sends nothing. It returns the number of
+// events.
+func (s *Simulation) Idle(d netsim.Time) (events int, err error) {
+	s.client.pause = d
+	err = s.WaitFor(d, func() bool { events++; return false })
+	s.client.pause = 0
+	return events, err
+}
+
 // WaitFor advances the simulation until done returns true, but for no longer than limit.
 func (s *Simulation) WaitFor(limit netsim.Time, done func() bool) error {
 	for end := s.Now() + limit; !done() && s.Now() < end && s.Step(); {
@@ -107,6 +121,7 @@ func (s *Simulation) WaitFor(limit netsim.Time, done func() bool) error {
 type client struct {
 	queue     [][]program.Message // by destination
 	responses map[int]program.Message
+	pause     netsim.Time // replaces the next millisecond
 }
 
 func (c *client) Start(now netsim.Clock, out *netsim.Outbox[program.Message]) { c.Wake(now, out) }
@@ -118,7 +133,8 @@ func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[program.Message]) {
 		}
 	}
 	clear(c.queue)
-	out.WakeAt(now.Mono + netsim.Millisecond)
+	out.WakeAt(now.Mono + max(netsim.Millisecond, c.pause-netsim.Millisecond))
+	c.pause = 0
 }
 
 func (c *client) Receive(now netsim.Clock, _ netsim.NodeID, m program.Message, out *netsim.Outbox[program.Message]) {

@@ -37,6 +37,7 @@
 //	statements.go                      reporting each statement with its parameters and its result
 //	postgres_values.go                 decoding those values; mysql_values.go does it for MySQL
 //	inspect.go                         reading the tables of a run, and checking invariants
+//	enumerations.go                    the values that enum types and CHECK constraints allow
 //	deprecated.go                      former names, kept for compatibility
 //
 // The package has a build constraint because package program has one.

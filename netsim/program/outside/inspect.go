@@ -23,6 +23,7 @@ type sqlDatabase interface {
 	query(ctx context.Context, statement string) ([]Row, error)
 	snapshot(ctx context.Context) (map[string][]Row, error)
 	skipIDs(ctx context.Context, count int) error
+	enumerationQueries() []string
 }
 
 // withSQLDatabase calls f with the first SQL database in w, if there is one.

@@ -1,0 +1,58 @@
+package interleave
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/netsim/program"
+)
+
+// isServerError reports whether a response blames the service. With 503 or Retry-After, a service sheds load or asks for
+// a retry on purpose, and a pause of the search can cause 504. A 200 with an error in its body may be a clean rejection.
+func isServerError(response program.Message) bool {
+	return response.Status >= http.StatusInternalServerError && response.Get("Retry-After") == "" &&
+		response.Status != http.StatusServiceUnavailable && response.Status != http.StatusGatewayTimeout
+}
+
+// failsSerially reports whether a call gets any 5xx status in one of the serial orders that have been run.
+func (g *group) failsSerially(call int) bool {
+	return slices.ContainsFunc(g.serial, func(s *outcome) bool {
+		return slices.ContainsFunc(s.order, func(other int) bool {
+			return (g.symmetric || other == call) && s.responses[other].Status >= http.StatusInternalServerError
+		})
+	})
+}
+
+// unexplainedError returns a call that gets a server error in o and in no serial order, or -1.
+func (g *group) unexplainedError(o *outcome) int {
+	for _, call := range o.order {
+		for isServerError(o.responses[call]) && !g.failsSerially(call) {
+			if !g.runNextSerial(o) {
+				return call
+			}
+		}
+	}
+	return -1
+}
+
+// serverError returns the finding for a server error in o, or nil. The error must recur with other random numbers and
+// at other times, so that neither chance nor a background job has caused it.
+func (g *group) serverError(o *outcome) *Finding {
+	call := g.unexplainedError(o)
+	if call < 0 {
+		return nil
+	}
+	for _, plan := range []schedule{{noise: 1}, {noise: 2}, {traced: true}} {
+		plan.order, plan.pauses = o.order, o.pauses
+		again := g.run(plan)
+		if !isServerError(again.responses[call]) {
+			return nil
+		}
+		if plan.traced {
+			text := fmt.Sprintf("server error: one of the %s fails with status %d, which it gets in no serial order", g, again.responses[call].Status)
+			return g.newFinding(again, ServerErrorRule, text)
+		}
+	}
+	return nil
+}
