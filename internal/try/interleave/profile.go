@@ -41,13 +41,14 @@ func (s *search) add(r web.Request, p profile) int {
 
 // derive adds a copy of a step with another text, profiles it after setup, and returns its index.
 func (s *search) derive(from int, text string, setup []int) int {
-	r, p := withText(s.Script[from], text), profile{role: repaired, origin: s.profiles[from].origin, setup: setup, unsent: s.profiles[from].unsent}
+	r, p := withText(s.Script[from], text), profile{role: repaired, origin: s.profiles[from].origin, unsent: s.profiles[from].unsent}
 	if original := &s.profiles[from]; original.role == variant || original.isTested() && original.tookEffect() {
 		p.role = variant
 	}
 	r.As, r.Captures = "", ""
 	step := s.add(r, p)
-	s.profiles[step].exchange = s.rehearseWrite(step, setup)
+	s.profiles[step].setup = union(setup, s.prerequisites(step))
+	s.profiles[step].exchange = s.rehearseWrite(step, s.profiles[step].setup)
 	return step
 }
 

@@ -81,6 +81,7 @@ type search struct {
 	replica  netsim.NodeID // the node that gets the second call of a group
 	runs     atomic.Int64
 	started  int // tasks
+	guessed  int // tokens
 
 	opening    func() []exchange // returns the calls of the login and of the user's setup
 	background []statement       // the distinct statements that the service runs on its own

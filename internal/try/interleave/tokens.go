@@ -133,21 +133,33 @@ type guess struct {
 	score int
 }
 
+// lastLookup returns the tables in which a rejected call probably looked for its token: those of the last statement
+// that changed nothing.
+func (e *exchange) lastLookup() []string {
+	for _, s := range slices.Backward(e.statements) {
+		if !s.Changed && strings.Contains(strings.TrimSpace(s.Text), " ") { // not the end of a transaction
+			return tablesIn([]statement{s}, false)
+		}
+	}
+	return nil
+}
+
 // guesses returns the values of an issuer that may be the token of a step, most likely first.
 func (s *search) guesses(step int, issuer *exchange) (all []guess) {
 	const most = 5 // a service may lock a code after a few wrong attempts
 	related := (&profile{exchange: *issuer}).affects(&s.profiles[step])
+	lookedUp := slices.ContainsFunc(s.profiles[step].lastLookup(), func(table string) bool { return slices.Contains(tablesIn(issuer.statements, true), table) })
 	sent := issuer.sent.Path + issuer.sent.Header + issuer.sent.Body
 	path := fold(s.Script[step].Path)
 	for _, f := range s.tokenFields(s.Script[step]) {
 		for _, i := range issuer.issuedValues() {
 			label, score := fold(i.label), 0
-			for points, holds := range []bool{
+			for rank, holds := range []bool{ // each outweighs those before it
 				len(i.value) >= 16, related, tokenName.MatchString(label),
-				label == fold(f.name) || mentions(label, "refresh") && refreshPath.MatchString(path),
+				label == fold(f.name) || mentions(label, "refresh") && refreshPath.MatchString(path), lookedUp,
 			} {
 				if holds {
-					score += 1 + points
+					score += 1 << rank
 				}
 			}
 			if score > 1 && (f.name == "Cookie") == (i.label == "Cookie") && !notRandom.MatchString(i.value) && !strings.Contains(sent, i.value) {
@@ -168,7 +180,7 @@ func (s *search) guesses(step int, issuer *exchange) (all []guess) {
 // findToken looks for a token with which a request that has no effect has one. It returns the step that it has added,
 // or -1.
 func (s *search) findToken(step int) int {
-	const attempts = 4
+	const attempts = 5
 	if len(s.tokenFields(s.Script[step])) == 0 {
 		return -1
 	}
@@ -176,7 +188,8 @@ func (s *search) findToken(step int) int {
 	guesses := map[int][]guess{}
 	for i := range s.Script {
 		if e := s.issuer(i); e != nil && s.profiles[i].origin != step && !slices.Contains(s.profiles[i].setup, step) {
-			if guesses[i] = s.guesses(step, e); guesses[i] != nil {
+			isRepeated := slices.ContainsFunc(issuers, func(j int) bool { return !s.Script[j].Opens && s.seed(j) == s.seed(i) })
+			if guesses[i] = s.guesses(step, e); guesses[i] != nil && !isRepeated {
 				issuers = append(issuers, i)
 			}
 		}
@@ -214,7 +227,8 @@ func (s *search) redeem(step, issuer int, guesses []guess) int {
 	setup := s.setups([]int{step, issuer}, append(slices.Clone(s.profiles[issuer].setup), issuer))[0]
 	var texts []string
 	for _, g := range guesses {
-		name := fmt.Sprint("token", strings.Count(fmt.Sprint(s.Script), "=header "+placePrefix)+1)
+		s.guessed++
+		name := fmt.Sprint("token", s.guessed)
 		s.Script[issuer].Captures += "\n" + name + "=header " + g.place + "\n"
 		texts = append(texts, s.withIdentityOf(issuer, g.with("$"+name+g.escape)))
 	}
