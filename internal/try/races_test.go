@@ -247,9 +247,25 @@ func TestCoverage(t *testing.T) {
 
 func TestCoverageOfNamedRoutes(t *testing.T) {
 	named := web.Requests{{Method: "POST", Path: "/a"}, {Method: "POST", Path: "/b"}, {Method: "POST", Path: "/c"}}
-	for _, sent := range []int{1, 3} {
-		c := serviceCommand{named: named, script: named[:sent], raced: named[:1]}
-		contains(t, c.measureCoverage(), "fewer than half of the write routes that you named")
+	for name, test := range map[string]struct {
+		command serviceCommand
+		raced   int
+		want    string
+	}{
+		"all":                {serviceCommand{}, 3, ""},
+		"all but one":        {serviceCommand{}, 2, "POST /c was not checked: sent, but neither interleaved nor read back"},
+		"unchanged":          {serviceCommand{unchanged: named[2:]}, 2, "POST /c was not checked: succeeded, but changed no data"},
+		"check without runs": {serviceCommand{checkFlags: []string{"select 1"}, faultNames: []string{racesGroup}}, 2, "POST /c was not checked"},
+		"login":              {serviceCommand{login: named[2:]}, 2, ""},
+		"one seed":           {serviceCommand{seed: 7}, 1, ""},
+		"most of a file":     {serviceCommand{requestsFile: "api.har"}, 2, ""},
+		"little of a file":   {serviceCommand{requestsFile: "api.har"}, 1, "fewer than half of the write routes that you named"},
+	} {
+		c := test.command
+		c.named, c.script, c.raced = named, named, named[:test.raced]
+		if got := c.measureCoverage(); !strings.HasPrefix(got, test.want) || test.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
 	}
 }
 

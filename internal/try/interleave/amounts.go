@@ -33,7 +33,9 @@ func (a amount) of(n float64) string { return a.with(strconv.FormatFloat(n, 'f',
 
 // amounts returns the fields of a request that may be amounts. It returns nil if the request only inserts rows.
 func (s *search) amounts(step int) (all []amount) {
-	isInsert := func(s statement) bool { return s.Changed && mentions(s.Text, "insert") && !mentions(s.Text, "where") }
+	isInsert := func(s statement) bool {
+		return s.Changed && mentions(s.Text, "insert") && !mentions(s.Text, "where") && !readsAndWrites(s)
+	}
 	if every(s.profiles[step].statements, isInsert) {
 		return nil
 	}

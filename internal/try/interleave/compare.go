@@ -90,6 +90,12 @@ func (g *group) schedules(pauses int) (all []schedule) {
 		firsts = g.serial[:2]
 	}
 	for i, first := range firsts {
+		var texts []string
+		for _, s := range filter(statementsIn(filter(first.events, func(e event) bool { return e.call == first.order[0] })), readsAndWrites) {
+			if pauses == 1 && !slices.Contains(texts, s.Text) {
+				all, texts = append(all, schedule{order: first.order, pauses: []int{0}, uncommitted: s.Text}), append(texts, s.Text)
+			}
+		}
 		for a := 1; a <= first.points; a++ {
 			if pauses == 1 {
 				all = append(all, schedule{order: first.order, pauses: []int{a}})

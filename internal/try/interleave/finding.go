@@ -53,6 +53,9 @@ func newFinding(o *outcome, rule, text, module string) *Finding {
 
 func (g *group) newFinding(o *outcome, rule, text string) *Finding {
 	f := newFinding(o, rule, text, g.Module)
+	if i := slices.IndexFunc(f.Steps, func(s Step) bool { return s.Text == o.uncommitted }); i >= 0 {
+		f.Steps[i].Result += " (not yet committed)"
+	}
 	for i, m := range o.sent {
 		text := describe(m)
 		if i == 1 && g.replica > 0 {

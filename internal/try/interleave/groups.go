@@ -126,7 +126,8 @@ func (p *profile) affects(other *profile) bool {
 
 // conflicts reports whether one request affects the other, and they have statements to interleave.
 func conflicts(a, b *profile) bool {
-	isAtomic := len(b.statements) == 1 && !b.caches && (len(a.statements) == 1 || !b.tookEffect())
+	isAtomic := len(b.statements) == 1 && !b.caches && (len(a.statements) == 1 || !b.tookEffect()) &&
+		!(a.tookEffect() && b.tookEffect() && slices.ContainsFunc(slices.Concat(a.statements, b.statements), readsAndWrites))
 	return a.succeeded() && b.succeeded() && !isAtomic && (a.affects(b) || b.affects(a))
 }
 

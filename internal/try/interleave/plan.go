@@ -34,7 +34,7 @@ func (s *search) planTasks(writes []int) plan {
 		}
 		// With one statement, only state outside the database can race. Of a route that ends sessions, only its token is
 		// checked: few services order it with the logins in progress.
-		if p.succeeded() && len(p.statements) == 1 || p.unsent {
+		if p.succeeded() && len(p.statements) == 1 && !readsAndWrites(p.statements[0]) || p.unsent {
 			continue
 		}
 		limits = append(limits, newTask(func() *group { return s.repeatAtLimit(i, fresh) }, i))

@@ -123,6 +123,12 @@ var noData = regexp.MustCompile(`(?i)^\s*((begin|start transaction|set (names|se
 
 func usesData(s program.Statement) bool { return !noData.MatchString(s.Text) }
 
+var writeWithQuery = regexp.MustCompile(`(?is)\b(insert|update|delete)\b.*\bselect\b|^\W*with\b`)
+
+// readsAndWrites reports whether a statement changes data depending on a query, like an insert of the highest number plus
+// one. It is not atomic, because the query does not see the uncommitted changes of others.
+func readsAndWrites(s statement) bool { return s.Changed && writeWithQuery.MatchString(s.Text) }
+
 // sendAll sends calls one at a time.
 func (r *run) sendAll(calls []call) []exchange {
 	for _, c := range calls {
@@ -150,6 +156,8 @@ type schedule struct {
 	noise  int   // see search.start; also changes the generated IDs
 	spaced bool  // background work gets time to run between the calls
 	traced bool  // record the stack of each statement
+	// uncommitted, if not empty, is a statement of the first call whose implicit commit waits for the other calls.
+	uncommitted string
 }
 
 // An outcome is the result of a schedule.
@@ -213,7 +221,12 @@ func (g *group) run(plan schedule) *outcome {
 func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	ids, held := map[int]int{}, map[int]*program.ServerResponse{}
 	var current, seen, pauseAt int
+	var gateway netsim.NodeID
+	commit := r.delayCommit(o.uncommitted)
 	r.sim.OnStatements = func(response program.ServerResponse) {
+		if response.Statements[0].Text == o.uncommitted {
+			gateway = response.Gateway
+		}
 		e := event{call: current, statements: response.Statements, node: response.Client}
 		o.changed = o.changed || changesData(response.Statements)
 		if o.traced {
@@ -246,7 +259,9 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 			r.wait(settleTime, nil)
 		}
 	}
-	pauseAt = 0
+	if pauseAt = 0; !r.fail(commit()) && gateway != 0 {
+		r.sim.Send(gateway, program.Message{})
+	}
 	for _, timeout := range []netsim.Time{blockedAfter, responseTimeout} {
 		for _, current = range o.order {
 			if held[current] != nil {
@@ -257,6 +272,16 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		}
 	}
 	r.sim.OnStatements = nil
+}
+
+// delayCommit delays the implicit commit of a statement, unless it is empty, until the result is called.
+func (r *run) delayCommit(statement string) (commit func() error) {
+	if statement == "" {
+		return func() error { return nil }
+	}
+	commit, err := outside.DelayCommit(r.sim.World, statement)
+	r.fail(err)
+	return commit
 }
 
 // readTables returns the normalized rows of each table. Because generated IDs are ignored, it also lists a column

@@ -44,7 +44,7 @@ func (g *group) serverError(o *outcome) *Finding {
 		return nil
 	}
 	for _, plan := range []schedule{{noise: 1}, {noise: 2}, {traced: true}} {
-		plan.order, plan.pauses = o.order, o.pauses
+		plan.order, plan.pauses, plan.uncommitted = o.order, o.pauses, o.uncommitted
 		again := g.run(plan)
 		if !isServerError(again.responses[call]) {
 			return nil

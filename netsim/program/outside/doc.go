@@ -26,6 +26,7 @@
 //	transaction_trace.go               recording statements and commits for failure traces
 //	postgres.go, postgres_protocol.go  Postgres databases and roles; the wire protocol
 //	postgres_sql.go                    the simulated clock and UUIDs; scanning and splitting SQL
+//	postgres_commit.go                 delaying the commit of a statement outside a transaction
 //	postgres_login.go                  opening, reusing and closing Postgres connections
 //	postgres_privileges.go             verifying that the role cannot act outside its database
 //	mysql.go, mysql_protocol.go        MySQL and MariaDB databases; the wire protocol

@@ -38,38 +38,46 @@ func (*mysqlDatabase) enumerationQueries() []string { return []string{mysqlEnume
 
 var (
 	listsValues   = regexp.MustCompile("(?i)^enum\\(|= ANY \\(|` in \\(|= \\S*'.* or ")
-	stringLiteral = regexp.MustCompile(`'((?:[^']|'')*)'`)
+	stringLiteral = regexp.MustCompile(`'((?:[^'\\]|''|\\.)*)'`)
 	backquoted    = regexp.MustCompile("`([^`]+)`")
 )
 
 // Enumerations returns the enumerations in the SQL database of a run. After an error, it returns those found so far.
 func Enumerations(w *netsim.World[program.Message]) (all []Enumeration, err error) {
 	err = withSQLDatabase(w, func(ctx context.Context, d sqlDatabase) error {
-		for _, query := range d.enumerationQueries() {
-			rows, err := d.query(ctx, query)
-			if err != nil {
-				return err
-			}
-			for _, row := range rows {
-				if e := parseEnumeration(row); e.Values != nil {
-					all = append(all, e)
-				}
-			}
-		}
-		return nil
+		all, err = readEnumerations(ctx, d)
+		return err
 	})
 	return all, err
 }
 
+func readEnumerations(ctx context.Context, d sqlDatabase) (all []Enumeration, err error) {
+	for _, query := range d.enumerationQueries() {
+		rows, err := d.query(ctx, query)
+		if err != nil {
+			return all, err
+		}
+		for _, row := range rows {
+			if e := parseEnumeration(row); e.Values != nil {
+				all = append(all, e)
+			}
+		}
+	}
+	return all, nil
+}
+
 func parseEnumeration(row Row) Enumeration {
 	e := Enumeration{Table: fmt.Sprint(row["owner"]), Column: fmt.Sprint(row["field"])}
-	definition := strings.ReplaceAll(fmt.Sprint(row["definition"]), `\'`, "'") // MySQL 8 escapes the quotes of a check
+	definition := fmt.Sprint(row["definition"])
+	if strings.Contains(definition, `_utf8mb4\'`) { // MySQL 8 escapes the quotes of a check
+		definition = strings.ReplaceAll(definition, `\'`, "'")
+	}
 	if m := backquoted.FindStringSubmatch(definition); m != nil && e.Column == "" {
 		e.Column = m[1]
 	}
 	if listsValues.MatchString(definition) {
 		for _, m := range stringLiteral.FindAllStringSubmatch(definition, -1) {
-			e.Values = append(e.Values, strings.ReplaceAll(m[1], "''", "'"))
+			e.Values = append(e.Values, strings.NewReplacer("''", "'", `\'`, "'").Replace(m[1]))
 		}
 	}
 	return e

@@ -221,6 +221,9 @@ type postgresDatabase struct {
 	idle      []*postgresBackend
 	usesClock bool  // some statement reads the clock
 	wall      int64 // the time to which the clock was last set
+
+	delayed     string         // the statement of DelayCommit, until it has been sent
+	uncommitted *postgresProxy // the connection that has sent it
 }
 
 // queryValue runs a query and returns its single value.

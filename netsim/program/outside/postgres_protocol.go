@@ -62,10 +62,13 @@ func (c *postgresProxy) forwardToServer(ctx context.Context) error {
 		}
 	}
 	var out []byte
-	for l.conn != nil {
+	for l.conn != nil && c.database.uncommitted != c {
 		kind, body, rest, complete := cutPostgresMessage(l.fromClient)
 		if !complete {
 			break
+		}
+		if kind == 'S' && c.withholdsSync() {
+			kind, rest = 'H', l.fromClient // Flush gets the response without a commit
 		}
 		if l.fromClient = rest; kind == 'X' { // the client closes the connection next
 			continue

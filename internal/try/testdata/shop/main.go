@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -75,7 +76,7 @@ func (s *session) respond(w http.ResponseWriter, name string, value any) {
 	switch {
 	case s.err == nil:
 		json.NewEncoder(w).Encode(map[string]any{name: value})
-	case errors.Is(s.err, pgx.ErrNoRows):
+	case errors.Is(s.err, pgx.ErrNoRows), strings.Contains(s.err.Error(), "could not serialize"):
 		http.Error(w, "conflict", http.StatusConflict)
 	default:
 		http.Error(w, s.err.Error(), http.StatusInternalServerError)

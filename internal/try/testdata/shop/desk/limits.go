@@ -46,6 +46,12 @@ func addLabel(w http.ResponseWriter, r *http.Request) {
 	s.respond(w, "name", s.get("insert into labels values ($1)"+ifFixed(" on conflict do nothing")+" returning name", in.Name))
 }
 
+// addNote has the same bug within one statement.
+func addNote(w http.ResponseWriter, _ *http.Request) {
+	var s session
+	s.respond(w, "number", s.get("insert into notes select coalesce(max(number), 0) + 1 from notes"+ifFixed(" on conflict do nothing")+" returning number"))
+}
+
 var exporting sync.Mutex
 
 // export is correct: it sheds load, and its storage fails at random.

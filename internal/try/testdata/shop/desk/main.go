@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"log"
@@ -15,15 +16,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-const schema = `
-create table people (id serial primary key, email text unique, password text, confirmation text, confirmed bool default false);
-create table tokens (person int, purpose text, hash text, spent bool default false);
-create table invitations (id serial, email text, secret text, taken bool default false);
-create table accounts (id serial, balance int default 700, paid int default 0);
-create table entries (kind text check (kind in ('credit', 'debit')), amount int);
-create table reports (id serial, state text default 'queued', stopping bool default false, due timestamptz default now());
-create table pots (id serial, coins int default 1000);
-create table labels (name text primary key)`
+// schema is not in a file *.sql, which try would load for the other programs of the module.
+//
+//go:embed tables.txt
+var schema string
 
 var (
 	db    *pgxpool.Pool
@@ -62,6 +58,7 @@ func main() {
 	http.HandleFunc("POST /accounts/{id}/entries", addEntry)
 	http.HandleFunc("POST /accounts/{id}/payouts", payOut)
 	http.HandleFunc("POST /labels", addLabel)
+	http.HandleFunc("POST /notes", addNote)
 	http.HandleFunc("POST /exports", export)
 	http.HandleFunc("POST /reports", func(w http.ResponseWriter, _ *http.Request) { create(w, "reports") })
 	http.HandleFunc("POST /reports/{id}/cancel", cancel)
