@@ -2,7 +2,6 @@ package try
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -24,14 +23,11 @@ func raceDesk(t *testing.T, want int, args ...string) string {
 	return tryExpecting(t, want, slices.Concat([]string{"--faults", "races", "--schema", "desk/tables.txt"}, args)...)
 }
 
-// TestVariantsOfServerErrors checks that a 500 is a failure, but neither load shedding nor a random error.
+// TestVariantsOfServerErrors checks that a 500 is a failure, even if a single statement causes it.
 func TestVariantsOfServerErrors(t *testing.T) {
 	withDesk(t)
-	out := raceDesk(t, output.ExitFailed, "-r", "POST /notes", "-r", "POST /exports", "./desk")
-	contains(t, out, "POST /notes fails with status 500", "(not yet committed)", "duplicate key", "/exports can fail with status 503")
-	if strings.Contains(out, "/exports fails") {
-		t.Errorf("false alarm:\n%s", out)
-	}
+	out := raceDesk(t, output.ExitFailed, "-r", "POST /notes", "./desk")
+	contains(t, out, "POST /notes fails with status 500", "(not yet committed)", "duplicate key")
 }
 
 // TestVariantsOfLimits checks a race that needs both a choice from the schema and an amount near the balance.

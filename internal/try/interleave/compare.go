@@ -207,7 +207,7 @@ func (g *group) check(o *outcome) (rule, text string) {
 		switch {
 		case isNew && response.Status == 0:
 			return DeadlockRule, fmt.Sprintf("deadlock: one of the %s gets no response", g)
-		case web.Status(response) >= http.StatusInternalServerError && o.hasDeadlock():
+		case web.Status(response) >= http.StatusInternalServerError && !asksForRetry(response) && o.hasDeadlock() && g.hasMoreErrors(o):
 			return DeadlockRule, fmt.Sprintf("deadlock: the database aborts one of the %s, which fails with status %d", g, response.Status)
 		case isNew && response.Status >= http.StatusInternalServerError && !isServerError(response):
 			g.warn(fmt.Sprintf("one of the %s can fail with status %d", g, response.Status))

@@ -2,7 +2,8 @@
 //
 // It runs a group of two or three requests in every serial order, and then concurrently: a request is paused after one
 // of its SQL statements or Redis commands while the others run. A concurrent outcome that no serial order produces is
-// a race. Every run starts a new process with a new database, so runs do not affect each other.
+// a race. A request also races with the background jobs that use its tables. Every run starts a new process with a new
+// database, so runs do not affect each other.
 //
 // # Reading order
 //

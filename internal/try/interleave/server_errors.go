@@ -6,13 +6,24 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// isServerError reports whether a response blames the service. With 503 or Retry-After, a service sheds load or asks for
-// a retry on purpose, and a pause of the search can cause 504. A 200 with an error in its body may be a clean rejection.
+// asksForRetry reports whether a service has rejected a request on purpose, to shed load or after a conflict.
+func asksForRetry(response program.Message) bool {
+	return response.Status == http.StatusServiceUnavailable || response.Get("Retry-After") != ""
+}
+
+// isServerError reports whether a response blames the service. A pause of the search can cause 504, and a 200 with an
+// error in its body may be a clean rejection.
 func isServerError(response program.Message) bool {
-	return response.Status >= http.StatusInternalServerError && response.Get("Retry-After") == "" &&
-		response.Status != http.StatusServiceUnavailable && response.Status != http.StatusGatewayTimeout
+	return response.Status >= http.StatusInternalServerError && response.Status != http.StatusGatewayTimeout && !asksForRetry(response)
+}
+
+// hasMoreErrors reports whether more calls have an effective status of 5xx in o than in the first serial order.
+func (g *group) hasMoreErrors(o *outcome) bool {
+	isError := func(response program.Message) bool { return web.Status(response) >= http.StatusInternalServerError }
+	return len(filter(o.responses, isError)) > len(filter(g.serial[0].responses, isError))
 }
 
 // failsSerially reports whether a call gets any 5xx status in one of the serial orders that have been run.
