@@ -113,7 +113,7 @@ func (t *serviceCommand) uncheckedRequest(statuses map[string]int, covered map[s
 			return "no request to " + name + " succeeded; --verbose prints the responses"
 		}
 	}
-	if t.seed != 0 || t.targetNodes(realServerNodes) != 0 && !t.selectsRaces() { // the user has asked for only a part of the checks
+	if t.seed != 0 || t.targetNodes(realServerNodes) != 0 && !t.selectsRaces() { // the flags select only some of the checks
 		return ""
 	}
 	for _, c := range t.report.Routes {

@@ -52,7 +52,7 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, 
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
 		if !again && unfinished != nil && err == nil { // it is a server, such as the seed node of a cluster
-			t.warn(unfinished.name + " did not exit within a minute, so it runs beside the service, on a node of its own")
+			t.warn(unfinished.name + " did not exit within a minute, so it runs together with the service, on a separate node")
 			unfinished.prepares, again = false, true
 		}
 		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {

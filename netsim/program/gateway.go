@@ -90,7 +90,7 @@ func (g *Gateway) Receive(now netsim.Clock, from netsim.NodeID, m Message, out *
 	if m.Segment.Kind != 0 {
 		g.host.stack.receive(from, &m.Segment)
 	}
-	g.relayTraffic(m.Segment.Kind == 0 && g.session != nil) // an empty message asks for a poll
+	g.relayTraffic(m.Segment.Kind == 0 && g.session != nil) // an empty message triggers a poll
 }
 
 // Wake implements netsim.Node.

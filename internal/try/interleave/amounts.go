@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Two calls exceed a balance, a stock or a quota only if each asks for more than half of it. This file finds such
+// Two calls exceed a balance, a stock or a quota only if each takes more than half of it. This file finds such
 // amounts by trying them, so the limit may also be a constant in the source, or the result of a calculation.
 
 var (
@@ -48,7 +48,7 @@ func (s *search) amounts(step int) (all []amount) {
 	return all
 }
 
-// numbersSeen returns the amounts in the results of a request's statements, in its response and in those of its
+// numbersSeen returns the amounts in the results of a request's statements, in its response and in the responses of its
 // providers, followed by their differences, such as the remainder of a quota.
 func (s *search) numbersSeen(step int) (all []float64) {
 	const most = 6
@@ -130,7 +130,7 @@ func (s *search) addLimits(step int) {
 // maxAmount bounds the search for a limit. The sum of the amounts up to it fits in 32 bits.
 const maxAmount = 1 << 28
 
-// isAccepted reports whether a call had the effects of the profiled one. A service may answer an excessive amount
+// isAccepted reports whether a call had the effects of the profiled one. A service may respond to an excessive amount
 // with 200, and only record that it was declined.
 func (p *profile) isAccepted(e exchange) bool {
 	return e.tookEffect() && len(without(tablesIn(p.statements, true), tablesIn(e.statements, true)...)) == 0

@@ -39,7 +39,7 @@ type group struct {
 	volatile      volatileFields
 	longest       netsim.Time // the duration of the slowest of the initial serial orders
 	settle        netsim.Time // the delay before the state is read
-	prompt        bool        // the calls follow the setup at once, before a job takes what they need
+	prompt        bool        // the calls follow the setup at once, before a job consumes their data
 	delayed       *group      // the same calls with a longer delay; created on demand
 	undecided     []string    // the reasons why the group has no verdict
 }

@@ -14,7 +14,7 @@ import (
 // A field is the place of a value in the joined text of a request.
 type field struct {
 	name     string
-	text     string // the joined text; it may have a member that the request lacks
+	text     string // the joined text; for an omitted field, with an empty value added
 	from, to int    // of the value, without quotes
 	escape   string // mark.InJSON, mark.InQuery or ""
 }

@@ -78,7 +78,7 @@ func (s *search) setups(steps []int, candidates ...[]int) (all [][]int) {
 	return all
 }
 
-// setupCalls returns the calls that precede those of a variation.
+// setupCalls returns the setup calls of a variation.
 func (s *search) setupCalls(step int, v variation) []call {
 	steps := without(s.profiles[step].setup, v.omitted...)
 	calls := s.calls(steps, 0)

@@ -14,7 +14,7 @@ import (
 
 const (
 	jobHorizon  = 35 * 60 * netsim.Second // how long to wait for a job
-	jobLength   = 30 * netsim.Second      // how long a job may go on after its first change
+	jobLength   = 30 * netsim.Second      // how long a job may continue after its first change
 	longestHold = 10 * netsim.Second      // for which a request is paused
 	burstGap    = 50 * netsim.Millisecond // a longer silence separates two bursts
 )
@@ -47,7 +47,7 @@ func (r *run) watch(limit netsim.Time, enough func([]timedStatement) bool) (all 
 	return all
 }
 
-// watchBackground sends each of the writes, and records what the service does after it and in the long run.
+// watchBackground sends each of the writes, and records the service's background statements.
 func (s *search) watchBackground(writes []int) {
 	r := s.startAfter(s.prerequisites())
 	defer r.sim.Close()

@@ -33,7 +33,7 @@ type jobTrial struct {
 }
 
 // with returns a trial with other noise and another delay, after it has run the serial orders. It returns nil if no job
-// conflicts with the request, or if the service crashes without concurrency: the job may lack a server.
+// conflicts with the request, or if the service crashes without concurrency: the job may need a server.
 func (t *jobTrial) with(noise int, settle netsim.Time) *jobTrial {
 	other := *t
 	if noise != t.noise || t.bursts == nil {

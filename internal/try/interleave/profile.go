@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// A profile describes what a request does when it runs alone.
+// A profile describes the behavior of a request when it runs alone.
 type profile struct {
 	role   role
 	origin int   // the step from which this one was derived, or itself
@@ -18,7 +18,7 @@ type profile struct {
 	once   bool // it is a read that changes data, and is rejected the second time
 }
 
-// A role says why a step is in the script.
+// A role is the purpose of a step in the script.
 type role int
 
 const (

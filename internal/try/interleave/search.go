@@ -13,7 +13,7 @@
 //	choices.go        steps with the other values of enumerations and booleans
 //	amounts.go        steps with amounts near a limit
 //	tokens.go         steps that redeem a token from another step
-//	second_user.go    steps of a user who does not own the resource
+//	second_user.go    steps of a user other than the resource's owner
 //	plan.go           the groups to explore, by priority
 //	groups.go         the requests of a group, and the setup that they need
 //	variation.go      the ways in which two calls of one request can differ

@@ -11,8 +11,8 @@ import (
 // The names that package survey gives to the sign-up, to the login and to the user.
 const signUpName, loginName, userName = "account", "login", "tester$client"
 
-// asSecondUser tries texts as a user other than the one who has run setup, because nobody may accept their own
-// invitation or bid in their own auction. If the step inviter names an address, that user signs up with it. It returns
+// asSecondUser tries texts as a second user, because an owner cannot accept an invitation or bid in an
+// auction. If the step inviter names an address, the second user signs up with it. It returns
 // the step that it has added, or -1.
 func (s *search) asSecondUser(step int, setup []int, inviter int, texts []string) int {
 	login := filter(s.prerequisites(), func(i int) bool { return s.Script[i].As == signUpName || s.Script[i].As == loginName })

@@ -24,7 +24,7 @@ var (
 	tokenName = regexp.MustCompile(`token|code$|otp|pin$|secret|nonce|ticket|invit|voucher|coupon|refresh|key$|hash$`)
 	// refreshPath matches the paths that may take a token in place of the usual credentials.
 	refreshPath = regexp.MustCompile(`(?i)refresh|renew|rotate`)
-	// identityName matches the folded name of a field that says for whom a token is.
+	// identityName matches the folded name of a field that identifies a token's recipient.
 	identityName = regexp.MustCompile(`mail|phone|mobile|^(user(name)?|login|identifier)$`)
 	word         = regexp.MustCompile(`[\w~+-]+(?:\.[\w~+-]+)*(?:=+\B)?`)
 	notRandom    = regexp.MustCompile(`^(\D{0,15}|\d{1,3}|\d{4}-\d\d-\d\d.*|\$.*|.*[\s@].*|[\d.]*\.\d+\w{0,2})$`)
@@ -133,7 +133,7 @@ type guess struct {
 	score int
 }
 
-// lastLookup returns the tables in which a rejected call probably looked for its token: those of the last statement
+// lastLookup returns the tables in which a rejected call probably looked for its token, from the last statement
 // that changed nothing.
 func (e *exchange) lastLookup() []string {
 	for _, s := range slices.Backward(e.statements) {
@@ -221,7 +221,7 @@ func (s *search) issuer(step int) *exchange {
 	return nil
 }
 
-// redeem tries the guesses about an issuer, as the same user and then as another, who may have been invited. It returns
+// redeem tries the guesses about an issuer, as the same user and then as a second, invited one. It returns
 // the step that it has added, or -1.
 func (s *search) redeem(step, issuer int, guesses []guess) int {
 	setup := s.setups([]int{step, issuer}, append(slices.Clone(s.profiles[issuer].setup), issuer))[0]
