@@ -1,12 +1,15 @@
 package try
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/try/stepper"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -19,7 +22,7 @@ func (t *serviceCommand) preparations() []*machineGroup {
 	return slices.DeleteFunc(slices.Clone(t.machines), func(m *machineGroup) bool { return !m.prepares })
 }
 
-// hasMigrateCommand reports whether a command creates the tables.
+// hasMigrateCommand reports whether a preparation is expected to create the tables.
 func (t *serviceCommand) hasMigrateCommand() bool {
 	return slices.ContainsFunc(t.preparations(), func(m *machineGroup) bool { return strings.HasPrefix(m.name, "migrate") })
 }
@@ -32,6 +35,7 @@ type preparedNode struct {
 	service *program.Program
 	left    []*machineGroup // the preparations that have not finished
 	waiting bool            // for the first node
+	dialed  []int           // the ports without a listener that the preparations dialed
 }
 
 // The messages between prepared nodes. A program ignores them, because they are responses.
@@ -112,7 +116,7 @@ func (n *preparedNode) Synced(now netsim.Clock, upTo netsim.Position, out *netsi
 // startNext starts the next process if a preparation has exited. A nonzero status has already ended the simulation.
 func (n *preparedNode) startNext(now netsim.Clock, out *netsim.Outbox[program.Message]) {
 	if len(n.left) > 0 && n.HasExited() {
-		n.left = n.left[1:]
+		n.left, n.dialed = n.left[1:], slices.Clone(n.DialedPortsWithoutListener())
 		n.Start(now, out)
 	}
 }
@@ -120,15 +124,23 @@ func (n *preparedNode) startNext(now netsim.Clock, out *netsim.Outbox[program.Me
 // Unwrap returns the node that runs the processes.
 func (n *preparedNode) Unwrap() *program.Node { return n.Node }
 
-// unfinishedPreparation returns the command that is still running or has failed, or nil.
-func (s *probeSimulation) unfinishedPreparation() *machineGroup {
-	if n, ok := s.Node(0).(*preparedNode); ok && len(n.left) > 0 {
-		return n.left[0]
+var errStillRunning = errors.New("it did not exit within a minute")
+
+// explainPreparation returns err, the result of the wait for the service, unless a preparation has failed or is still
+// running. In that case it returns an error that names the command.
+func (s *probeSimulation) explainPreparation(err error) error {
+	n, ok := s.Node(0).(*preparedNode)
+	if !ok || len(n.left) == 0 || errors.Is(err, stepper.ErrInterrupted) {
+		return err
 	}
-	return nil
+	m := n.left[0]
+	command := strings.Join(append([]string{m.pkg}, m.arguments...), " ")
+	return fmt.Errorf("the service was not started, because the command %s (%s) failed: %w", m.name, command, cmp.Or(err, errStillRunning))
 }
 
-// preparationError returns the error of a simulation in which the command m has failed.
-func preparationError(m *machineGroup, err error) error {
-	return fmt.Errorf("the service was not started, because the command %s (%s) failed: %w", m.name, strings.Join(append([]string{m.pkg}, m.arguments...), " "), err)
+// preparationDialedService reports whether a preparation tried to connect to a port on which the service now listens.
+// Such a program may have ignored the error.
+func (s *probeSimulation) preparationDialedService() bool {
+	n, ok := s.Node(0).(*preparedNode)
+	return ok && slices.ContainsFunc(n.ListeningPorts(), func(port int) bool { return slices.Contains(n.dialed, port) })
 }

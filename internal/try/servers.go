@@ -228,8 +228,9 @@ func (t *serviceCommand) startServers(ctx context.Context) error {
 		m.program.Forward = forward
 	}
 	// Load the tables into each database, unless the program creates them itself.
+	migrates := t.needs.Migrates || t.hasMigrateCommand()
 	for _, s := range t.servers {
-		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || s.real == nil || len(t.schema) > 0) {
+		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!migrates || s.real == nil || len(t.schema) > 0) {
 			if err := t.loadSchema(ctx, s, scripts); err != nil {
 				return err
 			}
@@ -262,9 +263,6 @@ func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []ne
 func (t *serviceCommand) schemaScripts(s *server) []needs.SQLScript {
 	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
 		return t.schema
-	}
-	if t.hasMigrateCommand() {
-		return nil
 	}
 	return t.needs.Schema[needs.ServerKind(s.kind)]
 }

@@ -55,6 +55,7 @@ type serviceCommand struct {
 	guessing       bool                // the fallbacks are in use
 	heldLines      *strings.Builder    // if not nil, it receives the lines of the report
 	portsInDoubt   bool                // the service serves several ports, or dials one that only a guess assigns to a server
+	dialedTooEarly bool                // a preparation tried to connect to the service
 	routes         []routes.Route
 	machines       []*machineGroup
 	servers        []*server
@@ -109,7 +110,7 @@ func (t *serviceCommand) run(ctx context.Context) error {
 	if built != nil {
 		return built
 	}
-	unusable := t.discoverWithFallbacks(ctx)
+	unusable := t.discover(ctx)
 	if serverErr != nil && unusable != nil && t.crash == nil {
 		return serverErr
 	}

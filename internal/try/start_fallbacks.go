@@ -27,14 +27,51 @@ const (
 	testable
 )
 
-// discoverWithFallbacks starts the service and discovers its workload. If that cannot lead to a pass, it starts over
+// discover starts the service and discovers its workload. A program that is named like a preparation may need the
+// running service, or never exit. So if the service cannot be tested, discover starts over with one preparation after
+// another on a separate node, beginning with the last. It keeps the best attempt, and prints only its lines.
+func (t *serviceCommand) discover(ctx context.Context) error {
+	initial := *t
+	initial.servers = slices.Clone(t.servers)
+	initial.needs, initial.fallbackNeeds = cloneNeeds(t.needs), cloneNeeds(t.fallbackNeeds)
+	err := t.discoverWithFallbacks(ctx)
+	for keep := len(t.preparations()) - 1; keep >= 0 && t.discoveryOutcome(err) < crashed && ctx.Err() == nil; keep-- {
+		discarded, outcome := *t, t.discoveryOutcome(err)
+		*t = initial
+		t.needs, t.fallbackNeeds = cloneNeeds(t.needs), cloneNeeds(t.fallbackNeeds)
+		t.report.Warnings = slices.Clone(t.report.Warnings)
+		t.selectServers()
+		t.configurePrograms()
+		for _, m := range t.preparations()[keep:] {
+			m.prepares = false
+			t.warn(m.name + " ran on a separate node together with the service, which could not be tested with " + m.name + " running first")
+		}
+		if next := t.discoverWithFallbacks(ctx); t.discoveryOutcome(next) > max(outcome, noWorkload) {
+			err = next
+		} else {
+			*t, discarded = discarded, *t
+		}
+		discarded.closeServers(func(*server) bool { return true })
+	}
+	_, _ = io.WriteString(t.out, t.heldLines.String()) // as in printLine
+	t.heldLines = nil
+	return err
+}
+
+// cloneNeeds returns a copy of r, which may be nil, that an attempt to start the service can change.
+func cloneNeeds(r *needs.Requirements) *needs.Requirements {
+	if r == nil {
+		return nil
+	}
+	clone := *r
+	clone.Env, clone.Files = slices.Clone(r.Env), maps.Clone(r.Files)
+	return &clone
+}
+
+// discoverWithFallbacks makes one attempt to start the service and discover its workload. If that cannot lead to a pass, it starts over
 // with the guesses of package fallback, and keeps the better attempt. A wrong guess thus never affects a service that
-// can be tested without it. Only the lines of the attempt that is kept are printed.
+// can be tested without it. It leaves the lines of the attempt that is kept in t.heldLines.
 func (t *serviceCommand) discoverWithFallbacks(ctx context.Context) error {
-	defer func() {
-		_, _ = io.WriteString(t.out, t.heldLines.String()) // as in printLine
-		t.heldLines = nil
-	}()
 	initial := *t
 	initial.servers = slices.Clone(t.servers)
 	t.heldLines = &strings.Builder{}
@@ -88,11 +125,14 @@ func (t *serviceCommand) discoveryOutcome(err error) discoveryOutcome {
 		return notStarted
 	case err != nil:
 		return noWorkload
+	case t.dialedTooEarly:
+		return noWorkload
 	case t.noHTTP:
 		return testable
 	}
 	best := *t // as if every write that succeeded will be checked
-	best.seed, best.report = 0, serviceReport{Requests: t.report.Requests, Tried: []faultResult{{ReadBack: 1}}}
+	best.seed, best.faultNames = 0, nil
+	best.report = serviceReport{Requests: t.report.Requests, Tried: []faultResult{{ReadBack: 1}}}
 	if t.targetNodes(realServerNodes) != 0 {
 		best.raced = t.script
 	}

@@ -43,22 +43,16 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, 
 		if port == 0 && err == nil && s.Service().HasExited() {
 			err = errors.New("the program " + s.Service().Condition() + "\ntry tests only programs that keep running, such as servers")
 		}
-		unfinished := s.unfinishedPreparation()
-		if unfinished != nil && err != nil {
-			err = preparationError(unfinished, err)
-		}
+		err = s.explainPreparation(err)
 		if len(t.machines[0].program.Args) == len(t.arguments) {
 			first = err
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
-		if !again && unfinished != nil && err == nil { // it is a server, such as the seed node of a cluster
-			t.warn(unfinished.name + " did not exit within a minute, so it runs together with the service, on a separate node")
-			unfinished.prepares, again = false, true
-		}
-		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
+		if !again && failed == nil && port == 0 && !errors.Is(err, errStillRunning) && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
 			again = t.guessing && t.addMissingDir(s) || st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {
+			t.dialedTooEarly = s.preparationDialedService()
 			return s, port, nil
 		}
 		if s.close(); !again || failed != nil {
