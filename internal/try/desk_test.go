@@ -8,7 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+	"github.com/sequitur-kv/sequitur/internal/try/stepper"
 )
 
 func withDesk(t *testing.T) {
@@ -23,11 +23,13 @@ func raceDesk(t *testing.T, want int, args ...string) string {
 	return tryExpecting(t, want, slices.Concat([]string{"--faults", "races", "--schema", "desk/tables.txt"}, args)...)
 }
 
-// TestVariantsOfServerErrors checks that a 500 is a failure, even if a single statement causes it.
+// TestVariantsOfServerErrors checks that a 500 is a failure, even if a single statement causes it, unless it is a
+// timeout.
 func TestVariantsOfServerErrors(t *testing.T) {
 	withDesk(t)
 	out := raceDesk(t, output.ExitFailed, "-r", "POST /notes", "./desk")
 	contains(t, out, "POST /notes fails with status 500", "(not yet committed)", "duplicate key")
+	contains(t, raceDesk(t, output.ExitOK, "-r", "POST /charges", "./desk"), "timed out while try paused a request")
 }
 
 // TestVariantsOfLimits checks a race that needs both a choice from the schema and an amount near the balance.
@@ -43,7 +45,7 @@ func TestVariantsOfTokens(t *testing.T) {
 	const user = ` {"email":"tester$client@example.com","password":"sesame"}`
 	out := raceDesk(t, output.ExitFailed, "--login", "POST /signup"+user, "--login", "POST /login"+user,
 		"-r", `POST /invitations {"email":"$value@example.com"}`, "-r", "POST /invitations/unknown/accept", "./desk")
-	contains(t, out, "/accept get responses that no serial order produces")
+	contains(t, out, "/accept get responses that no serial order produces", "POST /invitations/SECRET/accept")
 }
 
 // TestVariantsOfJobs checks that a job must not overwrite a request.
@@ -76,7 +78,7 @@ func TestVariantsOfDesk(t *testing.T) {
 
 func TestSchemaHints(t *testing.T) {
 	fields := []routes.Field{{Name: "status", Hints: []string{"late", "paid"}}, {Name: "accountKind"}, {Name: "note"}}
-	addSchemaHints(fields, "/deliveries/{id}", []outside.Enumeration{
+	addSchemaHints(fields, "/deliveries/{id}", []stepper.Enumeration{
 		{Table: "accounts", Column: "status", Values: []string{"frozen"}},
 		{Table: "accounts", Column: "kind", Values: []string{"loan"}},
 		{Table: "deliveries", Column: "status", Values: []string{"new", "paid"}},

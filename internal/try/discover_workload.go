@@ -17,7 +17,6 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
-	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
 // analyzeSource finds the program's routes and requirements in its source. Errors in the source are left for the
@@ -112,7 +111,7 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 	}
 	if t.targetNodes(realServerNodes) != 0 {
 		if other, tables, err := t.startWithTables(ctx); err == nil { // the rows and enumerations are only hints
-			enumerations, _ := outside.Enumerations(other.World)
+			enumerations, _ := other.Enumerations()
 			other.Close()
 			options.Tables = tables
 			for _, r := range t.routes {

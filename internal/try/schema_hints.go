@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
-	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+	"github.com/sequitur-kv/sequitur/internal/try/stepper"
 )
 
 var withoutSeparators = strings.NewReplacer("_", "", "-", "")
@@ -14,7 +14,7 @@ func foldName(name string) string { return strings.ToLower(withoutSeparators.Rep
 
 // addSchemaHints adds the values of the database's enumerations to the hints of the fields with the same name. If path
 // names the tables of some of them, it uses only those.
-func addSchemaHints(fields []routes.Field, path string, enumerations []outside.Enumeration) {
+func addSchemaHints(fields []routes.Field, path string, enumerations []stepper.Enumeration) {
 	for i := range fields {
 		f := &fields[i]
 		addSchemaHints(f.Fields, path, enumerations)

@@ -47,6 +47,9 @@ func newFinding(o *outcome, rule, text, module string) *Finding {
 	f := &Finding{Rule: rule, Text: text, Messages: slices.Concat(o.sent, o.responses), Steps: o.steps(module)}
 	for _, e := range o.setup {
 		f.Setup, f.Messages = append(f.Setup, fmt.Sprint(describe(e.sent), " → ", e.response.Status)), append(f.Messages, e.sent, e.response)
+		for _, token := range e.tokensIn(o.sent) { // its name may not reveal that it is a secret
+			f.Messages = append(f.Messages, program.Message{Body: "token=" + token})
+		}
 	}
 	return f
 }

@@ -185,10 +185,9 @@ func (t *jobTrial) check(plan jobSchedule) (rule, text string) {
 		return ruleOf(o.violation), o.violation.Error()
 	}
 	explains := func(s *jobOutcome) bool { return t.sameTables(o, s) && t.sameResponse(o, s) }
-	hasFailed := func(s statement) bool { return s.Failed }
 	switch {
-	case isServerError(o.responses[0]) && slices.ContainsFunc(statementsIn(o.events), hasFailed) && every(t.serial, func(s *jobOutcome) bool {
-		return s.responses[0].Status < http.StatusInternalServerError && !slices.ContainsFunc(statementsIn(s.events), hasFailed)
+	case isServerError(o.responses[0]) && slices.ContainsFunc(statementsIn(o.events), isRejected) && every(t.serial, func(s *jobOutcome) bool {
+		return s.responses[0].Status < http.StatusInternalServerError && !slices.ContainsFunc(statementsIn(s.events), isRejected)
 	}):
 		return ServerErrorRule, fmt.Sprintf("server error: %s fails with status %d during a background job, but neither before nor after it", name, o.responses[0].Status)
 	case !o.succeeded(0) || o.blocked || explains(t.first()) || explains(t.last()):

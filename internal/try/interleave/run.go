@@ -170,8 +170,9 @@ type outcome struct {
 	state           map[string]any // the tables, and the responses to all reads
 	violation       error          // a crash or a failed check
 	events          []event
-	points          int         // the number of places at which the first call can be paused
-	duration        netsim.Time // of the racing calls
+	points          int                 // the number of places at which the first call can be paused
+	duration        netsim.Time         // of the racing calls
+	latency         map[int]netsim.Time // of each call that got a response
 }
 
 // An event is a response of a database, or the response to the call if it has no statements.
@@ -220,9 +221,12 @@ func (g *group) run(plan schedule) *outcome {
 // race sends the racing calls. A call that has not finished after blockedAfter is waiting for a paused one.
 func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	ids, held := map[int]int{}, map[int]*program.ServerResponse{}
+	sentAt := map[int]netsim.Time{}
+	o.latency = map[int]netsim.Time{}
 	var current, seen, pauseAt int
 	var gateway netsim.NodeID
-	commit := r.delayCommit(o.uncommitted)
+	commit, err := r.sim.DelayCommit(o.uncommitted)
+	r.fail(err)
 	r.sim.OnStatements = func(response program.ServerResponse) {
 		if response.Statements[0].Text == o.uncommitted {
 			gateway = response.Gateway
@@ -243,6 +247,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		for _, i := range o.order {
 			if response := r.sim.Response(ids[i]); response.Status != o.responses[i].Status {
 				o.responses[i], o.events = response, append(o.events, event{call: i})
+				o.latency[i] = r.sim.Now() - sentAt[i]
 			}
 		}
 		return o.responses[current].Status != 0 || held[current] != nil
@@ -251,7 +256,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		if current, seen, pauseAt = i, 0, 0; position < len(o.pauses) {
 			pauseAt = o.pauses[position]
 		}
-		ids[i] = r.sim.Send(r.replica*netsim.NodeID(i%2), o.sent[i])
+		ids[i], sentAt[i] = r.sim.Send(r.replica*netsim.NodeID(i%2), o.sent[i]), r.sim.Now()
 		if r.wait(blockedAfter, stopped); position == 0 {
 			o.points = seen
 		}
@@ -272,16 +277,6 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		}
 	}
 	r.sim.OnStatements = nil
-}
-
-// delayCommit delays the implicit commit of a statement, unless it is empty, until the result is called.
-func (r *run) delayCommit(statement string) (commit func() error) {
-	if statement == "" {
-		return func() error { return nil }
-	}
-	commit, err := outside.DelayCommit(r.sim.World, statement)
-	r.fail(err)
-	return commit
 }
 
 // readTables returns the normalized rows of each table. Because generated IDs are ignored, it also lists a column

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
@@ -18,6 +19,18 @@ func asksForRetry(response program.Message) bool {
 // error in its body may be a clean rejection.
 func isServerError(response program.Message) bool {
 	return response.Status >= http.StatusInternalServerError && response.Status != http.StatusGatewayTimeout && !asksForRetry(response)
+}
+
+// isRejected reports whether the database has rejected a statement for a reason other than a timeout.
+func isRejected(s statement) bool {
+	return s.Failed && !mentions(s.Result, "cancel") && !mentions(s.Result, "timeout")
+}
+
+// mayHaveTimedOut reports whether a call may have failed only because a pause made it miss its own deadline, or the one
+// for a connection from a pool.
+func (o *outcome) mayHaveTimedOut(call int) bool {
+	const shortestTimeout = 100 * netsim.Millisecond
+	return o.latency[call] >= shortestTimeout && !slices.ContainsFunc(statementsIn(o.events), isRejected)
 }
 
 // hasMoreErrors reports whether more calls have an effective status of 5xx in o than in the first serial order.
@@ -52,6 +65,10 @@ func (g *group) unexplainedError(o *outcome) int {
 func (g *group) serverError(o *outcome) *Finding {
 	call := g.unexplainedError(o)
 	if call < 0 {
+		return nil
+	}
+	if o.mayHaveTimedOut(call) {
+		g.warn(fmt.Sprintf("one of the %s can fail with status %d, possibly because it timed out while try paused a request", g, o.responses[call].Status))
 		return nil
 	}
 	for _, plan := range []schedule{{noise: 1}, {noise: 2}, {traced: true}} {

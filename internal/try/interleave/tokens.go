@@ -106,6 +106,17 @@ func (e *exchange) recordTokens(known *web.Responses) {
 	}
 }
 
+// tokensIn returns the tokens that the call has issued, and that one of requests redeems.
+func (e *exchange) tokensIn(requests []program.Message) (all []string) {
+	for _, i := range e.issuedValues() {
+		redeems := func(m program.Message) bool { return strings.Contains(m.Path+m.Header+m.Body, i.value) }
+		if strings.Contains(e.request.Captures, i.place+"\n") && slices.ContainsFunc(requests, redeems) {
+			all = append(all, i.value)
+		}
+	}
+	return all
+}
+
 // tokenFields returns the places of a request that may hold a token.
 func (s *search) tokenFields(r web.Request) (all []field) {
 	for _, in := range s.inputs(r) {

@@ -7,16 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program"
 )
-
-// Enumeration is a column that an enum type or a CHECK constraint limits to a list of strings.
-type Enumeration struct {
-	Table, Column string
-	Values        []string
-}
 
 // These queries return the columns owner, field and definition. The field is empty if only the definition names it.
 const (
@@ -42,43 +33,40 @@ var (
 	backquoted    = regexp.MustCompile("`([^`]+)`")
 )
 
-// Enumerations returns the enumerations in the SQL database of a run. After an error, it returns those found so far.
-func Enumerations(w *netsim.World[program.Message]) (all []Enumeration, err error) {
-	err = withSQLDatabase(w, func(ctx context.Context, d sqlDatabase) error {
-		all, err = readEnumerations(ctx, d)
-		return err
-	})
-	return all, err
-}
-
-func readEnumerations(ctx context.Context, d sqlDatabase) (all []Enumeration, err error) {
+// VisitEnumerations calls visit for each column that an enum type or a CHECK constraint limits to a list of strings.
+// Package stepper calls it through an interface.
+func (s *runSession) VisitEnumerations(visit func(table, column string, values []string)) error {
+	d, ok := s.database.(sqlDatabase)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
+	defer cancel()
 	for _, query := range d.enumerationQueries() {
 		rows, err := d.query(ctx, query)
 		if err != nil {
-			return all, err
+			return err
 		}
 		for _, row := range rows {
-			if e := parseEnumeration(row); e.Values != nil {
-				all = append(all, e)
+			if column, values := parseEnumeration(fmt.Sprint(row["field"]), fmt.Sprint(row["definition"])); values != nil {
+				visit(fmt.Sprint(row["owner"]), column, values)
 			}
 		}
 	}
-	return all, nil
+	return nil
 }
 
-func parseEnumeration(row Row) Enumeration {
-	e := Enumeration{Table: fmt.Sprint(row["owner"]), Column: fmt.Sprint(row["field"])}
-	definition := fmt.Sprint(row["definition"])
+func parseEnumeration(field, definition string) (column string, values []string) {
 	if strings.Contains(definition, `_utf8mb4\'`) { // MySQL 8 escapes the quotes of a check
 		definition = strings.ReplaceAll(definition, `\'`, "'")
 	}
-	if m := backquoted.FindStringSubmatch(definition); m != nil && e.Column == "" {
-		e.Column = m[1]
+	if m := backquoted.FindStringSubmatch(definition); m != nil && field == "" {
+		field = m[1]
 	}
 	if listsValues.MatchString(definition) {
 		for _, m := range stringLiteral.FindAllStringSubmatch(definition, -1) {
-			e.Values = append(e.Values, strings.NewReplacer("''", "'", `\'`, "'").Replace(m[1]))
+			values = append(values, strings.NewReplacer("''", "'", `\'`, "'").Replace(m[1]))
 		}
 	}
-	return e
+	return field, values
 }

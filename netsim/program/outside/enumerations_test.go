@@ -17,9 +17,9 @@ func TestEnumerations(t *testing.T) {
 		server := started(t, kind)
 		must(true, server.Load(t.Context(), schema))
 		got := map[string][]string{}
-		for _, e := range must(readEnumerations(t.Context(), must(server.OpenSession(1)).(*runSession).database.(sqlDatabase))) {
-			got[e.Table+"."+e.Column] = e.Values
-		}
+		must(true, must(server.OpenSession(1)).(*runSession).VisitEnumerations(func(table, column string, values []string) {
+			got[table+"."+column] = values
+		}))
 		if want := "map[t.a:[new done] t.kind:[in it's] t.side:[buy sell]]"; fmt.Sprint(got) != want {
 			t.Errorf("%s: got %v, want %s", kind, got, want)
 		}

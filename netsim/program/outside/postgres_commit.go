@@ -2,25 +2,19 @@
 
 package outside
 
-import (
-	"context"
-
-	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program"
-)
+import "context"
 
 // DelayCommit makes the next execution of a statement wait before its implicit commit, as on a slow disk. Other
 // connections cannot see its changes until the caller has called commit and sent an empty message to the gateway.
-// It affects only prepared statements on Postgres, which commits them when it receives the client's Sync message.
-func DelayCommit(w *netsim.World[program.Message], statement string) (commit func() error, err error) {
-	commit = func() error { return nil }
-	err = withSQLDatabase(w, func(_ context.Context, d sqlDatabase) error {
-		if d, ok := d.(*postgresDatabase); ok {
-			d.delayed, commit = statement, d.commitDelayed
-		}
+// Postgres commits a prepared statement when it receives the client's Sync message; for other servers, commit is nil.
+// Package stepper calls DelayCommit through an interface.
+func (s *runSession) DelayCommit(statement string) (commit func() error) {
+	d, ok := s.database.(*postgresDatabase)
+	if !ok {
 		return nil
-	})
-	return commit, err
+	}
+	d.delayed = statement
+	return d.commitDelayed
 }
 
 // withholdsSync reports whether the Sync message that the client has sent next would commit the delayed statement.

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"sync"
+	"time"
 )
 
 // addEntry overdraws an account with a large debit. Only the schema lists the kinds.
@@ -67,4 +68,16 @@ func export(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	s.respond(w, "exported", s.get("insert into entries(amount) values (0) returning true"))
+}
+
+// charge is correct, but misses its deadline if it is paused for as long as another call takes.
+func charge(w http.ResponseWriter, _ *http.Request) {
+	var s session
+	deadline := time.Now().Add(time.Second)
+	s.get("select count(*) from entries")
+	if time.Sleep(600 * time.Millisecond); time.Now().After(deadline) {
+		w.WriteHeader(http.StatusInternalServerError)
+		return
+	}
+	s.respond(w, "charged", s.get("insert into entries(amount) values (0) returning true"))
 }

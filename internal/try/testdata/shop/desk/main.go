@@ -60,6 +60,7 @@ func main() {
 	http.HandleFunc("POST /labels", addLabel)
 	http.HandleFunc("POST /notes", addNote)
 	http.HandleFunc("POST /exports", export)
+	http.HandleFunc("POST /charges", charge)
 	http.HandleFunc("POST /reports", func(w http.ResponseWriter, _ *http.Request) { create(w, "reports") })
 	http.HandleFunc("POST /reports/{id}/cancel", cancel)
 	http.HandleFunc("POST /reports/{id}/stop", stop)
