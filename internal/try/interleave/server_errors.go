@@ -71,16 +71,19 @@ func (g *group) serverError(o *outcome) *Finding {
 		g.warn(fmt.Sprintf("one of the %s can fail with status %d, possibly because it timed out while try paused a request", g, o.responses[call].Status))
 		return nil
 	}
-	for _, plan := range []schedule{{noise: 1}, {noise: 2}, {traced: true}} {
-		plan.order, plan.pauses, plan.uncommitted = o.order, o.pauses, o.uncommitted
-		again := g.run(plan)
-		if !isServerError(again.responses[call]) {
+	repeats := 2
+	if !slices.ContainsFunc(statementsIn(o.events), isRejected) {
+		repeats = 10 // among the many schedules of a search, a random failure often recurs twice
+	}
+	for plan := o.schedule; plan.noise < repeats; {
+		if plan.noise++; !isServerError(g.run(plan).responses[call]) {
 			return nil
 		}
-		if plan.traced {
-			text := fmt.Sprintf("server error: one of the %s fails with status %d, which it gets in no serial order", g, again.responses[call].Status)
-			return g.newFinding(again, ServerErrorRule, text)
-		}
 	}
-	return nil
+	traced := g.rerun(o)
+	if !isServerError(traced.responses[call]) {
+		return nil
+	}
+	text := fmt.Sprintf("server error: one of the %s fails with status %d, which it gets in no serial order", g, traced.responses[call].Status)
+	return g.newFinding(traced, ServerErrorRule, text)
 }
