@@ -43,14 +43,16 @@ func (t *serviceCommand) startProgram(ctx context.Context) (s *probeSimulation, 
 		if port == 0 && err == nil && s.Service().HasExited() {
 			err = errors.New("the program " + s.Service().Condition() + "\ntry tests only programs that keep running, such as servers")
 		}
+		err = s.explainPreparation(err)
 		if len(t.machines[0].program.Args) == len(t.arguments) {
 			first = err
 		}
 		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
-		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
+		if !again && failed == nil && port == 0 && !errors.Is(err, errStillRunning) && ctx.Err() == nil && s.ProbeHits(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
 			again = t.guessing && t.addMissingDir(s) || st.prepareNextAttempt(s)
 		}
 		if !again && failed == nil && err == nil {
+			t.dialedTooEarly = s.preparationDialedService()
 			return s, port, nil
 		}
 		if s.close(); !again || failed != nil {

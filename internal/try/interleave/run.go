@@ -28,7 +28,13 @@ type exchange struct {
 	call
 	sent, response program.Message
 	statements     []program.Statement
+	output         []string // the lines that the service printed meanwhile
+	duration       netsim.Time
 }
+
+type statement = program.Statement
+
+func succeeded(s statement) bool { return !s.Failed }
 
 func isSuccess(response program.Message) bool {
 	return response.Status != 0 && web.Status(response) < http.StatusBadRequest
@@ -61,6 +67,20 @@ func (s *search) start(noise int) *run {
 	return r
 }
 
+// startAfter starts the service and sends the steps of a setup.
+func (s *search) startAfter(setup []int) *run {
+	r := s.start(0)
+	r.sendAll(s.calls(setup, 0))
+	return r
+}
+
+// sendText sends call number n of a step, with another text.
+func (r *run) sendText(step int, text string, n int) exchange {
+	request := withText(r.Script[step], text)
+	request.As, request.Captures = "", ""
+	return r.sendAll([]call{{request, 0, racingValues + n}})[0]
+}
+
 // wait advances the simulation by limit, or until done, if it is not nil, returns true.
 func (r *run) wait(limit netsim.Time, done func() bool) {
 	if !r.fail(nil) {
@@ -78,7 +98,7 @@ func (s *search) rehearse(step int, calls []call) []exchange {
 	exchanges := r.sendAll(calls)
 	if last := len(calls) - 1; r.hasCrashed() {
 		repeat := func() *group { return s.newGroup(calls[:last], []call{calls[last], calls[last]}, true, settleTime) }
-		s.crashes = append(s.crashes, task{[]int{step}, repeat})
+		s.crashes = append(s.crashes, newTask(repeat, step))
 	}
 	return exchanges
 }
@@ -91,6 +111,7 @@ func (r *run) message(c call) (m program.Message, resolved bool) {
 	for i := range r.history {
 		if e := &r.history[i]; e.actor == 0 || e.actor == c.actor {
 			known.Record(&e.request, e.value, e.response)
+			e.recordTokens(&known)
 		}
 	}
 	request := withText(c.request, clientPlaceholder.ReplaceAllString(joined(&c.request), fmt.Sprint(1+c.actor)))
@@ -102,16 +123,25 @@ var noData = regexp.MustCompile(`(?i)^\s*((begin|start transaction|set (names|se
 
 func usesData(s program.Statement) bool { return !noData.MatchString(s.Text) }
 
+var writeWithQuery = regexp.MustCompile(`(?is)\b(insert|update|delete)\b.*\bselect\b|^\W*with\b`)
+
+// readsAndWrites reports whether a statement changes data depending on a query, like an insert of the highest number plus
+// one. It is not atomic, because the query does not see the uncommitted changes of others.
+func readsAndWrites(s statement) bool { return s.Changed && writeWithQuery.MatchString(s.Text) }
+
 // sendAll sends calls one at a time.
 func (r *run) sendAll(calls []call) []exchange {
 	for _, c := range calls {
 		e := exchange{call: c}
 		e.sent, _ = r.message(c)
 		r.sim.OnStatements = func(response program.ServerResponse) { e.statements = append(e.statements, response.Statements...) }
-		id := r.sim.Send(0, e.sent)
+		begin, printed, id := r.sim.Now(), len(r.sim.Service().Output()), r.sim.Send(0, e.sent)
 		r.wait(responseTimeout, func() bool { return r.sim.Response(id).Status != 0 })
 		e.response, r.sim.OnStatements = r.sim.Response(id), nil
-		e.statements = filter(e.statements, usesData)
+		e.statements, e.duration, e.output = filter(e.statements, usesData), r.sim.Now()-begin, r.sim.Service().Output()
+		if printed <= len(e.output) { // otherwise the node has dropped old lines
+			e.output = e.output[printed:]
+		}
 		r.history = append(r.history, e)
 		r.wait(r.Pace, nil)
 	}
@@ -126,6 +156,8 @@ type schedule struct {
 	noise  int   // see search.start; also changes the generated IDs
 	spaced bool  // background work gets time to run between the calls
 	traced bool  // record the stack of each statement
+	// uncommitted, if not empty, is a statement of the first call whose implicit commit waits for the other calls.
+	uncommitted string
 }
 
 // An outcome is the result of a schedule.
@@ -138,8 +170,9 @@ type outcome struct {
 	state           map[string]any // the tables, and the responses to all reads
 	violation       error          // a crash or a failed check
 	events          []event
-	points          int         // the number of places at which the first call can be paused
-	duration        netsim.Time // of the racing calls
+	points          int                 // the number of places at which the first call can be paused
+	duration        netsim.Time         // of the racing calls
+	latency         map[int]netsim.Time // of each call that got a response
 }
 
 // An event is a response of a database, or the response to the call if it has no statements.
@@ -161,7 +194,10 @@ func (g *group) run(plan schedule) *outcome {
 		m, _ := r.message(c)
 		o.sent = append(o.sent, m)
 	}
-	if r.wait(settleTime/2, nil); plan.noise > 0 {
+	if !g.prompt {
+		r.wait(settleTime/2, nil)
+	}
+	if plan.noise > 0 {
 		r.fail(outside.SkipIDs(r.sim.World, 37*plan.noise))
 	}
 	var before map[string]any // reveals the writes of stored functions, which look like reads
@@ -185,8 +221,16 @@ func (g *group) run(plan schedule) *outcome {
 // race sends the racing calls. A call that has not finished after blockedAfter is waiting for a paused one.
 func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 	ids, held := map[int]int{}, map[int]*program.ServerResponse{}
+	sentAt := map[int]netsim.Time{}
+	o.latency = map[int]netsim.Time{}
 	var current, seen, pauseAt int
+	var gateway netsim.NodeID
+	commit, err := r.sim.DelayCommit(o.uncommitted)
+	r.fail(err)
 	r.sim.OnStatements = func(response program.ServerResponse) {
+		if response.Statements[0].Text == o.uncommitted {
+			gateway = response.Gateway
+		}
 		e := event{call: current, statements: response.Statements, node: response.Client}
 		o.changed = o.changed || changesData(response.Statements)
 		if o.traced {
@@ -203,6 +247,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		for _, i := range o.order {
 			if response := r.sim.Response(ids[i]); response.Status != o.responses[i].Status {
 				o.responses[i], o.events = response, append(o.events, event{call: i})
+				o.latency[i] = r.sim.Now() - sentAt[i]
 			}
 		}
 		return o.responses[current].Status != 0 || held[current] != nil
@@ -211,7 +256,7 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 		if current, seen, pauseAt = i, 0, 0; position < len(o.pauses) {
 			pauseAt = o.pauses[position]
 		}
-		ids[i] = r.sim.Send(r.replica*netsim.NodeID(i%2), o.sent[i])
+		ids[i], sentAt[i] = r.sim.Send(r.replica*netsim.NodeID(i%2), o.sent[i]), r.sim.Now()
 		if r.wait(blockedAfter, stopped); position == 0 {
 			o.points = seen
 		}
@@ -219,7 +264,9 @@ func (r *run) race(o *outcome, blockedAfter netsim.Time) {
 			r.wait(settleTime, nil)
 		}
 	}
-	pauseAt = 0
+	if pauseAt = 0; !r.fail(commit()) && gateway != 0 {
+		r.sim.Send(gateway, program.Message{})
+	}
 	for _, timeout := range []netsim.Time{blockedAfter, responseTimeout} {
 		for _, current = range o.order {
 			if held[current] != nil {
@@ -272,7 +319,7 @@ func (r *run) observe(o *outcome, racing []call) {
 	for _, c := range racing {
 		for i, read := range r.Script {
 			c.request = read
-			if m, resolved := r.message(c); read.Reads() && resolved && !sent[m] && r.profiles[i].response.Status != 0 {
+			if m, resolved := r.message(c); read.Reads() && resolved && !sent[m] && r.profiles[i].role == given && r.profiles[i].response.Status != 0 {
 				name := read.String()
 				for o.state[name] != nil {
 					name += "'"

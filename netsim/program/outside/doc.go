@@ -26,6 +26,7 @@
 //	transaction_trace.go               recording statements and commits for failure traces
 //	postgres.go, postgres_protocol.go  Postgres databases and roles; the wire protocol
 //	postgres_sql.go                    the simulated clock and UUIDs; scanning and splitting SQL
+//	postgres_commit.go                 delaying the commit of a statement outside a transaction
 //	postgres_login.go                  opening, reusing and closing Postgres connections
 //	postgres_privileges.go             verifying that the role cannot act outside its database
 //	mysql.go, mysql_protocol.go        MySQL and MariaDB databases; the wire protocol
@@ -37,6 +38,7 @@
 //	statements.go                      reporting each statement with its parameters and its result
 //	postgres_values.go                 decoding those values; mysql_values.go does it for MySQL
 //	inspect.go                         reading the tables of a run, and checking invariants
+//	enumerations.go                    the values that enum types and CHECK constraints allow
 //	deprecated.go                      former names, kept for compatibility
 //
 // The package has a build constraint because package program has one.
