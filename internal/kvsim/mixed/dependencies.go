@@ -31,14 +31,7 @@ func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool
 	attempt, l := &r.log.Attempts[i], r.layoutAt(netsim.Time(r.log.Calls[i].Returned))
 	var needed causal.Context
 	_, _, _ = l.Tokens.Merge(&needed, attempt.Request.Tokens, nil, nil) // the tokens are from this cluster
-	isMissing := func(dot causal.Dot, slot shard.Slot) bool {
-		for node, disk := range r.disksAtCall[i] {
-			if !broken.Has(r.hostOf(node)) && disk.At(slot).Covers(dot) {
-				return false
-			}
-		}
-		return true
-	}
+	isMissing := func(dot causal.Dot, slot shard.Slot) bool { return !r.hadOutside(broken, i, dot, slot) }
 	for _, dot := range needed.Vector {
 		a := l.Assignment(dot.Replica)
 		if a == nil || a.Life == 0 && hasQuorum { // all owners have the writes of a retired replica id
@@ -56,6 +49,16 @@ func (r *run) tokenNeedsBrokenNodes(i int, broken netsim.NodeSet, hasQuorum bool
 	return false
 }
 
+// hadOutside reports whether the disk of a node that is not broken covered dot in slot when call i began.
+func (r *run) hadOutside(broken netsim.NodeSet, i int, dot causal.Dot, slot shard.Slot) bool {
+	for node, disk := range r.disksAtCall[i] {
+		if !broken.Has(r.hostOf(node)) && disk.At(slot).Covers(dot) {
+			return true
+		}
+	}
+	return false
+}
+
 // isAtomic reports whether call is a transaction or a linearizable read of several keys.
 func isAtomic(call *oracle.Call) bool {
 	return len(call.Changes) > 1 || call.Strong && len(call.Keys) > 1
@@ -63,6 +66,7 @@ func isAtomic(call *oracle.Call) bool {
 
 // readsDependencyOnBrokenNodes reports whether call i is atomic, and reads a key whose value may depend on a write
 // which only broken nodes have. Its other keys inherit that dependency, as if it had been in the request's token.
+// After an interrupted state transfer (§8), such a write may be missing in only some slots of a shard.
 func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
 	if !isAtomic(&r.log.Calls[i]) {
 		return false
@@ -89,6 +93,14 @@ func (r *run) readsDependencyOnBrokenNodes(i int, broken netsim.NodeSet) bool {
 	return slices.ContainsFunc(needed.Vector, func(dot causal.Dot) bool {
 		a := r.layoutAt(r.log.Attempts[i].At).Assignment(dot.Replica)
 		elsewhere := func(key string) bool { return !a.Slots.Has(shard.SlotOf(key)) }
-		return a != nil && a.Life != 0 && slices.ContainsFunc(keys, elsewhere) && onBroken.Vector.Covers(dot) && !onOthers.Vector.Covers(dot)
+		had := func(key string) bool { return r.hadOutside(broken, i, dot, shard.SlotOf(key)) }
+		lacked := func(key string) bool { return !elsewhere(key) && !had(key) }
+		switch {
+		case a == nil || a.Life == 0 || !onBroken.Vector.Covers(dot):
+			return false
+		case onOthers.Vector.Covers(dot):
+			return slices.ContainsFunc(keys, lacked) && (slices.ContainsFunc(keys, had) || slices.ContainsFunc(keys, elsewhere))
+		}
+		return slices.ContainsFunc(keys, elsewhere)
 	})
 }
