@@ -104,8 +104,9 @@ func (s *server) configure() {
 }
 
 // outOfSpace matches the error with which kvnode exits after a write to a full disk, including the first writes of a new
-// data directory.
-var outOfSpace = regexp.MustCompile(`^kvnode: .*(no space left for the data directory|cannot be (created|written): .*no space left on device)`)
+// data directory and the last write of a shutdown.
+var outOfSpace = regexp.MustCompile(
+	`^kvnode: .*(no space left for the data directory|(cannot be (created|written)|cannot close the log): .*no space left on device)`)
 
 // noteOutput keeps warnings and errors for the failure trace, and counts shortages. It fails the run if net/http has
 // recovered from a panic.
