@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -63,13 +64,10 @@ func (s *packageSearch) remember(t *target, f *failure) error {
 		return err
 	}
 	text, err := json.Marshal(r)
-	if err == nil {
-		err = os.MkdirAll(filepath.Dir(name), 0o700)
-	}
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(name, text, 0o600)
+	return output.ReplacePrivateFile(name, string(text), s.Secrets)
 }
 
 // load returns the latest reproduction of a target, or nil.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -20,6 +19,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
@@ -146,7 +147,7 @@ func (r *resultCache) remove(p *gotest.Package) {
 
 // store saves a result, unless a file was modified during the search, so that the tests may have read another version.
 // The report refers to the files in the directories overlays.
-func (r *resultCache) store(p *gotest.Package, report *packageReport, in gotest.Inputs, overlays []string) error {
+func (r *resultCache) store(p *gotest.Package, report *packageReport, in gotest.Inputs, overlays []string, secrets *secret.Set) error {
 	name, sources := r.path(p)
 	isModified := func(file string) bool { return wasModifiedSince(file, r.opened) }
 	if name == "" || slices.ContainsFunc(sources, isModified) || slices.ContainsFunc(in.Files, isModified) {
@@ -158,11 +159,11 @@ func (r *resultCache) store(p *gotest.Package, report *packageReport, in gotest.
 		}
 	}
 	body, err := json.Marshal(cacheEntry{in, digestInputs(in, r.opened), report})
-	if err := errors.Join(err, os.MkdirAll(r.dir, 0o700)); err != nil {
+	if err != nil {
 		return err
 	}
 	r.trimOnce.Do(r.trim)
-	return os.WriteFile(name, slices.Concat(checksum(body), []byte("\n"), body), 0o600) // the checksum reveals a partial write
+	return output.ReplacePrivateFile(name, fmt.Sprintf("%s\n%s", checksum(body), body), secrets) // the checksum reveals a partial write
 }
 
 func (r *resultCache) trim() {
@@ -215,8 +216,7 @@ func (s *packageSearch) cacheResult(ctx context.Context) {
 	}
 	s.cache.remove(s.pkg)
 	native, logged := readActionLog(s.actionLog, s.pkg.Dir)
-	text, err := json.Marshal(s.result)
-	if err != nil || !s.isRepeatable() || !logged && s.suite == nil || s.Secrets.FindLeak(string(text)) != nil {
+	if !s.isRepeatable() || !logged && s.suite == nil {
 		return
 	}
 	simulated := gotest.Inputs{}
@@ -225,5 +225,5 @@ func (s *packageSearch) cacheResult(ctx context.Context) {
 	}
 	// Code that the simulator did not run may read the clock.
 	native.Clock = s.result.Error != "" || slices.ContainsFunc(s.result.Tests, func(t *testReport) bool { return !t.wasTested() })
-	_ = s.cache.store(s.pkg, s.result, mergeInputs(s.pkg.Root, native, simulated), s.overlays) // the result stands without the cache
+	_ = s.cache.store(s.pkg, s.result, mergeInputs(s.pkg.Root, native, simulated), s.overlays, s.Secrets) // the result stands without the cache
 }

@@ -136,24 +136,29 @@ func (w *Writer) writeJSON(value any, indent string) error {
 
 // CreateFile saves text in a new file. It fails if the file exists or if the text contains a secret.
 func CreateFile(path, text string, secrets *secret.Set) error {
-	return writeFile(path, text, secrets, os.O_EXCL)
+	return writeFile(path, text, secrets, os.O_EXCL, 0o644)
 }
 
 // ReplaceFile is like CreateFile, but overwrites an existing file.
 func ReplaceFile(path, text string, secrets *secret.Set) error {
-	return writeFile(path, text, secrets, os.O_TRUNC)
+	return writeFile(path, text, secrets, os.O_TRUNC, 0o644)
+}
+
+// ReplacePrivateFile is like ReplaceFile, but only the owner can read a new file.
+func ReplacePrivateFile(path, text string, secrets *secret.Set) error {
+	return writeFile(path, text, secrets, os.O_TRUNC, 0o600)
 }
 
 // writeFile writes text to the file at path, which it opens with openFlag in addition to the usual flags. If text
 // contains a secret, it fails instead of masking it, because masking would corrupt the code or data in the file.
-func writeFile(path, text string, secrets *secret.Set, openFlag int) error {
+func writeFile(path, text string, secrets *secret.Set, openFlag int, mode os.FileMode) error {
 	if leaked := secrets.FindLeak(text); leaked != nil {
 		return fmt.Errorf("%s was not written: it would contain the secret %s from %s", path, leaked.Variable, leaked.Origin)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|openFlag, 0o644)
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|openFlag, mode)
 	if err != nil {
 		return err
 	}
