@@ -19,7 +19,7 @@ import (
 
 // searchBudget limits the search for a serial order by steps instead of time, so that the verdict is the same on every
 // machine.
-const searchBudget = 2_000_000
+const searchBudget = 8_000_000
 
 // serialState is the state of all keys in the sequential model of the store. States are immutable.
 type serialState struct {
