@@ -17,8 +17,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
@@ -69,11 +67,11 @@ var executableDigest = sync.OnceValue(func() string {
 		return ""
 	}
 	defer func() { _ = file.Close() }()
-	hash := xxhash.New()
+	hash := sha256.New()
 	if _, err := io.Copy(hash, file); err != nil {
 		return ""
 	}
-	return fmt.Sprint(hash.Sum64())
+	return fmt.Sprintf("%x", hash.Sum(nil))
 })
 
 // openCache returns the cache for the command, or nil if its results must not be cached. goEnv holds the buildSettings.
