@@ -111,7 +111,7 @@ func (m *Machine) processConfigLogOutput() {
 		}
 		if out.Installed.Index > 0 {
 			m.raft.committed = m.configuration
-			if !m.isCurrentConfiguration(out.Installed.Data) {
+			if !bytes.Equal(out.Installed.Data, m.encoded) { // after a false sync, equal indexes prove nothing
 				m.raft.committed = m.decodeConfiguration(out.Installed.Data)
 			}
 			if m.raft.committed != nil && m.raft.committed.Index > m.configuration.Index {
@@ -209,13 +209,6 @@ func (m *Machine) decodeConfiguration(encoded []byte) *view.Configuration {
 		return nil
 	}
 	return c
-}
-
-// isCurrentConfiguration reports whether encoded is the current configuration.
-func (m *Machine) isCurrentConfiguration(encoded []byte) bool {
-	r := codec.NewReader(encoded)
-	cluster, index := view.ReadClusterIDAndIndex(&r)
-	return cluster == m.configuration.Cluster && index == m.configuration.Index
 }
 
 // isKnownConfiguration reports whether encoded belongs to this cluster and is no newer than the current configuration,
