@@ -153,7 +153,7 @@ func (r *quorumRead) readInTurn(i int) {
 // renewHoldsUntil keeps renewing the holds of the shards that have responded, until end or the end of the first round.
 func (r *quorumRead) renewHoldsUntil(end time.Duration) {
 	r.renewal = r.task.schedule(r.config.RetryInterval/3, func() {
-		if r.task.abandoned || r.mono >= end {
+		if r.cancelled || r.task.abandoned || r.mono >= end {
 			return
 		}
 		for i := 0; i < len(r.shards) && r.shards[i].first.status.Succeeded(); i++ {
