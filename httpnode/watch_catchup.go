@@ -143,7 +143,7 @@ func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running boo
 		}
 	}
 	return w.repeats.apply(entries, func(e wire.Entry) bool {
-		return w.hasIntent(e) || !w.untracked && !published.Covers(e.Dot)
+		return w.hasIntent(e) || running && !w.untracked && !published.Covers(e.Dot)
 	})
 }
 
