@@ -34,9 +34,9 @@ var variationEdits = slices.Concat(
 	fileEditsWithReason(reportsVariation, "sync/map.go",
 		locateImport("internal/sync").wrap("", importRuntime),
 		locateFunc("Map.Range").insertAtStart(usesRandom)),
-	fileEditsWithReason(reportsVariation, "hash/maphash/maphash_runtime.go",
-		locateImport("unsafe").wrap("", importRuntime),
-		locateFunc("randUint64").insertAtStart(usesRandom)),
+	fileEditsWithReason(reportsVariation, "hash/maphash/maphash.go",
+		locateImport("hash").wrap("", importRuntime),
+		locateFunc("MakeSeed").insertAtStart(usesRandom)),
 	fileEditsWithReason(reportsVariation, wasiFiles, insertInEach(usesRandom, "RandomGet")...),
 	fileEditsWithReason(reportsVariation, "math/rand/rand.go", slices.Concat(
 		[]nodeEdit{locateImport("sync").wrap("", importRuntime)},
