@@ -28,6 +28,8 @@ type faultProxy struct {
 	status atomic.Pointer[object]       // if set, replaces the whole status
 	lags   atomic.Bool                  // if set, all responses say that the node lags
 
+	lagReported atomic.Bool // a response has reported the lag
+
 	mu       sync.Mutex
 	requests []request // the requests on keys since the last call of set
 }
@@ -48,6 +50,7 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f.lags.Load() {
 			w.Header().Set("Sequitur-Lagging", "true")
+			f.lagReported.Store(true)
 		}
 		switch edit := f.edit.Load(); {
 		case strings.HasPrefix(r.URL.Path, "/key-value-store"):

@@ -152,7 +152,8 @@ func testLaggingNode(t *testing.T, d *driver) {
 	}
 	await(t, "the client uses the nearest node", usesNear)
 	near.lags.Store(true)
-	await(t, "the client avoids the node", func() bool { return !usesNear() })
+	// During its first discovery, the client may try the other node without knowing of the lag.
+	await(t, "the client avoids the node", func() bool { return !usesNear() && near.lagReported.Load() })
 	for range 5 {
 		if usesNear() {
 			t.Fatal("the client uses a node that lags")
