@@ -1,8 +1,0 @@
-//go:build !linux
-
-package main
-
-import "os"
-
-// fdatasync falls back to a full sync on this platform.
-func fdatasync(f *os.File) error { return f.Sync() }

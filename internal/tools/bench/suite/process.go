@@ -1,0 +1,53 @@
+package suite
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// startServerProcess starts a server, which is killed when ctx is done. env holds additional environment variables.
+func startServerProcess(ctx context.Context, env []string, program string, args ...string) (*exec.Cmd, error) {
+	p := exec.CommandContext(ctx, program, args...)
+	p.Env, p.Stderr = append(os.Environ(), env...), os.Stderr
+	return p, p.Start()
+}
+
+func killProcess(p *exec.Cmd) error {
+	if p.Process == nil || p.ProcessState != nil {
+		return nil // never started, or already exited
+	}
+	err := p.Process.Kill()
+	_ = p.Wait() // the error only reports the kill
+	return err
+}
+
+// newInterruptibleCommand returns a command for a program that exits by itself, unlike a server. When ctx is done, the
+// program is interrupted rather than killed, so that it can stop its own child processes.
+func newInterruptibleCommand(ctx context.Context, program string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, program, args...)
+	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, time.Second
+	return c
+}
+
+// commandOutput runs a command and returns its standard output. The error includes the command's output.
+func commandOutput(c *exec.Cmd) ([]byte, error) {
+	var stderr bytes.Buffer
+	c.Stderr = &stderr
+	text, err := c.Output()
+	if err != nil {
+		err = fmt.Errorf("%s %s: %w\n%.2000s%s", filepath.Base(c.Path), strings.Join(c.Args[1:], " "), err, text, stderr.Bytes())
+	}
+	return text, err
+}
+
+// runProgram runs a program and returns an error if it fails.
+func runProgram(ctx context.Context, program string, args ...string) error {
+	_, err := commandOutput(newInterruptibleCommand(ctx, program, args...))
+	return err
+}

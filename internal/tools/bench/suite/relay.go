@@ -1,0 +1,163 @@
+package suite
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"sync"
+	"time"
+)
+
+// linkShape describes the links between sites. The zero value is a link without delay or limit.
+type linkShape struct {
+	roundTrip time.Duration
+	rate      float64 // bytes per second in each direction; 0 means unlimited
+}
+
+// linkBuffer is how much traffic a link queues. The rest waits in the senders' sockets.
+const linkBuffer = 30 * time.Millisecond
+
+// relayNetwork places servers at sites, and relays the connections between them on the loopback interface. All
+// connections between two sites share one link. It adds no packet loss, and TCP's congestion window plays no part.
+type relayNetwork struct {
+	ctx context.Context // canceling it ends all connections
+
+	mu        sync.Mutex
+	shape     linkShape
+	sites     map[string]int       // by the address of a relay
+	busyUntil map[[2]int]time.Time // by the sites of sender and receiver
+	connected context.Context      // done while the sites are cut off from each other
+	cut       context.CancelFunc
+}
+
+func newRelayNetwork(ctx context.Context) *relayNetwork {
+	n := &relayNetwork{ctx: ctx, sites: map[string]int{}, busyUntil: map[[2]int]time.Time{}}
+	n.connect(linkShape{})
+	return n
+}
+
+// connect gives all links a shape, and repairs them if they are cut.
+func (n *relayNetwork) connect(shape linkShape) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.shape = shape; n.connected == nil || n.connected.Err() != nil {
+		n.connected, n.cut = context.WithCancel(n.ctx)
+	}
+}
+
+// disconnect closes all connections between different sites, including new ones, until connect is called.
+func (n *relayNetwork) disconnect() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.cut()
+}
+
+// addServer starts a relay to the server at address. It returns the relay's address, which the server must advertise to
+// its peers.
+func (n *relayNetwork) addServer(address string, site int) (string, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	context.AfterFunc(n.ctx, func() { listener.Close() })
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.sites[listener.Addr().String()] = site
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go n.relay(conn, address)
+		}
+	}()
+	return listener.Addr().String(), nil
+}
+
+// route returns the sites of a connection to the relay at receiver, and a context that is done when the connection must
+// end. Both Sequitur and etcd name the sender's address in the first request header. Without one, it counts as local.
+func (n *relayNetwork) route(header []byte, receiver string) (from, to int, alive context.Context) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if end := bytes.Index(header, []byte("\r\n\r\n")); end >= 0 {
+		header = header[:end+len("\r\n")]
+	}
+	to = n.sites[receiver]
+	for address, site := range n.sites {
+		if site != to && bytes.Contains(header, []byte(address+"\r\n")) {
+			return site, to, n.connected
+		}
+	}
+	return to, to, n.ctx
+}
+
+func (n *relayNetwork) relay(client net.Conn, address string) {
+	defer client.Close()
+	defer context.AfterFunc(n.ctx, func() { client.Close() })()
+	header := make([]byte, 4<<10)
+	size, err := client.Read(header)
+	if err != nil {
+		return
+	}
+	from, to, alive := n.route(header[:size], client.LocalAddr().String())
+	server, err := new(net.Dialer).DialContext(alive, "tcp", address)
+	if err != nil {
+		return
+	}
+	hangUp := func() { client.Close(); server.Close() }
+	defer hangUp()
+	defer context.AfterFunc(alive, hangUp)()
+	go func() {
+		defer hangUp()
+		n.carry(client, server, to, from)
+	}()
+	n.carry(server, io.MultiReader(bytes.NewReader(header[:size]), client), from, to)
+}
+
+// carry copies one direction of a connection, until reading ends and everything is delivered.
+func (n *relayNetwork) carry(w io.WriteCloser, r io.Reader, from, to int) {
+	if from == to {
+		_, _ = io.Copy(w, r) // the servers notice a broken connection
+		return
+	}
+	type packet struct {
+		arrival time.Time
+		data    []byte
+	}
+	inFlight := make(chan packet, 1<<13)
+	go func() {
+		defer close(inFlight)
+		for buf := make([]byte, 64<<10); ; {
+			size, err := r.Read(buf)
+			if err != nil {
+				return
+			}
+			sent, arrival := n.reserve(from, to, size)
+			inFlight <- packet{arrival, bytes.Clone(buf[:size])}
+			time.Sleep(time.Until(sent) - linkBuffer)
+		}
+	}()
+	for p := range inFlight {
+		time.Sleep(time.Until(p.arrival))
+		if _, err := w.Write(p.data); err != nil {
+			w.Close() // the opposite direction then hangs up
+		}
+	}
+}
+
+// reserve queues size bytes for a link, and returns when the last of them is sent and when it arrives.
+func (n *relayNetwork) reserve(from, to, size int) (sent, arrival time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	link := [2]int{from, to}
+	if sent = time.Now(); n.busyUntil[link].After(sent) {
+		sent = n.busyUntil[link]
+	}
+	if n.shape.rate > 0 {
+		sent = sent.Add(time.Duration(float64(size) / n.shape.rate * float64(time.Second)))
+	}
+	n.busyUntil[link] = sent
+	return sent, sent.Add(n.shape.roundTrip / 2)
+}

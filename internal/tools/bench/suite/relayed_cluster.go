@@ -1,0 +1,179 @@
+package suite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+)
+
+// regionLink is the link to another region in the rows about state transfer.
+var regionLink = linkShape{roundTrip: 80 * time.Millisecond, rate: 100e6 / 8}
+
+// transferTimeout limits each wait in the rows about state transfer, so that a transfer that never ends fails its row.
+const transferTimeout = 90 * time.Second
+
+// scaled applies -scale to a number of keys.
+func (sys *systemUnderTest) scaled(keys int) int {
+	return max(keyClients, int(float64(keys)*sys.scale))
+}
+
+// newRelayNetwork returns a network that ends with the benchmark.
+func (sys *systemUnderTest) newRelayNetwork() *relayNetwork {
+	ctx, cancel := context.WithCancel(sys.ctx)
+	sys.onCleanup(cancel)
+	return newRelayNetwork(ctx)
+}
+
+// relayedCluster is a cluster whose nodes reach each other through a relayNetwork. Clients connect to them directly.
+type relayedCluster struct {
+	*cluster
+	sys      *systemUnderTest
+	network  *relayNetwork
+	profiles []string // the debug address of each node
+}
+
+// newRelayedCluster returns a cluster with one node at each of the given sites. It does not start them.
+func (sys *systemUnderTest) newRelayedCluster(durable bool, sites ...int) (s *relayedCluster, err error) {
+	s = &relayedCluster{cluster: &cluster{ctx: sys.ctx, kvnode: sys.kvnode, env: sys.env}, sys: sys, network: sys.newRelayNetwork()}
+	s.client.Timeout = transferTimeout
+	if durable {
+		if s.data, err = os.MkdirTemp(sys.scratch, "cluster"); err != nil {
+			return nil, err
+		}
+	}
+	sys.onCleanup(func() { _ = s.stop() }) // fails only if a process has already exited
+	return s, s.addNodes(sites...)
+}
+
+// addNodes chooses the addresses of further nodes.
+func (s *relayedCluster) addNodes(sites ...int) error {
+	addresses, release, err := reserveAddresses(2 * len(sites))
+	if err != nil {
+		return err
+	}
+	defer release() // only now, or a relay might take one of them
+	for i, site := range sites {
+		relay, err := s.network.addServer(addresses[2*i], site)
+		if err != nil {
+			return err
+		}
+		s.addresses, s.profiles = append(s.addresses, addresses[2*i]), append(s.profiles, addresses[2*i+1])
+		s.relays, s.nodes = append(s.relays, relay), append(s.nodes, nil)
+	}
+	return nil
+}
+
+// start starts node i.
+func (s *relayedCluster) start(i int, args ...string) (err error) {
+	s.nodes[i], err = s.startNode(i, append(args, "--debug-address", s.profiles[i])...)
+	return err
+}
+
+// startAll starts all nodes as a new cluster.
+func (s *relayedCluster) startAll(shards int) error {
+	for i := range s.nodes {
+		if err := s.start(i, "--shard-count", fmt.Sprint(shards)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startPopulatedCluster starts a cluster of one shard, and writes all keys at its first node. It returns the clients of
+// that node.
+func (sys *systemUnderTest) startPopulatedCluster(keys *keyspace, durable bool, sites ...int) (s *relayedCluster, clients []*rawClient, err error) {
+	if s, err = sys.newRelayedCluster(durable, sites...); err != nil {
+		return nil, nil, err
+	}
+	if err = s.startAll(1); err != nil {
+		return nil, nil, err
+	}
+	if err = s.waitForKeys(0); err != nil {
+		return nil, nil, err
+	}
+	if clients, err = s.connectClients(0); err != nil {
+		return nil, nil, err
+	}
+	if err = keys.writeAllKeys(clients); err != nil {
+		return nil, nil, err
+	}
+	return s, clients, s.waitForKeys(len(keys.writes))
+}
+
+// connectClients opens keyClients connections to node i.
+func (s *relayedCluster) connectClients(i int) (clients []*rawClient, err error) {
+	clients = make([]*rawClient, keyClients)
+	for n := 0; n < len(clients) && err == nil; n++ {
+		clients[n], err = s.sys.connect(s.addresses[i])
+	}
+	return clients, err
+}
+
+// wipe kills node i and deletes its data.
+func (s *relayedCluster) wipe(i int) error {
+	if err := killProcess(s.nodes[i]); err != nil {
+		return err
+	}
+	return os.RemoveAll(s.dataDir(i))
+}
+
+// waitUntilNil calls check until it returns nil. After transferTimeout, it returns the last error.
+func waitUntilNil(ctx context.Context, check func() error) error {
+	for begin := time.Now(); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		err := check()
+		if err == nil {
+			return nil
+		}
+		if time.Since(begin) > transferTimeout {
+			return fmt.Errorf("after %v: %w", transferTimeout, err)
+		}
+	}
+	return ctx.Err()
+}
+
+// readyStatus returns the status of node i, or an error unless that node is ready and serves a shard.
+func (s *relayedCluster) readyStatus(i int) (nodeStatus, error) {
+	st, err := s.fetchStatus(s.addresses[i])
+	if err == nil && (st.Unready != "" || !st.isServingShard(s.relays[i])) {
+		err = fmt.Errorf("node %d has %d keys, and is not ready to serve a shard: %s", i+1, st.Keys, st.Unready)
+	}
+	return st, err
+}
+
+// waitForKeys waits until all nodes are ready, the replicas of each shard have applied the same writes, and the shards
+// hold the given number of keys.
+func (s *relayedCluster) waitForKeys(keys int) error {
+	return waitUntilNil(s.ctx, func() error {
+		for i := len(s.nodes) - 1; i >= 0; i-- { // the last node is usually the one that lags
+			if _, err := s.readyStatus(i); err != nil {
+				return err
+			}
+		}
+		if ok, err := s.hasConverged(); !ok {
+			return cmp.Or(err, errors.New("the replicas have not converged"))
+		}
+		return s.checkKeyCount(keys)
+	})
+}
+
+// checkValues returns an error unless node i has the last value of every key.
+func (s *relayedCluster) checkValues(i int, keys *keyspace) error {
+	clients, err := s.connectClients(i)
+	if err != nil {
+		return err
+	}
+	lost, err := keys.countLostKeys(clients, [][]byte{nil}, os.Stderr)
+	if err == nil && lost > 0 {
+		err = fmt.Errorf("node %d lacks the last value of %d keys", i+1, lost)
+	}
+	return err
+}
+
+// overwriteWhileCut overwrites all keys while the sites are cut off from each other.
+func (s *relayedCluster) overwriteWhileCut(keys *keyspace, clients []*rawClient) error {
+	s.network.disconnect()
+	return keys.overwriteAllKeys(clients)
+}

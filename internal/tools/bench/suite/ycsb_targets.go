@@ -1,0 +1,125 @@
+package suite
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+)
+
+// loadIdleTimeout is how long a cluster gets for the compactions and snapshots that follow loading.
+const loadIdleTimeout = 30 * time.Second
+
+// newYCSBTarget loads count records into a system.
+func newYCSBTarget(sys *systemUnderTest, c RecordClient, count int) (*ycsbTarget, error) {
+	t := &ycsbTarget{sys: sys, records: newRecords(count), client: c}
+	err := t.records.load(sys.ctx, c)
+	if err == nil && sys.cluster != nil {
+		_, err = sys.cluster.waitForConvergence()
+	}
+	if err == nil {
+		cpuTimeWhenIdle(sys.processes, loadIdleTimeout)
+	}
+	return t, err
+}
+
+// startSequiturTarget starts a cluster on disk, and returns it with a client in the default setting.
+func startSequiturTarget(sys *systemUnderTest, shards, count int) (*ycsbTarget, error) {
+	if _, err := sys.startCluster(shards*replicas, shards, true); err != nil {
+		return nil, err
+	}
+	c, err := sys.newSequiturClient(client.Default)
+	if err != nil {
+		return nil, err
+	}
+	return newYCSBTarget(sys, c, count)
+}
+
+// startSequiturTargets returns one cluster twice: with a client in the strong setting, and in the default setting.
+func startSequiturTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
+	causal, err := startSequiturTarget(sys, 1, count)
+	if err != nil {
+		return nil, err
+	}
+	c, err := sys.newSequiturClient(client.Strong)
+	return []*ycsbTarget{{sys: sys, records: causal.records, client: c}, causal}, err
+}
+
+func startEtcdTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
+	members, err := sys.startEtcd()
+	if err != nil {
+		return nil, err
+	}
+	c, err := sys.dialEtcd(clientAddresses(members)...)
+	if err != nil {
+		return nil, err
+	}
+	t, err := newYCSBTarget(sys, c, count)
+	return []*ycsbTarget{t}, err
+}
+
+func startNATSTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
+	c, err := sys.startNATS()
+	if err != nil {
+		return nil, err
+	}
+	t, err := newYCSBTarget(sys, c, count)
+	return []*ycsbTarget{t}, err
+}
+
+// sequiturClient implements RecordClient with the Go client.
+type sequiturClient struct {
+	store    *client.Store
+	fellBack atomic.Bool
+}
+
+func (sys *systemUnderTest) newSequiturClient(consistency client.Consistency) (_ RecordClient, err error) {
+	c := new(sequiturClient)
+	c.store, err = client.New(client.Config{Nodes: sys.cluster.addresses, Consistency: consistency, OnFallback: func(string) { c.fellBack.Store(true) }})
+	if err == nil {
+		sys.onCleanup(c.Close)
+	}
+	return c, err
+}
+
+func (c *sequiturClient) Close() { c.store.Close() }
+
+func (c *sequiturClient) Load(ctx context.Context, records map[string]string) error {
+	parts := []client.Part{client.RequireQuorum()}
+	for key, value := range records {
+		parts = append(parts, client.Put(key, value))
+	}
+	_, err := c.store.Write(client.WithSession(ctx), parts...)
+	return err
+}
+
+func (c *sequiturClient) Read(ctx context.Context, key string) (value string, err error) {
+	exists, err := c.store.Get(ctx, key, &value)
+	if err == nil && !exists {
+		err = fmt.Errorf("the key %s does not exist", key)
+	}
+	return value, err
+}
+
+// Write fails after a fallback, because the other stores always wait for a majority.
+func (c *sequiturClient) Write(ctx context.Context, key, value string) error {
+	err := c.store.Put(ctx, key, value)
+	if err == nil && c.fellBack.Load() {
+		err = errors.New("a write found no quorum, and fell back to a single replica")
+	}
+	return err
+}
+
+func (c *sequiturClient) Modify(ctx context.Context, key string, change func(string) (string, error)) error {
+	return c.store.Update(ctx, key, func(text json.RawMessage) (any, error) {
+		var old string
+		if err := json.Unmarshal(text, &old); err != nil {
+			return nil, fmt.Errorf("the value of %s is %q: %w", key, text, err)
+		}
+		return change(old)
+	})
+}
