@@ -363,9 +363,9 @@ var table = []packagePolicy{
 	},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
-		// responses, and client to measure its leases.
-		packages: "./internal/tools/bench",
-		allow:    []string{"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
+		// responses, and client for YCSB and leases. Only the module in bench/peers imports etcd and NATS.
+		packages: "./internal/tools/bench/...",
+		allow:    []string{"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/bench/suite", "./internal/tools/checkout", "./internal/base/words", router},
 	},
 	{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
