@@ -28,6 +28,11 @@ BUGS ?=
 
 # The packages that go.mod hides from "./...".
 HIDDEN := ./cmd/simulate/planted/mutants ./cmd/simulate/planted/mutants/on ./cmd/simulate/planted/scorecard ./cmd/tab/store
+# The module in which the benchmarks depend on etcd and NATS.
+PEERS := internal/tools/bench/peers
+# Optimizing them would take longer than linting and testing that module, which share the compiled packages.
+IN_PEERS := cd $(PEERS) && GOFLAGS="$$GOFLAGS $(foreach tree,go.etcd.io/etcd go.etcd.io/bbolt go.opentelemetry.io go.uber.org/zap \
+	golang.org/x/net google.golang.org/grpc github.com/grpc-ecosystem github.com/nats-io,'-gcflags=$(tree)/...=-N -l -dwarf=false')"
 
 # Extra "go test" flags for "make test".
 TESTFLAGS ?=
@@ -38,7 +43,7 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(shell go env GOFLAGS)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-all check fmt lint lint-clients test-with test-releases test-shell test-programs test-found \
+.PHONY: help demo test test-all check fmt lint lint-clients test-peers test-with test-releases test-shell test-programs test-found \
 	kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt planted scorecard mutants fuzz cover clean
 
 help: ## list the targets
@@ -52,6 +57,7 @@ test: ## run the quick tests
 
 test-all: ## run the quick, slow and long tests, with many more random runs
 	go test $(if $(FRESH),-count=1) -timeout 30m -vet=off ./...
+	$(IN_PEERS) go test $(if $(FRESH),-count=1) -vet=off
 
 check: lint test ## run the linter and the quick and slow tests; do this before a commit
 	./scripts/test slow
@@ -61,9 +67,13 @@ fmt: $(GOLANGCI) ## format all Go files
 
 lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 	GOGC=200 $(GOLANGCI) run ./... $(HIDDEN)
+	$(IN_PEERS) GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
 
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients
+
+test-peers: ## run the benchmarks briefly with etcd and NATS, which it compiles
+	$(IN_PEERS) go test -short -vet=off
 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes, alerts or histories
 	./scripts/test-with $(WHAT)
@@ -101,7 +111,7 @@ images: ## regenerate docs/images (needs Chromium and Graphviz)
 	dot -Tsvg -o docs/images/architecture.svg docs/images/architecture.dot
 	go test -count=1 -vet=off -v -run '^TestImages$$' ./internal/test/browser -shots "$(CURDIR)/docs/images"
 
-bench: ## print the benchmark table (14 minutes); WHAT=help lists the other benchmarks
+bench: ## print the benchmark table (15 minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html
