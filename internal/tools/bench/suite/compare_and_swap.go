@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// compareAndSwapBench is the benchmark in which clients increment keys with conditional writes. The clients are spread
-// over the nodes of a durable cluster.
+// compareAndSwapBench is the benchmark in which clients increment keys with conditional writes. The clients start out
+// spread over the nodes of a durable cluster.
 type compareAndSwapBench struct{ clients, keys int }
 
 // counterClient reads and increments a key that holds a number, on behalf of one client.
@@ -46,6 +46,7 @@ func (c compareAndSwapBench) setup(sys *systemUnderTest) (roundFunc, error) {
 		return c.newRoundFunc(counters, func() error { return nil })
 	}
 	return c.setupSequitur(sys, func(conn *rawClient, path string) counterClient {
+		conn.followsLeader = c.keys == c.clients // the reads of a shared key are causal, and go to any node
 		return &sequiturCASCounter{rawClient: conn, path: path}
 	})
 }

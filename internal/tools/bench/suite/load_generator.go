@@ -22,6 +22,10 @@ type rawClient struct {
 	status       int                    // HTTP status of the last response, or 0
 	chunked      bool                   // the last body is chunked and has not been read
 	readResponse func(*rawClient) error // reads a response; nil means HTTP
+
+	followsLeader bool   // move to the node that a response names as the leader, as the Go client does
+	address       string // of the node to which conn leads
+	leader        []byte // the leader that the last response names; may be empty
 }
 
 // connect dials address. It uses TLS if tlsConfig is not nil.
@@ -33,7 +37,7 @@ func connect(address string, tlsConfig *tls.Config) (*rawClient, error) {
 	if tlsConfig != nil {
 		conn = tls.Client(conn, tlsConfig)
 	}
-	return &rawClient{conn: conn, reader: bufio.NewReader(conn)}, nil
+	return &rawClient{conn: conn, reader: bufio.NewReader(conn), address: address}, nil
 }
 
 // roundTrip sends a request and reads the response.
@@ -50,10 +54,27 @@ func (c *rawClient) roundTrip(request []byte) error {
 // roundTripWithTimeout is like roundTrip, but fails if the response takes longer than requestTimeout.
 func (c *rawClient) roundTripWithTimeout(request []byte) error {
 	c.status = 0
+	if err := c.moveToLeader(); err != nil {
+		return err
+	}
 	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	return c.roundTrip(request)
+}
+
+// moveToLeader replaces the connection if c follows the leader and the last response has named another node.
+func (c *rawClient) moveToLeader() error {
+	if !c.followsLeader || len(c.leader) == 0 || string(c.leader) == c.address {
+		return nil
+	}
+	next, err := connect(string(c.leader), nil)
+	if err != nil {
+		return err
+	}
+	c.conn.Close()
+	c.conn, c.reader, c.address = next.conn, next.reader, next.address
+	return nil
 }
 
 var (
@@ -62,6 +83,7 @@ var (
 	tagPrefix    = []byte("ETag: ")
 	lengthPrefix = []byte("Content-Length: ")
 	tokenPrefix  = []byte("X-Causal-Metadata: ")
+	leaderPrefix = []byte("Sequitur-Leader: ")
 )
 
 // readHTTPResponse reads an HTTP response. It parses as little as possible, to leave the CPU to the server. It returns
@@ -76,7 +98,7 @@ func (c *rawClient) readHTTPResponse() error {
 		status, _ = strconv.Atoi(string(rest[:3])) // 0 becomes a statusError too
 	}
 	length := 0
-	c.token, c.tag, c.chunked = c.token[:0], c.tag[:0], false
+	c.token, c.tag, c.leader, c.chunked = c.token[:0], c.tag[:0], c.leader[:0], false
 	for {
 		if line, err = c.reader.ReadSlice('\n'); err != nil {
 			return err
@@ -90,6 +112,8 @@ func (c *rawClient) readHTTPResponse() error {
 			}
 		} else if text, ok := bytes.CutPrefix(line, tokenPrefix); ok {
 			c.token = append(c.token, bytes.TrimSpace(text)...)
+		} else if text, ok := bytes.CutPrefix(line, leaderPrefix); ok {
+			c.leader = append(c.leader, bytes.TrimSpace(text)...)
 		} else if line[0] == 'E' && len(line) > len(tagPrefix) && bytes.EqualFold(line[:len(tagPrefix)], tagPrefix) {
 			c.tag = append(c.tag, bytes.TrimSpace(line[len(tagPrefix):])...)
 		} else if bytes.Equal(line, chunkedLine) {

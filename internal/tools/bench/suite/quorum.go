@@ -12,7 +12,8 @@ import (
 )
 
 // quorumBench is the benchmark of requests that need a majority in both Sequitur and etcd: linearizable reads, or
-// unconditional writes as the clients send them by default. The clients are spread over the nodes of a durable cluster.
+// unconditional writes as the clients send them by default. The clients start out spread over the nodes of a durable
+// cluster.
 type quorumBench struct{ writes bool }
 
 // quorumClient reads and writes plainValue on behalf of one client.
@@ -64,6 +65,7 @@ func connectToSequiturQuorum(sys *systemUnderTest) (clients []quorumClient, err 
 				return nil, err
 			}
 		}
+		conn.followsLeader = true
 		clients = append(clients, &sequiturQuorumClient{rawClient: conn, stream: wire.StreamIDPrefix + rand.Text()})
 	}
 	return clients, nil
