@@ -290,3 +290,32 @@ func TestStatements(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+// TestCopyWithoutWaiting checks clients that send their COPY data before the server has asked for it, as pgx does.
+func TestCopyWithoutWaiting(t *testing.T) {
+	s := must(started(t, Postgres).OpenSession(1))
+	defer s.Close()
+	c := connected(Postgres, s)
+	c.query(accounts)
+	const statement = "copy accounts from stdin"
+	row := func(id int) *pgproto3.CopyData { return &pgproto3.CopyData{Data: fmt.Appendf(nil, "%d\t0\n", id)} }
+	done, sync := &pgproto3.CopyDone{}, &pgproto3.Sync{}
+	for _, test := range []struct {
+		messages []pgproto3.FrontendMessage
+		want     string
+	}{
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: statement}, row(3), done}, "COPY 1"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "copy missing from stdin"}, row(4), done}, "does not exist"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: statement}, row(3), done}, "duplicate key"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Parse{Query: statement}, &pgproto3.Bind{}, &pgproto3.Execute{}, sync, row(4), done, sync}, "COPY 1"},
+	} {
+		var data []byte
+		for _, m := range test.messages {
+			data = must(m.Encode(data))
+		}
+		r, _ := c.send(data)
+		wantIn(t, string(r.Data), test.want)
+		wantIn(t, string(r.Data), "Z\x00\x00\x00\x05I")
+	}
+	wantIn(t, c.replyText("select concat('rows ', count(*)) from accounts"), "rows 4")
+}

@@ -31,13 +31,17 @@ type postgresProxy struct {
 
 // pendingMessage is a message to which the server has yet to respond.
 type pendingMessage struct {
-	kind      byte               // the message type, or internalSync for a Sync from this package
+	kind      byte               // the message type, earlyCopyEnd, or internalSync for a Sync from this package
 	sql       string             // for the trace
 	statement *postgresStatement // the statement that the message refers to, if any
 	bind      []byte             // the Bind message of that statement
 }
 
-const internalSync = 0
+// The kinds of pendingMessage that are not message types.
+const (
+	internalSync = iota
+	earlyCopyEnd // the client has ended its COPY data before the server asked for it
+)
 
 // deadlockTimeout is how long a statement waits for a lock before the server checks for a deadlock. The simulation
 // resumes only after that check, so the statement that fails is always the one that caused the deadlock.
@@ -124,6 +128,9 @@ func (c *postgresProxy) rewriteRequest(kind byte, body []byte) []byte {
 			m.sql = m.statement.sql
 		}
 	case 'c', 'f':
+		if !c.copying && len(c.pending) > 0 {
+			c.pending = append(c.pending, pendingMessage{kind: earlyCopyEnd})
+		}
 		c.copying = false
 	}
 	if kind == 'S' {
@@ -139,7 +146,7 @@ func (c *postgresProxy) rewriteRequest(kind byte, body []byte) []byte {
 // hasPending reports whether a response from the server is outstanding. It ignores messages that are not yet followed
 // by a Sync or Flush message, because the server buffers their responses.
 func (c *postgresProxy) hasPending() bool {
-	for len(c.pending) > 0 && c.pending[0].kind == 'H' {
+	for len(c.pending) > 0 && (c.pending[0].kind == 'H' || c.pending[0].kind == earlyCopyEnd) {
 		c.pending = c.pending[1:]
 	}
 	for _, m := range slices.Backward(c.pending) { // the Sync of a large batch is at its end
@@ -162,7 +169,7 @@ func (c *postgresProxy) forwardToClient() {
 			return
 		}
 		c.blockedSince = time.Time{}
-		c.hasPending() // drops leading Flush messages
+		c.hasPending() // drops the leading messages that get no response
 		if c.handleResponseMessage(kind, body) {
 			l.queueForClient(bytes.ReplaceAll(l.fromServer[:len(l.fromServer)-len(rest)], []byte(c.database.name), []byte(visibleDatabaseName)))
 		}
@@ -204,8 +211,11 @@ func (c *postgresProxy) handleResponseMessage(kind byte, body []byte) bool {
 		}
 		c.pending = c.pending[next:]
 	case 'G':
-		c.copying, c.changed = true, true
-		c.pending = c.pending[:1] // the server ignores Sync until the COPY data is complete
+		end := slices.IndexFunc(c.pending, func(m pendingMessage) bool { return m.kind == earlyCopyEnd })
+		if c.copying, c.changed = end < 0, true; c.copying {
+			end = len(c.pending) - 1
+		}
+		c.pending = slices.Delete(c.pending, 1, end+1) // the server ignores Sync until the COPY data is complete
 	case 'C', '1', '2', '3', 'T', 'n', 'I', 's':
 		if kind == 'C' {
 			c.recordStatement(first.sql)
