@@ -80,7 +80,7 @@ func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return t.adoptDiscoveredWorkload(ctx, found)
+		return t.adoptDiscoveredWorkload(ctx, found, s.readWrites)
 	}
 }
 
@@ -151,8 +151,8 @@ func (t *serviceCommand) apiKeys() (all []string) {
 }
 
 // adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the
-// service's routes, and prints those requests.
-func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result) error {
+// service's routes, and prints those requests. readWrites is true if a read has changed data.
+func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result, readWrites bool) error {
 	t.survey, t.script, t.workload = *found, found.Script, found.Requests
 	t.report.Requests = append([]survey.Trait{}, found.Traits...)
 	for _, route := range found.Skipped {
@@ -176,7 +176,7 @@ func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *sur
 		}
 		t.printLine("", "%s   %s", request, strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
 	}
-	canRace := t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.survey.Rejected))) > 0
+	canRace := readWrites || t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.survey.Rejected))) > 0
 	if len(t.named) == 0 && len(t.readableWrites()) == 0 && !canRace {
 		return t.noWorkloadError()
 	}

@@ -317,3 +317,12 @@ func TestSecretsInStatements(t *testing.T) {
 	c.addResult(faultResult{Faults: "none", Verdict: "violated", Failure: &failureReport{Rule: outside.CheckRule, Details: `[{"invite":"` + random + `"}]`}})
 	contains(t, out.String(), `"invite":"SECRET"`)
 }
+
+// TestVariantsOfLimiter checks a race between reads, which only the expiry of a Redis key reveals. The fixed service has
+// no write, so it cannot pass.
+func TestVariantsOfLimiter(t *testing.T) {
+	skipUnless(t, "NETSIM_SERVERS", "make test-with WHAT=servers")
+	args := []string{"--faults", "races", "--real", "redis", "./testdata/limiter"}
+	contains(t, tryExpecting(t, output.ExitFailed, args...), "GET /quote leave a Redis key without the expiry", "key: hits")
+	tryExpecting(t, output.ExitUndecided, append(args, "fixed")...)
+}

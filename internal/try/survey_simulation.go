@@ -23,6 +23,7 @@ type probeSimulation struct {
 	seed       netsim.Seed
 	reached    map[*server]bool // servers that the program connected to, across resets
 	lastChange netsim.Time      // when a statement last changed data on a real server
+	readWrites bool             // a read has changed data on a real server
 	last       traceEvent       // the latest request
 	crash      *failureReport   // the first panic or unexpected exit
 }
@@ -99,7 +100,9 @@ func (s *probeSimulation) roundTrip(m program.Message, timeout netsim.Time) (pro
 
 // Ask implements survey.World.
 func (s *probeSimulation) Ask(m program.Message) (program.Message, error) {
+	before := s.lastChange
 	answer, err := s.roundTrip(m, 10*netsim.Second)
+	s.readWrites = s.readWrites || m.Method == http.MethodGet && s.lastChange != before
 	if text := s.Service().Output(); answer.Status >= http.StatusInternalServerError && s.trial.firstErrorLine == "" {
 		if i := slices.IndexFunc(text[max(0, len(text)-4):], errorLine.MatchString); i >= 0 {
 			s.trial.firstErrorLine = oneLine(text[max(0, len(text)-4)+i])

@@ -213,6 +213,9 @@ func (g *group) check(o *outcome) (rule, text string) {
 			g.warn(fmt.Sprintf("one of the %s can fail with status %d", g, response.Status))
 		}
 	}
+	if key := g.lostExpiry(o); key != "" {
+		return RaceRule, fmt.Sprintf("race: %s leave a Redis key without the expiry that it has in every serial order\nkey: %s", g, key)
+	}
 	defer g.reviewIgnoredAmounts(o)
 	explains := func(s *outcome) bool {
 		return g.sameState(o, s) && every(o.order, func(call int) bool { return g.sameResponse(o, s, call) })

@@ -153,3 +153,26 @@ func TestPartialUpdates(t *testing.T) {
 		t.Errorf("got %+v", calls)
 	}
 }
+
+func TestLostExpiry(t *testing.T) {
+	leaving := func(persistentKeys, command string, order ...int) *outcome {
+		o := parseOutcome("200|200|", order...)
+		o.persistentKeys, o.events = strings.Fields(persistentKeys), []event{{statements: []statement{{Text: command}}}}
+		return o
+	}
+	expiring := leaving("total", "EXPIRE hits 60", 0, 1)
+	for name, test := range map[string]struct {
+		serial     []*outcome
+		keys, want string
+	}{
+		"lost":             {[]*outcome{expiring}, "hits total", "hits"},
+		"kept":             {[]*outcome{expiring}, "total", ""},
+		"other cached key": {[]*outcome{expiring}, "hit total", ""},
+		"other order":      {[]*outcome{expiring, leaving("hits total", "INCR hits", 1, 0)}, "hits total", ""},
+	} {
+		g := &group{search: &search{}, serial: test.serial}
+		if got := g.lostExpiry(leaving(test.keys, "INCR hits", 0, 1)); got != test.want {
+			t.Errorf("%s: got the key %q, want %q", name, got, test.want)
+		}
+	}
+}

@@ -3,12 +3,15 @@ package interleave
 import (
 	"slices"
 	"sync"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
 // A plan holds the tasks of a search, each list with the most promising ones first.
 type plan struct {
 	required []task // with one pause; the search is incomplete without them
 	further  []task // with one pause, for the variants of requests; they get the time that remains
+	counting []task // with one pause, for reads that change data; they get the time that remains after that
 	deep     []task // with two pauses
 }
 
@@ -55,8 +58,25 @@ func (s *search) planTasks(writes []int) plan {
 	return plan{
 		required: slices.Concat(basic, varied, limits, jobs, mixed, s.crashes),
 		further:  slices.Concat(siblings, further, others),
+		counting: s.countingTasks(),
 		deep:     slices.Concat(basic, varied, limits, mixed, triples),
 	}
+}
+
+// countingTasks returns the tasks for the reads that change data in several statements. Of those that make the same
+// changes, as under a common rate limit, only the first gets one.
+func (s *search) countingTasks() (all []task) {
+	var seen [][]string
+	for _, i := range s.stepsWith(func(_ *web.Request, p *profile) bool { return p.counts && len(p.statements) > 1 }) {
+		var texts []string
+		for _, one := range filter(s.profiles[i].statements, func(s statement) bool { return s.Changed || isExpiry(s) }) {
+			texts = append(texts, one.Text)
+		}
+		if !slices.ContainsFunc(seen, func(other []string) bool { return slices.Equal(texts, other) }) {
+			seen, all = append(seen, texts), append(all, newTask(func() *group { return s.repeat(i, s.newValues(i), 0, 2) }, i))
+		}
+	}
+	return all
 }
 
 // variedTasks returns the tasks for the first two calls of each variation, and for the last two before its limit.

@@ -16,6 +16,7 @@ type profile struct {
 	unsent bool // its origin is from Options.Unsent
 	caches bool // it is a read that runs other statements the second time
 	once   bool // it is a read that changes data, and is rejected the second time
+	counts bool // it is a read that changes data each time, like one with a view counter or a rate limit
 }
 
 // A role is the purpose of a step in the script.
@@ -103,7 +104,8 @@ func (s *search) profileScript() []int {
 		twice := s.rehearse(i, s.calls(slices.Concat(setup, []int{i, i}), 0))[len(setup):]
 		s.profiles[i] = profile{
 			origin: i, setup: setup, exchange: twice[0], caches: len(twice[0].statements) != len(twice[1].statements),
-			once: twice[0].tookEffect() && !twice[1].succeeded() && twice[1].response.Status != http.StatusTooManyRequests,
+			once:   twice[0].tookEffect() && !twice[1].succeeded() && twice[1].response.Status != http.StatusTooManyRequests,
+			counts: twice[0].tookEffect() && changesData(twice[1].statements) && (twice[1].succeeded() || twice[1].response.Status == http.StatusTooManyRequests),
 		}
 	}
 	s.watchBackground(working)

@@ -168,6 +168,7 @@ type outcome struct {
 	changed         bool              // the racing calls changed data
 	tables          map[string]any
 	state           map[string]any // the tables, and the responses to all reads
+	persistentKeys  []string       // the Redis keys without an expiry
 	violation       error          // a crash or a failed check
 	events          []event
 	points          int                 // the number of places at which the first call can be paused
@@ -315,6 +316,9 @@ func (r *run) runChecks() error {
 func (r *run) observe(o *outcome, racing []call) {
 	o.tables = r.readTables()
 	o.state, o.violation = maps.Clone(o.tables), r.runChecks()
+	keys, err := outside.PersistentKeys(r.sim.World)
+	r.fail(err)
+	o.persistentKeys = keys
 	sent := map[program.Message]bool{}
 	for _, c := range racing {
 		for i, read := range r.Script {

@@ -19,6 +19,7 @@
 //	variation.go      the ways in which two calls of one request can differ
 //	run.go            running a group under one schedule
 //	compare.go        deciding whether a serial order explains an outcome
+//	expiry.go         detecting a Redis key that has lost its expiry
 //	server_errors.go  deciding whether concurrency has caused a 5xx status
 //	jobs.go           finding background jobs, and running a request during one
 //	jobs_compare.go   deciding whether such a run shows a race
@@ -115,6 +116,9 @@ func Search(ctx context.Context, options Options) (Result, error) {
 		if late := s.runTasks(tasks.further, 1, deadline); late > 0 {
 			s.warn("there was no time for " + words.Counted(late, "group") + " of concurrent requests with other choices or amounts; raise --for")
 		}
+		if late := s.runTasks(tasks.counting, 1, deadline); late > 0 {
+			s.warn("there was no time to race " + words.Counted(late, "read") + " that changed data; raise --for")
+		}
 		if every(s.result.Findings, (*Finding).isServerError) {
 			s.runTasks(tasks.deep, 2, time.Now().Add(s.TimeLimit))
 		}
@@ -175,6 +179,7 @@ func (s *search) runTask(t task, pauses int, wantsErrors bool) {
 	s.addFindings(t, failure, serverError)
 	s.result.Undecided = append(s.result.Undecided, g.undecided...)
 	switch interleaved := g.symmetric && g.isViable() && g.serial[0].points > 0; {
+	case failure == nil && s.profiles[t.steps[0]].counts: // it does not stand in for a write
 	case failure != nil, interleaved && g.serial[0].changed:
 		s.result.Checked = append(s.result.Checked, s.original(t.steps[0]))
 	case interleaved:

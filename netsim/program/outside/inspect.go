@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -58,6 +59,37 @@ func Snapshot(w *netsim.World[program.Message]) (tables map[string][]Row, err er
 // SkipIDs advances every sequence or auto-increment counter in the SQL database of a run by count.
 func SkipIDs(w *netsim.World[program.Message], count int) error {
 	return withSQLDatabase(w, func(ctx context.Context, d sqlDatabase) error { return d.skipIDs(ctx, count) })
+}
+
+const persistentKeysScript = `
+local keys = {}
+for _, key in ipairs(redis.call('KEYS', ARGV[1])) do
+	if redis.call('PTTL', key) == -1 then table.insert(keys, key) end
+end
+return keys`
+
+// PersistentKeys returns the keys in the Redis servers of a run that never expire, in sorted order.
+func PersistentKeys(w *netsim.World[program.Message]) (all []string, err error) {
+	for id := range netsim.NodeID(w.Len()) {
+		if g, ok := w.Node(id).(*program.Gateway); ok {
+			if s, ok := g.Session().(*runSession); ok {
+				if d, ok := s.database.(*redisDatabase); ok {
+					keys, failure := d.persistentKeys()
+					all, err = append(all, keys...), errors.Join(err, failure)
+				}
+			}
+		}
+	}
+	slices.Sort(all)
+	return all, err
+}
+
+func (d *redisDatabase) persistentKeys() (keys []string, err error) {
+	reply, err := queryRedis(d.control, "EVAL", persistentKeysScript, "0", d.keyPrefix()+"*")
+	for _, key := range reply.items {
+		keys = append(keys, strings.TrimPrefix(key.text, d.keyPrefix()))
+	}
+	return keys, err
 }
 
 // CheckRule is the rule name of a CheckError whose query returned rows.

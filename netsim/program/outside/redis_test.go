@@ -271,3 +271,13 @@ func TestStartedRedis(t *testing.T) {
 		s.Close()
 	}
 }
+
+func TestPersistentKeys(t *testing.T) {
+	onBothRedis(t, func(t *testing.T, c *testClient) {
+		c.call("INCR kept")
+		c.call("SET expiring 1 EX 100")
+		if keys := must(c.session.(*runSession).database.(*redisDatabase).persistentKeys()); fmt.Sprint(keys) != "[kept]" {
+			t.Errorf("got the keys %q, want only kept", keys)
+		}
+	})
+}
