@@ -113,7 +113,7 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 		if other, tables, err := t.startWithTables(ctx); err == nil { // the rows and enumerations are only hints
 			enumerations, _ := other.Enumerations()
 			other.Close()
-			options.Tables = tables
+			options.Tables, options.Passwords = tables, t.passwordsInSource()
 			for _, r := range t.routes {
 				addSchemaHints(r.Fields, r.Path, enumerations)
 				addSchemaHints(r.Query, r.Path, enumerations)
@@ -148,6 +148,15 @@ func (t *serviceCommand) apiKeys() (all []string) {
 		}
 	}
 	return all
+}
+
+// passwordsInSource returns the passwords that the service, or a command that prepares it, may give to its accounts.
+func (t *serviceCommand) passwordsInSource() []string {
+	var packages []string
+	for _, m := range t.machines {
+		packages = append(packages, m.pkg)
+	}
+	return fallback.Passwords(packages, t.tags)
 }
 
 // adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the

@@ -11,6 +11,7 @@
 //	explore_routes.go    generating writes for the routes in the source, and reads that return their values
 //	path_parameters.go   filling in path parameters
 //	request_body.go      building a body, and adjusting it after an error response
+//	headers.go           the headers of generated requests
 //	field_values.go      candidate values for a field
 //	write_read_pairs.go  classifying a write and its read: appending or replacing, asynchronous, idempotent
 //	false_positives.go   ruling out false positives: interfering writes, accounts, expiry, warm-up, pagination

@@ -211,22 +211,6 @@ func (s *surveyor) listQueries(r *routes.Route) (all []string) {
 	return append(all, "")
 }
 
-var identityHeader = regexp.MustCompile(`(?i)^x-(user|tenant|account|customer|owner|org\w*)(-?id)?$`)
-
-// headersForRoute returns the header lines for a request to r, other than Content-Type.
-func (s *surveyor) headersForRoute(r *routes.Route) string {
-	own := ""
-	for _, name := range r.Headers {
-		switch {
-		case idempotencyHeader.MatchString(name) && r.Method != http.MethodGet && r.Method != http.MethodDelete:
-			own += name + ": $newid\n"
-		case identityHeader.MatchString(name):
-			own += name + ": " + constantUUID + "\n"
-		}
-	}
-	return mergeHeaders(own, s.header)
-}
-
 // sendDraft sends a draft, and adjusts and resends it after each error response. Each attempt writes a new unique
 // value, unless fixedValue is not 0.
 func (s *surveyor) sendDraft(d *requestDraft, fixedValue int) (r web.Request, value int, resp program.Message) {

@@ -22,6 +22,7 @@ type listService struct {
 	store     func(m program.Message) string
 	rejection string
 	login     func(body string) bool // if not nil, other requests need the token from POST /login
+	host      string                 // if not empty, the only host that it serves
 
 	now      netsim.Time
 	items    []string
@@ -36,6 +37,8 @@ func (s *listService) Reset() error             { s.items = nil; return nil }
 func (s *listService) Ask(m program.Message) (program.Message, error) {
 	s.now, s.received = s.now+netsim.Millisecond, append(s.received, m.Method+" "+m.Path+" "+m.Body)
 	switch {
+	case m.Get("Host") != s.host:
+		return program.Message{Status: http.StatusBadRequest, Body: "unknown tenant"}, nil
 	case m.Path == "/login" && s.login(m.Body):
 		return program.Message{Status: http.StatusOK, Body: `{"token":"t"}`}, nil
 	case m.Path == "/login", s.login != nil && m.Get("Authorization") != "Bearer t":
@@ -181,6 +184,62 @@ func TestAdminLogin(t *testing.T) {
 		s := accepting(admin, own)
 		if expectWorkload(t, s, options, want); s.hasReceived("admin") {
 			t.Errorf("the admin account was tried despite the login %v and the header %q", options.Login, options.Header)
+		}
+	}
+}
+
+func TestSeededAccount(t *testing.T) {
+	const login = `{"email":"boss@shop.test","password":"second"}`
+	s := &listService{store: storeMember("text"), login: func(body string) bool { return body == login }}
+	options := Options{
+		Routes: []routes.Route{
+			postItems(routes.Field{Name: "text"}), listRoute,
+			{Method: "POST", Path: "/login", Body: routes.JSON, Fields: []routes.Field{{Name: "email"}, {Name: "password"}}},
+		},
+		Passwords: []string{"first", "second"},
+		Tables: map[string][]map[string]any{
+			"contacts": {{"email": "admin@shop.test"}},
+			"users":    {{"email": "ann@shop.test", "password_hash": "x"}, {"email": "boss@shop.test", "password_hash": "y", "role": "admin"}},
+		},
+	}
+	expectWorkload(t, s, options, "[POST /login "+login+` POST /items {"text":"$value"} GET /items]`)
+}
+
+func TestLocalhost(t *testing.T) {
+	known := []routes.Route{postItems(routes.Field{Name: "text"}), listRoute}
+	expectWorkload(t, &listService{store: storeMember("text"), host: "localhost"}, Options{Routes: known}, `[POST /items {"text":"$value"} GET /items]`)
+}
+
+// TestDemandingRoutes checks routes that accept only one of the later drafts, or need a header.
+func TestDemandingRoutes(t *testing.T) {
+	text := routes.Field{Name: "text"}
+	guarded := postItems(text)
+	guarded.Headers = []string{"X-Requested-With", "X-Project-ID"}
+	for name, test := range map[string]struct {
+		route   routes.Route
+		accepts func(m program.Message) bool
+	}{
+		"field of unknown type": {
+			postItems(routes.Field{Name: "event", Kind: routes.Any}, text),
+			func(m program.Message) bool { return !strings.Contains(m.Body, "event") },
+		},
+		"short booking": {
+			postItems(text, routes.Field{Name: "enter", Kind: routes.Time, Required: true}, routes.Field{Name: "leave", Kind: routes.Time, Required: true}),
+			func(m program.Message) bool {
+				return strings.Contains(m.Body, `"enter":"2026-01-02T10:00:00Z","leave":"2026-01-02T11:00:00Z"`)
+			},
+		},
+		"headers":      {guarded, func(m program.Message) bool { return m.Get("X-Requested-With") != "" && m.Get("X-Project-ID") != "" }},
+		"content type": {routes.Route{Method: "POST", Path: "/items"}, func(m program.Message) bool { return m.Get("Content-Type") != "" }},
+	} {
+		s := &listService{rejection: "bad Content-Type or body", store: func(m program.Message) string {
+			if !test.accepts(m) {
+				return ""
+			}
+			return m.Body
+		}}
+		if r, err := Run(s, Options{Routes: []routes.Route{test.route, listRoute}}); err != nil || len(r.Skipped) > 0 {
+			t.Errorf("%s: skipped %v after the requests %q; error %v", name, r.Skipped, s.received, err)
 		}
 	}
 }

@@ -24,6 +24,7 @@ var (
 	referenceName   = regexp.MustCompile(`(?i:[_-](id|ids|uuid))$|[a-z](ID|Id|IDs|Ids|UUID)$`)
 	keyName         = regexp.MustCompile(`^(key|name|id|slug|path)$`)
 	timeName        = regexp.MustCompile(`date|time$|deadline|birth|^dob$|^(created|updated|expires|due|starts?|ends?|scheduled|published)(at|on)$|^due$`)
+	endTimeName     = regexp.MustCompile(`end|expir|until|leave|checkout|finish|^to$`)
 	permissiveName  = regexp.MustCompile(`admin|active|enabled|public|published|accept|agree|visible|available|oncall`) // true allows more actions or shows more data
 	smallNumberName = regexp.MustCompile(`rating|priority|status|quantity|qty`)
 	loginName       = regexp.MustCompile(`^(login|identifier|identity|user|account|emailorusername|usernameoremail)$`)
@@ -66,6 +67,8 @@ func (s *surveyor) candidateValues(f routes.Field, style bodyStyle) []string {
 		all = append(all[:min(3, len(all))], "$value")
 	case style == hintedValues && len(f.Hints) > 0:
 		all = slices.Clone(f.Hints)
+	case style == nextDay && f.Kind == routes.Time:
+		all = []string{timeOnNextDay(normalizeName(f.Name))}
 	case party != "":
 		all = []string{party}
 	case style >= existingValues && !isReference(f.Name) && existing != "":
@@ -175,8 +178,17 @@ func candidateTimes(name, layout string) []string {
 	switch {
 	case strings.Contains(name, "birth") || name == "dob":
 		later = begin.AddDate(-30, 0, 0)
-	case strings.Contains(name, "end") || strings.Contains(name, "expir") || strings.Contains(name, "until"):
+	case endTimeName.MatchString(name):
 		later = later.AddDate(0, 1, 0).Add(time.Hour)
 	}
 	return []string{later.Format(layout), begin.Format(layout)}
+}
+
+// timeOnNextDay returns 10:00 on the second day of the simulation, or 11:00 for an end time.
+func timeOnNextDay(name string) string {
+	at := time.Unix(0, netsim.DefaultEpoch).UTC().Add(34 * time.Hour)
+	if endTimeName.MatchString(name) {
+		at = at.Add(time.Hour)
+	}
+	return at.Format(time.RFC3339)
 }

@@ -107,10 +107,10 @@ func (s *surveyor) findSignUpAndLogin() web.Requests {
 	return s.findAdminLogin(logins)
 }
 
-// findAdminLogin tries the admin account that many services create at their first start.
+// findAdminLogin tries the accounts that many services create at their first start.
 func (s *surveyor) findAdminLogin(logins []*routes.Route) web.Requests {
 	for _, in := range logins {
-		for _, account := range fallback.AdminLogins(s.Header, s.Keys) {
+		for _, account := range fallback.AdminLogins(s.Header, s.Keys, s.Passwords, s.Tables) {
 			password := account.Password
 			if quoted := strconv.Quote(password); in.Body == routes.JSON {
 				password = quoted[1 : len(quoted)-1]
@@ -118,7 +118,7 @@ func (s *surveyor) findAdminLogin(logins []*routes.Route) web.Requests {
 				password = url.QueryEscape(password)
 			}
 			login := s.draftInStyle(in, in.Path, allFields).toRequest()
-			login.Body = strings.NewReplacer("$value", account.User, testPassword, password).Replace(login.Body)
+			login.Body = strings.NewReplacer("$value@example.com", account.Email, "$value", account.User, testPassword, password).Replace(login.Body)
 			if isSuccess(s.sendWithValue(login, s.newValue()).Status) {
 				return web.Requests{login}
 			}

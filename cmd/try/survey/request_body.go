@@ -25,6 +25,7 @@ const (
 	existingValues                   // every field, with the values of existing rows, such as a coupon code
 	smallestAmounts                  // like existingValues, with numbers that fit any stock or balance
 	hintedValues                     // like existingValues, with routes.Field.Hints
+	nextDay                          // like minimalFields, with times that span one hour on the next day, which suits a booking
 )
 
 // requestDraft is a generated request whose field values can still be changed if the service rejects it.
@@ -48,7 +49,10 @@ type draftField struct {
 
 // draftsForRoute returns candidate requests for a route, most likely first.
 func (s *surveyor) draftsForRoute(r *routes.Route, path string) (all []*requestDraft) {
-	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields, hintedValues} {
+	for _, style := range []bodyStyle{allFields, existingValues, smallestAmounts, minimalFields, fixedKeyFields, hintedValues, nextDay} {
+		if style == nextDay && !slices.ContainsFunc(flattenFields(r.Fields), func(f routes.Field) bool { return f.Kind == routes.Time }) {
+			continue
+		}
 		d := s.draftInStyle(r, path, style)
 		if !slices.ContainsFunc(all, func(other *requestDraft) bool { return other.toRequest() == d.toRequest() }) {
 			all = append(all, d)
@@ -117,15 +121,17 @@ var (
 // an existing resource.
 func (s *surveyor) draftFields(fields []routes.Field, style bodyStyle, isUpdate bool) (all []draftField) {
 	carries := false
-	for _, f := range fields {
+	takesText := func(f routes.Field) bool { return f.Kind == routes.Text || f.Kind == routes.List }
+	for i, f := range fields {
 		choices := s.candidateValues(f, style)
-		first := !carries && strings.Contains(choices[0], "$value")
+		isDoubtful := f.Kind == routes.Any && !f.Required && slices.ContainsFunc(fields[i+1:], takesText) // its type may be a library's struct
+		first := !carries && !isDoubtful && strings.Contains(choices[0], "$value")
 		name := normalizeName(f.Name)
 		switch {
 		case isUpdate && len(s.loginRequests) > 0 && (credentialField.MatchString(name) || isPassword(name)):
 			choices = []string{"", perClientValues.Replace(choices[0])} // if it is required, it keeps its value
 		case f.Required || isPassword(name):
-		case serverAssigned.MatchString(name), name == "id" && (isUpdate || f.Kind == routes.Integer && style != fixedKeyFields), style == minimalFields && !first,
+		case serverAssigned.MatchString(name), name == "id" && (isUpdate || f.Kind == routes.Integer && style != fixedKeyFields), (style == minimalFields || style == nextDay) && !first,
 			isReference(f.Name) && s.idPlaceholderFor(f.Name) == "" && style == allFields:
 			choices = append([]string{""}, choices...)
 		default:
@@ -204,6 +210,10 @@ var (
 // adjustAfterRejection advances each field that an error response mentions to its next candidate value. It reports
 // whether any field changed.
 func (d *requestDraft) adjustAfterRejection(errorBody string) (changed bool) {
+	if d.encoding == routes.None && strings.Contains(strings.ToLower(errorBody), "content-type") {
+		d.encoding = routes.JSON
+		return true
+	}
 	var words []string
 	for _, word := range wordPattern.FindAllString(errorBody, 200) {
 		words = append(words, normalizeName(word))

@@ -39,6 +39,8 @@ type Options struct {
 	Discover bool
 	// Tables holds the rows with which the database starts.
 	Tables map[string][]map[string]any
+	// Passwords may belong to an account in Tables.
+	Passwords []string
 	// LastChange, if not nil, returns the time at which the service last changed its database.
 	LastChange func() netsim.Time
 	// Progress, if not nil, is called with the current activity and its progress.
@@ -115,6 +117,9 @@ func Run(world World, options Options) (*Result, error) {
 	s := &surveyor{Options: options, world: world, client: &clientSession{number: 6}, header: options.Header, status: map[string]int{}, guessed: map[string]bool{}}
 	if s.Progress == nil {
 		s.Progress = func(string, int, int) {}
+	}
+	if len(s.Given) == 0 {
+		s.chooseHost()
 	}
 	if len(s.Given) == 0 || len(s.Login) > 0 {
 		s.setUpAuthentication()

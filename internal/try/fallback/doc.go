@@ -33,5 +33,6 @@
 //	request_constraints.go  bounds and formats from a handler's checks, ozzo-validation and JSON Schema tags
 //	request_unmarshaler.go  the text that a type with its own unmarshaler accepts
 //	request_values.go       other places for a write's unique value, and for its read
-//	login.go                the default admin account
+//	login.go                the default admin account, and the accounts with which the database starts
+//	login_passwords.go      the passwords in the source
 package fallback
