@@ -5,17 +5,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // The reasons why a command is rejected.
 const (
-	nothingWritten       = ". Nothing was written"
+	nothingWritten       = coordinator.NothingWritten
+	reused               = coordinator.Reused
 	bringBack            = ": bring each such node back, or delete it"
 	keyLocked            = "A transaction has locked the key"
 	reasonOwnersChanging = "The replicas of the key are changing"
-	reasonUpgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
+	reasonUpgrading      = coordinator.Upgrading
 )
 
 // rejection returns the result that rejects the command c.

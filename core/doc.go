@@ -85,15 +85,13 @@
 //	contention_queue.go         fairness for the clients of a contended key
 //	lease_queue.go              the clients that wait for a lease, in order of arrival
 //	internal_request.go         requests that a node makes itself
-//	write_coordinator.go        running a wire.Write, and its retries
+//	write_coordinator.go        admitting a wire.Write
+//	task_driver.go              routing the requests of writes, transactions and recoveries
 //	write_execution.go          changing a key, counter or set
 //	idempotency.go              idempotency records
 //	idempotency_names.go        finding them if nodes disagree about the name of a client
 //	idempotency_budget.go       rejecting writes whose records would take too much memory
 //	idempotency_streams.go      keeping only the record of a stream's latest call
-//	transaction_coordinator.go  the coordinator of the two-phase commit
-//	transaction_dependencies.go waiting for missing writes without locks
-//	transaction_outcome.go      the response to a transaction, and the resolution of its intents
 //	transaction_log.go          locks, decisions and resolutions as commands
 //	key_locks.go                which commands those locks block
 //	transaction_participant.go  decisions and resolutions without a quorum
@@ -143,7 +141,8 @@
 //	deprecated.go          former names, kept for compatibility
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
-// internal/shardlog (the shard logs), internal/transfer (state transfer), internal/antientropy (comparing replicas),
-// internal/health (links and disks), store (the local store) and forming (bootstrap). The scripts in testdata show the
-// protocol by example. script_test.go runs them, and testdata/README.md lists their commands.
+// internal/shardlog (the shard logs), internal/coordinator (retries and transactions), internal/transfer (state
+// transfer), internal/antientropy (comparing replicas), internal/health (links and disks), store (the local store) and
+// forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and
+// testdata/README.md lists their commands.
 package core

@@ -2,12 +2,12 @@ package core
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -26,8 +26,6 @@ func (e *nodeEnv) recordWindow(brief bool) time.Duration {
 	return e.config.RepeatWindow
 }
 
-const reused = "The idempotency key was already used for a different write; use a new one" + nothingWritten
-
 // newReceipt returns the version that stores the effect of the call c, which was executed at the time t. It expires
 // after window, unless it is the record of a stream.
 func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {
@@ -35,29 +33,12 @@ func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window tim
 	if effect.Failed() && len(effect.Value) > hidden.MaxShown {
 		receipt.Effect.Value, receipt.Large = nil, true
 	} else {
-		receipt.Large = omitHolder(&receipt.Effect, &c.step.Change)
+		receipt.Large = coordinator.OmitHolder(&receipt.Effect, &c.step.Change)
 	}
 	if call := c.step.Call; call.Exists() {
 		return e.streamRecordVersion(call, c.slot, hidden.NewStreamReceipt(call.Number, receipt))
 	}
 	return store.Version{Key: hidden.ReceiptKey(c.slot, receipt.ID), Value: hidden.AppendReceipt(nil, &receipt), TTL: secondsOf(window)}
-}
-
-// omitHolder removes the holder from the effect of a change that has acquired a lease, and reports whether it did. A
-// holder can be as large as any value, and every retry brings it along.
-func omitHolder(effect *wire.Effect, change *wire.Change) bool {
-	acquired := change.Action == wire.Acquire && !effect.Failed()
-	if acquired {
-		effect.Value = effect.Value[:max(0, len(effect.Value)-len(change.Value)-len("}"))]
-	}
-	return acquired
-}
-
-// restoreHolder reverts omitHolder.
-func restoreHolder(effect *wire.Effect, change *wire.Change) {
-	if change.Action == wire.Acquire {
-		effect.Value = slices.Concat(effect.Value, change.Value, []byte("}"))
-	}
 }
 
 func secondsOf(d time.Duration) uint32 {
@@ -104,7 +85,7 @@ func (ev *changeEvaluator) resultFromReceipt(c *call, current *store.Version, lo
 	ev.probe(ProbeWriteReplayed)
 	r = callResult{status: statusOfEffect(&receipt.Effect), context: kept.Context, joined: true, clock: receipt.Clock, dot: kept.Dot}
 	if receipt.Large && !receipt.Effect.Failed() {
-		restoreHolder(&receipt.Effect, &c.step.Change)
+		coordinator.RestoreHolder(&receipt.Effect, &c.step.Change)
 	} else if receipt.Large && current != nil {
 		context := kept.Context.Unpack()
 		current.Context.MergeInto(&context)

@@ -2,9 +2,9 @@ package core
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -35,19 +35,8 @@ func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup fun
 	if record.Number != 0 || isBarrier || ev.records == RecordsShort && (step.Call.Exists() || !hasID) {
 		return r, false
 	}
-	return callResult{status: wire.StatusFull, reason: overBudget + ev.config.Address +
+	return callResult{status: wire.StatusFull, reason: coordinator.OverBudget + ev.config.Address +
 		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"}, true
-}
-
-const overBudget = "Idempotency records have used up their share of the memory of "
-
-// canOmitKey reports whether r rejects a write for the budget, and its client should resend it without its idempotency
-// key. The clients of release 0.5.0 do so if a PUT or DELETE with a generated key gets StatusTooOld. Later clients use
-// streams, unless the cluster has none yet.
-func (w *coordinatedWrite) canOmitKey(r *callResult) bool {
-	action := w.Changes[0].Action
-	return r.status == wire.StatusFull && strings.HasPrefix(r.reason, overBudget) && !w.doubt && (action == wire.Put || action == wire.Delete) &&
-		strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) && !hidden.StreamCallOf(w.ID).Exists() && (!w.decided || w.changer.hasStreams())
 }
 
 // rejectIfOverBudget rejects the command if rejectionForBudget does, and reports whether it did.

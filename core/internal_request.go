@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Some operations take several requests: a retried write, a transaction, or the recovery of a transaction whose
-// coordinator failed. The node runs these as internal tasks, which issue requests as if they were a local client.
-// Tasks are not persisted. If the node fails, the owners resolve its open transactions (transaction_recovery.go).
+// Some operations take several requests: a retried write, a transaction, its recovery, or a read of several shards. The
+// node runs these as internal tasks, which issue requests as if they were a local client. Tasks are not persisted. If
+// the node fails, the owners resolve its open transactions (transaction_recovery.go).
 
 // internalIDFlags holds the bits that are set in the ids of internal requests, so that these never collide with the ids
 // of client requests or imports.
@@ -112,8 +112,8 @@ func (tr *taskRunner) deliverResult(c *call, r callResult) {
 	}
 }
 
-// internalTask is an operation, such as a transaction, that the node carries out by sending a sequence of requests of
-// its own. These requests share a causal context.
+// internalTask is a read that the node carries out by sending a sequence of requests of its own. These requests share a
+// causal context.
 type internalTask struct {
 	*taskRunner
 	seen  causal.Context // its dependencies, and everything that it has observed
@@ -122,7 +122,7 @@ type internalTask struct {
 	limit time.Duration  // deadline for all its requests; if zero, each has its own
 }
 
-// internalRequest is a read or write that the node issues itself, as part of an internalTask such as a transaction.
+// internalRequest is a read or write that the node issues itself, for example as part of a transaction.
 type internalRequest struct {
 	key     string
 	step    *hidden.Step // nil for a read
@@ -131,13 +131,13 @@ type internalRequest struct {
 	copies  WriteConcern
 }
 
-// sendRequest submits an internal request, and later passes its result to the function then. It must be called from a
-// callback that the taskRunner runs.
-func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) RequestID {
-	e.last++
+// send submits an internal request, and later passes its result to the function then. It must be called from a callback
+// that the taskRunner runs. after is the position of the state that the request reveals, and limit its deadline or zero.
+func (tr *taskRunner) send(q internalRequest, after Position, limit time.Duration, then func(callResult)) RequestID {
+	tr.last++
 	c := call{
 		op: wire.OpGet, key: q.key, slot: shard.SlotOf(q.key), context: q.context.Clone(), step: q.step, copies: q.copies,
-		request: internalIDFlags | e.last, after: e.after, maxDeadline: e.limit, timerIndex: -1, waitIndex: -1,
+		request: internalIDFlags | tr.last, after: after, maxDeadline: limit, timerIndex: -1, waitIndex: -1,
 	}
 	if q.step != nil && q.step.Kind != hidden.Read {
 		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
@@ -145,33 +145,34 @@ func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) Req
 	if c.condition.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
 		c.condition = q.step.Change.If // so that it can be queued if the key is contended
 	}
-	e.callbacks[c.request] = func(r callResult) {
-		if e.after = max(e.after, r.after); r.status.RevealsState() {
-			r.context.MergeInto(&e.seen)
-		}
-		then(r)
-	}
-	if e.abandoned {
-		e.deliverResult(&c, callResult{status: wire.StatusRefused, reason: e.refusal})
+	if tr.callbacks[c.request] = then; tr.abandoned {
+		tr.deliverResult(&c, callResult{status: wire.StatusRefused, reason: tr.refusal})
 	} else {
-		e.submit(c)
+		tr.submit(c)
 	}
 	return c.request
 }
 
+// sendRequest is like taskRunner.send, and makes the task depend on the result.
+func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) RequestID {
+	return e.send(q, e.after, e.limit, func(r callResult) {
+		if e.after = max(e.after, r.after); r.status.RevealsState() {
+			r.context.MergeInto(&e.seen)
+		}
+		then(r)
+	})
+}
+
 // scheduleRetry arranges for the function again to run after a short delay. It returns false if it is too late to
 // retry.
-func (e *internalTask) scheduleRetry(again func()) bool { return e.scheduleRetryAfter(0, again) }
-
-// scheduleRetryAfter is like scheduleRetry, but the delay begins no sooner than earliest.
-func (e *internalTask) scheduleRetryAfter(earliest time.Duration, again func()) bool {
-	if e.stopping { // the node does not exit until its clients' writes have ended
+func (e *internalTask) scheduleRetry(again func()) bool {
+	if e.stopping {
 		e.until = min(e.until, e.mono+e.config.RetryInterval)
 	}
-	if earliest = max(earliest, e.mono); earliest >= e.until || e.abandoned {
+	if e.mono >= e.until || e.abandoned {
 		return false
 	}
-	e.schedule(earliest-e.mono+e.config.HeartbeatInterval/8, again)
+	e.schedule(e.config.HeartbeatInterval/8, again)
 	return true
 }
 

@@ -53,6 +53,7 @@ type Machine struct {
 	expirer        keyExpirer
 	imports        backupImporter
 	tasks          taskRunner
+	driver         taskDriver
 	changer        writeCoordinator
 	recoverer      recoverer
 	counters       requestNumberAllocator
@@ -158,8 +159,9 @@ func (m *Machine) reset(e nodeEnv) {
 		expirer:        keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
 		imports:        backupImporter{journal: journal, pacer: &m.pacer, submit: m.importKey},
 		tasks:          newTaskRunner(env, m.submitInternalCall),
-		changer:        writeCoordinator{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*coordinatedWrite)},
-		recoverer:      recoverer{replicaState: state, errands: &m.tasks, open: make(map[string]openRecord), running: make(map[string]bool)},
+		driver:         newTaskDriver(state, &m.tasks, &e),
+		changer:        writeCoordinator{taskDriver: &m.driver, host: m, running: make(map[RequestID]*drivenTask)},
+		recoverer:      recoverer{replicaState: state, driver: &m.driver, open: make(map[string]openRecord), running: make(map[string]bool)},
 		counters:       requestNumberAllocator{journal: journal},
 		dedup:          forwardDeduplicator{journal: journal},
 		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier},

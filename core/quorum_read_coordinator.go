@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -100,7 +101,7 @@ func (r *quorumRead) cancel() {
 }
 
 func (r *quorumRead) splitByShard() (shards []shardRead) {
-	for _, indexes := range r.groupKeys(len(r.keys), func(i int) string { return r.keys[i] }, false) {
+	for _, indexes := range coordinator.GroupKeys(r.configuration, len(r.keys), func(i int) string { return r.keys[i] }, false) {
 		s := shardRead{route: r.keys[indexes[0]]}
 		for _, i := range indexes {
 			s.keys = append(s.keys, r.keys[i])

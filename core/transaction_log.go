@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -132,7 +133,7 @@ func (cmd *command) transact() {
 	if !ok || hasID && cmd.rejectIfOverBudget(changesKeys(&outcome) && !cmd.addsData) {
 		return
 	}
-	d := newDecision(step.Attempt, step, outcome)
+	d := coordinator.NewDecision(step.Attempt, step, outcome)
 	d.Final = true
 	for i := range next {
 		if writesKey(&step.Changes[i], &outcome.Effects[i]) {
@@ -143,7 +144,7 @@ func (cmd *command) transact() {
 		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
 	}
 	if hasID {
-		cmd.keepOutcome(withoutLargeValue(d))
+		cmd.keepOutcome(coordinator.WithoutLargeValue(d))
 		cmd.noteSender()
 	}
 	cmd.submitDecision(&d)

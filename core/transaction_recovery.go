@@ -3,8 +3,8 @@ package core
 import (
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -19,7 +19,7 @@ import (
 // recoverer completes transactions that their coordinators have abandoned.
 type recoverer struct {
 	*replicaState
-	errands *taskRunner
+	driver *taskDriver
 
 	open    map[string]openRecord // by key
 	running map[string]bool
@@ -90,7 +90,7 @@ func (rc *recoverer) start(v *store.Version) {
 	}
 	rc.running[v.Key] = true
 	rc.open[v.Key] = openRecord{since: rc.mono - rc.patienceWith(v) + rc.config.RetryInterval, wasTried: true}
-	rc.errands.enqueue(func() { rc.recover(v) })
+	rc.driver.tasks.enqueue(func() { rc.recover(v) })
 }
 
 // end ends an attempt to recover v. An unknown outcome usually means that a leader has failed, and its successor can
@@ -127,32 +127,8 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 // recover makes one attempt to resolve the intent v, or to finish the decision v.
 func (rc *recoverer) recover(v *store.Version) {
 	rc.probe(ProbeJointRecovered)
-	e := &internalTask{taskRunner: rc.errands, after: rc.latestPosition()}
-	done := func(r callResult) { rc.end(v, r.status) }
-	context, isIntent := v.Context.Unpack(), store.SystemKeyKind(v.Key) == store.KindIntent
-	intent, known := hidden.Intent{}, context
-	if isIntent {
-		intent, known = hidden.IntentOf(v), causal.Context{Epoch: context.Epoch, Clock: context.Clock}
-	} else {
-		intent.Attempt = hidden.Attempt{Decision: v.Key, Arbiter: hidden.DecisionOf(v.Value).Attempt.Arbiter}
-	}
-	e.decide(&hidden.Decision{Attempt: intent.Attempt}, &hidden.Step{}, known, func(d *hidden.Decision, r callResult) {
-		switch {
-		case d == nil:
-			done(r)
-		case isIntent && d.Commits(&intent.Attempt):
-			context = r.context.Unpack()
-			if intent.Arbiter == hidden.ByLog {
-				context = d.Context
-			}
-			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, d.Context.Clock, context, CopiesOne, done)
-		case isIntent:
-			r.context.MergeInto(&context) // the decision may be a commit that has expired
-			e.resolve(rc.placement, []string{intent.Next.Key}, intent.Attempt, 0, context, CopiesOne, done)
-		case d.Verdict == hidden.Committed && len(d.Keys) > 0:
-			e.finishCommit(rc.placement, d, d.Keys, r.context.Unpack(), CopiesOne, func(bool) { done(r) })
-		default:
-			done(r)
-		}
+	rc.driver.start(&drivenTask{
+		Task: coordinator.NewRecovery(&rc.driver.settings, v), after: rc.latestPosition(),
+		respond: func(r callResult) { rc.end(v, r.status) },
 	})
 }

@@ -1,0 +1,71 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A transaction can depend on a plain write that is on a single node. Its keys must not stay locked while that node is
+// out of reach (§24).
+
+// isDependencyMissing reports whether the values that one shard has read depend on a plain write that another shard has
+// not reported.
+func (t *transaction) isDependencyMissing() bool {
+	c := t.in.Configuration
+	if c == nil || len(t.groups) == 1 {
+		return false
+	}
+	plain := slices.DeleteFunc(t.seen.Vector.Clone(), func(dot causal.Dot) bool { return c.Log(dot.Replica) != nil })
+	return slices.ContainsFunc(t.groups, func(g keyGroup) bool {
+		r := codec.NewReader(g.result.Have)
+		have := causal.ReadVector(&r, nil).RaiseAll(t.follows.Vector)
+		return slices.ContainsFunc(g.indexes, func(i int) bool {
+			_, missing := c.Missing(shard.SlotOf(t.Changes[i].Key), have, plain)
+			return missing
+		})
+	})
+}
+
+// hasStoppedWaiting reports whether a shard has given up its short wait for the dependencies of a lock.
+func (t *transaction) hasStoppedWaiting() bool {
+	isUnsatisfied := func(g keyGroup) bool { return g.result.Status == wire.StatusUnsatisfied }
+	return !t.Alone && t.in.isAtLeast(release.V060) && slices.ContainsFunc(t.groups, isUnsatisfied)
+}
+
+// awaitDependencies releases the locks of the current attempt, and makes another one when a replica of each shard has
+// all writes that the transaction depends on.
+func (t *transaction) awaitDependencies() {
+	groups := t.groups
+	t.undo()
+	if t.gone {
+		t.giveWay(Result{Status: wire.StatusUnsatisfied})
+		return
+	}
+	left, failure := len(groups), Result{}
+	for _, g := range groups {
+		key := hidden.ReceiptKey(shard.SlotOf(t.Changes[g.indexes[0]].Key), hidden.ID{}) // it never has a value
+		t.send(Request{Key: key, Context: t.follows, IsAside: true}, func(r Result) {
+			if r.Status == wire.StatusNoAnswer {
+				failure = Result{Status: wire.StatusBusy, Reason: reasonNoResponse}
+			} else if !r.Status.RevealsState() {
+				failure = r
+			}
+			switch left--; {
+			case left > 0:
+			case failure.Status != 0:
+				t.giveWay(failure)
+			case t.tries == 1: // even if the wait has used up the time for retries
+				t.note(SecondAttempt)
+				t.attempt()
+			default:
+				t.giveWay(Result{Status: wire.StatusBusy, Reason: "A replica of one of the transaction's keys is missing a write that the transaction depends on" + NothingWritten})
+			}
+		})
+	}
+}

@@ -1,0 +1,187 @@
+package coordinator
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A write of one key takes one request to an owner of the key. If the write has an idempotency key, that request is
+// retried until its outcome is known. A write of several keys is a transaction.
+
+// write is a client's wire.Write.
+type write struct {
+	Task
+	wire.Write
+	follows causal.Context // what the client has seen
+	copies  Copies
+	print   uint32
+	digest  hidden.Digest
+
+	decided bool     // the write of one key was last sent as a command
+	doubt   bool     // an earlier attempt may have taken effect
+	fence   hlc.Time // attempts up to this time are known to be rejected
+}
+
+// NewWrite returns the task for a valid request of a client that has seen the given context. now is the monotonic time.
+func NewWrite(config *Config, now time.Duration, request wire.Write, seen causal.Context, copies Copies) *Task {
+	w := &write{Write: request, follows: seen.Clone(), copies: copies}
+	w.Task = Task{config: config, begin: w.start, seen: seen.Clone(), until: now + 2*config.ForwardTimeout}
+	if w.isTransaction = len(w.Changes) > 1; w.isTransaction {
+		w.home = shard.SlotOf(slices.MinFunc(w.Changes, compareKeys).Key)
+	}
+	if w.ID != "" {
+		w.print, w.digest = fingerprintOf(w.Changes)
+	}
+	return &w.Task
+}
+
+// start sends the first request of the write.
+func (w *write) start() {
+	switch {
+	case w.gone:
+		w.respondToClient(Result{Status: wire.StatusUnsatisfied})
+	case len(w.Changes) == 1:
+		w.sendSingleKeyWrite()
+	default:
+		startTransaction(w)
+	}
+}
+
+// sendSingleKeyWrite sends a write that changes only one key to an owner of that key.
+func (w *write) sendSingleKeyWrite() {
+	change := &w.Changes[0]
+	step := &hidden.Step{Kind: hidden.Apply, Change: *change}
+	if w.ID != "" {
+		if w.identify(step, change.Key); w.Client != "" && step.Digest != (hidden.Digest{}) {
+			step.OldID = hidden.IDOf(change.Key, w.ID)
+		}
+	}
+	if w.gone { // a late retry could overwrite what its client has written since
+		w.respondToClient(Result{Status: wire.StatusUnknown})
+		return
+	}
+	w.decided = w.RequireQuorum || change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
+	if w.decided && step.Digest != (hidden.Digest{}) {
+		step.Attempt.Time = w.attemptTime()
+	}
+	w.send(Request{Key: change.Key, Step: step, Context: w.follows, Command: w.decided, Copies: w.copies, IsWhole: true}, w.handleSingleKeyResult)
+}
+
+// identify sets the fields of step that the write's record needs. home is the write's smallest key. It sets only
+// those that the cluster's minimum release knows.
+func (w *write) identify(step *hidden.Step, home string) {
+	c, client := w.in.Configuration, ""
+	if c != nil && c.HasShardLogs() {
+		client, step.Digest, step.Brief = w.Client, w.digest, w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
+	}
+	if w.ID != "" {
+		step.ID, step.Print = hidden.ClientIDOf(client, home, w.ID), w.print
+	}
+	if step.KnowsStreams = step.Brief && w.in.isAtLeast(release.V060); step.KnowsStreams {
+		step.Call = hidden.StreamCallOf(w.ID)
+	}
+	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() && w.in.isAtLeast(release.V060) {
+		step.Sender = hidden.Sender{Credential: w.Credential, Name: client, Home: home, Key: w.ID}
+	}
+}
+
+// attemptTime returns the time of a new attempt.
+func (w *write) attemptTime() hlc.Time {
+	return max(hlc.At(w.in.Wall), w.in.Clock, w.seen.Clock, w.fence) + 1
+}
+
+// recordResult records the result of the request in flight, and reports whether the leader has rejected it as outdated.
+func (w *write) recordResult(r *Result) (outdated bool) {
+	w.doubt = w.doubt || r.Status == wire.StatusUnknown
+	if outdated = r.Status == wire.StatusBusy && r.Clock != 0; outdated {
+		w.fence = r.Clock
+	}
+	return outdated
+}
+
+func (w *write) handleSingleKeyResult(r Result) {
+	if r.Status == wire.StatusUnknown && w.Changes[0].IsQueueing() { // it has no effect on the key
+		r.Status = wire.StatusNoAnswer
+	}
+	switch outdated := w.recordResult(&r); {
+	case outdated && !w.gone && w.retry(w.sendSingleKeyWrite):
+	case !w.decided && foundExpiringValue(&r):
+		w.RequireQuorum, w.follows = true, w.seen.Clone()
+		w.sendSingleKeyWrite()
+	case r.Status.RevealsState():
+		w.respondWithOutcome(r)
+	case w.canOmitKey(&r):
+		w.respondToClient(Result{Status: wire.StatusTooOld, Reason: r.Reason + ". The clients of release 0.6.0 and later need fewer records"})
+	case r.Status == wire.StatusReused || !w.doubt, w.leavesRetryToClient(&r):
+		w.respondToClient(r)
+	case w.ID != "" && w.retryAfter(r.LateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
+		w.note(Repeated)
+	default:
+		w.respondToClient(Result{Status: wire.StatusUnknown})
+	}
+}
+
+// canOmitKey reports whether r rejects a write for the budget, and its client should resend it without its idempotency
+// key. The clients of release 0.5.0 do so if a PUT or DELETE with a generated key gets StatusTooOld. Later clients use
+// streams, unless the cluster has none yet.
+func (w *write) canOmitKey(r *Result) bool {
+	action := w.Changes[0].Action
+	return r.Status == wire.StatusFull && strings.HasPrefix(r.Reason, OverBudget) && !w.doubt && (action == wire.Put || action == wire.Delete) &&
+		strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) && !hidden.StreamCallOf(w.ID).Exists() && (!w.decided || w.in.isAtLeast(release.V060))
+}
+
+// leavesRetryToClient reports whether the write should end with the rejection r, although its outcome is unknown. A
+// client library retries by itself, and may reach the quorum that this node lacks.
+func (w *write) leavesRetryToClient(r *Result) bool {
+	return (r.Status == wire.StatusNoMajority || r.Status == wire.StatusShardDown) && strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) &&
+		w.in.isAtLeast(release.V060)
+}
+
+// foundExpiringValue reports whether an owner has rejected a plain update because its key has a time to live. Only a
+// command can update such a key.
+func foundExpiringValue(r *Result) bool {
+	if r.Status != wire.StatusUnmet && r.Status != wire.StatusUnconfirmed {
+		return false
+	}
+	outcome, _ := wire.ReadOutcome(r.Value)
+	return len(outcome.Effects) == 1 && outcome.Effects[0].Status == wire.StatusUnfit && outcome.Effects[0].Expires != 0
+}
+
+// respondWithOutcome responds to the client with r, whose value is an encoded wire.Outcome. It derives the status of
+// the response from that outcome.
+func (w *write) respondWithOutcome(r Result) {
+	outcome, _ := wire.ReadOutcome(r.Value)
+	if outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone; outcome.Committed {
+		r.Value = wire.AppendOutcome(nil, &outcome)
+	}
+	switch {
+	case len(outcome.Effects) > 0 && outcome.Effects[0].Failed():
+		r.Status, r.Reason = outcome.Effects[0].Status, ""
+		if r.Status == wire.StatusUnfit {
+			r.Reason = w.Changes[min(outcome.Failed, len(w.Changes)-1)].UnfitReason(outcome.Effects[0].Value, w.config.MaxSetBytes) + NothingWritten
+		}
+	case r.Status != wire.StatusUnconfirmed:
+		r.Status = wire.StatusAnswered
+	}
+	if !r.Merged && w.in.Configuration != nil {
+		w.seen.Vector = w.in.Configuration.RemoveRetiredReplicas(w.seen.Vector, w.seen.Epoch)
+		r.Context, r.Merged = causal.Pack(w.seen), true
+	}
+	w.respondToClient(r)
+}
+
+// respondToClient ends the write with the result r, unless it has ended.
+func (w *write) respondToClient(r Result) {
+	if w.doubt && !r.Status.RevealsState() && r.Status != wire.StatusReused {
+		r = Result{Status: wire.StatusUnknown}
+	}
+	w.respond(r)
+}
