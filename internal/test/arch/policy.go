@@ -103,6 +103,14 @@ var table = []packagePolicy{
 		never:     portable,
 	},
 	{
+		// The coordinator knows nothing of calls, peers or logs.
+		packages: "./core/internal/coordinator", pure: true,
+		allow: []string{
+			"./core/causal", "./core/codec", "./core/hidden", "./core/hlc", "./core/release", "./core/shard", "./core/store", "./core/view", "./core/wire",
+		},
+		never: portable,
+	},
+	{
 		// State transfer knows nothing of requests or configurations.
 		packages: "./core/internal/transfer", pure: true,
 		allow:     []string{"./core/causal", "./core/shard", "./core/store", "./core/wire"},
