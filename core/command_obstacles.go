@@ -138,13 +138,17 @@ func (pl *placement) unavailableVoters(l *view.ShardLog) string {
 
 // seesQuorumOf reports whether more than half of the owners of a shard are available.
 func (pl *placement) seesQuorumOf(s *view.Shard) bool {
-	available := 0
+	return 2*pl.availableVoters(s) > len(s.Serving)
+}
+
+// availableVoters returns the number of available owners of a shard.
+func (pl *placement) availableVoters(s *view.Shard) (available int) {
 	for _, member := range s.Serving {
 		if pl.isVoterAvailable(member) {
 			available++
 		}
 	}
-	return 2*available > len(s.Serving)
+	return available
 }
 
 // lacksQuorumNearby reports whether this node sees no quorum of a shard whose owners are all in one region. A client

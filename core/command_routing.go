@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -26,11 +28,33 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 		m.respond(c, callResult{status: wire.StatusMoved})
 	case leader != 0:
 		m.probe(ProbeConditionHandedOn)
+		if c.isForwardedByMember() && m.configuration.MinRelease >= release.V060 && m.configuration.MemberOf(c.forwarder) >= 0 && !slices.Contains(l.Voters, c.forwarder) {
+			l.NameLeader(c.forwarder)
+		}
 		m.forwardToMember(c, m.configuration.MemberOf(leader), true)
 	case !defers && (c.isForwardedByMember() || l.IsCandidate() || l.PreferredCandidate() == m.identity.Life) || !m.logs.IsQuorumAvailable(l.ShardLog):
 		return false
 	default:
 		m.forwardToMember(c, m.configuration.MemberOf(l.PreferredCandidate()), false)
+	}
+	return true
+}
+
+// learnLeader handles a message of a log in which this node does not vote, and reports whether it has named the leader
+// of a shard. A hint that is out of date costs one relay, which brings a new one.
+func (pl *placement) learnLeader(message shardlog.Message) bool {
+	ack, ok := message.(*wire.LogAck)
+	if !ok || ack.Leader == 0 {
+		return false
+	}
+	l := pl.configuration.Log(ack.Log)
+	if l == nil || l.Stage != view.Serving || slices.Contains(l.Voters, pl.identity.Life) {
+		return false
+	}
+	for voter := range l.Voters {
+		if member := pl.configuration.MemberOf(l.Voters[voter]); member >= 0 {
+			pl.peers[member].leads = l.Voters[voter] == ack.Leader
+		}
 	}
 	return true
 }
@@ -74,5 +98,5 @@ func (m *Machine) submitCommand(c *call) {
 // transaction read only state written by the log, and their results never change once they are committed.
 func (c *call) needsBarrier() bool {
 	return c.step == nil || c.isQuorumRead() || c.step.Kind == hidden.Apply && !c.step.Change.IsQueueing() || c.step.Kind == hidden.Transact || c.step.Kind == hidden.Lock ||
-		c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
+		c.commitsAtHome() || c.step.Kind == hidden.Decide && c.step.Proposal.Attempt.Arbiter != hidden.ByLog
 }

@@ -73,7 +73,7 @@ func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 // dependencyWaitOf returns how long c may wait for its dependencies. A transaction may have locked keys in other
 // shards, so it gives up soon, and its coordinator then waits without any lock.
 func (m *Machine) dependencyWaitOf(c *call) time.Duration {
-	if c.takesLocks() && m.configuration.MinRelease >= release.V060 {
+	if (c.takesLocks() || c.commitsAtHome()) && m.configuration.MinRelease >= release.V060 {
 		return min(m.config.HeartbeatInterval/2, m.config.DependencyWait)
 	}
 	return m.config.DependencyWait

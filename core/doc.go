@@ -94,6 +94,7 @@
 //	idempotency_streams.go      keeping only the record of a stream's latest call
 //	transaction_log.go          locks, decisions and resolutions as commands
 //	key_locks.go                which commands those locks block
+//	transaction_commit.go       the command that evaluates the home shard and decides
 //	transaction_participant.go  decisions and resolutions without a quorum
 //	transaction_read.go         reads that meet an intent
 //	transaction_recovery.go     intents and decisions that stay open

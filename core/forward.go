@@ -14,18 +14,21 @@ import (
 
 // pickOwner picks another member that serves the call's shard and is up, preferably in the same zone or region. A key
 // always gets the same member unless that one is down or clearly worse than another, and each retry (counted by tries)
-// gets the next one. A member with a full disk gets no writes. Since it may lag, it gets reads only if no other owner is
-// up.
+// gets the next one. A command goes to the presumed leader. A member with a full disk gets no writes. Since it may lag,
+// it gets reads only if no other owner is up.
 //
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
 func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := pl.nearestFrom(members, int(c.slot)) + tries
+	owner, full = -1, -1
 	if c.condition.Asked {
 		start = max(0, slices.IndexFunc(members, pl.isInLeaderRegion)) // this owner usually leads the log
+		if i := slices.IndexFunc(members, func(i int) bool { return pl.peers[i].leads && pl.canPeerAcceptWrites(i) }); i >= 0 {
+			owner = members[i]
+		}
 	}
-	owner, full = -1, -1
 	for i := range members {
 		member := members[(start+i)%len(members)]
 		switch {

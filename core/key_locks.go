@@ -31,7 +31,7 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 		slices.ContainsFunc(cmd.store.OpenTransactionsInSlot(slot), func(v *store.Version) bool { return isOnKey(v) && hidden.IntentOf(v).Arbiter == 0 })
 	switch {
 	case !locked:
-	case takesLock && !c.step.Waits:
+	case takesLock && !c.step.Waits, c.commitsAtHome():
 		cmd.reject(c.rejection(wire.StatusBusy, keyLocked))
 	default:
 		cmd.verdict = verdictLocked

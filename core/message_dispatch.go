@@ -108,7 +108,9 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Mismatches:
 		m.verifier.receive(from, message.Epoch, body)
 	case shardlog.Message:
-		m.commands.receive(message.From, message.Epoch, body)
+		if !m.learnLeader(body) {
+			m.commands.receive(message.From, message.Epoch, body)
+		}
 	case *wire.Raft:
 		m.receiveRaft(message.From, body)
 	case *wire.Propose:

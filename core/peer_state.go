@@ -22,6 +22,7 @@ type peerState struct {
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
 	deferred     deferral      // see replication_deferral.go
 
+	leads   bool           // an owner of its shard has named it as the leader, when it relayed a command of this node
 	awaited bool           // it has been sent a ping or a request, and has been silent since
 	release release.Number // the release announced since the last request; see upgrade.go
 

@@ -129,6 +129,7 @@ func (pl *placement) rebuildPeers(old *view.Configuration) {
 			peers[i] = pl.peers[before[i]]
 			if old.Epoch != pl.configuration.Epoch { // reports and transfers are valid only within one epoch
 				peers[i].report, peers[i].transferred = nil, shard.Set{}
+				peers[i].leads = false
 			}
 		}
 	}

@@ -187,7 +187,7 @@ func describeStep(f *wire.Forward) string {
 	if err != nil {
 		return err.Error()
 	}
-	text := [...]string{"", "apply", "prepare", "decide", "settle", "finish", "transact", "lock", "resolve"}[step.Kind]
+	text := [...]string{"", "apply", "prepare", "decide", "settle", "finish", "transact", "lock", "resolve", "read", "commit"}[step.Kind]
 	if store.SystemKeyKind(f.Key) == 0 {
 		text += " " + keyName(f.Key)
 	}

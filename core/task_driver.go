@@ -32,7 +32,7 @@ func newTaskDriver(state *replicaState, tasks *taskRunner, e *nodeEnv) taskDrive
 	c := &e.config
 	return taskDriver{replicaState: state, tasks: tasks, settings: coordinator.Config{
 		Random: e.random, HeartbeatInterval: c.HeartbeatInterval, RetryInterval: c.RetryInterval, ForwardTimeout: c.ForwardTimeout,
-		RepeatWindow: c.RepeatWindow, MaxSetBytes: c.MaxSetBytes,
+		RepeatWindow: c.RepeatWindow, BriefWindow: e.recordWindow(true), MaxSetBytes: c.MaxSetBytes,
 	}}
 }
 
@@ -54,7 +54,8 @@ func (d *taskDriver) input(t *drivenTask) coordinator.Input {
 		Stopping: d.stopping, Ended: d.tasks.abandoned,
 	}
 	if home, ok := t.Home(); ok && d.configuration != nil && !in.Ended {
-		in.Arbiter = d.arbiterOf(home)
+		s := d.configuration.Shard(d.configuration.Layout.Owner(home))
+		in.Arbiter, in.HomeHasSpareVoter = d.arbiterOf(home), 2*(d.availableVoters(s)-1) > len(s.Serving)
 	}
 	return in
 }

@@ -16,7 +16,8 @@ import (
 
 // The phases of a transaction that go through shard logs (§24). A transaction within one shard takes one command.
 // Otherwise each shard locks its keys with intents, the log of the smallest key records the decision, and each shard
-// resolves its intents. Intents and open decisions are kept in the table of their slot.
+// resolves its intents. The shard of the smallest key may skip its locks, and evaluate its changes with the decision.
+// Intents and open decisions are kept in the table of their slot.
 
 // runTransactionStep runs a step on several keys, or on a decision.
 func (cmd *command) runTransactionStep() {
@@ -35,6 +36,8 @@ func (cmd *command) runTransactionStep() {
 		cmd.transact()
 	case hidden.Lock:
 		cmd.lock()
+	case hidden.Commit:
+		cmd.commit()
 	case hidden.Decide:
 		cmd.decideInLog()
 	case hidden.Resolve:
@@ -135,11 +138,7 @@ func (cmd *command) transact() {
 	}
 	d := coordinator.NewDecision(step.Attempt, step, outcome)
 	d.Final = true
-	for i := range next {
-		if writesKey(&step.Changes[i], &outcome.Effects[i]) {
-			cmd.writes = append(cmd.writes, commandWrite{Version: next[i]})
-		}
-	}
+	cmd.writeAll(next, &outcome)
 	if d.Context = cmd.context; hasID || len(cmd.writes) > 0 {
 		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
 	}
@@ -148,6 +147,15 @@ func (cmd *command) transact() {
 		cmd.noteSender()
 	}
 	cmd.submitDecision(&d)
+}
+
+// writeAll adds the writes that evaluateAll has returned.
+func (cmd *command) writeAll(next []store.Version, outcome *wire.Outcome) {
+	for i := range next {
+		if writesKey(&cmd.call.step.Changes[i], &outcome.Effects[i]) {
+			cmd.writes = append(cmd.writes, commandWrite{Version: next[i]})
+		}
+	}
 }
 
 // lock stores an intent on each key of a transaction in this shard. The response includes the applied vector, so that
@@ -206,7 +214,7 @@ func (cmd *command) replayDecision(key string) bool {
 }
 
 // decideInLog makes a proposal the decision, unless the transaction has a verdict or the attempt was aborted. A
-// proposal without a verdict aborts its attempt. A commit also resolves the intents in this shard.
+// proposal without a verdict aborts its attempt.
 func (cmd *command) decideInLog() {
 	c := cmd.call
 	d, earlier := c.step.Proposal, cmd.decisionKeyToReplay(c.key)
@@ -232,23 +240,28 @@ func (cmd *command) decideInLog() {
 	case cmd.rejectIfOverBudget(cmd.mustDecide(&d)):
 		return
 	default:
-		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
-		d.Keys = slices.DeleteFunc(slices.Clone(d.Keys), func(key string) bool {
-			isHere := cmd.batch.Slots().Has(shard.SlotOf(key))
-			if isHere {
-				cmd.resolveIntent(key, d.Attempt.Nonce, cmd.time)
-			}
-			return isHere
-		})
-		if len(d.Keys) == 0 {
-			cmd.keepOutcome(d)
-		} else {
-			t := cmd.changeTable(c.key)
-			t.Open = append(t.Open, store.Version{Key: c.key, Dot: cmd.firstDot(), Context: causal.Pack(d.Context), Value: hidden.AppendDecision(nil, &d)})
-		}
-		cmd.noteSender()
+		cmd.recordVerdict(&d)
 	}
 	cmd.submitDecision(&d)
+}
+
+// recordVerdict makes d the decision of its transaction. A commit also resolves the intents in this shard.
+func (cmd *command) recordVerdict(d *hidden.Decision) {
+	d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
+	d.Keys = slices.DeleteFunc(slices.Clone(d.Keys), func(key string) bool {
+		isHere := cmd.batch.Slots().Has(shard.SlotOf(key))
+		if isHere {
+			cmd.resolveIntent(key, d.Attempt.Nonce, cmd.time)
+		}
+		return isHere
+	})
+	if len(d.Keys) == 0 {
+		cmd.keepOutcome(*d)
+	} else {
+		t := cmd.changeTable(cmd.call.key)
+		t.Open = append(t.Open, store.Version{Key: d.Attempt.Decision, Dot: cmd.firstDot(), Context: causal.Pack(d.Context), Value: hidden.AppendDecision(nil, d)})
+	}
+	cmd.noteSender()
 }
 
 // abort makes sure that an attempt whose decision belongs to the command's slot never commits, and returns the floor.
@@ -294,6 +307,9 @@ func (cmd *command) submitDecision(d *hidden.Decision) {
 	r := callResult{status: wire.StatusFound, context: causal.Pack(d.Context), joined: true, value: hidden.AppendDecision(nil, d)}
 	if written := cmd.appendWrites(); len(written) > 0 {
 		r.status, r.dot, r.context = wire.StatusReplaced, written[0].Dot, written[len(written)-1].Context
+	}
+	if d.Verdict == hidden.Undecided { // a decision may have expired by this time
+		r.clock = cmd.time
 	}
 	cmd.submit(r)
 }

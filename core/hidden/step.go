@@ -1,6 +1,7 @@
 package hidden
 
 import (
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -23,6 +24,7 @@ const (
 	Lock     // stores Changes as intents, and returns a wire.Outcome
 	Resolve  // like Settle, for the intents that Lock has stored on Keys
 	Read     // reads Keys, and returns a wire.ListingPart and a Reading. It travels as an OpGet, from release 0.6.0 on
+	Commit   // like Transact, for an attempt that has locked its other keys in one other shard; from release 0.6.0 on
 )
 
 // Step is a request to an owner that executes one phase of a wire.Write. It is the value of an OpStep.
@@ -30,10 +32,11 @@ type Step struct {
 	Kind   Kind
 	Change wire.Change // Apply, Prepare
 
-	Changes []wire.Change // Transact, Lock
+	Changes []wire.Change // Transact, Lock, Commit
 	Keys    []string      // Resolve, Read
 	Query   Query         // Read
 
+	// A Commit has the following fields like a Transact.
 	ID     ID     // Apply, Transact; Decide with a Call
 	Print  uint32 // Apply, Transact
 	Digest Digest // Apply, Transact
@@ -52,7 +55,10 @@ type Step struct {
 	At      hlc.Time // Settle, Resolve: the commit timestamp; zero if the attempt aborted
 	Here    bool     // used only by release 0.4.0
 
-	Proposal Decision // Decide. The verdict Undecided requests a fence that aborts its attempt
+	// Proposal is set in a Decide, where the verdict Undecided requests a fence that aborts its attempt. In a Commit, it
+	// has only the locked Keys in ascending order, with their Outcome and Large.
+	Proposal Decision
+	Applied  causal.Vector // Commit: writes that the shard of the locked keys has
 }
 
 // Flags that are added to the kind in the encoding of a Step.
@@ -92,12 +98,16 @@ func (s *Step) Encode() []byte {
 	case Settle:
 		buf = codec.AppendBool(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Here)
 	case Finish:
-	case Transact, Lock:
+	case Transact, Lock, Commit:
 		buf = codec.AppendUint(codec.AppendUint(appendAttempt(buf, &s.Attempt), s.patience()), uint64(len(s.Changes)))
 		for i := range s.Changes {
 			buf = wire.AppendChangeOfKey(buf, &s.Changes[i])
 		}
 		buf = appendFingerprint(append(buf, s.ID[:]...), s.Print, s.Digest, s.Brief)
+		if s.Kind == Commit {
+			buf = codec.AppendStrings(codec.AppendBool(codec.AppendBytes(buf, s.Proposal.Outcome), s.Proposal.Large), s.Proposal.Keys)
+			buf = causal.AppendVector(buf, s.Applied)
+		}
 	case Resolve:
 		buf = codec.AppendStrings(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
 	case Read:
@@ -140,7 +150,7 @@ func ReadStep(data []byte) (*Step, error) {
 	case Settle:
 		s.Attempt, s.At, s.Here = readAttempt(&r), hlc.Time(r.Uint()), r.Bool()
 	case Finish:
-	case Transact, Lock:
+	case Transact, Lock, Commit:
 		s.Attempt = readAttempt(&r)
 		patience := r.UintMax(2)
 		s.Waits, s.Senior, s.Changes = patience > 0, patience > 1, make([]wire.Change, r.UintMax(wire.MaxChanges))
@@ -150,6 +160,9 @@ func ReadStep(data []byte) (*Step, error) {
 		copy(s.ID[:], r.Raw(len(s.ID)))
 		if s.Print, s.Digest, s.Brief = readFingerprint(&r); len(s.Changes) == 0 || store.SystemKeyKind(s.Attempt.Decision) != store.KindDecision {
 			r.Fail()
+		}
+		if s.Kind == Commit {
+			s.Proposal.Outcome, s.Proposal.Large, s.Proposal.Keys, s.Applied = r.Bytes(), r.Bool(), readKeys(&r), causal.ReadVector(&r, nil)
 		}
 	case Resolve:
 		s.Attempt, s.At, s.Keys = readAttempt(&r), hlc.Time(r.Uint()), readKeys(&r)

@@ -29,6 +29,10 @@ func steps() []*hidden.Step {
 		}},
 		{Kind: hidden.Settle, Attempt: attempt, At: 7, Here: true},
 		{Kind: hidden.Finish},
+		{
+			Kind: hidden.Commit, Changes: changes, Attempt: attempt, ID: id, Print: 5, Applied: causal.Vector{{Replica: 2, Seq: 9}},
+			Proposal: hidden.Decision{Keys: []string{"c"}, Large: true, Outcome: wire.AppendOutcome(nil, &wire.Outcome{Effects: []wire.Effect{{Status: wire.StatusCreated}}})},
+		},
 		{Kind: hidden.Apply, Change: changes[0], ID: id, Sender: hidden.Sender{Credential: 1, Home: "a", Key: "retry"}},
 		{Kind: hidden.Decide, Proposal: hidden.Decision{Attempt: attempt}, Sender: hidden.Sender{Credential: 1 << 63, Name: "ada", Home: "a", Key: "retry"}},
 		{Kind: hidden.Transact, Changes: changes, Attempt: attempt, ID: id, Print: 5},

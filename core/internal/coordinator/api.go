@@ -20,6 +20,7 @@ type Config struct {
 	RetryInterval     time.Duration
 	ForwardTimeout    time.Duration
 	RepeatWindow      time.Duration
+	BriefWindow       time.Duration // the same for a write whose idempotency key no application has chosen
 	MaxSetBytes       int
 }
 
@@ -33,8 +34,9 @@ type Input struct {
 	Stopping      bool                // the node is shutting down, and waits for its tasks
 	Ended         bool                // the incarnation has ended, so all requests fail
 
-	// Arbiter is a replica of the slot that Task.Home returns, and can write. It is zero if none is up.
-	Arbiter causal.ReplicaID
+	// The following fields describe the slot that Task.Home returns.
+	Arbiter           causal.ReplicaID // a replica that can write, or zero if none is up
+	HomeHasSpareVoter bool             // a quorum of its owners would be available even without any one of them
 }
 
 // isAtLeast reports whether the cluster's minimum release is r or later.

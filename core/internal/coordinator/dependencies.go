@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -21,15 +22,23 @@ func (t *transaction) isDependencyMissing() bool {
 	if c == nil || len(t.groups) == 1 {
 		return false
 	}
-	plain := slices.DeleteFunc(t.seen.Vector.Clone(), func(dot causal.Dot) bool { return c.Log(dot.Replica) != nil })
 	return slices.ContainsFunc(t.groups, func(g keyGroup) bool {
-		r := codec.NewReader(g.result.Have)
-		have := causal.ReadVector(&r, nil).RaiseAll(t.follows.Vector)
-		return slices.ContainsFunc(g.indexes, func(i int) bool {
-			_, missing := c.Missing(shard.SlotOf(t.Changes[i].Key), have, plain)
-			return missing
-		})
+		have := t.appliedAt(&g)
+		return slices.ContainsFunc(g.indexes, func(i int) bool { return LacksPlainWrite(c, t.Changes[i].Key, have, t.seen.Vector) })
 	})
+}
+
+// appliedAt returns the writes that the shard of g had when it locked its keys.
+func (t *transaction) appliedAt(g *keyGroup) causal.Vector {
+	r := codec.NewReader(g.result.Have)
+	return causal.ReadVector(&r, nil).RaiseAll(t.follows.Vector)
+}
+
+// LacksPlainWrite reports whether need includes a plain write to the slot of key that have does not.
+func LacksPlainWrite(c *view.Configuration, key string, have, need causal.Vector) bool {
+	plain := slices.DeleteFunc(need.Clone(), func(dot causal.Dot) bool { return c.Log(dot.Replica) != nil })
+	_, missing := c.Missing(shard.SlotOf(key), have, plain)
+	return missing
 }
 
 // hasStoppedWaiting reports whether a shard has given up its short wait for the dependencies of a lock.

@@ -19,6 +19,7 @@
 //	task.go          requests and timers in flight, and retries
 //	write.go         a write of one key, and the response to any write
 //	transaction.go   attempts: taking locks, and proposing the decision
+//	home_commit.go   an attempt that takes no locks in the home shard
 //	dependencies.go  waiting for missing writes without locks
 //	outcome.go       the outcome in a decision, and the response to a transaction
 //	resolution.go    requesting a decision, and resolving intents

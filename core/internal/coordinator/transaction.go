@@ -24,6 +24,8 @@ type transaction struct {
 	try    hidden.Attempt // the current attempt
 	whole  hidden.Step    // the transaction as one request, without its attempt
 	groups []keyGroup     // its changes, in the order in which their locks are taken
+
+	locksHome bool // even its first attempt locks the home shard
 }
 
 // keyGroup is the part of a transaction that one request prepares: the keys of one shard or, without a quorum, one key.
@@ -97,6 +99,8 @@ func (t *transaction) attempt() {
 	switch {
 	case len(t.groups) == 1 && t.NeedsQuorum(): // any other transaction is prepared first, so that it can still fall back
 		t.transact(home)
+	case t.canCommitAtHome():
+		t.lockOtherShard(home)
 	case t.tries > 1 && !t.Alone:
 		t.prepareInTurn(0)
 	default:
@@ -157,14 +161,20 @@ func (t *transaction) prepare(g *keyGroup, waits bool, then func()) {
 		context.Epoch = max(context.Epoch, t.in.Configuration.Epoch)
 		step.Kind, step.Change = hidden.Prepare, t.Changes[g.indexes[0]]
 	} else {
-		for _, i := range g.indexes {
-			step.Changes = append(step.Changes, t.Changes[i])
-		}
+		step.Changes = t.changesOf(g)
 	}
 	t.send(Request{Key: t.Changes[g.indexes[0]].Key, Step: step, Context: context, Command: !t.Alone}, func(r Result) {
 		g.result = r
 		then()
 	})
+}
+
+func (t *transaction) changesOf(g *keyGroup) []wire.Change {
+	changes := make([]wire.Change, len(g.indexes))
+	for k, i := range g.indexes {
+		changes[k] = t.Changes[i]
+	}
+	return changes
 }
 
 func (t *transaction) prepareInTurn(i int) {
@@ -276,15 +286,23 @@ func (t *transaction) propose(proposal, whole *hidden.Decision, inDoubt bool) {
 			t.note(Repeated)
 		case d == nil:
 			t.respondToClient(Result{Status: wire.StatusUnknown})
-		case d.Verdict == hidden.Undecided:
-			t.note(Fenced)
-			t.fence = d.Fence
-			t.giveWay(Result{Status: wire.StatusBusy, Reason: "The transaction took too long and was aborted" + NothingWritten})
-		case d.Attempt.Nonce != t.try.Nonce:
-			t.undo()
-			t.respondWithDecision(d, r)
 		default:
-			t.respondWithDecision(cmp.Or(whole, d), r)
+			t.follow(d, whole, r)
 		}
 	})
+}
+
+// follow acts on the decision d, which the result r has carried. whole is as in propose.
+func (t *transaction) follow(d, whole *hidden.Decision, r Result) {
+	switch {
+	case d.Verdict == hidden.Undecided:
+		t.note(Fenced)
+		t.fence = d.Fence
+		t.giveWay(Result{Status: wire.StatusBusy, Reason: "The transaction took too long and was aborted" + NothingWritten})
+	case d.Attempt.Nonce != t.try.Nonce:
+		t.undo()
+		t.respondWithDecision(d, r)
+	default:
+		t.respondWithDecision(cmp.Or(whole, d), r)
+	}
 }

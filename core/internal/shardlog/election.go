@@ -194,6 +194,9 @@ func (l *Log) Redirect(member view.IncarnationID) {
 	}
 }
 
+// NameLeader names the presumed leader to a member that does not vote in the log, so that its commands need no relay.
+func (l *Log) NameLeader(member view.IncarnationID) { l.sendLeaderHint(member) }
+
 // sendLeaderHint sends the log's current term and presumed leader to a member.
 func (l *Log) sendLeaderHint(to view.IncarnationID) {
 	if l.leader == l.life && l.role != leader && l.canTransfer() {

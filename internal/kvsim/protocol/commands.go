@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -14,14 +15,14 @@ import (
 
 // A leader that has logged a command may reject it, pass it on or evaluate it again only if that entry can never commit
 // (SPEC §22). These checks see the commands that their writes identify: a conditional PUT or DELETE, a
-// transaction within one shard, and the locks of one across shards.
+// transaction within one shard, and the locks and the Commit of one across shards.
 
 // requestID identifies a command at all nodes that it passes through.
 type requestID struct {
 	origin  view.IncarnationID // for a PUT or DELETE: the node that the client has contacted
 	request core.RequestID     // and its id there
 	nonce   uint64             // for a transaction: that of its attempt
-	key     string             // and one of the keys of the command
+	key     string             // and one of the keys of the command, or for a Commit that of its decision
 }
 
 // loggedWrite is the write that a leader has logged for a command.
@@ -59,6 +60,8 @@ func requestIDsOf(from view.IncarnationID, f *wire.Forward, step *hidden.Step) (
 	case !f.If.Asked:
 	case step == nil:
 		ids = append(ids, requestID{origin: cmp.Or(f.Client, from), request: core.RequestID(f.Request)})
+	case step.Kind == hidden.Commit:
+		ids = append(ids, requestID{nonce: step.Attempt.Nonce, key: step.Attempt.Decision})
 	case step.Kind == hidden.Lock || step.Kind == hidden.Transact:
 		for i := range step.Changes {
 			ids = append(ids, requestID{nonce: step.Attempt.Nonce, key: step.Changes[i].Key})
@@ -86,6 +89,11 @@ func (s *stepChecker) checkLogged() error {
 			for _, v := range store.TransactionTableOf(w.Made).Open {
 				if key, ok := hidden.KeyOf(v.Key); ok && v.Dot == w.Dot { // an intent has the first dot of its command
 					ids = append(ids, requestID{nonce: hidden.IntentOf(&v).Nonce, key: key})
+				}
+			}
+			for _, v := range addedTo(w.Made) {
+				if store.SystemKeyKind(v.Key) == store.KindDecision {
+					ids = append(ids, requestID{nonce: hidden.DecisionOf(v.Value).Attempt.Nonce, key: v.Key})
 				}
 			}
 		default: // the resolution of an intent has a nonce too, but may be repeated
@@ -123,6 +131,9 @@ func (s *stepChecker) checkDisowned(m *wire.Message) error {
 	case *wire.Forward:
 		step := stepOf(body)
 		s.noteCoordinatorPhase(body, step)
+		if step != nil && step.Kind == hidden.Commit && s.Configuration.MinRelease < release.V060 {
+			return fmt.Errorf("%s sends a step that release 0.5.0 cannot read, before the upgrade", s.Incarnation)
+		}
 		// A command can return to the node that has passed it on, which may then log it and still repeat the old message.
 		if id := (commandID{m.To, body.Counter}); body.If.Asked && !s.passedOn[id] {
 			setEntry(&s.passedOn, id, true)

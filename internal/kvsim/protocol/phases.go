@@ -114,7 +114,7 @@ func (s *stepChecker) noteCoordinatorPhase(f *wire.Forward, step *hidden.Step) {
 		if s.reach(LockSent); s.clusterTransactions().hasCommit[step.Attempt.Decision] {
 			s.reach(LockRepeated)
 		}
-	case step.Kind == hidden.Decide && step.Proposal.Verdict == hidden.Committed:
+	case step.Kind == hidden.Decide && step.Proposal.Verdict == hidden.Committed, step.Kind == hidden.Commit:
 		s.reach(CommitProposed)
 	case step.Kind == hidden.Resolve && step.Attempt.Life == s.Incarnation:
 		s.reach(ResolveSent)

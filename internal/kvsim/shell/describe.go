@@ -152,6 +152,8 @@ func describeTxnPhase(f *wire.Forward) string {
 		return fmt.Sprintf("prepare %s for attempt %x of %s", f.Key, step.Attempt.Nonce, describeSystemKey(step.Attempt.Decision))
 	case hidden.Decide:
 		return fmt.Sprintf("propose %s for %s", describeDecision(&step.Proposal), describeSystemKey(f.Key))
+	case hidden.Commit:
+		return fmt.Sprintf("commit %s for attempt %x of %s", f.Key, step.Attempt.Nonce, describeSystemKey(step.Attempt.Decision))
 	case hidden.Settle:
 		return fmt.Sprintf("settle %s for attempt %x at %s", f.Key, step.Attempt.Nonce, step.At)
 	case hidden.Finish:
