@@ -186,19 +186,26 @@ func (q *commandQueue) evaluateWaiting() {
 		if !ok {
 			return
 		}
-		q.unblocked = false
-		clear(q.awaited)
-		for _, c := range q.inTurn() {
-			if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
-				continue
-			}
-			if q.evaluate(batch, c); batch.Full() {
-				q.unblock()
-				break
-			}
+		for q.unblocked && !batch.Full() { // a command that releases a lock lets earlier ones into the same entry
+			q.fill(batch)
 		}
 		batch.Append(&q.ready)
 		q.settle()
+	}
+}
+
+// fill makes one pass over the waiting commands, and evaluates those whose barrier is complete.
+func (q *commandQueue) fill(batch shardlog.Batch) {
+	q.unblocked = false
+	clear(q.awaited)
+	for _, c := range q.inTurn() {
+		if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
+			continue
+		}
+		if q.evaluate(batch, c); batch.Full() {
+			q.unblock()
+			return
+		}
 	}
 }
 

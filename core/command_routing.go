@@ -81,8 +81,9 @@ func (m *Machine) submitCommand(c *call) {
 	}
 	if c.barrier == 0 && c.needsBarrier() {
 		c.barrier = m.logs.NextBarrier()
+	} else {
+		m.commands.unblock()
 	}
-	m.commands.unblock()
 	if c.state == callAwaitingVotes {
 		return
 	}

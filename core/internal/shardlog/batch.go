@@ -33,7 +33,17 @@ func (l *Log) canEvaluate() bool {
 			return false
 		}
 	}
-	return !l.NeedsFirstEntry() && l.AwaitedPredecessor() == nil
+	return !l.isCollecting() && !l.NeedsFirstEntry() && l.AwaitedPredecessor() == nil
+}
+
+// isCollecting reports whether the leader lets commands accumulate, because each entry costs a sync at every voter. It
+// does so while an entry that had room for more is in flight, and then for one barrier if a command needs it. A barrier
+// that waits for plain writes delays no other commands.
+func (l *Log) isCollecting() bool {
+	if n := len(l.entries); n > 0 {
+		return termOf(l.entries[0].ID) == l.term && sizeOf(l.entries[n-1]) < l.config.EntryBytes
+	}
+	return !l.isNewlyConfirmed && l.in.WantsBarrier > l.confirmed && l.repairAt == 0
 }
 
 // Unapplied returns the merged writes to key in the unapplied entries of a leader, or nil if there are none.

@@ -17,8 +17,9 @@ import (
 
 // leaderState is the state of a leader in its term.
 type leaderState struct {
-	barrier   uint64 // the last barrier that was begun
-	confirmed uint64 // the last barrier that is complete
+	barrier          uint64 // the last barrier that was begun
+	confirmed        uint64 // the last barrier that is complete
+	isNewlyConfirmed bool   // it was completed after the last entry was appended
 
 	nextSeq  uint64                    // the next sequence number of this term
 	building *wire.LogEntry            // the entry that commands are being added to, or nil
@@ -139,6 +140,7 @@ func (l *Log) completeBarrier() {
 	})
 	if isQuorum && (all || !l.NeedsFirstEntry()) {
 		l.confirmed, l.due, l.ready.Unblocked, waits = l.barrier, 0, true, false
+		l.isNewlyConfirmed = true
 	}
 	if !waits {
 		l.repairAt = 0
@@ -162,7 +164,7 @@ func (l *Log) appendEntry() {
 	l.entries = append(l.entries, e)
 	l.commitAcknowledgedEntries() // a sole voter commits at once
 	l.persistEntries()
-	l.appendedAt = l.replica.Latest()
+	l.appendedAt, l.isNewlyConfirmed = l.replica.Latest(), false
 	l.sendToFollowers(0, e)
 }
 

@@ -94,6 +94,31 @@ func TestBarrierNeedsItsOwnResponses(t *testing.T) {
 	}
 }
 
+// Rule 12.
+func TestLeaderCollectsCommands(t *testing.T) {
+	v := newLeader(t, 3)
+	v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Barrier: 1})
+	batch, ok := v.logs.Begin()
+	if !ok {
+		t.Fatal("the leader cannot add an entry after a barrier")
+	}
+	batch.AddEmpty(1)
+	batch.Append(new(shardlog.Ready))
+	v.in.WantsBarrier = v.logs.NextBarrier()
+	v.advance()
+	if _, ok := v.logs.Begin(); ok {
+		t.Error("the leader adds an entry while a small one is in flight")
+	}
+	v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Match: entryID(1, 1)})
+	if _, ok := v.logs.Begin(); ok || v.lastBarrierSent() != 2 {
+		t.Error("the next entry does not wait for the barrier that a command needs")
+	}
+	v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Barrier: 2, Have: plainWriteOf2})
+	if batch, ok := v.logs.Begin(); !ok || batch.Confirmed() != 1 {
+		t.Error("a barrier that waits for a plain write is complete, or delays the commands that need none")
+	}
+}
+
 // Rule 17.
 func TestFollowerFetchesWhatAnEntryNeeds(t *testing.T) {
 	needsWrite, needsEntry := appendOf(1, 0, entryID(1, 1)), appendOf(1, entryID(1, 1), entryID(1, 2))
@@ -137,6 +162,8 @@ func TestCommitIndexOfAnotherTerm(t *testing.T) {
 // Rule 18.
 func TestLeaderAnnouncesCommit(t *testing.T) {
 	v := newLeader(t, 5)
+	v.in.WantsBarrier = 0
+	v.advance()
 	batch, ok := v.logs.Begin()
 	if !ok {
 		t.Fatal("the leader cannot add an entry")
@@ -144,7 +171,6 @@ func TestLeaderAnnouncesCommit(t *testing.T) {
 	batch.AddEmpty(1)
 	batch.Append(new(shardlog.Ready))
 	ack := &wire.LogAck{LogHeader: inTerm(1), Match: entryID(1, 1)}
-	v.in.WantsBarrier = 0
 	if v.receive(2, ack); v.log().LastApplied() != 0 {
 		t.Error("two of five voters commit an entry")
 	}
