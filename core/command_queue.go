@@ -84,7 +84,7 @@ func (q *commandQueue) unblock() { q.unblocked = true }
 func (q *commandQueue) input() shardlog.Input {
 	in := shardlog.Input{
 		Now: q.mono, Wall: q.clocks.confirmedWallTime(), Durable: shardlog.Position(q.durable), ReadOnly: q.readOnly, Stopping: q.stopRequested,
-		Waiting: q.waiting.len() > 0,
+		Waiting: q.waiting.len() > 0, Commands: q.waiting.len(),
 	}
 	for _, c := range slices.Backward(q.waiting.calls) {
 		if !c.awaitsLeader() {
@@ -198,8 +198,9 @@ func (q *commandQueue) evaluateWaiting() {
 func (q *commandQueue) fill(batch shardlog.Batch) {
 	q.unblocked = false
 	clear(q.awaited)
+	isEarly := batch.IsEarly()
 	for _, c := range q.inTurn() {
-		if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
+		if !c.awaitsLeader() || c.barrier > batch.Confirmed() || c.barrier == 0 && isEarly {
 			continue
 		}
 		if q.evaluate(batch, c); batch.Full() {

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"encoding/binary"
+
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -132,6 +134,7 @@ func (d *forwardDeduplicator) persistAccepted(sender view.IncarnationID, counter
 	if taken := d.windowFor(sender); taken.isTooOld(counter) {
 		counter = taken.highest
 	}
-	id := codec.AppendUint(codec.AppendFixed64(nil, uint64(sender)), counter%uint64(d.config.Limits.Executed))
-	return d.addRecord(recordExecutedForward, id, codec.AppendUint(nil, counter))
+	var idBuf, valueBuf [2 * binary.MaxVarintLen64]byte
+	id := codec.AppendUint(codec.AppendFixed64(idBuf[:0], uint64(sender)), counter%uint64(d.config.Limits.Executed))
+	return d.addRecord(recordExecutedForward, id, codec.AppendUint(valueBuf[:0], counter))
 }

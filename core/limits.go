@@ -20,7 +20,8 @@ type Limits struct {
 	ReplyBytes    int // size of the largest value in such a reply; 1 KiB
 	AdminRequests int // waiting administrative requests; 64
 	Changes       int // versions examined for a watcher in one step; 1,024
-	Uncommitted   int // entries that the leader of a shard's log has in flight, if they are full; 2
+	Uncommitted   int // entries that the leader of a shard's log has in flight; 2
+	GroupCommands int // waiting commands from which that leader delays its next barrier, so that more share it; 24
 	CommandBytes  int // size of the versions that a transaction writes to one shard, which must fit into a message; 56 MiB
 	Recoveries    int // intents and decisions that an owner recovers concurrently; 64
 
@@ -91,6 +92,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.AdminRequests, 64)
 	setDefault(&l.Changes, 1024)
 	setDefault(&l.Uncommitted, 2)
+	setDefault(&l.GroupCommands, 24)
 	setDefault(&l.CommandBytes, 56<<20)
 	setDefault(&l.Recoveries, 64)
 	setDefault(&l.ReadOnlyCounters, 1<<20)

@@ -24,7 +24,7 @@ func newShardLogs(r *logReplica) *shardlog.Logs {
 		Random: r.random, HeartbeatInterval: c.HeartbeatInterval, RetryInterval: c.RetryInterval, SuspectAfter: c.SuspectAfter,
 		ResendPerByte: c.Limits.ResendPerByte, Margin: health.Margin,
 		Uncommitted: c.Limits.Uncommitted, EntryBytes: c.Limits.LogMessageBytes, TermWrites: c.Limits.TermWrites,
-		MaxBuffered: c.MaxBuffered, MaxBufferedSize: c.MaxBufferedSize,
+		GroupCommands: c.Limits.GroupCommands, MaxBuffered: c.MaxBuffered, MaxBufferedSize: c.MaxBufferedSize,
 	}, r)
 }
 

@@ -24,6 +24,7 @@ type Config struct {
 	Margin          int // the difference at which one Voter.Impairment is clearly worse than another
 	Uncommitted     int // entries that a leader has in flight
 	EntryBytes      int // size of an entry's versions; a soft limit
+	GroupCommands   int // waiting commands from which a leader delays its next barrier, so that more share it
 	TermWrites      int // sequence numbers that a leader uses before it steps down
 	MaxBuffered     int // committed entries that a follower keeps although it cannot append them yet
 	MaxBufferedSize int // bytes of these entries
@@ -102,6 +103,7 @@ type Input struct {
 
 	// The following fields describe the commands of the open log.
 	Waiting      bool   // some are waiting, for any reason
+	Commands     int    // how many are
 	Unevaluated  bool   // some have yet to be evaluated
 	WantsBarrier uint64 // the highest barrier that one of those needs
 }

@@ -33,15 +33,16 @@ func (l *Log) canEvaluate() bool {
 			return false
 		}
 	}
-	return !l.isCollecting() && !l.NeedsFirstEntry() && l.AwaitedPredecessor() == nil
+	return !l.NeedsFirstEntry() && l.AwaitedPredecessor() == nil
 }
 
-// isCollecting reports whether the leader lets commands accumulate, because each entry costs a sync at every voter. It
-// does so while an entry that had room for more is in flight, and then for one barrier if a command needs it. A barrier
-// that waits for plain writes delays no other commands.
-func (l *Log) isCollecting() bool {
+// IsEarly reports whether the commands that need no barrier should wait for a later batch, because each entry costs a
+// sync at every voter. That is so while an entry that had room for more is in flight, and then for one barrier if another
+// command needs it. A barrier that waits for plain writes does not delay them.
+func (b Batch) IsEarly() bool {
+	l := b.log
 	if n := len(l.entries); n > 0 {
-		return termOf(l.entries[0].ID) == l.term && sizeOf(l.entries[n-1]) < l.config.EntryBytes
+		return sizeOf(l.entries[n-1]) < l.config.EntryBytes
 	}
 	return !l.isNewlyConfirmed && l.in.WantsBarrier > l.confirmed && l.repairAt == 0
 }

@@ -27,6 +27,7 @@
 //	leader.go    barriers, replicating entries, and the seal
 //	transfer.go  which voters are fit to lead, and passing on the leadership
 //	batch.go     building an entry from commands
+//	group.go     waiting for more commands under load
 //	follower.go  accepting entries
 //	commit.go    applying entries, and following state transfers
 //	records.go   persisting and restoring votes and entries

@@ -34,6 +34,7 @@ type leaderState struct {
 	nextSealReport    time.Duration
 	announced         uint64 // the commit index that the followers have been sent
 
+	group      group
 	transfer   transfer
 	nextReview time.Duration // when to consider a transfer again
 }
@@ -63,7 +64,7 @@ func (l *Log) replicate() stage {
 	if l.continueTransfer() {
 		return (*Log).follow
 	}
-	if l.beginBarrierIfNeeded() {
+	if l.updateGroup(); l.group.deadline == 0 && l.beginBarrierIfNeeded() {
 		return (*Log).confirm // this node may be a quorum by itself
 	}
 	if l.announced < l.applied && len(l.Voters) > 3 { // otherwise the followers commit on append
@@ -102,6 +103,7 @@ func (l *Log) commitAcknowledgedEntries() {
 		if termOf(e.ID) == l.term && l.configuration.IsQuorum(l.ShardLog, holds) {
 			l.commitThrough(e.ID)
 			l.due = 0
+			l.awaitGroup()
 			return
 		}
 	}

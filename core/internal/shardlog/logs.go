@@ -142,6 +142,7 @@ func (s *Logs) Advance(in Input, r *Ready) bool {
 
 // wake is the first stage.
 func (l *Log) wake() stage {
+	l.updateGroup()
 	switch l.reviewLeadership(); {
 	case l.in.ReadOnly:
 		if l.role == leader { // a candidate continues later, since the sync of a new term may hang too
@@ -179,7 +180,7 @@ func (l *Log) act() stage {
 // NextWakeTime returns the time at which a log next has work, or latest if that is earlier.
 func (s *Logs) NextWakeTime(latest time.Duration) time.Duration {
 	for _, l := range s.all {
-		latest = min(latest, cmp.Or(l.due, latest), cmp.Or(l.repairAt, latest), cmp.Or(l.transfer.deadline, latest))
+		latest = min(latest, cmp.Or(l.due, latest), cmp.Or(l.repairAt, latest), cmp.Or(l.transfer.deadline, latest), cmp.Or(l.group.deadline, latest))
 	}
 	return latest
 }

@@ -108,7 +108,7 @@ func (r *replica) restore() *shardlog.Logs {
 	logs := shardlog.New(shardlog.Config{
 		Random: r.random, HeartbeatInterval: heartbeatInterval, RetryInterval: retryInterval, SuspectAfter: suspectAfter,
 		ResendPerByte: time.Microsecond, Margin: 2,
-		Uncommitted: 3, EntryBytes: 10, TermWrites: 12, MaxBuffered: 2, MaxBufferedSize: 100,
+		Uncommitted: 3, GroupCommands: 8, EntryBytes: 10, TermWrites: 12, MaxBuffered: 2, MaxBufferedSize: 100,
 	}, r)
 	for _, rec := range slices.SortedFunc(maps.Values(r.records), func(a, b record) int { return slices.Compare(a.key, b.key) }) {
 		key, value := codec.NewReader(rec.key), codec.NewReader(rec.value)

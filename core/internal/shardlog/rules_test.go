@@ -106,16 +106,54 @@ func TestLeaderCollectsCommands(t *testing.T) {
 	batch.Append(new(shardlog.Ready))
 	v.in.WantsBarrier = v.logs.NextBarrier()
 	v.advance()
-	if _, ok := v.logs.Begin(); ok {
+	if batch, _ := v.logs.Begin(); !batch.IsEarly() {
 		t.Error("the leader adds an entry while a small one is in flight")
 	}
 	v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Match: entryID(1, 1)})
-	if _, ok := v.logs.Begin(); ok || v.lastBarrierSent() != 2 {
+	if batch, _ := v.logs.Begin(); !batch.IsEarly() || v.lastBarrierSent() != 2 {
 		t.Error("the next entry does not wait for the barrier that a command needs")
 	}
 	v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Barrier: 2, Have: plainWriteOf2})
-	if batch, ok := v.logs.Begin(); !ok || batch.Confirmed() != 1 {
+	if batch, _ := v.logs.Begin(); batch.IsEarly() || batch.Confirmed() != 1 {
 		t.Error("a barrier that waits for a plain write is complete, or delays the commands that need none")
+	}
+}
+
+// Rule 12.
+func TestBusyLeaderAwaitsGroup(t *testing.T) {
+	v, entries := newLeader(t, 3), uint64(0)
+	// commit commits an entry of eight commands, and then gives the leader one more.
+	commit := func() {
+		v.in.Commands = 8
+		v.receive(2, &wire.LogAck{LogHeader: inTerm(1), Barrier: v.logs.NextBarrier() - 1})
+		batch, _ := v.logs.Begin()
+		batch.AddEmpty(hlc.Time(entries + 1))
+		batch.Append(new(shardlog.Ready))
+		v.advance()
+		entries++
+		var ready shardlog.Ready
+		v.logs.Receive(v.in, 2, v.config.Epoch, &wire.LogAck{LogHeader: inTerm(1), Match: entryID(1, entries)}, &ready)
+		for next := v.logs.NextBarrier(); v.logs.Advance(v.in, &ready); {
+			v.in.Commands, v.in.WantsBarrier = 1, next
+		}
+	}
+	hasBegunBarrier := func() bool { v.advance(); return v.logs.NextBarrier() > v.in.WantsBarrier }
+	if commit(); hasBegunBarrier() {
+		t.Fatal("the leader does not wait for more commands")
+	}
+	if v.in.Commands = 7; !hasBegunBarrier() {
+		t.Fatal("the leader keeps waiting although the clients are back")
+	}
+	commit()
+	wake := v.logs.NextWakeTime(time.Hour)
+	if wake > v.in.Now+heartbeatInterval/100 || hasBegunBarrier() {
+		t.Fatalf("the leader wakes after %v, or does not wait", wake-v.in.Now)
+	}
+	if v.in.Now = wake; !hasBegunBarrier() {
+		t.Fatal("the wait does not end")
+	}
+	if commit(); !hasBegunBarrier() {
+		t.Error("the leader waits again after it has waited in vain")
 	}
 }
 
@@ -162,8 +200,6 @@ func TestCommitIndexOfAnotherTerm(t *testing.T) {
 // Rule 18.
 func TestLeaderAnnouncesCommit(t *testing.T) {
 	v := newLeader(t, 5)
-	v.in.WantsBarrier = 0
-	v.advance()
 	batch, ok := v.logs.Begin()
 	if !ok {
 		t.Fatal("the leader cannot add an entry")
@@ -171,6 +207,7 @@ func TestLeaderAnnouncesCommit(t *testing.T) {
 	batch.AddEmpty(1)
 	batch.Append(new(shardlog.Ready))
 	ack := &wire.LogAck{LogHeader: inTerm(1), Match: entryID(1, 1)}
+	v.in.WantsBarrier = 0
 	if v.receive(2, ack); v.log().LastApplied() != 0 {
 		t.Error("two of five voters commit an entry")
 	}

@@ -240,6 +240,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.PartScale, 1, 3},
 		{&l.ResumedBytes, 1, 16 << 10},
 		{&l.Compared, 2, 32},
+		{&l.GroupCommands, 1, 3},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}
