@@ -28,7 +28,8 @@ func (m *Machine) forwardsToLeader(c *call) bool {
 		m.respond(c, callResult{status: wire.StatusMoved})
 	case leader != 0:
 		m.probe(ProbeConditionHandedOn)
-		if c.isForwardedByMember() && m.configuration.MinRelease >= release.V060 && m.configuration.MemberOf(c.forwarder) >= 0 && !slices.Contains(l.Voters, c.forwarder) {
+		isFromOtherShard := c.isForwardedByMember() && m.configuration.MemberOf(c.forwarder) >= 0 && !slices.Contains(l.Voters, c.forwarder)
+		if isFromOtherShard && m.configuration.MinRelease >= release.V060 {
 			l.NameLeader(c.forwarder)
 		}
 		m.forwardToMember(c, m.configuration.MemberOf(leader), true)

@@ -15,6 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded" // for the flags that the planted bugs pass to every test
 )
 
 const (

@@ -37,8 +37,8 @@ func (l *Log) canEvaluate() bool {
 }
 
 // IsEarly reports whether the commands that need no barrier should wait for a later batch, because each entry costs a
-// sync at every voter. That is so while an entry that had room for more is in flight, and then for one barrier if another
-// command needs it. A barrier that waits for plain writes does not delay them.
+// sync at every voter. That is so while an entry that had room for more is in flight, and then for one barrier if
+// another command needs it. A barrier that waits for plain writes does not delay them.
 func (b Batch) IsEarly() bool {
 	l := b.log
 	if n := len(l.entries); n > 0 {

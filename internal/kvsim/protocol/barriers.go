@@ -47,7 +47,8 @@ func needsBarrier(f *wire.Forward) bool {
 		return f.If.Asked
 	}
 	step := stepOf(f)
-	return step != nil && (step.Kind == hidden.Apply && !step.Change.IsQueueing() || step.Kind == hidden.Transact || step.Kind == hidden.Lock || step.Kind == hidden.Commit)
+	return step != nil && (step.Kind == hidden.Apply && !step.Change.IsQueueing() || step.Kind == hidden.Transact ||
+		step.Kind == hidden.Lock || step.Kind == hidden.Commit)
 }
 
 // noteReceived records an arriving command, or a response to a barrier.
