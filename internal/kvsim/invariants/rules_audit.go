@@ -123,7 +123,7 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	if owner := c.Layout.Owner(shard.SlotOf(plan.Key)); r.IsShardAbandoned(owner) {
 		return true
 	}
-	if status == wire.StatusForming && plan.Op.Writes() && r.cannotFinishLeaving(r.Servers[r.opStates[opIndex].Target].Life) {
+	if status == wire.StatusForming && plan.Op.Writes() && r.cannotFinishLeaving(r.Servers[r.opStates[opIndex].Target]) {
 		return true
 	}
 	if !r.HasLostQuorum() {
@@ -135,12 +135,17 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	})
 }
 
-// cannotFinishLeaving reports whether a member is leaving, and holds slots that no owner can take over. It then stays,
-// and rejects writes (SPEC §12).
-func (r *run) cannotFinishLeaving(life view.IncarnationID) bool {
+// cannotFinishLeaving reports whether a member is leaving, and holds slots that no owner can take over (SPEC §12), or a
+// backup whose import needs a shard that is permanently lost (§27). It then stays, and rejects writes.
+func (r *run) cannotFinishLeaving(s *harness.Server) bool {
 	c := r.Known.Newest
-	at := c.MemberOf(life)
-	return at >= 0 && c.Members[at].Leaving && slices.ContainsFunc(c.AssignmentsOf(life), func(a *view.Assignment) bool {
+	if at := c.MemberOf(s.Life); at < 0 || !c.Members[at].Leaving {
+		return false
+	}
+	if s.Machine.Stats().ToRestore != 0 && r.HasAbandonedShard() {
+		return true
+	}
+	return slices.ContainsFunc(c.AssignmentsOf(s.Life), func(a *view.Assignment) bool {
 		return a.Slots.Intersects(new(r.StuckSlots()))
 	})
 }
