@@ -137,7 +137,7 @@ var table = []packagePolicy{
 	{packages: "./netsim/program/races"},
 	{packages: "./netsim/program/rewrite", testAllow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
-	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile"}},
+	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/ginkgo"}},
 	{
 		// This package connects the simulation to real database servers, so it may import their drivers.
 		packages: "./netsim/program/outside",
@@ -199,6 +199,7 @@ var table = []packagePolicy{
 	{packages: "./internal/base/words"},
 	{packages: "./internal/base/secret"},
 	{packages: "./internal/base/mark"},
+	{packages: "./internal/base/ginkgo"},
 	{packages: "./internal/base/steptime", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/impact", allow: []string{"./netsim"}, never: portable},
@@ -334,7 +335,7 @@ var table = []packagePolicy{
 	{packages: "./internal/try/fallback", allow: []string{"./internal/try/project", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/ginkgo", "./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/sequitur-kv/sequitur/internal/base/ginkgo"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
@@ -61,8 +62,6 @@ var (
 	logEntry      = regexp.MustCompile(`^(\s*)(?:Test\S*: )?((?:[A-Za-z]:)?[^\s:]+\.go:\d+):(?:\s(.*))?$`)
 	testifyField  = regexp.MustCompile(`^\s*(Error Trace|Error|Test|Messages|expected|actual) *:`)
 	testifyPlace  = regexp.MustCompile(`^\s*(?:Error Trace:\s*)?(\S+\.(?:go|s):\d+)\s*$`)
-	ginkgoStart   = regexp.MustCompile(`^\s*\[(FAILED|PANICKED|TIMEDOUT)\] `)
-	ginkgoEnd     = regexp.MustCompile(`^\s*In \[[^\]]+\] at: (\S+\.go:\d+)`)
 	frameText     = regexp.MustCompile(`(?m)^\s*(?:created by )?(\S+?)(?:\([^()]*\))?(?: in goroutine \d+)?\n\s*((?:[A-Za-z]:)?[^\n:]+\.go):(\d+)`)
 	stackStart    = regexp.MustCompile(`(?m)^\s*(?:goroutine \d+ .*\[.*\]:|(?:Previous |Atomic |Previous atomic )?(?:[Rr]ead|[Ww]rite) (?:of size \d+ )?at .*:|Goroutine \d+ .*created at:)`)
 	absolutePath  = regexp.MustCompile(`(?:[A-Za-z]:)?(?:[/\\][\w.@~-]+){2,}`)
@@ -117,10 +116,12 @@ func (t *sourceTree) parseSymptoms(output string) (all []*symptom) {
 			return append(all, t.parseCrash(strings.Join(lines[i:], "\n")))
 		case strings.TrimSpace(line) == raceStart:
 			all = append(all, t.parseRace(strings.Join(take(func(next string) bool { return strings.TrimSpace(next) != raceEnd }), "\n")))
-		case ginkgoStart.MatchString(line) && !strings.Contains(line, " @ "):
-			text := take(func(next string) bool { return !ginkgoEnd.MatchString(next) && !ginkgoStart.MatchString(next) })
-			if i+1 < len(lines) && ginkgoEnd.MatchString(lines[i+1]) {
-				all = append(all, parseEntry(append([]string{ginkgoEnd.FindStringSubmatch(lines[i+1])[1] + ": " + strings.TrimSpace(text[0])}, text[1:]...)))
+		case ginkgo.FailureStart.MatchString(line) && !strings.Contains(line, " @ "):
+			text := take(func(next string) bool {
+				return !ginkgo.FailureEnd.MatchString(next) && !ginkgo.FailureStart.MatchString(next)
+			})
+			if i+1 < len(lines) && ginkgo.FailureEnd.MatchString(lines[i+1]) {
+				all = append(all, parseEntry(append([]string{ginkgo.FailureEnd.FindStringSubmatch(lines[i+1])[1] + ": " + strings.TrimSpace(text[0])}, text[1:]...)))
 			}
 		case logEntry.MatchString(line), strings.Contains(line, "Error Trace:"):
 			inTestify := !logEntry.MatchString(line)
@@ -243,7 +244,7 @@ func (t *sourceTree) symptomOf(o *gotest.Outcome) *symptom {
 
 // isCertain reports whether a symptom is known to be a failure, rather than a call of t.Log.
 func (s *symptom) isCertain() bool {
-	return s.kind != assertion && s.kind != unknown || s.evidence == printsError || len(s.stack) > 0 || ginkgoStart.MatchString(s.text)
+	return s.kind != assertion && s.kind != unknown || s.evidence == printsError || len(s.stack) > 0 || ginkgo.FailureStart.MatchString(s.text)
 }
 
 // failuresIn returns the failures of a top-level test in a log, in its order. The test "" is the package as a whole.

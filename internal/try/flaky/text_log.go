@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/base/ginkgo"
 )
 
 // unknownPackage holds the tests of a log that does not name their package.
@@ -158,7 +160,7 @@ func (l *textLog) addResult(result, test, seconds string, indent int) {
 	if l.tests.tests[test] == nil { // this gives it its place in the order
 		l.tests.add(&event{Action: "cont", Test: test})
 	}
-	if !l.verbose && slices.ContainsFunc(l.loose, ginkgoStart.MatchString) { // Ginkgo prints before the test fails
+	if !l.verbose && slices.ContainsFunc(l.loose, ginkgo.FailureStart.MatchString) { // Ginkgo prints before the test fails
 		l.print(test, l.loose...)
 	}
 	l.headers = append(slices.DeleteFunc(l.headers, func(h header) bool { return !isPartOf(test, h.test) }), header{test, indent})
@@ -306,7 +308,7 @@ func (l *textLog) end() testLog {
 	if output := strings.Join(l.loose, "\n"); len(l.log) == 0 && l.results == nil && l.crash == nil && l.races == nil {
 		if m := testifyTest.FindStringSubmatch(output); m != nil && l.current == "" {
 			l.fail(m[1], l.loose)
-		} else if slices.ContainsFunc(l.loose, isTestEntry) || slices.ContainsFunc(l.loose, ginkgoEnd.MatchString) {
+		} else if slices.ContainsFunc(l.loose, isTestEntry) || slices.ContainsFunc(l.loose, ginkgo.FailureEnd.MatchString) {
 			l.fail(l.current, nil)
 		}
 	}

@@ -4,11 +4,13 @@ package gotest
 
 import (
 	"cmp"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/base/ginkgo"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -155,22 +157,18 @@ func (w *testOutput) parseFailureEvent(test string, at netsim.Time, details stri
 	return e
 }
 
-var (
-	colorCode   = regexp.MustCompile(`\x1b\[[0-9;]*m`)
-	ginkgoStart = regexp.MustCompile(`^\s*\[(FAILED|PANICKED|TIMEDOUT)\] `)
-	ginkgoEnd   = regexp.MustCompile(`^\s*In \[[^\]]+\] at: (?:\S*/)?(\S+\.go:\d+)`)
-)
+var colorCode = regexp.MustCompile(`\x1b\[[0-9;]*m`)
 
 // parseGinkgoFailure records a failure if the latest line ends Ginkgo's description of one. Ginkgo runs all its specs in
 // one test, and fails that only at the end.
 func (w *testOutput) parseGinkgoFailure(at netsim.Time) {
 	t := &w.tests[w.current-1]
-	end := ginkgoEnd.FindStringSubmatch(colorCode.ReplaceAllString(t.lines[len(t.lines)-1], ""))
+	end := ginkgo.FailureEnd.FindStringSubmatch(colorCode.ReplaceAllString(t.lines[len(t.lines)-1], ""))
 	var text []string
 	for i := len(t.lines) - 2; end != nil && i >= t.linesAtFailure; i-- {
-		if text = append(text, colorCode.ReplaceAllString(t.lines[i], "")); ginkgoStart.MatchString(text[len(text)-1]) {
+		if text = append(text, colorCode.ReplaceAllString(t.lines[i], "")); ginkgo.FailureStart.MatchString(text[len(text)-1]) {
 			slices.Reverse(text)
-			w.failures = append(w.failures, failureEvent{test: t.Name, at: at, point: w.point, message: end[1] + ": " + strings.TrimSpace(strings.Join(text, "\n"))})
+			w.failures = append(w.failures, failureEvent{test: t.Name, at: at, point: w.point, message: path.Base(end[1]) + ": " + strings.TrimSpace(strings.Join(text, "\n"))})
 			t.linesAtFailure = len(t.lines)
 			return
 		}
