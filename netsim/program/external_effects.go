@@ -166,6 +166,10 @@ var filesChangedBy = map[string]func(a []uint64) []pathArg{
 	},
 }
 
+// exampleOutput begins the path of the file in which package testing captures the output of an example. Natively it uses
+// a pipe.
+const exampleOutput = "/" + tempName + "/go-example-stdout-"
+
 // changeFiles records an attempt to change files. It is called before the change.
 func (e *externalEffects) changeFiles(p *process, m api.Memory, files []pathArg) {
 	for _, arg := range files {
@@ -176,7 +180,7 @@ func (e *externalEffects) changeFiles(p *process, m api.Memory, files []pathArg)
 		}
 		name := p.absolutePath(f.inode, readString(m, arg.at, arg.length), arg.followLast, 0)
 		elements := strings.SplitN(name, "/", 4)
-		if name != "/"+nullPath && !e.temporary[strings.Join(elements[:min(3, len(elements))], "/")] {
+		if name != "/"+nullPath && !strings.HasPrefix(name, exampleOutput) && !e.temporary[strings.Join(elements[:min(3, len(elements))], "/")] {
 			e.add("changes " + quoteUnprintable(name))
 		}
 	}

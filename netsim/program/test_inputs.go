@@ -14,12 +14,13 @@ type Variation uint32
 const (
 	VariesWithClock      Variation = 1 << iota // it reads the clock, or sets a timer
 	VariesWithZone                             // it uses the local time zone
-	VariesAtRandom                             // random numbers, the order of a map, select or directory, ports and temporary names
+	VariesAtRandom                             // random numbers, the order of a select or directory, ports and temporary names
 	VariesWithSchedule                         // it starts a goroutine
 	VariesWithProcessors                       // it reads their number, which differs only natively
 	VariesWithGenerator                        // it uses a generator of math/rand, which is random only if its seed is
+	VariesWithMapOrder                         // it ranges over a map
 
-	VariesWithAnything = VariesWithGenerator<<1 - 1
+	VariesWithAnything = VariesWithMapOrder<<1 - 1
 )
 
 // AllVariables stands in Inputs.Variables for the whole environment. No variable can have this name.

@@ -30,6 +30,8 @@ const (
 	loopRuns, runsPerProcess           = 5000, 64 // for repetitions within a process; more could exhaust ports or files
 	// A test whose runs cannot differ gets invariantRuns in loops, for leftover state and for code that runs only natively.
 	invariantRuns = 14
+	// A test that uses only the clock and the order of maps gets only the loops, for 1/shortLoopShare of their time.
+	shortLoopShare = 8
 )
 
 var minNativeTime = 2 * time.Second // for a native repetition, even after a short search; tests raise it
@@ -158,14 +160,16 @@ func (s *packageSearch) repeatNatively(ctx context.Context, searched time.Durati
 	limit := min(s.limit/nativeShare, minNativeTime+searched/4)
 	fresh := gotest.Repetition{Runs: cmp.Or(s.runs, nativeRuns), For: limit}
 	isQuick := func(t *testReport) bool { return s.nativeLog.elapsed(t.Test) < limit/quickRuns }
-	mayVary := func(t *testReport) bool {
-		return isQuick(t) && (s.runs > 0 || s.targets != nil || t.Footprint.MayVaryNatively())
+	isRandom := func(t *testReport) bool {
+		return isQuick(t) && (s.runs > 0 || s.targets != nil || t.Footprint.MayFailRarely())
 	}
-	isInvariant := func(t *testReport) bool { return isQuick(t) && !mayVary(t) }
+	variesLittle := func(t *testReport) bool { return isQuick(t) && !isRandom(t) && t.Footprint.MayVaryNatively() }
+	isInvariant := func(t *testReport) bool { return isQuick(t) && !isRandom(t) && !variesLittle(t) }
 	return cmp.Or(
 		s.searchNatively(ctx, fresh, func(t *testReport) bool { return !t.wasTested() && s.nativeLog.elapsed(t.Test) < limit }),
-		s.searchNatively(ctx, fresh, mayVary),
-		s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, mayVary),
+		s.searchNatively(ctx, fresh, isRandom),
+		s.searchNatively(ctx, gotest.Repetition{Runs: cmp.Or(s.runs, loopRuns), For: limit, Count: runsPerProcess}, isRandom),
+		s.searchNatively(ctx, gotest.Repetition{Runs: loopRuns, For: limit / shortLoopShare, Count: runsPerProcess}, variesLittle),
 		s.searchNatively(ctx, gotest.Repetition{Runs: invariantRuns, For: limit, Count: runsPerProcess}, isInvariant))
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // morning is the time of day at which the run with seed 1 starts.
@@ -42,14 +43,16 @@ func (run *Run) SecondEnds() bool {
 }
 
 // tryClocks runs the base with a new second beginning between two statements, in other time zones, at the time of the Goal,
-// on edge dates, with a new year beginning during a wait, and when daylight saving time changes.
+// on edge dates, with a new year beginning during a wait, and when daylight saving time changes. It leaves out the local zones
+// if the test does not use them.
 func (x *DelaySearch) tryClocks() {
-	if !x.hasBudget() || !x.explore(x.base, true) {
+	v := &x.footprint.variation
+	if !v.uses(program.VariesWithClock|program.VariesWithZone) || !x.hasBudget() || !x.explore(x.base, true) {
 		return
 	}
 	until, ticks, waits, loaded := x.spent+x.budget/4, x.tickTimes(), x.waitTimes(), x.path.Test.Zones
 	attempt := func(clock time.Time, zone string, cause Cause, least Likeness) {
-		if !x.hasBudget() || x.spent > until {
+		if !x.hasBudget() || x.spent > until || zone != "" && !v.uses(program.VariesWithZone) {
 			return
 		}
 		run := x.base

@@ -32,7 +32,7 @@ type SearchOptions struct {
 	// Leaks, if set, makes a leaked goroutine a failure. Otherwise it appears in Result.Leak.
 	Leaks bool
 	// Seeds is the number of seeds for a test that starts no goroutine and always executes the same statements, unless
-	// Runs is set. Zero means 500.
+	// Runs is set. Zero means 500. A test that uses no random numbers gets a fifth of them.
 	Seeds int
 	// Shuffle selects the first order of Suite.SearchTogether, as for go test -shuffle. Zero means source order. If
 	// FixedOrder is set, it is the only order.
@@ -283,10 +283,7 @@ func (x *DelaySearch) runInvariantRound() {
 	if v.needsSeeds() || len(x.schedules) > 1 {
 		return
 	}
-	if v.uses(program.VariesWithClock | program.VariesWithZone) {
-		x.tryClocks()
-	}
-	if !v.needsSeeds() && x.ctx.Err() == nil {
+	if x.tryClocks(); !v.needsSeeds() && x.ctx.Err() == nil {
 		x.budget = x.spent
 	}
 }

@@ -31,7 +31,12 @@ func (f *Footprint) Add(o *Outcome) {
 // MayVaryNatively reports whether two native runs of the test may differ, because it uses goroutines, the clock, anything
 // random or the number of processors, or because that is unknown.
 func (f *Footprint) MayVaryNatively() bool {
-	return f.Completed == nil || f.variation.needsSeeds() || f.variation.own&program.VariesWithProcessors != 0
+	return f.MayFailRarely() || f.variation.needsSeeds()
+}
+
+// MayFailRarely is like MayVaryNatively, but it is false for a test that uses only the clock and the order of maps.
+func (f *Footprint) MayFailRarely() bool {
+	return f.Completed == nil || f.variation.needsManySeeds() || f.variation.own&program.VariesWithProcessors != 0
 }
 
 // traceWithProcessors extends the footprint of a test that may have failed only because it requires several processors.

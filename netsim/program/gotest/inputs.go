@@ -19,8 +19,12 @@ type variation struct {
 	dependencies program.Variation
 }
 
-// seeded are the sources that the seed of a run decides. It also selects the start time.
-const seeded = program.VariesWithClock | program.VariesAtRandom | program.VariesWithSchedule
+const (
+	// random are the sources that can fail one run in thousands.
+	random = program.VariesAtRandom | program.VariesWithSchedule
+	// seeded are the sources that the seed of a run decides. It also selects the start time.
+	seeded = random | program.VariesWithClock | program.VariesWithMapOrder
+)
 
 func (v *variation) add(other variation) {
 	v.own, v.dependencies = v.own|other.own, v.dependencies|other.dependencies
@@ -29,9 +33,13 @@ func (v *variation) add(other variation) {
 // uses reports whether the tests or the initialization of a dependency use one of the sources.
 func (v variation) uses(sources program.Variation) bool { return (v.own|v.dependencies)&sources != 0 }
 
-// needsSeeds reports whether a rare seed may fail the tests. A dependency can create a random generator for them.
-func (v variation) needsSeeds() bool {
-	return v.own&seeded != 0 || v.own&program.VariesWithGenerator != 0 && v.uses(seeded)
+// needsSeeds reports whether a seed may fail the tests.
+func (v variation) needsSeeds() bool { return v.own&seeded != 0 || v.needsManySeeds() }
+
+// needsManySeeds reports whether a rare seed may fail the tests. A dependency can create a random generator for them. A
+// map has few orders, and the unusual start times are tried directly.
+func (v variation) needsManySeeds() bool {
+	return v.own&random != 0 || v.own&program.VariesWithGenerator != 0 && v.uses(seeded)
 }
 
 // observedVariation returns the variation of the latest run. The initialization of the standard library has none that

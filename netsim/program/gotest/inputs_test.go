@@ -44,13 +44,24 @@ func TestSearchFollowsVariation(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range names {
-		r, varies := search(name), strings.HasPrefix(name, "TestVaries")
-		if r.Verdict != Passes || r.Unfinished || (r.Runs > seeds) != varies || (r.Runs == 2) != (!varies && name != "TestZone") {
+		r, varies := search(name), strings.HasPrefix(name, "TestVaries") || name == "Example"
+		isRandom := varies && !slices.Contains([]string{"TestVariesClock", "TestVariesMap", "TestVariesReflect"}, name)
+		if r.Verdict != Passes || r.Unfinished || (r.Runs > seeds) != isRandom || (r.Runs == 2) != (!varies && name != "TestZone") {
 			t.Errorf("%s %s after %d runs; unfinished: %t", name, r.Verdict, r.Runs, r.Unfinished)
+		}
+		if r.Footprint.Effect != "" {
+			t.Errorf("%s %s, want no effect", name, r.Footprint.Effect)
 		}
 		if got := r.Footprint.MayVaryNatively(); got != (varies || name == "TestProcessors") {
 			t.Errorf("%s: MayVaryNatively() = %t", name, got)
 		}
+		if got := r.Footprint.MayFailRarely(); got != (isRandom || name == "TestProcessors") {
+			t.Errorf("%s: MayFailRarely() = %t", name, got)
+		}
+	}
+	maps := []Result{search("TestVariesMap"), search("TestVariesReflect")}
+	if group, err := suite.SearchTogether(t.Context(), maps, "", SearchOptions{}); err != nil || group.Runs != 200 {
+		t.Errorf("two tests that range over maps ran together %d times, %v; want 200", group.Runs, err)
 	}
 	if !suite.Inputs().Clock {
 		t.Error("the clock is not an input")

@@ -155,10 +155,16 @@ func (g *groupSearch) tryOrders() {
 	}
 }
 
-// isRedundant reports whether order number i needs no run, because the seed has made no difference so far.
+// isRedundant reports whether order number i needs no run, because the seed has made little or no difference so far.
 func (g *groupSearch) isRedundant(i int64, hasPassed bool) bool {
-	v := g.footprint.variation
-	return g.options.Runs == 0 && !v.needsSeeds() && (i >= invariantOrders || hasPassed && !v.uses(seeded))
+	switch v := g.footprint.variation; {
+	case g.options.Runs > 0, v.needsManySeeds():
+		return false
+	case v.needsSeeds():
+		return g.options.Goal == nil && i >= seedsPerPackage/fewSeedsShare
+	default:
+		return i >= invariantOrders || hasPassed && !v.uses(seeded)
+	}
 }
 
 func (g *groupSearch) isUnreported(test string) bool { return len(g.findingsOf(test)) == 0 }

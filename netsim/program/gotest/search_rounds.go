@@ -13,6 +13,8 @@ const (
 	defaultRounds, goalRounds = 10, 40
 	// The first round has few seeds, so that each test of a package soon has had one round.
 	firstSeeds, seedsPerRound = 4, 25
+	// Tests that use only the clock and the order of maps get 1/fewSeedsShare of the seeds.
+	fewSeedsShare = 5
 )
 
 // attempt is a delay in a run whose undisturbed path has the given hash.
@@ -29,8 +31,12 @@ func (x *DelaySearch) runSequentialRound() {
 		return
 	}
 	x.tryClocks()
-	if x.options.Runs == 0 && len(x.schedules) == 1 {
-		x.budget = min(x.budget, x.spent+cmp.Or(x.options.Seeds, defaultSeeds))
+	switch seeds := cmp.Or(x.options.Seeds, defaultSeeds); {
+	case x.options.Runs > 0:
+	case x.options.Goal == nil && !x.footprint.variation.needsManySeeds():
+		x.budget = min(x.budget, x.spent+seeds/fewSeedsShare)
+	case len(x.schedules) == 1:
+		x.budget = min(x.budget, x.spent+seeds)
 	}
 	for !x.hasExplainedGoal() && x.hasBudget() {
 		x.explore(x.nextSeed(), false)

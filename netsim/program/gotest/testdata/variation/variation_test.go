@@ -46,6 +46,11 @@ func TestVariesMap(*testing.T) {
 	}
 }
 
+func Example() {
+	fmt.Println("captured in a file")
+	// Output: captured in a file
+}
+
 func TestVariesSelect(*testing.T) {
 	c := make(chan int, 1)
 	select {
