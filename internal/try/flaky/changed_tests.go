@@ -92,6 +92,11 @@ func (c *changeSet) changesWithin(dir string) bool {
 	return slices.ContainsFunc(c.files, func(file string) bool { return isWithin(file, dir) })
 }
 
+// includes reports whether a path has changed. Git lists a submodule as one file, which stands for all paths below it.
+func (c *changeSet) includes(name string) bool {
+	return slices.ContainsFunc(c.files, func(file string) bool { return isWithin(name, file) })
+}
+
 // affects reports whether the changes can affect the tests of p. A change of one test can break any other. earlier is
 // the cache entry of p, or nil.
 func (c *changeSet) affects(p *gotest.Package, earlier *cacheEntry) bool {
@@ -107,10 +112,10 @@ func (c *changeSet) affects(p *gotest.Package, earlier *cacheEntry) bool {
 
 // changesInputs reports whether a file that an earlier search has read, or a directory that it has listed, has changed.
 func (c *changeSet) changesInputs(in gotest.Inputs) bool {
-	return slices.ContainsFunc(in.Files, func(name string) bool { return slices.Contains(c.files, realPath(name)) }) ||
+	return slices.ContainsFunc(in.Files, func(name string) bool { return c.includes(realPath(name)) }) ||
 		slices.ContainsFunc(in.Listings, func(name string) bool {
 			dir := realPath(name)
-			return slices.ContainsFunc(c.files, func(file string) bool { return filepath.Dir(file) == dir })
+			return c.includes(dir) || slices.ContainsFunc(c.files, func(file string) bool { return filepath.Dir(file) == dir })
 		})
 }
 
@@ -123,7 +128,7 @@ func (c *changeSet) changesBuild(p *listedPackage, withTests bool) bool {
 	if p.Module != nil && p.Module.GoMod != "" {
 		goMod = realPath(p.Module.GoMod)
 	}
-	return slices.ContainsFunc(c.files, func(file string) bool {
+	return c.includes(dir) || slices.ContainsFunc(c.files, func(file string) bool {
 		below := elementsBelow(file, dir)
 		return file == goMod || filepath.Base(file) == "go.work" && isWithin(dir, filepath.Dir(file)) ||
 			len(below) == 1 && isSource(file) && (withTests || !isTestFile(file)) ||

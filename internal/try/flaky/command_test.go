@@ -347,6 +347,11 @@ func TestSince(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", change[0], got, change[1])
 		}
 	}
+	graph, err := loadGraph(t.Context(), []string{"./a"})
+	submodule := changeSet{files: []string{filepath.Join(realPath(link), "c")}, graph: graph, names: map[string][]fileName{}}
+	if err != nil || !submodule.affects(&p, nil) || !submodule.changesInputs(gotest.Inputs{Files: []string{filepath.Join(link, "c", "data")}}) {
+		t.Errorf("a new commit of a submodule must change the packages and files in it; error: %v", err)
+	}
 	recorded := changeSet{files: []string{filepath.Join(realPath(link), "c", "gone")}}
 	for want, in := range map[bool]gotest.Inputs{true: {Files: []string{filepath.Join(link, "c", "gone")}}, false: {Listings: []string{link}}} {
 		if recorded.changesInputs(in) != want {
