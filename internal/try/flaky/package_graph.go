@@ -145,6 +145,13 @@ func (p *listedPackage) sourceFiles(withTests bool) (paths []string) {
 	return paths
 }
 
+// hasOtherSources reports whether a source file of a test binary has been added or removed since buildInputs was called.
+func (g packageGraph) hasOtherSources(importPath string) bool {
+	return slices.ContainsFunc(g.dependencies(importPath), func(p *listedPackage) bool {
+		return p.isEditable() && !slices.Equal(p.sources, sourcesIn(p.Dir))
+	})
+}
+
 // buildInputs returns the files that the test binary of a package is built from, and a digest of the versions of its
 // other dependencies. files is nil if the package cannot be built.
 func (g packageGraph) buildInputs(importPath string) (files []string, versions []byte) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -37,6 +38,9 @@ type rememberedLine struct {
 	edited   bool         // the line itself no longer exists
 	kept     map[int]bool // the current lines that the earlier version had too
 }
+
+// reproductionLifetime is the time after which the record of a reproduction is removed. A fix can take weeks.
+const reproductionLifetime = 90 * 24 * time.Hour
 
 var cacheDir = os.UserCacheDir // tests replace it
 
@@ -67,6 +71,7 @@ func (s *packageSearch) remember(t *target, f *failure) error {
 	if err != nil {
 		return err
 	}
+	removeUnused(filepath.Dir(name), reproductionLifetime)
 	return output.ReplacePrivateFile(name, string(text), s.Secrets)
 }
 

@@ -148,7 +148,9 @@ func (r *resultCache) remove(p *gotest.Package) {
 func (r *resultCache) store(p *gotest.Package, report *packageReport, in gotest.Inputs, overlays []string, secrets *secret.Set) error {
 	name, sources := r.path(p)
 	isModified := func(file string) bool { return wasModifiedSince(file, r.opened) }
-	if name == "" || slices.ContainsFunc(sources, isModified) || slices.ContainsFunc(in.Files, isModified) {
+	isReplaced := func(file string) bool { return describeFile(file) != r.files[file] } // or removed
+	if name == "" || slices.ContainsFunc(slices.Concat(sources, in.Files), isModified) || slices.ContainsFunc(sources, isReplaced) ||
+		r.graph.hasOtherSources(p.ImportPath) {
 		return nil
 	}
 	for _, dir := range overlays {
@@ -160,15 +162,16 @@ func (r *resultCache) store(p *gotest.Package, report *packageReport, in gotest.
 	if err != nil {
 		return err
 	}
-	r.trimOnce.Do(r.trim)
+	r.trimOnce.Do(func() { removeUnused(r.dir, unusedLifetime) })
 	return output.ReplacePrivateFile(name, fmt.Sprintf("%s\n%s", checksum(body), body), secrets) // the checksum reveals a partial write
 }
 
-func (r *resultCache) trim() {
-	entries, _ := os.ReadDir(r.dir) // the next command tries again
+// removeUnused removes the files in a directory that were last modified longer ago than lifetime.
+func removeUnused(dir string, lifetime time.Duration) {
+	entries, _ := os.ReadDir(dir) // the next command tries again
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > unusedLifetime {
-			_ = os.Remove(filepath.Join(r.dir, e.Name()))
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > lifetime {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
 		}
 	}
 }

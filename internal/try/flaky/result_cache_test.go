@@ -1,13 +1,16 @@
 package flaky
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -119,6 +122,43 @@ func TestDateIsAnInputOnlyWithTheClock(t *testing.T) {
 		digest := func(later time.Duration) string { return digestInputs(gotest.Inputs{Clock: clock}, now.Add(later)) }
 		if digest(0) != digest(time.Hour) || (digest(0) != digest(24*time.Hour)) != clock {
 			t.Errorf("with Clock = %t, the digests are %s, an hour later %s, and a day later %s", clock, digest(0), digest(time.Hour), digest(24*time.Hour))
+		}
+	}
+}
+
+func TestInputsOutsideTheModule(t *testing.T) {
+	top := t.TempDir()
+	root, fixtures, temp := filepath.Join(top, "backend"), filepath.Join(top, "fixtures"), filepath.Join(top, "tmp")
+	t.Setenv("TMPDIR", temp)
+	missing := filepath.Join(fixtures, "missing")
+	got := mergeInputs(root, gotest.Inputs{Files: []string{missing, filepath.Join(temp, "removed"), "/proc/stat"}}, gotest.Inputs{Listings: []string{fixtures, temp}})
+	if !slices.Equal(got.Files, []string{missing}) || !slices.Equal(got.Listings, []string{fixtures}) {
+		t.Errorf("got the inputs %+v, want only those in %s", got, fixtures)
+	}
+}
+
+// TestSourcesChangeDuringSearch checks that a result is not stored for the sources that a checkout has replaced.
+func TestSourcesChangeDuringSearch(t *testing.T) {
+	dir := t.TempDir()
+	a, b, p := filepath.Join(dir, "a.go"), filepath.Join(dir, "b.go"), &gotest.Package{ImportPath: "m"}
+	for _, test := range []struct {
+		name   string
+		change func() error
+	}{
+		{"", func() error { return nil }},
+		{"removed", func() error { return os.Remove(a) }},
+		{"added", func() error { return os.WriteFile(b, nil, 0o600) }},
+		{"replaced by an older file", func() error { return os.Rename(b, a) }},
+	} {
+		write(t, a, "package m\n")
+		graph := packageGraph{"m": {ImportPath: "m", Dir: dir}, "m.test": {}}
+		cache := resultCache{dir: t.TempDir(), graph: graph, files: map[string]string{}, opened: time.Now().Add(time.Hour)}
+		cache.load(p)
+		if err := cmp.Or(test.change(), cache.store(p, &packageReport{}, gotest.Inputs{}, nil, &secret.Set{})); err != nil {
+			t.Fatal(err)
+		}
+		if stored := cache.load(p) != nil; stored != (test.name == "") {
+			t.Errorf("a source was %q, and stored = %t", test.name, stored)
 		}
 	}
 }

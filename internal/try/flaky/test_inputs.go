@@ -45,25 +45,27 @@ func isDirectory(name string) bool {
 	return err == nil && info.IsDir()
 }
 
-// mergeInputs returns the union of the inputs of the tests in the module at root. Outside the module, it keeps only the
-// regular files that still exist and that the kernel does not generate.
+// mergeInputs returns the union of the inputs of the tests in the module at root. Outside the module, it omits the files
+// that the kernel generates, and keeps of the temporary directory only the regular files that still exist.
 func mergeInputs(root string, a, b gotest.Inputs) gotest.Inputs {
 	union := func(a, b []string, omit func(string) bool) []string {
 		return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))), omit)
 	}
-	resolved := realPath(root)
-	isOutside := func(name string) bool { return !isWithin(name, root) && !isWithin(name, resolved) }
+	temp := filepath.Clean(os.TempDir())
+	resolved, resolvedTemp := realPath(root), realPath(temp)
+	isVolatile := func(name string) bool {
+		isBelow := func(dirs ...string) bool {
+			return slices.ContainsFunc(dirs, func(dir string) bool { return isWithin(name, dir) })
+		}
+		info, err := os.Stat(name)
+		isRegular := err == nil && info.Mode().IsRegular()
+		return !isBelow(root, resolved) && (isBelow("/proc", "/sys", "/dev") || !isRegular && isBelow(temp, resolvedTemp))
+	}
 	return gotest.Inputs{
 		Variables: union(a.Variables, b.Variables, func(name string) bool { return slices.Contains(shellVariables, name) }),
-		Files: union(a.Files, b.Files, func(name string) bool {
-			if !isOutside(name) {
-				return false
-			}
-			info, err := os.Stat(name)
-			return err != nil || !info.Mode().IsRegular() || isWithin(name, "/proc") || isWithin(name, "/sys") || isWithin(name, "/dev")
-		}),
-		Listings: union(a.Listings, b.Listings, isOutside),
-		Clock:    a.Clock || b.Clock,
+		Files:     union(a.Files, b.Files, isVolatile),
+		Listings:  union(a.Listings, b.Listings, isVolatile),
+		Clock:     a.Clock || b.Clock,
 	}
 }
 
