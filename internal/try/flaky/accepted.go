@@ -26,9 +26,11 @@ const (
 	kindBroken  = "broken"
 	kindRace    = "race"
 	kindBlocked = "blocked"
+	// kindUnsimulated is for a package that the simulator cannot build or start. Its line names TestMain.
+	kindUnsimulated = "unsimulated"
 )
 
-var findingKinds = []string{kindFlaky, kindBroken, kindRace, kindBlocked}
+var findingKinds = []string{kindFlaky, kindBroken, kindRace, kindBlocked, kindUnsimulated}
 
 // acceptedFindings is the file of -accepted.
 type acceptedFindings struct {
@@ -45,11 +47,14 @@ type acceptedEntry struct {
 }
 
 func (e *acceptedEntry) String() string {
-	quoted := strconv.Quote(e.assertion)
-	if strconv.CanBackquote(e.assertion) {
-		quoted = "`" + e.assertion + "`"
+	line := e.pkg + " " + escapeName(e.test) + " " + e.kind
+	switch {
+	case e.anyAssertion:
+		return line
+	case strconv.CanBackquote(e.assertion):
+		return line + " `" + e.assertion + "`"
 	}
-	return strings.Join([]string{e.pkg, escapeName(e.test), e.kind, quoted}, " ")
+	return line + " " + strconv.Quote(e.assertion)
 }
 
 // duplicateNumber matches the number that package testing gives to a subtest with an empty or duplicate name.
@@ -114,6 +119,14 @@ func (a *acceptedFindings) mark(pkg string, t *testReport, add bool) {
 			a.added, f.Accepted = append(a.added, e.String()), true
 		}
 		t.Accepted = t.Accepted && f.Accepted
+	}
+}
+
+// markPackage is like mark, for a package that the simulator cannot run.
+func (a *acceptedFindings) markPackage(p *packageReport, add bool) {
+	e := acceptedEntry{pkg: p.Package, test: "TestMain", kind: kindUnsimulated, anyAssertion: true}
+	if p.Accepted = p.NotSimulated && slices.Contains(a.entries, e); p.NotSimulated && !p.Accepted && add {
+		a.added, p.Accepted = append(a.added, e.String()), true
 	}
 }
 

@@ -22,7 +22,7 @@ type testCase struct {
 
 func (f *failure) testCase(t *testReport, withNotes bool) testCase {
 	label, _ := f.label()
-	c := testCase{name: f.Test, headline: label + ": " + f.headline(), details: finding{t, []*failure{f}}.details(withNotes), action: actionSkip, undecided: f.isUndecided()}
+	c := testCase{name: f.Test, headline: label + ": " + f.headline(), details: finding{t, []*failure{f}}.details(withNotes), action: actionSkip}
 	if c.place = cmp.Or(f.outcome().Place, f.Assertion); f.failsJob() {
 		c.action = actionFail
 	}

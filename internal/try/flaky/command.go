@@ -54,8 +54,10 @@ type report struct {
 type packageReport struct {
 	Package string `json:"package"`
 	Error   string `json:"error,omitempty"` // why it was not tested
-	// NotSimulated is set if Error is a limit of the simulator. It then does not affect the exit code.
+	// NotSimulated is set if Error is a limit of the simulator. Once that is accepted, it does not affect the exit code.
 	NotSimulated bool          `json:"not_simulated,omitempty"`
+	Accepted     bool          `json:"accepted,omitempty"`
+	GoTest       float64       `json:"go_test_seconds"` // the first native run, with its build
 	Compiled     float64       `json:"compiled_in_seconds"`
 	Seconds      float64       `json:"seconds"`
 	Runs         int           `json:"runs"`
@@ -148,8 +150,8 @@ func (c *command) listArgs(patterns ...string) []string {
 	return slices.Concat(c.buildFlags(c.nativeRace), []string{"--"}, patterns)
 }
 
-// hasError reports whether the package could not be tested for a reason that its authors must fix.
-func (p *packageReport) hasError() bool { return p.Error != "" && !p.NotSimulated }
+// hasError reports whether the package could not be tested, and that is not accepted.
+func (p *packageReport) hasError() bool { return p.Error != "" && !p.Accepted }
 
 func (c *command) allTests() (all []*testReport) {
 	for _, p := range c.report.Packages {

@@ -263,10 +263,13 @@ func TestPackageThatBuildsOnlyNatively(t *testing.T) {
 	write(t, "go.mod", "module native\n\ngo 1.26\n")
 	write(t, "a.go", "package native\n\nimport \"runtime\"\n\nvar _ = map[string]int{runtime.GOARCH: 0, \"wasm\": 1}\n")
 	write(t, "a_test.go", "package native\n\nimport \"testing\"\n\nfunc TestA(*testing.T) {}\n")
-	contains(t, try(t, output.ExitUndecided, "-count=2"), "NOT TESTED: TestA", "duplicate key")
+	contains(t, try(t, output.ExitError, "-count=2"), "NOT TESTED: TestA", "duplicate key", "after -accept")
+	contains(t, try(t, output.ExitUndecided, "-count=2", "-accept"), "added 1 finding")
 	contains(t, try(t, output.ExitError, "-native=false"), "duplicate key") // nothing shows that it builds at all
 	write(t, "plain/a_test.go", "package plain\n\nimport \"testing\"\n\nfunc TestB(*testing.T) {}\n")
 	contains(t, try(t, output.ExitOK, "-count=2", "./..."), "?  native  (cached)\n", "2 tests: 1 ok, 1 not tested")
+	write(t, ".try-accepted", "native TestMain broken\n")
+	contains(t, try(t, output.ExitError, "-count=2", "./..."), "FAIL  native  (cached)\n")
 }
 
 func TestExitCode(t *testing.T) {
@@ -282,7 +285,7 @@ func TestExitCode(t *testing.T) {
 		{[]*testReport{untried, {Status: statusFlaky, Failures: []*failure{{}}}}, output.ExitFailed},
 		{[]*testReport{{Status: statusFlaky, Failures: []*failure{{Accepted: true}}}}, output.ExitOK},
 		{[]*testReport{{Status: statusFlaky, Failures: []*failure{{Accepted: true}, {}}}}, output.ExitFailed},
-		{[]*testReport{ok, {Status: statusFlaky, Failures: []*failure{{Logged: notReproduced}}}}, output.ExitUndecided},
+		{[]*testReport{ok, {Status: statusFlaky, Failures: []*failure{{Logged: notReproduced}}}}, output.ExitFailed},
 	} {
 		c := command{report: report{Packages: []*packageReport{{Tests: test.tests}}}}
 		if got := c.exitCode(); got != test.want {

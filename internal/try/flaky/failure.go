@@ -67,14 +67,14 @@ func (t *testReport) isFailure() bool { return t.Status == statusFail || t.Statu
 func (t *testReport) failsJob() bool  { return slices.ContainsFunc(t.Failures, (*failure).failsJob) }
 func (t *testReport) leaks() bool     { return t.Status == statusOK && t.Leak != nil }
 
-func (f *failure) failsJob() bool    { return !f.Accepted && f.Logged != notReproduced }
-func (f *failure) isUndecided() bool { return !f.Accepted && f.Logged == notReproduced }
+func (f *failure) failsJob() bool     { return !f.Accepted }
+func (f *failure) occurredHere() bool { return f.Logged != notReproduced }
 
 // isUndecided reports whether a test ran out of time, failed in the simulator and has no native result, or has a logged
-// failure that was not reproduced.
+// failure and could not be tested.
 func (t *testReport) isUndecided() bool {
 	if t.Failures != nil {
-		return !t.failsJob() && slices.ContainsFunc(t.Failures, (*failure).isUndecided)
+		return false
 	}
 	return t.Verdict == gotest.Untried || !t.wasTested() && (t.Logged != nil || t.Native == "" && (t.First.Verdict == gotest.Fails || t.First.Verdict == gotest.Hangs))
 }

@@ -29,9 +29,9 @@ Examples:
 
 Exit codes:
   0  no failure was found, except accepted ones; with -from, the logged failures are gone
-  1  a test is broken or flaky
-  2  invalid usage or a build error
-  3  nothing was tested, a test ran out of time or has an unconfirmed failure, or a logged one was not reproduced
+  1  a test is broken or flaky; with -from, a logged failure is not known to be gone
+  2  invalid usage, a build error, or a package that the simulator cannot run and that is not accepted
+  3  nothing was tested, or a test ran out of time or has an unconfirmed failure
 
 Flags:
 `

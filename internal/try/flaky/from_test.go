@@ -273,7 +273,7 @@ func TestMail(t *testing.T) {
 		"select {\n\t\tcase <-second:\n\t\tcase <-time.After(time.Second):\n\t\t\tt.Fatal(\"not sent\")", "func start", "// start starts a job.\nfunc start").Replace
 	fixed := strings.Replace(fixSecond(source), "time.Sleep(time.Millisecond); len(first) == 0", "!<-first", 1)
 
-	from(output.ExitUndecided, fixed, "NOT REPRODUCED: TestMail/send", "does not show that it is fixed", "delays at ")
+	from(output.ExitFailed, fixed, "NOT REPRODUCED: TestMail/send", "does not show that it is fixed", "delays at ")
 	out := from(output.ExitFailed, source, "FLAKY: TestMail/send  fails if a goroutine is delayed by 2", "mail_test.go:26        the test sleeps", "this is the failure in the log")
 	if strings.Count(out, "--- ") != 1 {
 		t.Errorf("want only the logged failure, got:\n%s", out)
@@ -284,7 +284,7 @@ func TestMail(t *testing.T) {
 	from(output.ExitFailed, strings.Replace("// Package mail.\n"+source, "20 *", "400 *", 1), "mail_test.go:28: not sent", "it is not gone")
 	from(output.ExitFailed, fixSecond(source), "GONE: TestMail/send", "mail_test.go:24: not sent", "this is not the failure in the log")
 	from(output.ExitOK, fixed, "GONE: TestMail/send", "the same search reproduced it with a delay of 2")
-	from(output.ExitUndecided, strings.Replace(fixed, "first := start()", "t.Skip()\n\t\tfirst := start()", 1), "NOT REPRODUCED", "is skipped")
+	from(output.ExitFailed, strings.Replace(fixed, "first := start()", "t.Skip()\n\t\tfirst := start()", 1), "NOT REPRODUCED", "is skipped")
 	write(t, "log", "--- FAIL: TestMail (0.02s)\n")
 	contains(t, try(t, output.ExitError, "-from=log"), "post/mail and post/other; add the right package")
 }

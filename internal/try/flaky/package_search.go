@@ -99,6 +99,7 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 		c.Secrets.AddOutput(s.result.Error) // the report truncates it
 	}
 	endProgress()
+	c.accepted.markPackage(s.result, c.accept)
 	c.printPackage(s.result)
 	s.cacheResult(ctx)
 	if c.keep {
@@ -113,10 +114,11 @@ func (c *command) testPackage(ctx context.Context, p *gotest.Package) error {
 func (s *packageSearch) runStages(ctx context.Context) error {
 	declared, err := declaredTests(s.pkg)
 	var interrupted, simulated []string
+	begin := time.Now()
 	if declared = s.filter(declared, s.only); s.native && err == nil {
 		interrupted, err = s.runNatively(ctx, declared, declared)
 	}
-	begin := time.Now()
+	s.result.GoTest, begin = time.Since(begin).Seconds(), time.Now()
 	if err == nil {
 		s.progress("compiling the tests of %s", s.pkg.ImportPath)
 		simulated, err = s.build(ctx)

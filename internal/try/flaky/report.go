@@ -15,6 +15,7 @@ import (
 const (
 	indent       = "    "
 	namesPerLine = 4
+	slowGoTest   = 10 * time.Second // the summary mentions a first native run that is as long, because -for omits it
 )
 
 // printf prints to the text report, unless standard output carries JSON.
@@ -97,7 +98,9 @@ func (c *command) printPackage(p *packageReport) {
 		c.printf("%s", indented("-repeat-all repeats these tests, with any side effects"))
 	}
 	label, style := p.label()
-	c.printf("%s  %s", style.Paint(label), p.summary())
+	if c.printf("%s  %s", style.Paint(label), p.summary()); p.NotSimulated && !p.Accepted {
+		c.printf("%s", indented("the simulator cannot run this package; after -accept, that no longer fails the job"))
+	}
 }
 
 // printByReason lists the tests for which reasonOf returns true, grouped by reason, and reports whether there are any.
@@ -141,8 +144,11 @@ func (p *packageReport) summary() string {
 	case p.Cached:
 		return fmt.Sprintf("%s  %s; %s (cached)\n", p.Package, countTests(p.Tests), words.Counted(p.Runs, "run"))
 	}
-	text := fmt.Sprintf("%s  %s; %s in %.0f s, compiled in %.0f s\n", p.Package, countTests(p.Tests), words.Counted(p.Runs, "run"), p.Seconds, p.Compiled)
-	if p.Unfinished {
+	text := fmt.Sprintf("%s  %s; %s in %.0f s, compiled in %.0f s", p.Package, countTests(p.Tests), words.Counted(p.Runs, "run"), p.Seconds, p.Compiled)
+	if p.GoTest >= slowGoTest.Seconds() {
+		text += fmt.Sprintf(", go test took %.0f s", p.GoTest)
+	}
+	if text += "\n"; p.Unfinished {
 		text += indented("the search ended before it had used its budget; -for sets the time limit")
 	}
 	return text
@@ -174,7 +180,7 @@ func countTests(tests []*testReport) string {
 			counts[accepted]++
 		case t.leaks():
 			counts[leaking]++
-		case t.isFailure() && t.isUndecided():
+		case t.Failures != nil && !slices.ContainsFunc(t.Failures, (*failure).occurredHere):
 			counts[status(notReproduced)]++
 		default:
 			counts[t.Status]++

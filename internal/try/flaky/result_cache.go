@@ -194,7 +194,8 @@ func (c *command) cachedResult(p *gotest.Package) *packageReport {
 			}
 		}
 	}
-	report.Cached, report.Compiled, report.Seconds = true, 0, 0
+	c.accepted.markPackage(report, c.accept)
+	report.Cached, report.GoTest, report.Compiled, report.Seconds = true, 0, 0, 0
 	return report
 }
 
@@ -202,7 +203,7 @@ func (c *command) cachedResult(p *gotest.Package) *packageReport {
 // each finding is a simulated run that can be replayed.
 func (s *packageSearch) isRepeatable() bool {
 	r := s.result
-	if r.hasError() || r.Unfinished || s.stopped || s.nativeLog.failed() || r.Error != "" && s.suite == nil && !compilerMessage.MatchString(r.Error) {
+	if r.Error != "" && !r.NotSimulated || r.Unfinished || s.stopped || s.nativeLog.failed() || r.Error != "" && s.suite == nil && !compilerMessage.MatchString(r.Error) {
 		return false
 	}
 	return !slices.ContainsFunc(r.Tests, func(t *testReport) bool {

@@ -100,7 +100,7 @@ func TestSideEffects(t *testing.T) {
 			output.ExitOK, []string{"TestMain", "TestInFiles"}},
 		{"-run=Joint", "", "one of them changes /joint", output.ExitOK, []string{"TestMain", "TestJointFirst", "TestJointSecond"}},
 		{"-run=OutWrite -from=" + log, "", "NOT REPRODUCED: TestOutWrite  failed in the log",
-			output.ExitUndecided, []string{"TestMain", "TestOutWrite"}},
+			output.ExitFailed, []string{"TestMain", "TestOutWrite"}},
 		{"-run=OutWrite -again=2 -native", "", "it changes /tmp/orders", output.ExitOK, []string{"TestMain", "TestOutWrite"}},
 		{"-run=Crash", "", "had ended\n    not repeated natively, because it changes /paused; -repeat-all", output.ExitFailed, []string{"TestCrashPaused", "TestCrashNow", "TestCrashAfter"}},
 		{"-run=Crash -accepted=" + accepted, "-startup", "FAIL (accepted): TestCrashNow", output.ExitOK, []string{"TestMain", "TestCrashPaused", "TestCrashNow"}},

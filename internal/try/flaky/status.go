@@ -231,10 +231,10 @@ func (s *packageSearch) checkFailureOutsideTests(ctx context.Context) {
 	log := s.nativeLog
 	accountsForIt := func(t *testReport) bool {
 		return slices.ContainsFunc(t.Failures, func(f *failure) bool {
-			return f.failsJob() && (t.Native == actionFail || f.outcome().Over || f.outcome().Race)
+			return f.failsJob() && f.occurredHere() && (t == s.testMain || t.Native == actionFail || f.outcome().Over || f.outcome().Race)
 		})
 	}
-	if s.testMain.failsJob() || slices.ContainsFunc(s.result.Tests, accountsForIt) {
+	if accountsForIt(s.testMain) || slices.ContainsFunc(s.result.Tests, accountsForIt) {
 		return
 	}
 	others := s.guard.repeatable(s.passingNatively(func(*testReport) bool { return true }))
