@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 // delayTarget is a source position, as reached by one kind of goroutine.
@@ -33,12 +34,13 @@ type candidate struct {
 const mainGoroutine = 1
 
 // concurrency reports whether the latest, recorded run had goroutines besides those of its tests, and whether several
-// of the tests were parallel.
+// of the tests were parallel. It ignores the goroutines that end within the initialization of a dependency.
 func (r *testRunner) concurrency() (startsGoroutines, parallel bool) {
 	goroutines := map[uint32]bool{mainGoroutine: true}
+	hasOwn := r.footprint.variation.own&program.VariesWithSchedule != 0
 	for _, v := range r.path.Visits {
 		goroutines[v.Goroutine] = true
-		startsGoroutines = startsGoroutines || r.path.Places[v.Place].Column == 0
+		startsGoroutines = startsGoroutines || hasOwn && r.path.Places[v.Place].Column == 0
 	}
 	return startsGoroutines || len(goroutines) > 1+len(r.output.tests), r.parallelTests() > 1
 }

@@ -47,6 +47,24 @@ func TestLibraryDelays(t *testing.T) {
 		}
 	}
 	checkLibraryPoints(t, suite)
+	checkGoroutinesOfInit(t, suite)
+}
+
+// checkGoroutinesOfInit checks that a goroutine of a dependency makes a test concurrent only if it is still running.
+func checkGoroutinesOfInit(t *testing.T, suite *Suite) {
+	t.Helper()
+	for _, daemon := range []bool{false, true} {
+		if daemon {
+			suite.program.Env = append(suite.program.Env, "REGISTRY_DAEMON=1")
+		}
+		x, err := suite.NewDelaySearch("TestPlain", "", SearchOptions{Latest: commonDelay})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if x.Step(t.Context()); x.Result().Concurrent != daemon {
+			t.Errorf("with a daemon = %t, got Concurrent = %t", daemon, !daemon)
+		}
+	}
 }
 
 // checkLibraryPoints checks that only the runs that ask for points in libraries have them, and that recording those does

@@ -1,0 +1,9 @@
+package app
+
+import (
+	"testing"
+
+	_ "example.com/registry"
+)
+
+func TestPlain(*testing.T) {}
