@@ -46,7 +46,7 @@ func (s *Store) discoverMembersIfDue() {
 // discoverMembers asks the known nodes for the members of the cluster, and measures the latency of each. A node that is
 // listed in the Config stays in use even if it returns no status.
 func (s *Store) discoverMembers() {
-	known := s.nodes.nodesByPreference(-1, false)
+	known := s.nodes.nodesByPreference(-1, anyNode)
 	found := s.fetchStatuses(known, func(*node, *clusterStatus) {})
 	cluster, conflict := s.nodes.updateCluster(known, found)
 	if conflict != "" {

@@ -34,8 +34,9 @@
 // # Discovery and failover
 //
 // The client discovers the members of the cluster from the nodes in [Config]. It sends each request to the nearest
-// replica of the key, and fails over to the next node on an error. A slow read is hedged: it is also sent to another
-// node. An unresponsive node is tried last until it responds again, and one without a quorum for a few seconds.
+// replica of the key, and fails over to the next node on an error. Among the replicas of a zone, commands and
+// linearizable reads prefer the shard's leader. A slow read is hedged: it is also sent to another node. An unresponsive
+// node is tried last until it responds again, and one without a quorum for a few seconds.
 //
 // Discovery finds only nodes that are reachable at the address by which the other members know them. Behind a load
 // balancer, or if ports are mapped, list all URLs in the Config.
@@ -93,6 +94,7 @@
 //	idempotency_stream.go                generating idempotency keys
 //	upload_time.go                       the extra time that a large value needs on a slow link
 //	node_selection.go, discovery.go      node preference, hedging delay and write deadlines; member discovery
+//	node_leader.go                       preferring the leader of a shard for commands and linearizable reads
 //	node_quorum.go                       which nodes lack a quorum, and which shards span regions
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node

@@ -91,11 +91,10 @@ func (c *callState) endTurn() {
 	}
 }
 
-// startRound starts a new round. It chooses the order of the nodes and the tokens to send. With seekQuorum, nodes that
-// recently had no quorum come late.
-func (c *callState) startRound(seekQuorum bool) {
+// startRound starts a new round. It chooses the order of the nodes and the tokens to send.
+func (c *callState) startRound(goal nodeGoal) {
 	c.store.discoverMembersIfDue()
-	c.nodes, c.tried = c.store.nodes.nodesByPreference(c.request.slot, seekQuorum), 0
+	c.nodes, c.tried = c.store.nodes.nodesByPreference(c.request.slot, goal), 0
 	if c.roundTokens = c.store.prefix.filterTokens(slices.Clone(c.tokens)); c.oneCluster {
 		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}

@@ -31,7 +31,7 @@ func (n *node) lacksQuorum(shard string, now time.Time) bool {
 // reachableReplicas returns the nodes that know whether the shard of the given slot has a quorum. These are its
 // reachable replicas, or all reachable nodes if it has none or is unknown.
 func (s *nodeSet) reachableReplicas(slot int) []*node {
-	nodes := s.nodesByPreference(slot, true)
+	nodes := s.nodesByPreference(slot, nodeWithQuorum)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nodes = slices.DeleteFunc(nodes, func(n *node) bool { return n.unreachable })

@@ -30,6 +30,7 @@ type location struct{ Zone, Region string }
 type node struct {
 	baseURL      string        // scheme and host of its URLs
 	configured   bool          // it is listed in the Config
+	address      string        // by which the other members know it; "" if unknown
 	shard        string        // its shard; "" if none or unknown
 	location     location      // zero if none or unknown
 	latency      time.Duration // measured in the last discovery; 0 if unknown
@@ -42,6 +43,7 @@ type node struct {
 	probed       bool          // it has responded to a status request, so features is set
 	features     nodeFeatures
 	rank         uint32 // a random tie-breaker that spreads clients over equally near nodes
+	cost         int    // the sort key of the latest call of nodesByPreference
 
 	noQuorumUntil map[string]time.Time // by shard, or "" for an unknown one: it is assumed to have no quorum until then
 
@@ -57,14 +59,15 @@ type nodeFeatures struct {
 
 // nodeSet holds the nodes that a client knows. Each call first tries the preferred node: one that is responsive, has a
 // quorum if the call wants one, does not lag, is in the client's region, holds a replica of the key, is in the client's
-// zone, and has a low latency, in that order. All calls on a key prefer the same node, so that node already has the
-// client's writes.
+// zone, leads the shard if the call needs the leader, and has a low latency, in that order. All other calls on a key
+// prefer the same node, so that node already has the client's plain writes.
 type nodeSet struct {
 	here          location // of the client
 	mu            sync.Mutex
 	all           []*node
 	cluster       string              // the cluster id that the configured nodes last reported
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
+	leaders       map[string]string   // by shard, the address of its leader, learned from responses
 	avgLatency    time.Duration       // moving average of the response time
 	lastDiscovery time.Time
 	discovering   chan struct{} // closed when the running discovery finds a node or ends; nil if there is none
@@ -83,50 +86,53 @@ func (s *nodeSet) addConfiguredNode(baseURL string) {
 func (s *nodeSet) addDiscoveredNode(n *node, member clusterMember) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.shard, n.location, s.all = member.Shard, member.location, append(s.all, n)
+	n.address, n.shard, n.location, s.all = member.Address, member.Shard, member.location, append(s.all, n)
 	close(s.discovering)
 	s.discovering = make(chan struct{})
 }
 
 // nodesByPreference returns the nodes in the order in which to try them for a key in the given hash slot. slot is -1
-// for a request without a key. With seekQuorum, nodes that recently had no quorum count as failed.
-func (s *nodeSet) nodesByPreference(slot int, seekQuorum bool) []*node {
+// for a request without a key.
+func (s *nodeSet) nodesByPreference(slot int, goal nodeGoal) []*node {
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, owner, nearest := time.Now(), s.ownerOf(slot), time.Duration(-1)
+	owner, leader, nearest := s.ownerOf(slot), "", time.Duration(-1)
+	if goal == shardLeader {
+		leader = s.leaderOf(owner)
+	}
 	for _, n := range s.all {
 		if n.latency > 0 && (nearest < 0 || n.latency < nearest) {
 			nearest = n.latency
 		}
 	}
-	cost := func(n *node) (c int) {
-		if n.unresponsive {
-			c += 64
-		}
-		if n.avoidUntil.After(now) || seekQuorum && n.lacksQuorum(owner, now) {
-			c += 32
-		}
-		if n.lagging {
-			c += 16
-		}
+	for _, n := range s.all {
 		remote := s.here.Region != "" && n.location.Region != s.here.Region
-		if remote {
-			c += 8
-		}
-		if n.shard != owner {
-			c += 4
-		}
-		if remote || s.here.Zone != "" && n.location.Zone != s.here.Zone {
-			c += 2
-		}
-		if n.latency == 0 || n.latency > 2*nearest+time.Millisecond {
-			c++
-		}
-		return c
+		slowerThan := func(margin time.Duration) bool { return n.latency == 0 || n.latency > 2*nearest+margin }
+		n.cost = costOf(
+			n.unresponsive,
+			n.avoidUntil.After(now) || goal != anyNode && n.lacksQuorum(owner, now),
+			n.lagging,
+			remote,
+			n.shard != owner,
+			remote || s.here.Zone != "" && n.location.Zone != s.here.Zone,
+			leader == "" || n.address != leader || slowerThan(maxLeaderDetour),
+			slowerThan(time.Millisecond),
+		)
 	}
 	ordered := slices.Clone(s.all)
-	slices.SortFunc(ordered, func(a, b *node) int { return cmp.Or(cmp.Compare(cost(a), cost(b)), cmp.Compare(a.rank, b.rank)) })
+	slices.SortFunc(ordered, func(a, b *node) int { return cmp.Or(cmp.Compare(a.cost, b.cost), cmp.Compare(a.rank, b.rank)) })
 	return ordered
+}
+
+// costOf returns a number in which each drawback outweighs all later ones.
+func costOf(drawbacks ...bool) (cost int) {
+	for _, applies := range drawbacks {
+		if cost *= 2; applies {
+			cost++
+		}
+	}
+	return cost
 }
 
 // ownerOf returns the shard of a slot, or "" if that is unknown or slot is -1. The caller must hold s.mu.
@@ -160,12 +166,16 @@ func (s *nodeSet) writeDeadline(n *node, upload time.Duration) string {
 	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay + upload).UTC().Format(time.RFC3339Nano)
 }
 
-// markResponsive marks n as responsive, records whether it lags, and estimates its clock offset from the Date header.
+// markResponsive marks n as responsive, records whether it lags and which leader it names, and estimates its clock
+// offset from the Date header.
 func (s *nodeSet) markResponsive(n *node, header http.Header) {
 	date, err := http.ParseTime(header.Get("Date"))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n.lagging = header.Get("Sequitur-Lagging") != ""
+	if leader := header.Get(leaderHeader); leader != "" {
+		s.recordLeader(n, leader)
+	}
 	if n.unresponsive, n.unreachable = false, false; err == nil {
 		n.clockOffset, n.clockKnown = time.Until(date), true
 	}
@@ -259,7 +269,7 @@ func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus
 	for i, n := range nodes {
 		if statuses[i] != nil {
 			member := byAddress[statuses[i].Address]
-			n.shard, n.location = member.Shard, member.location
+			n.address, n.shard, n.location = member.Address, member.Shard, member.location
 		}
 		if n.configured || statuses[i] != nil || len(byAddress) == 0 {
 			s.all = append(s.all, n)

@@ -57,7 +57,14 @@ func (c *readCall) avoidsIsolatedNodes() bool {
 }
 
 func (c *readCall) startRound() {
-	c.callState.startRound(c.quorum != quorumIgnored || c.avoidsIsolatedNodes())
+	switch {
+	case c.isLinearizable():
+		c.callState.startRound(shardLeader)
+	case c.quorum != quorumIgnored || c.avoidsIsolatedNodes():
+		c.callState.startRound(nodeWithQuorum)
+	default:
+		c.callState.startRound(anyNode)
+	}
 }
 
 // sendToNextNode sends the request to the next node of the round, if there is one.

@@ -112,7 +112,11 @@ func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 			if reason := w.store.nodes.configError(); reason != "" {
 				w.yieldError(&Error{Code: Invalid, Reason: reason})
 			}
-			nodes := w.store.nodes.nodesByPreference(-1, w.store.consistencyOf(ctx) != Available && !w.store.nodes.isMultiRegion(-1))
+			goal := nodeWithQuorum
+			if w.store.consistencyOf(ctx) == Available || w.store.nodes.isMultiRegion(-1) {
+				goal = anyNode
+			}
+			nodes := w.store.nodes.nodesByPreference(-1, goal)
 			w.trusted = len(nodes)
 			for _, n := range nodes {
 				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {

@@ -71,7 +71,11 @@ func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 
 func (c *writeCall) startRound() {
 	c.resetNoQuorumTimer()
-	c.callState.startRound(c.quorum == quorumRequired || c.prefersCommand())
+	if c.quorum == quorumRequired || c.prefersCommand() {
+		c.callState.startRound(shardLeader)
+	} else {
+		c.callState.startRound(anyNode)
+	}
 }
 
 // prefersCommand reports whether the write needs no quorum, but is currently sent as a command.

@@ -31,6 +31,7 @@
 //
 //	api.go               Config, Input, Output, Request and Response
 //	status_and_stats.go  accessors and statistics for the shell
+//	shard_leader.go      the accessor for the leader of this node's shard
 //	limits.go            bounds on memory and on work per step
 //	machine.go           the components, New and Step
 //	timers.go            running due timers, and the time of the next wake-up

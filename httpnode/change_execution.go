@@ -44,6 +44,7 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	}
 	k.stats.recordCompleted(req.request.Op, c, time.Since(begin))
 	traceMachineCall(w, &req.request, c)
+	setLeaderHeader(w, c)
 	req.session.setResponseCookie(w, r, response.Token)
 	if outcome.Repeated {
 		w.Header()[replayedHeader] = replayedHeaderValue

@@ -56,6 +56,7 @@
 //	change_execution.go      executing a POST, a transaction or an idempotent write, and its JSON response
 //	request_options.go       w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
 //	conditional_headers.go   If-Match, If-None-Match and ETag; 304 and 412
+//	leader_hint.go           the header that tells clients where to send commands
 //	cookie_session.go        sessions in cookies; package internal/base/cookie has their names and limits
 //	response.go              writing responses, Retry-After and Cache-Control; errorcode.go has the error codes
 //	error_response.go        the HTTP status and text for each failure (writeRejection); see core.Response.Reason

@@ -46,6 +46,7 @@ type engine struct {
 	current       *machineCall // the call that the machine is handling now; not yet in calls
 	calls         map[core.RequestID]*machineCall
 	pool          callPool
+	leader        []string // see leaderHint
 
 	position      core.Position // log position that the machine's state has reached
 	durable       core.Position // position up to which the log is durable

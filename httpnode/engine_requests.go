@@ -29,6 +29,7 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 	c.id, request.ID = e.lastID, e.lastID
 	e.current = c
 	c.accepted, c.mutates = e.isRunning(), request.Op.Writes() || request.Op.IsAdministrative()
+	c.wantsLeader = mayNeedLeader(&request)
 	e.stepAndFlush(core.Input{Kind: core.InputRequest, Request: request})
 	e.current = nil
 	if c.responded || !e.isRunning() {
@@ -108,6 +109,9 @@ func (e *engine) deliverResponse(response *core.Response) {
 		response = e.responseAfterRemoval(c)
 	}
 	c.setResponse(response)
+	if c.wantsLeader {
+		c.leader = e.leaderHint()
+	}
 	if c != e.current {
 		delete(e.calls, c.id)
 		c.done <- struct{}{}

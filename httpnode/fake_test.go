@@ -23,6 +23,7 @@ import (
 type fakeMachine struct {
 	onStep        func(input core.Input, out *core.Output)
 	configuration *view.Configuration
+	leader        string
 	obstacle      string
 	position      core.Position
 	have          causal.Coverage
@@ -55,6 +56,8 @@ func (m *fakeMachine) Incarnation() view.IncarnationID { return 0xABC }
 func (m *fakeMachine) Replica() causal.ReplicaID { return 2 }
 
 func (m *fakeMachine) Shard() shard.ID { return 1 }
+
+func (m *fakeMachine) ShardLeader() string { return m.leader }
 
 func (m *fakeMachine) Applied() causal.Coverage { return m.have }
 

@@ -68,6 +68,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 	c := k.engine.submitWithMetrics(r.Context(), req.request) // may take long; the body buffer is already released
 	defer c.release()
 	traceMachineCall(w, &req.request, c)
+	setLeaderHeader(w, c)
 	req.session.setResponseCookie(w, r, c.response.Token)
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
 		setETag(w, req.request.Value)

@@ -18,6 +18,9 @@ type machineCall struct {
 	token     []byte
 	done      chan struct{} // capacity 1; signalled if the response arrives while engine.submit waits
 
+	wantsLeader bool     // see mayNeedLeader
+	leader      []string // the value of leaderHeader; nil if there is none
+
 	mutates       bool // a write, or a change of members or shards
 	readsSnapshot bool // a query of clusterSnapshot, which is answered even if the data directory was removed
 }

@@ -22,6 +22,7 @@ type stateMachine interface {
 	CanExit() bool
 	UnreplicatedWarning() string
 	RejoinWarning() string
+	ShardLeader() string
 
 	// The following methods supply the data for the /metrics and /sequitur/status endpoints.
 	Incarnation() view.IncarnationID

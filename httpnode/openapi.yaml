@@ -876,6 +876,11 @@ components:
     NoQuorum:
       description: The node sees no quorum of a shard that it has read, so another node may have newer values.
       schema: {type: string, enum: [none]}
+    Leader:
+      description: >-
+        The address of the leader of this node's shard, in the response to a command or a linearizable read of a key.
+        Such requests are fastest at the leader, but any node accepts them. Absent if the leader is unknown.
+      schema: {$ref: "#/components/schemas/Address"}
     RetryAfter:
       description: The number of seconds to wait before a retry.
       schema: {type: integer}
@@ -918,6 +923,7 @@ components:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Found"}}}
     Written:
       description: The value was written. The status is 201 if the key is new.
@@ -926,6 +932,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
     Changed:
       description: The key was updated, or a wait for its lease has ended.
@@ -934,6 +941,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}
     Deleted:
       description: The key existed and was deleted.
@@ -942,6 +950,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
     Results:
       description: The transaction took effect.
@@ -949,6 +958,7 @@ components:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Results"}}}
     Invalid:
       description: The request is invalid, or its token is corrupt or from another cluster.
@@ -973,6 +983,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     NotFound:
       description: The shard or member does not exist, or the path has no key.
@@ -990,6 +1001,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     Unfit:
       description: The value is not a counter or not a set, or would become too large. The response includes it.
@@ -999,6 +1011,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     Reused:
       description: The `Idempotency-Key` was already used for a different write.
@@ -1029,6 +1042,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     ChangeFailed:
       description: The code indicates whether the change took effect. It is safe to retry.

@@ -132,7 +132,7 @@ class Call:
         """Yield each node. Once none is left that could have a quorum, fall back if the call may, and start over."""
         plan = self._retry.plan
         plan.falling_back = False
-        for node in self._order_nodes(self._prefers_quorum()):
+        for node in self._order_nodes(self._prefers_quorum(), self._prefers_leader()):
             yield node
             while search.should_repeat(node) and self._can_fall_back():
                 yield node
@@ -145,23 +145,27 @@ class Call:
                         break
                 return
 
-    def _prefers_quorum(self) -> bool:
-        request = self._request
-        if request.writes:
+    def _prefers_leader(self) -> bool:
+        """Report whether the next attempt is a command or a linearizable read."""
+        if self._request.writes:
             plan = self._retry.plan
             return plan.prefers_command or not plan.may_be_plain or self._retry.maybe_applied
-        if self._strong_read or request.long_poll:
+        return self._strong_read
+
+    def _prefers_quorum(self) -> bool:
+        request = self._request
+        if self._prefers_leader() or request.long_poll:
             return True
-        return request.consistency != "available" and not self._nodes.is_multi_region(request.keys)
+        return not (request.writes or request.consistency == "available" or self._nodes.is_multi_region(request.keys))
 
     def _can_fall_back(self) -> bool:
         if self._request.writes:
             return self._retry.plan.can_fall_back(self._retry.maybe_applied)
         return self._strong_read and self._request.consistency == "current"
 
-    def _order_nodes(self, prefer_quorum: bool) -> list[Node]:
+    def _order_nodes(self, prefer_quorum: bool, prefer_leader: bool = False) -> list[Node]:
         try:
-            nodes = self._nodes.order(self._request.key, prefer_quorum)
+            nodes = self._nodes.order(self._request.key, prefer_quorum, prefer_leader)
         except Invalid:
             if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
                 self._give_up()
@@ -295,6 +299,7 @@ class Call:
                 self._wait_check(node, request), request.attempt_timeout,
             ) as response:
                 node.record_contact(response)
+                self._nodes.record_leader(node, response)
                 reply = read_reply(response, request.writes)
         except NETWORK_ERRORS as error:
             if sent and request.writes and not isinstance(error, NotSent):

@@ -31,6 +31,7 @@ QUORUM_CHECK_INTERVAL = 3.0  # seconds between discoveries while a node has no q
 LAG_CHECK_INTERVAL = 5.0  # seconds between discoveries while a node lags
 REDISCOVERY_WAIT = 0.25  # how long a node that was unreachable long ago has to show that it is back
 HEALTH_CHECK_TIME = 1.0  # the silence before a health check, and the timeout of the check
+MAX_LEADER_DETOUR = 0.01  # how much slower than twice the nearest node a leader may be, and still be preferred
 MAX_CALLS = 256  # in flight; thousands of connections would make a busy node fail its health checks
 MAX_CACHED_KEYS = 10_000  # the number of keys whose shard is cached
 
@@ -39,6 +40,7 @@ MAX_CACHED_KEYS = 10_000  # the number of keys whose shard is cached
 class Node:
     base: str  # scheme and host of its URLs
     configured: bool = False
+    address: str = ""  # by which the other members know it
     shard: str = ""
     other_region: bool = False  # the client has a region, and the node is not known to be in it
     other_zone: bool = False  # the same for the zone
@@ -112,26 +114,39 @@ class Nodes:
         self._all = [Node(base, configured=True, other_region=bool(region), other_zone=bool(zone)) for base in bases]
         self._discover, self._zone, self._region = discover, zone, region
         self._owners: dict[str, str] = {}
+        self._leaders: dict[str, str] = {}  # by shard, the address of its leader
         self._regions = Regions()
         self._last_discovery = -math.inf
         self._config_error = ""
         self._cluster = ""  # the cluster id that the configured nodes last reported
 
-    def order(self, key: str = "", prefer_quorum: bool = False) -> list[Node]:
+    def order(self, key: str = "", prefer_quorum: bool = False, prefer_leader: bool = False) -> list[Node]:
         """Return the nodes for a call to try, after checking the configuration and starting a discovery if due."""
         if self._config_error:
             raise Invalid(self._config_error)
         self.discover_if_due()
-        return self.ranked(key, prefer_quorum)
+        return self.ranked(key, prefer_quorum, prefer_leader)
 
-    def ranked(self, key: str, prefer_quorum: bool) -> list[Node]:
-        """Sort the nodes: responsive, with a quorum if preferred, no lag, same region, a replica, same zone, fast."""
+    def ranked(self, key: str, prefer_quorum: bool, prefer_leader: bool = False) -> list[Node]:
+        """Sort the nodes: responsive, with a quorum, no lag, same region, a replica, same zone, the leader, fast."""
         nodes, now, owner = self._all, time.monotonic(), self._owners.get(key)
-        near = 2 * min(node.latency for node in nodes) + 0.001
+        near = 2 * min(node.latency for node in nodes)
+        leader = self._leader_of(owner) if prefer_leader else None
         return sorted(nodes, key=lambda n: (
             n.unresponsive, prefer_quorum and n.lacks_quorum(owner or ""), n.avoid_until > now, n.lagging,
-            n.other_region, n.shard != owner, n.other_zone, n.latency > near, n.rank,
+            n.other_region, n.shard != owner, n.other_zone, n.address != leader or n.latency > near + MAX_LEADER_DETOUR,
+            n.latency > near + 0.001, n.rank,
         ))
+
+    def _leader_of(self, shard: str | None) -> str | None:
+        """Return the address of a shard's presumed leader. An unknown shard has one only if there is no other shard."""
+        shards = {shard} if shard else {node.shard for node in self._all if node.shard}
+        return self._leaders.get(shards.pop()) if len(shards) == 1 else None
+
+    def record_leader(self, node: Node, response: HTTPResponse) -> None:
+        """Record the leader that a node names for its shard. The address only ever selects among the known nodes."""
+        if leader := response.getheader("Sequitur-Leader"):
+            self._leaders[node.shard] = leader
 
     def shard_of(self, keys: Iterable[str]) -> str:
         """Return the shard of keys, or "" if it is unknown or there are several."""
@@ -258,7 +273,7 @@ class Nodes:
         found.update((n, s) for n, s in self._fetch_statuses(others).items() if s["cluster"] == self._cluster)
         for node, status in found.items():
             member = members.get(status["address"], ("", {}))[1]
-            node.shard = member.get("shard-id", "")
+            node.address, node.shard = member.get("address", ""), member.get("shard-id", "")
             node.other_region = bool(self._region) and member.get("region") != self._region
             node.other_zone = bool(self._zone) and (node.other_region or member.get("zone") != self._zone)
         # If no node reported members, keep all nodes: any of them may be the first to come back.

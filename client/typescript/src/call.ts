@@ -111,7 +111,8 @@ class Call {
         if (candidates.length === 0) return this.#fallBack(refused);
         node = candidates.find((candidate) => !failed.has(candidate));
       }
-      node ??= nodes.order(request.key, this.#seeksQuorum()).find((n) => !failed.has(n) && !refused.includes(n));
+      node ??= nodes.order(request.key, this.#seeksQuorum(), this.#seeksLeader())
+        .find((n) => !failed.has(n) && !refused.includes(n));
       if (!node) return undefined;
       const reply = await this.#attempt(node, searching && !refused.includes(node));
       if (await this.#isFinal(node, reply)) return this.#accept(await this.#findFresher(node, reply));
@@ -123,6 +124,14 @@ class Call {
   #seeksQuorum(): boolean {
     const { consistency, needsQuorum, quorum, longPoll, plain } = this.request;
     return Boolean(needsQuorum || quorum || longPoll) || (consistency !== "available" && !plain);
+  }
+
+  /** Reports whether the next attempt is a command or a linearizable read. */
+  #seeksLeader(): boolean {
+    const { key, consistency, needsQuorum, quorum } = this.request;
+    if (!isWrite(this.request)) return this.#linearizable;
+    if (needsQuorum || quorum || consistency === "strong") return true;
+    return this.#seeksQuorum() && !this.nodes.spansRegions(key);
   }
 
   #isRefusal({ code, fields }: Reply): boolean {

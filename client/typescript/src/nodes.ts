@@ -13,6 +13,7 @@ const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
 const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
 const REDISCOVERY_WAIT = 250; // how long a fallback waits for the discovery that finds out
 const HEALTH_CHECK_TIME = 1000; // the wait before a health check, and the timeout of the check
+const MAX_LEADER_DETOUR = 10; // how many ms slower than twice the nearest node a preferred leader may be
 const MAX_CACHED_KEYS = 10_000; // the number of keys whose shard is cached
 
 export function parseNodeUrl(text: string): string {
@@ -35,6 +36,7 @@ export class Nodes {
   readonly uploads = new UploadTimer();
   #all: Node[];
   readonly #owners = new Map<string, string>();
+  readonly #leaders = new Map<string, string>(); // by shard, the address of its leader; it only selects a known node
   readonly #headers: Record<string, string>;
   readonly #fetch: typeof fetch;
   #lastDiscovery = -Infinity; // Infinity while a discovery is running
@@ -62,25 +64,33 @@ export class Nodes {
 
   /**
    * Returns the nodes in order of preference: responsive, with a quorum if `byQuorum` is set, without lag, same region,
-   * a replica of the key, same zone, fast.
+   * a replica of the key, same zone, the leader if `toLeader` is set, fast.
    */
-  order(key = "", byQuorum = false): Node[] {
+  order(key = "", byQuorum = false, toLeader = false): Node[] {
     this.discoverIfDue();
     for (const node of this.#all) node.recheckQuorum(() => this.hasQuorum(node));
     const time = now();
     const owner = this.shardOf(key);
     const needsQuorum = byQuorum && !this.spansRegions(key);
-    const near = 2 * Math.min(...this.#all.map((node) => node.latency)) + 1;
+    const near = 2 * Math.min(...this.#all.map((node) => node.latency));
+    const leader = toLeader ? this.#leaderOf(owner) : undefined;
     const { zone, region } = this.config;
     const cost = (n: Node) => {
       const otherRegion = Boolean(region) && n.member?.region !== region;
       const otherZone = otherRegion || (Boolean(zone) && n.member?.zone !== zone);
       const otherShard = !owner || n.member?.["shard-id"] !== owner;
       const unhealthy = [n.unresponsive, needsQuorum && n.lacksQuorum(owner), n.avoidUntil > time, n.lagging];
-      const penalties = [...unhealthy, otherRegion, otherShard, otherZone, n.latency > near];
+      const leads = leader !== undefined && n.member?.address === leader && n.latency <= near + MAX_LEADER_DETOUR;
+      const penalties = [...unhealthy, otherRegion, otherShard, otherZone, !leads, n.latency > near + 1];
       return penalties.reduce((sum, penalty) => 2 * sum + +penalty, 0) + n.rank;
     };
     return [...this.#all].sort((a, b) => cost(a) - cost(b));
+  }
+
+  /** Returns the address of a shard's presumed leader. An unknown shard has one only if there is no other shard. */
+  #leaderOf(shard: string): string | undefined {
+    const shards = new Set(shard ? [shard] : this.#all.map((node) => node.member?.["shard-id"]).filter(Boolean));
+    return shards.size === 1 ? this.#leaders.get([...shards][0] ?? "") : undefined;
   }
 
   /** Returns the shard of a key, or "" if it is not known. */
@@ -102,6 +112,8 @@ export class Nodes {
     const headers = { ...this.#headers, ...init.headers };
     const response = await abortable(this.#fetch(node.base + path, { ...init, headers, redirect: "manual" }), init.signal);
     node.recordContact(response);
+    const leader = response.headers.get("Sequitur-Leader");
+    if (leader && node.member) this.#leaders.set(node.member["shard-id"], leader);
     return response;
   }
 

@@ -23,6 +23,7 @@
 //	snapshots_test.go     cases: torn pages, snapshots, read-modify-write transactions
 //	lease_queue_test.go   cases: waiting for a lease, and changes together with a lease
 //	regions_test.go       cases: the nearest node, and w=local
+//	leader_test.go        cases: commands go to the leader, unless there is a reason to avoid it
 //	consistency_test.go   cases: the consistency settings, and the fallback to plain writes
 //	isolation_test.go     cases: nodes that are isolated or lag; leases that survive them
 //	ranges_test.go        cases: ranges, many keys, Touch and KeepTTL, cookies

@@ -43,7 +43,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,
 	"touch and keep ttl": testTouchAndKeepTTL, "cookie middleware": testCookieMiddleware,
 	"no key after isolation": testNoKeyAfterIsolation, "streams by slot": testStreamsBySlot,
-	"lost fallback": testLostFallback, "lost acquire": testLostAcquire,
+	"lost fallback": testLostFallback, "lost acquire": testLostAcquire, "leader": testLeader, "bad leader": testBadLeader,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.
