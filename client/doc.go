@@ -86,6 +86,7 @@
 //	lease_abandoned.go                   releasing a lease whose acquisition had an unknown outcome
 //	list.go, batch.go                    listings, Snapshot and ETags; PutAll, GetAll and DeletePrefix
 //	failover.go, http_request.go         the retry state of all calls; a single HTTP request
+//	response_json.go                     decoding the common responses without package json
 //	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
 //	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
 //	quorum_search.go                     deciding that no reachable node has a quorum

@@ -41,6 +41,12 @@ func (s *Store) get(ctx context.Context, key string, verify bool) (*nodeResponse
 // decodeValue decodes the JSON value of key, and stores it in the variable that the last argument points to. On failure
 // it returns an Error with the code Invalid.
 func decodeValue(key string, value json.RawMessage, into any) error {
+	if target, ok := into.(*string); ok && target != nil {
+		if text, plain := decodePlainString(value); plain {
+			*target = text
+			return nil
+		}
+	}
 	if err := json.Unmarshal(value, into); err != nil {
 		return &Error{Code: Invalid, Key: key, Reason: fmt.Sprintf("cannot decode the value into %T: %v", into, err), Cause: err}
 	}

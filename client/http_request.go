@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -152,43 +154,78 @@ func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, t
 	if err != nil {
 		return nil, err
 	}
-	r.Header = s.header
-	if len(tokens)+len(headers) > 0 {
-		r.Header = s.header.Clone()
-	}
+	maps.Copy(r.Header, s.header)
 	if len(tokens) > 0 {
 		r.Header[tokenHeader] = []string{strings.Join(tokens, ",")}
 	}
 	for _, header := range headers {
 		r.Header[header[0]] = []string{header[1]}
 	}
-	return s.http.Do(r)
+	return s.send(r)
+}
+
+// send is like the method Do of an http.Client that follows no redirects. That would copy the header of every request,
+// in case of a redirect.
+func (s *Store) send(r *http.Request) (*http.Response, error) {
+	response, err := s.transport.RoundTrip(r)
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:]) == "HTTP/" {
+		err = http.ErrSchemeMismatch
+	}
+	if err != nil {
+		return nil, &url.Error{Op: r.Method[:1] + strings.ToLower(r.Method[1:]), URL: r.URL.String(), Err: err}
+	}
+	if response.Body == nil { // http.Client tolerates this too
+		response.Body = http.NoBody
+	}
+	return response, nil
+}
+
+// maxPresizedBody limits the memory that the header Content-Length alone can make the client allocate.
+const maxPresizedBody = 1 << 20
+
+// readBody reads and closes the body of a response.
+func readBody(response *http.Response) ([]byte, error) {
+	defer response.Body.Close()
+	if response.ContentLength <= 0 || response.ContentLength > maxPresizedBody {
+		return io.ReadAll(response.Body)
+	}
+	text := make([]byte, response.ContentLength)
+	_, err := io.ReadFull(response.Body, text)
+	return text, err
+}
+
+// traceDialing returns a context for a request, and a flag that is set while that request waits for a connection. No
+// byte of it has been sent then.
+func traceDialing(ctx context.Context) (context.Context, *atomic.Bool) {
+	dialing := new(atomic.Bool)
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { dialing.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { dialing.Store(false) },
+	}), dialing
 }
 
 // roundTrip sends a request to n and decodes the response.
 func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string, tokens []string, headers ...[2]string) attemptOutcome {
-	var dialing atomic.Bool // while it is set, no byte of the request has been sent
-	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { dialing.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { dialing.Store(false) },
-	})
+	traced, dialing := ctx, (*atomic.Bool)(nil)
+	if r.isWrite() {
+		traced, dialing = traceDialing(ctx)
+	}
 	begin := time.Now()
 	response, err := s.sendHTTP(traced, r.method, n.baseURL+path, r.body, tokens, headers...)
 	var text []byte
 	if err == nil {
-		text, err = io.ReadAll(response.Body)
-		response.Body.Close()
+		text, err = readBody(response)
 	}
 	if err != nil {
 		failure := noResponseError(ctx, n, r.key, err)
-		if !dialing.Load() && r.isWrite() {
+		if r.isWrite() && !dialing.Load() {
 			failure.Code = Unknown
 		}
 		return attemptOutcome{node: n, sent: begin, err: failure}
 	}
 	s.nodes.markResponsive(n, response.Header)
 	resp := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != "", noQuorum: response.Header.Get(quorumHeader) == "none"}
-	if parseErr := json.Unmarshal(text, resp); parseErr != nil && resp.status < http.StatusBadRequest {
+	if parseErr := resp.decode(text); parseErr != nil && resp.status < http.StatusBadRequest {
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}
 	if !r.longPoll {

@@ -40,6 +40,8 @@ type node struct {
 	lagging      bool          // its last response said that it has long been missing writes of other replicas
 	clockOffset  time.Duration // how far its clock is ahead at least, from the Date header (whole seconds)
 	clockKnown   bool          // clockOffset is set
+	dateText     string        // its latest Date header, which changes only once a second
+	date         time.Time     // the same, parsed; zero if it is invalid
 	probed       bool          // it has responded to a status request, so features is set
 	features     nodeFeatures
 	rank         uint32 // a random tie-breaker that spreads clients over equally near nodes
@@ -169,15 +171,19 @@ func (s *nodeSet) writeDeadline(n *node, upload time.Duration) string {
 // markResponsive marks n as responsive, records whether it lags and which leader it names, and estimates its clock
 // offset from the Date header.
 func (s *nodeSet) markResponsive(n *node, header http.Header) {
-	date, err := http.ParseTime(header.Get("Date"))
+	date, lagging, leader := header.Get("Date"), header.Get("Sequitur-Lagging") != "", header.Get(leaderHeader)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.lagging = header.Get("Sequitur-Lagging") != ""
-	if leader := header.Get(leaderHeader); leader != "" {
+	n.unresponsive, n.unreachable, n.lagging = false, false, lagging
+	if leader != "" {
 		s.recordLeader(n, leader)
 	}
-	if n.unresponsive, n.unreachable = false, false; err == nil {
-		n.clockOffset, n.clockKnown = time.Until(date), true
+	if date != n.dateText {
+		n.dateText = date
+		n.date, _ = http.ParseTime(date) // zero on an error
+	}
+	if !n.date.IsZero() {
+		n.clockOffset, n.clockKnown = time.Until(n.date), true
 	}
 }
 

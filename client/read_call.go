@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -29,9 +30,8 @@ type readCall struct {
 	lastResortAt <-chan time.Time // fires when the search for a better response ends
 }
 
-func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
+func (c *readCall) run(ctx context.Context) (resp *nodeResponse, err error) {
 	c.outcomes, c.done = make(chan attemptOutcome), make(chan struct{})
-	defer close(c.done)
 	switch c.hedgeDelay = c.store.nodes.hedgeDelay(); {
 	case c.request.longPoll:
 		c.hedgeDelay = longPollHedgeDelay
@@ -39,8 +39,42 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 		c.hedgeDelay += linearizableHedgeDelay
 	}
 	c.startRound()
+
+	// Most reads need one attempt, and a goroutine for it would cost a tenth of the call. So the caller makes that
+	// attempt. If it is slow, the timer's goroutine takes over the state of the call until it closes c.done.
+	first := c.nextAttempt()
+	firstCtx, abort := context.WithCancel(ctx)
+	defer abort()
+	takeover := time.AfterFunc(c.timeUntilNextAttempt(), func() {
+		defer abort()
+		defer close(c.done)
+		c.prepareNextAttempt()
+		resp, err = c.tryOtherNodes(ctx)
+	})
+	o := c.send(firstCtx, first)
+	if !takeover.Stop() {
+		c.deliver(ctx, o)
+		<-c.done
+		return resp, err
+	}
+	defer close(c.done)
+	if o.err != nil && ctx.Err() != nil {
+		return c.handleEndOfContext(ctx)
+	}
+	if resp, done, err := c.handleOutcome(ctx, &o); done {
+		return resp, err
+	}
+	return c.tryOtherNodes(ctx)
+}
+
+// tryOtherNodes makes all attempts after the first, and returns the result of the call.
+func (c *readCall) tryOtherNodes(ctx context.Context) (*nodeResponse, error) {
 	for {
-		if c.sendToNextNode(ctx); len(c.inFlight) == 0 {
+		if c.tried < len(c.nodes) {
+			a := c.nextAttempt()
+			go func() { c.deliver(ctx, c.send(ctx, a)) }()
+		}
+		if len(c.inFlight) == 0 {
 			c.endTurn()
 		}
 		if resp, done, err := c.waitForOutcome(ctx); done {
@@ -67,26 +101,39 @@ func (c *readCall) startRound() {
 	}
 }
 
-// sendToNextNode sends the request to the next node of the round, if there is one.
-func (c *readCall) sendToNextNode(ctx context.Context) {
-	if c.tried == len(c.nodes) {
-		return
-	}
-	n, seen, linearizable := c.nodes[c.tried], c.roundTokens, c.isLinearizable()
+// readAttempt holds the parameters of one attempt, which runs while the state of its call changes.
+type readAttempt struct {
+	node         *node
+	tokens       []string
+	linearizable bool
+}
+
+// nextAttempt returns the attempt at the next node of the round, and counts it as in flight.
+func (c *readCall) nextAttempt() readAttempt {
+	n := c.nodes[c.tried]
 	c.tried++
 	c.inFlight = append(c.inFlight, n)
-	go func() {
-		read := c.store.readAtNode
-		if linearizable {
-			read = c.store.readLinearizablyAtNode
-		}
-		o := read(ctx, n, c.request, seen)
-		o.seen = seen
-		select {
-		case c.outcomes <- o:
-		case <-c.done:
-		}
-	}()
+	return readAttempt{n, c.roundTokens, c.isLinearizable()}
+}
+
+// send makes an attempt, and returns its outcome.
+func (c *readCall) send(ctx context.Context, a readAttempt) (o attemptOutcome) {
+	if a.linearizable {
+		o = c.store.readLinearizablyAtNode(ctx, a.node, c.request, a.tokens)
+	} else {
+		o = c.store.readAtNode(ctx, a.node, c.request, a.tokens)
+	}
+	o.seen = a.tokens
+	return o
+}
+
+// deliver passes an outcome to waitForOutcome, unless the call has ended.
+func (c *readCall) deliver(ctx context.Context, o attemptOutcome) {
+	select {
+	case c.outcomes <- o:
+	case <-c.done:
+	case <-ctx.Done():
+	}
 }
 
 // readAtNode sends the read r to the node n once, and returns the outcome.
@@ -122,47 +169,58 @@ func appendQuery(path, parameter string) string {
 	return path + "?" + parameter
 }
 
-// waitForOutcome blocks until the call is done or it is time to try another node.
-func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done bool, err error) {
-	var timer <-chan time.Time
+// timeUntilNextAttempt returns how long the call waits for an outcome before it tries another node.
+func (c *readCall) timeUntilNextAttempt() time.Duration {
 	switch {
 	case len(c.inFlight) == 0:
-		timer = time.After(c.backoff)
+		return c.backoff
 	case c.request.longPoll, c.tried < len(c.nodes):
-		timer = time.After(c.hedgeDelay)
+		return c.hedgeDelay
 	case len(c.nodes) == 1 && c.request.key != "": // a load balancer may choose another node
-		timer = time.After(maxBackoff << (len(c.inFlight) - 1))
+		return maxBackoff << (len(c.inFlight) - 1)
 	}
+	return math.MaxInt64
+}
+
+// prepareNextAttempt is called when that time has passed.
+func (c *readCall) prepareNextAttempt() {
+	if len(c.inFlight) == 0 {
+		c.backoff = min(2*c.backoff, maxBackoff)
+	}
+	if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
+		c.startRound()
+	}
+	c.hedgeDelay *= 2
+}
+
+// waitForOutcome blocks until the call is done or it is time to try another node.
+func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done bool, err error) {
 	select {
 	case o := <-c.outcomes:
-		i := slices.Index(c.inFlight, o.node)
-		if o.err == nil && !o.response.noQuorum {
-			c.markNodesSlow(c.inFlight[:i])
-		}
-		c.inFlight = slices.Delete(c.inFlight, i, i+1)
 		return c.handleOutcome(ctx, &o)
-	case <-timer:
-		if len(c.inFlight) == 0 {
-			c.backoff = min(2*c.backoff, maxBackoff)
-		}
-		if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
-			c.startRound()
-		}
-		c.hedgeDelay *= 2
+	case <-time.After(c.timeUntilNextAttempt()):
+		c.prepareNextAttempt()
 		return nil, false, nil
 	case <-c.lastResortAt:
 		c.markPendingNodesSlow()
 		c.session.markStranded()
 		return c.finish(c.lastResort)
 	case <-ctx.Done():
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
-			c.markPendingNodesSlow()
-		}
-		if c.lastResort != nil {
-			return c.finish(c.lastResort)
-		}
-		return nil, true, c.timeoutError(ctx)
+		resp, err = c.handleEndOfContext(ctx)
+		return resp, true, err
 	}
+}
+
+// handleEndOfContext returns the result of a call that was canceled or has timed out.
+func (c *readCall) handleEndOfContext(ctx context.Context) (resp *nodeResponse, err error) {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
+		c.markPendingNodesSlow()
+	}
+	if c.lastResort == nil {
+		return nil, c.timeoutError(ctx)
+	}
+	resp, _, err = c.finish(c.lastResort)
+	return resp, err
 }
 
 // markPendingNodesSlow marks the nodes that have not responded as slow, unless they may be waiting for a write of the
@@ -182,6 +240,11 @@ func (c *readCall) markNodesSlow(nodes []*node) {
 
 // handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
 func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
+	i := slices.Index(c.inFlight, o.node)
+	if o.err == nil && !o.response.noQuorum {
+		c.markNodesSlow(c.inFlight[:i])
+	}
+	c.inFlight = slices.Delete(c.inFlight, i, i+1)
 	switch {
 	case o.err == nil && (!o.response.noQuorum || !c.avoidsIsolatedNodes()):
 		return c.finish(o)

@@ -64,7 +64,10 @@ func (s *session) replaceTokens(superseded []string, tokens ...string) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tokens = pruneRedundantTokens(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
+	s.tokens = slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] })
+	if len(tokens) != 1 || !slices.Contains(s.tokens, tokens[0]) { // concurrent reads often return the same token
+		s.tokens = pruneRedundantTokens(append(s.tokens, tokens...))
+	}
 }
 
 // addLease records that the session has acquired l.

@@ -39,7 +39,7 @@ type Config struct {
 // Store is a client for one cluster. It is safe for concurrent use. It runs up to 256 calls at a time, and queues the
 // others.
 type Store struct {
-	http           http.Client
+	transport      http.RoundTripper
 	header         http.Header // sent with every request
 	timeout        time.Duration
 	consistency    Consistency
@@ -64,15 +64,12 @@ func New(config Config) (*Store, error) {
 	s := &Store{
 		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
 		inFlight: make(chan struct{}, maxConcurrentCalls), consistency: cmp.Or(config.Consistency, Default), onFallback: config.OnFallback,
-		http: http.Client{
-			Transport:     config.Transport,
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
+		transport: config.Transport,
 	}
 	if config.Transport == nil {
 		protocols := new(http.Protocols)
 		protocols.SetHTTP1(true) // canceling a request closes its connection; HTTP/2 would keep using a dead one
-		s.http.Transport = &http.Transport{
+		s.transport = &http.Transport{
 			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: maxConcurrentCalls, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
 		}
 	}
@@ -141,5 +138,5 @@ func (s *Store) Close() {
 	s.cancel()
 	s.closing.Unlock()
 	s.background.Wait()
-	s.http.CloseIdleConnections()
+	(&http.Client{Transport: s.transport}).CloseIdleConnections()
 }

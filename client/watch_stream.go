@@ -51,7 +51,7 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 	healthCtx, stopHealthChecks := context.WithCancel(ctx)
 	defer stopHealthChecks()
 	defer time.AfterFunc(healthCheckAfter, func() { w.store.monitorHealth(healthCtx, n, abort) }).Stop()
-	response, err := w.store.http.Do(r)
+	response, err := w.store.send(r)
 	if err != nil {
 		return noResponseError(ctx, n, "", err)
 	}
