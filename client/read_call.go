@@ -43,15 +43,14 @@ func (c *readCall) run(ctx context.Context) (resp *nodeResponse, err error) {
 	// Most reads need one attempt, and a goroutine for it would cost a tenth of the call. So the caller makes that
 	// attempt. If it is slow, the timer's goroutine takes over the state of the call until it closes c.done.
 	first := c.nextAttempt()
-	firstCtx, abort := context.WithCancel(ctx)
-	defer abort()
+	firstCtx, abort := context.WithCancelCause(ctx)
 	takeover := time.AfterFunc(c.timeUntilNextAttempt(), func() {
-		defer abort()
+		defer abort(nil)
 		defer close(c.done)
 		c.prepareNextAttempt()
 		resp, err = c.tryOtherNodes(ctx)
 	})
-	o := c.send(firstCtx, first)
+	o := c.send(firstCtx, abort, first)
 	if !takeover.Stop() {
 		c.deliver(ctx, o)
 		<-c.done
@@ -72,7 +71,8 @@ func (c *readCall) tryOtherNodes(ctx context.Context) (*nodeResponse, error) {
 	for {
 		if c.tried < len(c.nodes) {
 			a := c.nextAttempt()
-			go func() { c.deliver(ctx, c.send(ctx, a)) }()
+			attemptCtx, abort := context.WithCancelCause(ctx)
+			go func() { c.deliver(ctx, c.send(attemptCtx, abort, a)) }()
 		}
 		if len(c.inFlight) == 0 {
 			c.endTurn()
@@ -116,9 +116,11 @@ func (c *readCall) nextAttempt() readAttempt {
 	return readAttempt{n, c.roundTokens, c.isLinearizable()}
 }
 
-// send makes an attempt, and returns its outcome.
-func (c *readCall) send(ctx context.Context, a readAttempt) (o attemptOutcome) {
+// send makes an attempt, and returns its outcome. abort cancels ctx.
+func (c *readCall) send(ctx context.Context, abort context.CancelCauseFunc, a readAttempt) (o attemptOutcome) {
+	defer abort(nil)
 	if a.linearizable {
+		defer time.AfterFunc(healthCheckAfter, func() { c.store.monitorHealth(ctx, a.node, abort) }).Stop()
 		o = c.store.readLinearizablyAtNode(ctx, a.node, c.request, a.tokens)
 	} else {
 		o = c.store.readAtNode(ctx, a.node, c.request, a.tokens)
@@ -149,9 +151,6 @@ func (s *Store) readAtNode(ctx context.Context, n *node, r *request, tokens []st
 
 // readLinearizablyAtNode is like readAtNode, but succeeds only if a quorum has confirmed the result.
 func (s *Store) readLinearizablyAtNode(ctx context.Context, n *node, r *request, tokens []string) attemptOutcome {
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	defer time.AfterFunc(healthCheckAfter, func() { s.monitorHealth(ctx, n, abort) }).Stop()
 	withQuorum := *r
 	withQuorum.path = appendQuery(r.path, quorumParameter)
 	o := s.readAtNode(ctx, n, &withQuorum, tokens)
