@@ -19,7 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestKeysUseFastPath checks that key requests take the fast path, whatever preceded them on the connection.
+// TestKeysUseFastPath checks that key requests and transactions take the fast path, whatever preceded them on the
+// connection.
 func TestKeysUseFastPath(t *testing.T) {
 	n := newCluster(t, 1, Config{})[0]
 	var short atomic.Int64
@@ -44,6 +45,8 @@ func TestKeysUseFastPath(t *testing.T) {
 		{"PUT", keyPathPrefix + "b", `{"value":` + large + `}`, 201, "Added", 0},
 		{"GET", keyPathPrefix + "b", "", 200, large, 1},
 		{"GET", listingPath + "?prefix=a", "", 200, `"a"`, 0},
+		{"POST", listingPath + "?w=1", `{"changes":[{"key":"d","value":1},{"key":"e","value":2}]}`, 200, "Written", 1},
+		{"POST", readPath, `{"keys":["d"]}`, 200, `"d"`, 0},
 		{"GET", keyPathPrefix + "a", "", 200, `"small"`, 1},
 		{"DELETE", keyPathPrefix + "c", "", 404, "does not exist", 1},
 	} {

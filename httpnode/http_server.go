@@ -29,7 +29,7 @@ const (
 // httpServer bundles an http.Server with its fast path and with the cancellation of its requests at shutdown.
 type httpServer struct {
 	*http.Server
-	fast           *fastpath.Server   // the fast path for key requests
+	fast           *fastpath.Server   // the fast path for key requests and transactions
 	cancelRequests context.CancelFunc // cancels the contexts of all requests
 }
 
@@ -72,8 +72,15 @@ func (n *Node) newServer() httpServer {
 		},
 		cancelRequests: cancel,
 	}
-	s.fast = fastpath.Attach(s.Server, keyPathPrefix)
+	s.fast = fastpath.Attach(s.Server, mayUseFastPath)
 	return s
+}
+
+// mayUseFastPath reports whether a request is on a single key, or is a transaction. Listings and reads of several keys
+// stream their responses, which the fast path would buffer.
+func mayUseFastPath(method, target string) bool {
+	path, _, _ := strings.Cut(target, "?")
+	return strings.HasPrefix(path, keyPathPrefix) || method == http.MethodPost && path == listingPath
 }
 
 // Serve serves the connections of a listener.

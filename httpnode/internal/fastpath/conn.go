@@ -122,7 +122,7 @@ func (c *conn) serveUntilNetHTTPNeeded(buf []byte, mayServe bool) error {
 				return err
 			}
 		}
-		length, simple := parseRequest(buf[:n], c.fast.prefix, r)
+		length, simple := parseRequest(buf[:n], c.fast.serves, r)
 		if length < int64(n) { // unknown length, or the client is pipelining
 			c.handOffToNetHTTP(buf[:n])
 			return nil

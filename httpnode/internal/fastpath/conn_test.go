@@ -36,7 +36,7 @@ func connect(t *testing.T, handler http.HandlerFunc) *client {
 			handler(w, r)
 		}
 	})
-	c := &client{Conn: near, t: t, reader: bufio.NewReader(near), fast: Attach(server, "/k/")}
+	c := &client{Conn: near, t: t, reader: bufio.NewReader(near), fast: Attach(server, isKeyRequest)}
 	_ = c.fast.Serve(&oneConnListener{conn: far}) // returns net.ErrClosed
 	t.Cleanup(func() { near.Close() })
 	c.send("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -210,7 +210,9 @@ func TestAllocations(t *testing.T) {
 	var r reusableRequest
 	r.init(t.Context(), "")
 	text := []byte("PUT /k/a HTTP/1.1\r\nHost: h\r\nUser-Agent: " + strings.Repeat("x", 40) + "\r\nContent-Length: 2\r\n\r\n{}")
-	if n := testing.AllocsPerRun(100, func() { parseRequest(text, "/k/", &r) }); n > 2 || r.ContentLength != 2 {
+	if n := testing.AllocsPerRun(100, func() { parseRequest(text, isKeyRequest, &r) }); n > 2 || r.ContentLength != 2 {
 		t.Errorf("%v allocations, and a body of %d bytes", n, r.ContentLength)
 	}
 }
+
+func isKeyRequest(_, target string) bool { return strings.HasPrefix(target, "/k/") }

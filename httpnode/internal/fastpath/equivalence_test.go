@@ -123,7 +123,7 @@ func play(segments []string, attached bool) (answers string, short int) {
 	})
 	serve := server.Serve
 	if attached {
-		serve = Attach(server, "/k/").Serve
+		serve = Attach(server, isKeyRequest).Serve
 	}
 	_ = serve(&oneConnListener{conn: s}) // returns net.ErrClosed
 	<-s.closed

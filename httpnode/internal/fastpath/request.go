@@ -34,10 +34,10 @@ func (r *reusableRequest) init(ctx context.Context, remote string) {
 // parseRequest examines the HTTP request at the start of text and returns its length in bytes. The length is 0 if the
 // request line and headers are incomplete, or so unusual that net/http might compute a different length.
 //
-// A request is simple, and can be served on the fast path, if its length is known, it has arrived completely, its path
-// begins with prefix, and it needs no special handling by net/http. parseRequest stores a simple request in r. If r is
+// A request is simple, and can be served on the fast path, if its length is known, it has arrived completely, it
+// passes the filter, and it needs no special handling by net/http. parseRequest stores a simple request in r. If r is
 // nil, no request counts as simple.
-func parseRequest(text []byte, prefix string, r *reusableRequest) (length int64, simple bool) {
+func parseRequest(text []byte, serves Filter, r *reusableRequest) (length int64, simple bool) {
 	end := bytes.Index(text, []byte("\r\n\r\n"))
 	if end < 0 {
 		return 0, false
@@ -47,7 +47,7 @@ func parseRequest(text []byte, prefix string, r *reusableRequest) (length int64,
 	if !ok {
 		return 0, false
 	}
-	if simple = r != nil && method != http.MethodHead && strings.HasPrefix(target, prefix); simple {
+	if simple = r != nil && method != http.MethodHead && serves(method, target); simple {
 		r.Request, r.values = r.blank, r.values[:0]
 		clear(r.Header)
 	}

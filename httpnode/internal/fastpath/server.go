@@ -11,15 +11,18 @@ import (
 // Attach.
 type Server struct {
 	server *http.Server
-	prefix string
+	serves Filter
 	busy   atomic.Int64
 }
 
-// Attach adds a fast path to server, whose ConnState must be nil. The fast path serves GET, PUT, POST and DELETE for
-// paths that begin with prefix. Handlers for those paths must not retain the Request or its Header, and their
-// ResponseWriter supports neither flushing nor hijacking.
-func Attach(server *http.Server, prefix string) *Server {
-	s := &Server{server: server, prefix: prefix}
+// Filter reports whether the fast path may serve a request. target is the undecoded path with its query.
+type Filter func(method, target string) bool
+
+// Attach adds a fast path to server, whose ConnState must be nil. The fast path serves the GET, PUT, POST and DELETE
+// requests that pass the filter. Their handlers must not retain the Request or its Header, and their ResponseWriter
+// supports neither flushing nor hijacking.
+func Attach(server *http.Server, serves Filter) *Server {
+	s := &Server{server: server, serves: serves}
 	before := server.ConnContext
 	server.ConnContext = func(ctx context.Context, accepted net.Conn) context.Context {
 		c := accepted.(*conn)
