@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -189,9 +190,16 @@ func readBody(response *http.Response) ([]byte, error) {
 	if response.ContentLength <= 0 || response.ContentLength > maxPresizedBody {
 		return io.ReadAll(response.Body)
 	}
-	text := make([]byte, response.ContentLength)
-	_, err := io.ReadFull(response.Body, text)
-	return text, err
+	text := make([]byte, 0, response.ContentLength+1) // only a hint, because a Transport may have replaced the body
+	for {
+		n, err := response.Body.Read(text[len(text):cap(text)])
+		if text = text[:len(text)+n]; errors.Is(err, io.EOF) {
+			return text, nil
+		} else if err != nil {
+			return nil, err
+		}
+		text = slices.Grow(text, 1)
+	}
 }
 
 // traceDialing returns a context for a request, and a flag that is set while that request waits for a connection. No
