@@ -109,7 +109,7 @@ func (e *engine) deliverResponse(response *core.Response) {
 		response = e.responseAfterRemoval(c)
 	}
 	c.setResponse(response)
-	if c.wantsLeader {
+	if c.wantsLeader && response.Status.RevealsState() {
 		c.leader = e.leaderHint()
 	}
 	if c != e.current {

@@ -879,7 +879,8 @@ components:
     Leader:
       description: >-
         The address of the leader of this node's shard, in the response to a command or a linearizable read of a key.
-        Such requests are fastest at the leader, but any node accepts them. Absent if the leader is unknown.
+        Such requests are fastest at the leader, but any node accepts them. Absent if the leader is unknown, or the
+        request was rejected.
       schema: {$ref: "#/components/schemas/Address"}
     RetryAfter:
       description: The number of seconds to wait before a retry.

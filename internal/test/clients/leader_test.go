@@ -39,7 +39,7 @@ func (c remote) sendsTo(s site, command ...any) bool {
 func (c remote) follows(sites []site, s site) bool {
 	c.t.Helper()
 	nameLeader(sites, s.node.Address)
-	for i := range 20 {
+	for i := range 60 {
 		if c.sendsTo(s, "put", fmt.Sprint("new", i), i) && c.sendsTo(s, "get", "new0", object{"consistency": "strong"}) {
 			return true
 		}
@@ -90,7 +90,7 @@ func testLeader(t *testing.T, d *driver) {
 func testBadLeader(t *testing.T, d *driver) {
 	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "east/a", "east/a", "east/b")
 	slow, otherZone := sites[2], sites[3]
-	slow.editStatus(func(object) { time.Sleep(300 * time.Millisecond) })
+	slow.editStatus(func(object) { time.Sleep(time.Second) })
 	avoids := func(c remote, s site, why string) {
 		t.Helper()
 		for i := range 3 {
