@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -165,12 +164,14 @@ func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, t
 	return s.send(r)
 }
 
-// send is like the method Do of an http.Client that follows no redirects. That would copy the header of every request,
-// in case of a redirect.
+// send is like Do of an http.Client that follows no redirects, and returns the same errors. It saves the copy of the
+// header that Do makes in case of a redirect.
 func (s *Store) send(r *http.Request) (*http.Response, error) {
 	response, err := s.transport.RoundTrip(r)
 	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && string(record.RecordHeader[:]) == "HTTP/" {
 		err = http.ErrSchemeMismatch
+	} else if err == nil && response == nil {
+		err = fmt.Errorf("the transport %T returned neither a response nor an error", s.transport)
 	}
 	if err != nil {
 		return nil, &url.Error{Op: r.Method[:1] + strings.ToLower(r.Method[1:]), URL: r.URL.String(), Err: err}
@@ -179,27 +180,6 @@ func (s *Store) send(r *http.Request) (*http.Response, error) {
 		response.Body = http.NoBody
 	}
 	return response, nil
-}
-
-// maxPresizedBody limits the memory that the header Content-Length alone can make the client allocate.
-const maxPresizedBody = 1 << 20
-
-// readBody reads and closes the body of a response.
-func readBody(response *http.Response) ([]byte, error) {
-	defer response.Body.Close()
-	if response.ContentLength <= 0 || response.ContentLength > maxPresizedBody {
-		return io.ReadAll(response.Body)
-	}
-	text := make([]byte, 0, response.ContentLength+1) // only a hint, because a Transport may have replaced the body
-	for {
-		n, err := response.Body.Read(text[len(text):cap(text)])
-		if text = text[:len(text)+n]; errors.Is(err, io.EOF) {
-			return text, nil
-		} else if err != nil {
-			return nil, err
-		}
-		text = slices.Grow(text, 1)
-	}
 }
 
 // traceDialing returns a context for a request, and a flag that is set while that request waits for a connection. No
@@ -222,7 +202,8 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	response, err := s.sendHTTP(traced, r.method, n.baseURL+path, r.body, tokens, headers...)
 	var text []byte
 	if err == nil {
-		text, err = readBody(response)
+		text, err = io.ReadAll(response.Body)
+		response.Body.Close()
 	}
 	if err != nil {
 		failure := noResponseError(ctx, n, r.key, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ type readCall struct {
 	lastResortAt <-chan time.Time // fires when the search for a better response ends
 }
 
-func (c *readCall) run(ctx context.Context) (resp *nodeResponse, err error) {
+func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 	c.outcomes, c.done = make(chan attemptOutcome), make(chan struct{})
 	switch c.hedgeDelay = c.store.nodes.hedgeDelay(); {
 	case c.request.longPoll:
@@ -39,16 +40,24 @@ func (c *readCall) run(ctx context.Context) (resp *nodeResponse, err error) {
 		c.hedgeDelay += linearizableHedgeDelay
 	}
 	c.startRound()
+	if _, ok := c.store.transport.(*http.Transport); ok {
+		return c.tryNodesFromCaller(ctx)
+	}
+	defer close(c.done)
+	return c.tryNodes(ctx) // another transport may ignore the cancellation of a request, and so block the caller
+}
 
-	// Most reads need one attempt, and a goroutine for it would cost a tenth of the call. So the caller makes that
-	// attempt. If it is slow, the timer's goroutine takes over the state of the call until it closes c.done.
+// tryNodesFromCaller is like tryNodes, but makes the first attempt in the caller's goroutine. Most reads need no other,
+// and a goroutine would cost a tenth of the call. If that attempt is slow, the timer's goroutine takes over the state
+// of the call until it closes c.done.
+func (c *readCall) tryNodesFromCaller(ctx context.Context) (resp *nodeResponse, err error) {
 	first := c.nextAttempt()
 	firstCtx, abort := context.WithCancelCause(ctx)
 	takeover := time.AfterFunc(c.timeUntilNextAttempt(), func() {
 		defer abort(nil)
 		defer close(c.done)
 		c.prepareNextAttempt()
-		resp, err = c.tryOtherNodes(ctx)
+		resp, err = c.tryNodes(ctx)
 	})
 	o := c.send(firstCtx, abort, first)
 	if !takeover.Stop() {
@@ -63,11 +72,11 @@ func (c *readCall) run(ctx context.Context) (resp *nodeResponse, err error) {
 	if resp, done, err := c.handleOutcome(ctx, &o); done {
 		return resp, err
 	}
-	return c.tryOtherNodes(ctx)
+	return c.tryNodes(ctx)
 }
 
-// tryOtherNodes makes all attempts after the first, and returns the result of the call.
-func (c *readCall) tryOtherNodes(ctx context.Context) (*nodeResponse, error) {
+// tryNodes makes the remaining attempts, each in its own goroutine, and returns the result of the call.
+func (c *readCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 	for {
 		if c.tried < len(c.nodes) {
 			a := c.nextAttempt()

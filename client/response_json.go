@@ -9,7 +9,7 @@ import (
 // Package json passes over its input twice, one function call per byte, and a value would go through it once in the
 // response and once more on its own. So the common responses are split into fields here.
 
-// decode decodes the body of a response into a. The result may refer to text.
+// decode decodes the body of a response into a.
 func (a *nodeResponse) decode(text []byte) error {
 	if quick := *a; quick.decodeCommonFields(text) {
 		*a = quick
@@ -27,7 +27,7 @@ func (a *nodeResponse) decodeCommonFields(text []byte) bool {
 		}
 		name, rest, _ := bytes.Cut(text[len(separator):], []byte(`":`))
 		n := valueLength(rest)
-		if n == 0 || !a.setCommonField(name, rest[:n:n]) {
+		if n == 0 || !a.setCommonField(name, rest[:n]) {
 			return false
 		}
 		text = rest[n:]
@@ -41,7 +41,7 @@ func (a *nodeResponse) setCommonField(name, value []byte) (ok bool) {
 	case "message", "replaced":
 		ok = true
 	case "value":
-		a.Value, ok = value, bytes.Equal(value, bytes.TrimSpace(value))
+		a.Value, ok = bytes.Clone(value), len(bytes.TrimSpace(value)) == len(value)
 	case "doesExist":
 		a.Exists, ok = decodeBool(value)
 	case "committed":

@@ -2,10 +2,7 @@ package client
 
 import (
 	"encoding/json"
-	"io"
-	"net/http"
 	"reflect"
-	"strings"
 	"testing"
 )
 
@@ -50,15 +47,4 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("the response is %+v, %v; want %+v, %v", got, err, want, wantErr)
 		}
 	})
-}
-
-// TestReadBody checks that a wrong ContentLength does not cut off the body.
-func TestReadBody(t *testing.T) {
-	want := commonResponses[0]
-	for _, length := range []int64{-1, 0, 1, int64(len(want)), 1000, 1 << 60} {
-		got, err := readBody(&http.Response{ContentLength: length, Body: io.NopCloser(strings.NewReader(want))})
-		if string(got) != want || err != nil {
-			t.Errorf("with the length %d, the body is %q, %v", length, got, err)
-		}
-	}
 }

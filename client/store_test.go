@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -19,8 +20,12 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
+// open returns a client that is closed with the test. A simulated transport counts as an http.Transport.
 func open(t *testing.T, config client.Config) *client.Store {
 	t.Helper()
+	if _, ok := config.Transport.(*http.Transport); !ok && config.Transport != nil {
+		config.Transport = asHTTPTransport(config.Transport)
+	}
 	store, err := client.New(config)
 	if err != nil {
 		t.Fatal(err)
