@@ -14,6 +14,25 @@ import (
 
 const leaderHeader = "Sequitur-Leader"
 
+// startReplicas starts the replicas of one shard, and waits until all know their leader. Their status requests take
+// 150 ms, so that the noise of a busy machine does not make one of them seem much slower than the others.
+func startReplicas(t *testing.T, locations ...string) []site {
+	t.Helper()
+	sites := startSites(t, core.Config{ShardCount: 1}, locations...)
+	for _, s := range sites {
+		await(t, "the node names a leader", func() bool { return s.realLeader(t) != "" })
+		s.editStatus(func(object) { time.Sleep(150 * time.Millisecond) })
+	}
+	return sites
+}
+
+// realLeader returns the leader that the node of s names, or "".
+func (s site) realLeader(t *testing.T) string {
+	t.Helper()
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, s.url+"/key-value-store/k?quorum=true", strings.NewReader(`{"value":0}`))
+	return recordResponse(s.node, r).Header().Get(leaderHeader)
+}
+
 // nameLeader makes all sites name the given address as the leader, or none if it is "". It clears their requests.
 func nameLeader(sites []site, address string) {
 	for _, s := range sites {
@@ -35,33 +54,23 @@ func (c remote) sendsTo(s site, command ...any) bool {
 	return len(s.attempts()) > before
 }
 
-// follows names s as the leader, and reports whether the client soon sends its commands and strong reads there.
-func (c remote) follows(sites []site, s site) bool {
+// follow names s as the leader, and waits until the client sends its commands and strong reads there.
+func (c remote) follow(sites []site, s site) {
 	c.t.Helper()
 	nameLeader(sites, s.node.Address)
-	for i := range 60 {
-		if c.sendsTo(s, "put", fmt.Sprint("new", i), i) && c.sendsTo(s, "get", "new0", object{"consistency": "strong"}) {
-			return true
-		}
-		time.Sleep(50 * time.Millisecond) // for the first discovery
-	}
-	return false
-}
-
-// openFollower returns a client that has followed the lead to each of the first n sites. A client may have measured a
-// leader as slow on a busy machine, so this may take several.
-func (d *driver) openFollower(sites []site, n int) (c remote) {
-	d.t.Helper()
-	await(d.t, "a client follows the leader", func() bool {
-		c = d.openAt("east/a", sites)
-		return !slices.ContainsFunc(sites[:n], func(s site) bool { return !c.follows(sites, s) })
+	i := 0
+	await(c.t, "the client follows the leader", func() bool {
+		i++ // the client does not know the shard of a new key
+		return c.sendsTo(s, "put", fmt.Sprint("new", i), i) && c.sendsTo(s, "get", "k", object{"consistency": "strong"})
 	})
-	return c
 }
 
 func testLeader(t *testing.T, d *driver) {
-	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "east/a", "east/a")
-	c := d.openFollower(sites, 3)
+	sites := startReplicas(t, "east/a", "east/a", "east/a")
+	c := d.openAt("east/a", sites)
+	for _, s := range sites {
+		c.follow(sites, s)
+	}
 
 	// A hint is no reason to connect to an address.
 	stranger := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -79,19 +88,18 @@ func testLeader(t *testing.T, d *driver) {
 		s.routeTo(s.node)
 	}
 	await(t, "the client uses the real leader", func() bool {
-		return slices.ContainsFunc(sites, func(s site) bool {
-			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/key-value-store/k?quorum=true", nil)
-			return recordResponse(s.node, r).Header().Get(leaderHeader) == s.node.Address && c.sendsTo(s, "put", "k", 3)
-		})
+		c.do("put", "k", 3).succeeds() // the response has the hint
+		return slices.ContainsFunc(sites, func(s site) bool { return s.realLeader(t) == s.node.Address && c.sendsTo(s, "put", "k", 4) })
 	})
 }
 
 // testBadLeader names leaders that the client has a reason to avoid.
 func testBadLeader(t *testing.T, d *driver) {
-	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "east/a", "east/a", "east/b")
+	sites := startReplicas(t, "east/a", "east/a", "east/a", "east/b")
 	slow, otherZone := sites[2], sites[3]
 	slow.editStatus(func(object) { time.Sleep(time.Second) })
-	avoids := func(c remote, s site, why string) {
+	c := d.openAt("east/a", sites)
+	avoids := func(s site, why string) {
 		t.Helper()
 		for i := range 3 {
 			if c.sendsTo(s, "put", "k", i) {
@@ -99,21 +107,21 @@ func testBadLeader(t *testing.T, d *driver) {
 			}
 		}
 	}
-	c := d.openFollower(sites, 2)
+	c.follow(sites, sites[0])
+	c.follow(sites, sites[1])
 	nameLeader(sites, slow.node.Address)
-	avoids(c, slow, "is slow")
+	avoids(slow, "is slow")
 	nameLeader(sites, otherZone.node.Address)
-	avoids(c, otherZone, "is in another zone")
+	avoids(otherZone, "is in another zone")
 
-	leader := sites[0]
-	nameLeader(sites, leader.node.Address)
-	leader.lags.Store(true)
-	await(t, "the leader reports its lag", func() bool { return c.sendsTo(leader, "put", "k", 1) })
-	avoids(c, leader, "lags")
-
-	leader.lags.Store(false)
-	c, leader = d.openFollower(sites, 2), sites[1]
-	leader.set(func(int64, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	lagging, failing := sites[0], sites[1]
+	c.follow(sites, lagging)
+	lagging.lags.Store(true)
 	c.do("put", "k", 1).succeeds()
-	avoids(c, leader, "has failed")
+	avoids(lagging, "lags")
+
+	c.follow(sites, failing)
+	failing.set(func(int64, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	c.do("put", "k", 1).succeeds()
+	avoids(failing, "has failed")
 }
