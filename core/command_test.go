@@ -98,3 +98,43 @@ func TestOpenIntentsAreBounded(t *testing.T) {
 		t.Errorf("the slot has %d open intents, want the 2 that fit", open)
 	}
 }
+
+// TestCommitLeavesRoomForIntents checks the same bound for a Commit, whose entry holds its writes and the table of its
+// slot.
+func TestCommitLeavesRoomForIntents(t *testing.T) {
+	const limit = 100 << 10
+	c := newCluster(t, 6, 2, func(config *core.Config) { config.Limits.CommandBytes = limit })
+	c.advance(3 * time.Second)
+	m := c.nodes["n1"].machine
+	here, _ := m.Configuration().Shard(1).Slots.First()
+	there, _ := m.Configuration().Shard(2).Slots.First()
+	keyIn := func(slot shard.Slot, key string) string {
+		for i := 0; ; i++ {
+			if key := fmt.Sprint(key, i); shard.SlotOf(key) == slot {
+				return key
+			}
+		}
+	}
+	write := func(node, large, small string) core.RequestID {
+		w := wire.Write{ID: large, Changes: []wire.Change{
+			{Key: large, Action: wire.Put, Value: bytes.Repeat([]byte("1"), limit*3/5)},
+			{Key: small, Action: wire.Put, Value: []byte("1")},
+		}}
+		defer c.advance(10 * time.Millisecond)
+		return c.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})
+	}
+	c.held["n2->n4 forward"] = true // the Commit of the first transaction, whose intent in the first shard stays open
+	write("n2", keyIn(here, "b"), keyIn(there, "a"))
+	if open := len(store.TransactionTableOf(m.Lookup(store.TransactionTableKey(here))).Open); open != 1 {
+		t.Fatalf("the slot has %d open intents, want 1", open)
+	}
+	home := keyIn(here, "c")
+	second := write("n3", home, keyIn(there, "d"))
+	if m.Lookup(home) != nil {
+		t.Fatal("a Commit was logged although it exceeds the limit together with the open intent")
+	}
+	clear(c.held)
+	if c.advance(time.Second); c.replies[second].Status != wire.StatusAnswered {
+		t.Errorf("after the intent is resolved, the second transaction gets %v", c.replies[second].Status)
+	}
+}

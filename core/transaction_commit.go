@@ -24,7 +24,7 @@ func (cmd *command) commit() {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()
-	if !ok {
+	if !ok || cmd.rejectIfNoRoom(next) {
 		return
 	}
 	if next == nil {

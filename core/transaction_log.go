@@ -163,11 +163,7 @@ func (cmd *command) writeAll(next []store.Version, outcome *wire.Outcome) {
 func (cmd *command) lock() {
 	step := cmd.call.step
 	next, outcome, ok := cmd.evaluateAll()
-	if !ok {
-		return
-	}
-	if !cmd.hasRoomForIntents(versionBytes(next)) {
-		cmd.reject(callResult{status: wire.StatusBusy, reason: "Other large transactions are in progress" + nothingWritten})
+	if !ok || cmd.rejectIfNoRoom(next) {
 		return
 	}
 	r := callResult{status: wire.StatusUnmet, context: causal.Pack(cmd.context), joined: true, value: wire.AppendOutcome(nil, &outcome)}
@@ -189,16 +185,22 @@ func (cmd *command) lock() {
 	cmd.submit(r)
 }
 
-// hasRoomForIntents reports whether the shard can hold size more bytes of intents. An entry rewrites whole tables, and
-// must fit into a message, so Limits.CommandBytes bounds all large intents together.
-func (cmd *command) hasRoomForIntents(size int) bool {
+// rejectIfNoRoom rejects a command that logs next together with a transaction table if the shard's open intents leave no
+// room for that, and reports whether it did. An entry rewrites whole tables, and must fit into a message, so
+// Limits.CommandBytes bounds large versions and all intents together.
+func (cmd *command) rejectIfNoRoom(next []store.Version) bool {
+	size := versionBytes(next)
 	if size <= cmd.config.ChunkBytes {
-		return true
+		return false
 	}
 	for _, v := range cmd.store.OpenTransactions(cmd.batch.Slots()) {
 		size += len(v.Value)
 	}
-	return size+cmd.batch.UnappliedBytes() <= cmd.config.Limits.CommandBytes
+	if size+cmd.batch.UnappliedBytes() <= cmd.config.Limits.CommandBytes {
+		return false
+	}
+	cmd.reject(callResult{status: wire.StatusBusy, reason: "Other large transactions are in progress" + nothingWritten})
+	return true
 }
 
 // replayDecision responds with the verdict that is recorded under a decision's key, and reports whether there is one.
