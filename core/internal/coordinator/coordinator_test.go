@@ -115,6 +115,27 @@ func TestCommitInDoubtKeepsItsLocks(t *testing.T) {
 	n.expectResponse(wire.StatusUnknown)
 }
 
+// A new leader of the home shard may lack a plain write that the client has seen.
+func TestAbortDependsOnNoWrite(t *testing.T) {
+	n, plain := newNode(t), causal.Dot{Replica: 4, Seq: 1}
+	seen := causal.Context{Epoch: 1, Vector: causal.Vector{plain}}
+	n.start(coordinator.NewWrite(&n.config, n.in.Now, wire.Write{Changes: []wire.Change{add(n.other), add(n.home)}}, seen, coordinator.CopiesOne))
+	n.grant()
+	commit := n.expect(hidden.Commit)
+	n.replyWith(wire.StatusUnknown)
+	if got, want := n.expect(hidden.Decide).Context, commit.Context; len(got.Vector) > 0 || got.Epoch != want.Epoch || got.Clock != want.Clock {
+		t.Fatalf("the abort has the context %+v, want only the epoch and the clock of %+v", got, want)
+	}
+	d := n.commitOf(commit)
+	d.Context = commit.Context.Clone()
+	if n.decide(d, time.Second); !n.expect(hidden.Resolve).Context.Vector.Covers(plain) {
+		t.Error("the keys are written without the client's dependency")
+	}
+	if n.replyWith(wire.StatusDeleted); !n.responses[0].Context.Unpack().Vector.Covers(plain) {
+		t.Error("the response has lost the client's dependency")
+	}
+}
+
 func TestLaterAttemptsLockInTheOrderOfTheShards(t *testing.T) {
 	n, _ := startCommit(t, "id")
 	n.replyWith(wire.StatusBusy)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -66,10 +67,12 @@ func (t *transaction) commitAtHome(homeKey string, home, other *keyGroup, locked
 }
 
 // abortUnlessCommitted learns the outcome of a Commit that got no response. The Commit may still arrive, so the locks
-// stay until the home shard has aborted the attempt.
+// stay until the home shard has aborted the attempt. The request depends on no write, since a new leader may lack one
+// that the client has seen. A commit has its own context.
 func (t *transaction) abortUnlessCommitted() {
 	committedAfter := t.seen.Clock
-	t.decide(&hidden.Decision{Attempt: t.try}, &t.whole, t.seen, func(d *hidden.Decision, r Result) {
+	known := causal.Context{Epoch: t.seen.Epoch, Clock: committedAfter}
+	t.decide(&hidden.Decision{Attempt: t.try}, &t.whole, known, func(d *hidden.Decision, r Result) {
 		switch {
 		case d == nil && !t.leavesRetryToClient(&r) && t.retry(t.abortUnlessCommitted):
 			t.note(Repeated)
