@@ -40,6 +40,7 @@ type commandQueue struct {
 	holds     readHolds
 	awaited   awaitedKeys
 	unblocked bool // a waiting command may be able to run
+	deferred  bool // a command that needs no barrier is waiting until a batch is no longer early
 	ready     shardlog.Ready
 }
 
@@ -181,11 +182,12 @@ func (m *Machine) resumeAfterCommit(log causal.ReplicaID) {
 
 // evaluateWaiting runs the waiting commands whose barrier is complete, and appends their effects to the log.
 func (q *commandQueue) evaluateWaiting() {
-	for q.unblocked && q.host.canAcceptWrites() {
+	for (q.unblocked || q.deferred) && q.host.canAcceptWrites() {
 		batch, ok := q.logs.Begin()
-		if !ok {
+		if !ok || !q.unblocked && batch.IsEarly() {
 			return
 		}
+		q.unblock()
 		for q.unblocked && !batch.Full() { // a command that releases a lock lets earlier ones into the same entry
 			q.fill(batch)
 		}
@@ -196,11 +198,15 @@ func (q *commandQueue) evaluateWaiting() {
 
 // fill makes one pass over the waiting commands, and evaluates those whose barrier is complete.
 func (q *commandQueue) fill(batch shardlog.Batch) {
-	q.unblocked = false
+	q.unblocked, q.deferred = false, false
 	clear(q.awaited)
 	isEarly := batch.IsEarly()
 	for _, c := range q.inTurn() {
-		if !c.awaitsLeader() || c.barrier > batch.Confirmed() || c.barrier == 0 && isEarly {
+		if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
+			continue
+		}
+		if c.barrier == 0 && isEarly {
+			q.deferred = true
 			continue
 		}
 		if q.evaluate(batch, c); batch.Full() {
