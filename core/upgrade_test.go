@@ -20,6 +20,11 @@ import (
 // earlier minimum release, which is returned too. Release 0.4.0 votes for zero.
 func newClusterWithOldVotes(t *testing.T, minRelease release.Number) (c *cluster, vote view.BootstrapProposal) {
 	c = newCluster(t, 3, 1, nil)
+	return c, c.crashWithOldVotes(minRelease)
+}
+
+// crashWithOldVotes is like newClusterWithOldVotes, for nodes that have just booted.
+func (c *cluster) crashWithOldVotes(minRelease release.Number) (vote view.BootstrapProposal) {
 	c.cut["*->* vote"] = true
 	c.advance(time.Second)
 	for _, name := range c.names {
@@ -35,10 +40,10 @@ func newClusterWithOldVotes(t *testing.T, minRelease release.Number) (c *cluster
 			}
 		}
 	}
-	if len(vote.Founders) != 3 {
-		t.Fatalf("the vote is %+v", vote)
+	if len(vote.Founders) != len(c.names) {
+		c.t.Fatalf("the vote is %+v", vote)
 	}
-	return c, vote
+	return vote
 }
 
 // newOldCluster returns a cluster that release 0.4.0 has bootstrapped. Announcements of releases are dropped, so it is
@@ -61,7 +66,14 @@ func newOldCluster(t *testing.T) *cluster {
 
 // newClusterOfRelease is like newOldCluster, for a release from 0.5.0 on.
 func newClusterOfRelease(t *testing.T, minRelease release.Number) *cluster {
-	c, _ := newClusterWithOldVotes(t, minRelease)
+	c := newCluster(t, 3, 1, nil)
+	c.bootstrapAtRelease(minRelease)
+	return c
+}
+
+// bootstrapAtRelease is like newClusterOfRelease, for nodes that have just booted.
+func (c *cluster) bootstrapAtRelease(minRelease release.Number) {
+	c.crashWithOldVotes(minRelease)
 	clear(c.cut)
 	c.cut["*->* release"] = true
 	for _, name := range c.names {
@@ -69,7 +81,6 @@ func newClusterOfRelease(t *testing.T, minRelease release.Number) *cluster {
 	}
 	c.advance(10 * time.Second)
 	c.wantMinRelease(minRelease)
-	return c
 }
 
 func (c *cluster) wantMinRelease(want release.Number) {
@@ -261,5 +272,33 @@ func TestInheritedReceiptOutlivesTombstone(t *testing.T) {
 	c.advance(time.Second)
 	if outcome, _ := wire.ReadOutcome(c.replies[id].Value); !outcome.Repeated || c.nodes["n1"].machine.Lookup("x").Deleted {
 		t.Errorf("the retry was executed again: %+v", outcome)
+	}
+}
+
+// TestLeaderIsNamedOnlyAfterUpgrade checks that a node which may run release 0.5.0 gets no message of a log in which it
+// does not vote.
+func TestLeaderIsNamedOnlyAfterUpgrade(t *testing.T) {
+	for _, minRelease := range []release.Number{release.V050, release.V060} {
+		c := newCluster(t, 6, 2, nil)
+		c.bootstrapAtRelease(minRelease)
+		key := (&script{cluster: c}).key("a@1")
+		write := func(node string) {
+			c.do(node, core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: wire.Condition{Asked: true}})
+			c.advance(time.Second)
+		}
+		c.crash("n1") // so that n2 becomes the leader
+		c.advance(3 * time.Second)
+		write("n2")
+		c.restart("n1")
+		c.advance(3 * time.Second)
+		write("n2")
+		var isRelayed, isNamed bool
+		c.hooks.delivered = func(e envelope, _ *wire.Message, _ bool) {
+			isRelayed = isRelayed || e.link() == "n1->n2" && e.kind == "forward"
+			isNamed = isNamed || e.link() == "n1->n4" && e.kind == "ack"
+		}
+		if write("n4"); !isRelayed || isNamed != (minRelease == release.V060) {
+			t.Errorf("with the minimum release %v, n1 relays the command: %t, and names the leader: %t", minRelease, isRelayed, isNamed)
+		}
 	}
 }

@@ -127,6 +127,8 @@ func TestTransactions(t *testing.T) {
 	locked := table(b, dot(4, 1), store.TransactionTable{Open: []store.Version{write(hidden.IntentKey(b, 7), string(encoded), dot(4, 1), 1)}})
 	written := write(a, "1", dot(3, 1), 2, dot(4, 1))
 	written.Notes = notes
+	resolved := write(b, "2", dot(4, 2), 2, dot(3, 1))
+	resolved.Notes = notes
 	commit := hidden.Decision{Final: true, Verdict: hidden.Committed, Attempt: attempt, Context: written.Context.Unpack(), Keys: []string{b}}
 	decided := table(a, dot(3, 2), store.TransactionTable{Open: []store.Version{write(attempt.Decision, string(hidden.AppendDecision(nil, &commit)), dot(3, 1), 2)}})
 	overwritten := write(a, "3", dot(1, 1), 3)
@@ -153,6 +155,10 @@ func TestTransactions(t *testing.T) {
 		{"lost decision", "", "false [] [" + b + "]", []*testDisk{other().with(locked)}},
 		{"lost shard", a + "=1", "true [" + a + "] [" + b + "]", []*testDisk{home().with(written, decided)}},
 		{"older snapshot", a + "=1", "true [" + a + "] []", []*testDisk{home().with(written), other()}},
+		// A Commit leaves no intent at home, from which the key could be written.
+		{"unapplied commit", a + "=1 " + b + "=2", "", []*testDisk{home().logged(written, decided), other().with(locked)}},
+		{"home before the commit", "", "false [] [" + b + "]", []*testDisk{home(), other().with(locked)}},
+		{"home before a resolved commit", b + "=2", "true [" + b + "] []", []*testDisk{home(), other().with(resolved)}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got := ""
