@@ -151,12 +151,17 @@ func (t *serviceCommand) apiKeys() (all []string) {
 }
 
 // passwordsInSource returns the passwords that the service, or a command that prepares it, may give to its accounts.
+// It adds them to the secrets.
 func (t *serviceCommand) passwordsInSource() []string {
 	var packages []string
 	for _, m := range t.machines {
 		packages = append(packages, m.pkg)
 	}
-	return fallback.Passwords(packages, t.tags)
+	passwords := fallback.Passwords(packages, t.tags)
+	for _, password := range passwords {
+		t.secrets.AddConfigEntry("the source", "password", password)
+	}
+	return passwords
 }
 
 // adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the

@@ -16,7 +16,7 @@ import (
 var (
 	fence = regexp.MustCompile("(?ms)(^Save this as `([a-z_./]+)`:\n\n)?^```([a-z]*)\n(.*?)^```\n")
 	timed = regexp.MustCompile(`\(\d+\.\d+s\)|\t\d+\.\d+s`)
-	tried = regexp.MustCompile(`in \d+ s, compiled in \d+ s`)
+	tried = regexp.MustCompile(`in \d+ s, compiled in \d+ s(, go test took \d+ s)?`)
 	today = regexp.MustCompile(`(-again '?\d+),\d{4}-\d\d-\d\d`)
 	cache = regexp.MustCompile(`-overlay .*/try-delays/\w+`)
 )

@@ -23,8 +23,10 @@ func Passwords(packages []string, tags string) (all []string) {
 	for _, file := range parseWithImports(packages, tags) {
 		for n := range ast.Preorder(file) {
 			name, value := namedValue(n)
-			if conversion, ok := value.(*ast.CallExpr); ok && len(conversion.Args) == 1 { // such as []byte("secret")
-				value = conversion.Args[0]
+			if conversion, ok := value.(*ast.CallExpr); ok && len(conversion.Args) == 1 {
+				if _, toBytes := conversion.Fun.(*ast.ArrayType); toBytes {
+					value = conversion.Args[0]
+				}
 			}
 			if literal, ok := value.(*ast.BasicLit); ok && passwordIdentifier.MatchString(name) {
 				if text, _ := strconv.Unquote(literal.Value); passwordLiteral.MatchString(text) && !slices.Contains(all, text) {
@@ -33,6 +35,7 @@ func Passwords(packages []string, tags string) (all []string) {
 			}
 		}
 	}
+	all = slices.DeleteFunc(all, func(text string) bool { return passwordLikeness(text) == 0 })
 	slices.SortStableFunc(all, func(a, b string) int { return passwordLikeness(b) - passwordLikeness(a) })
 	return all[:min(most, len(all))]
 }
@@ -61,7 +64,7 @@ func namedValue(n ast.Node) (name string, value ast.Expr) {
 	return "", nil
 }
 
-// passwordLikeness ranks a text higher for each class of characters. Names of settings and errors rank lowest.
+// passwordLikeness ranks a text higher for each class of characters. It returns 0 for the name of a setting or error.
 func passwordLikeness(text string) (score int) {
 	if strings.Contains(text, "_") && strings.Contains(strings.ToLower(text), "pass") {
 		return 0

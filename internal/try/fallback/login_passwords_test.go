@@ -15,6 +15,7 @@ func TestPasswords(t *testing.T) {
 			import "example.com/app/demo"
 			const errWrongPassword, hint = "wrong_password", "Other-9!"
 			var errShortPassword = "the password is too short"
+			func login() { password := r.FormValue("Secret-2!") }
 			func main() { hashPassword([]byte("sesame")); getenv("ROOT_PASS", "Open-Door7!") }`,
 		"demo/demo.go":     `package demo; var User = user{Name: "Ann-1!", Password: "letmein1"}`,
 		"unused/unused.go": `package unused; const password = "Unused-3!"`,
