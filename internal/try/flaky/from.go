@@ -258,7 +258,7 @@ func (s *packageSearch) describeSearch(tests []*testReport) string {
 	}
 	text := "searched " + words.Counted(runs, "simulated run")
 	if s.runsTogether > 0 {
-		text += fmt.Sprintf(", and %d with other tests", s.runsTogether)
+		text += ", and " + words.Counted(s.runsTogether, "run") + " with other tests"
 	}
 	if places > 0 {
 		text += fmt.Sprintf("; delays at %s, of up to %s", words.Counted(places, "place"), formatDelay(limit))

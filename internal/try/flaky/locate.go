@@ -32,14 +32,14 @@ func (s *statement) evidenceFor(message string) evidence {
 	if s == nil {
 		return cannotPrint
 	}
-	method, _ := cmp.Or(s.call, &ast.CallExpr{}).Fun.(*ast.SelectorExpr)
-	if method == nil || !printingMethod.MatchString(method.Sel.Name) {
+	method := s.printingMethod()
+	if method == "" {
 		if helperCall.MatchString(s.code) && !strings.HasPrefix(s.code, "require.") { // testify adds a trace
 			return mayPrint
 		}
 		return cannotPrint
 	}
-	isLog, literals := !strings.HasPrefix(method.Sel.Name, "Error") && !strings.HasPrefix(method.Sel.Name, "Fatal"), 0
+	isLog, literals := !strings.HasPrefix(method, "Error") && !strings.HasPrefix(method, "Fatal"), 0
 	message = strings.Join(strings.Fields(message), " ")
 	if !strings.HasPrefix(message, s.leadingText()) {
 		return cannotPrint
@@ -64,6 +64,14 @@ func (s *statement) evidenceFor(message string) evidence {
 	return printsError
 }
 
+// printingMethod returns the name of the method that a statement calls, if it is one like t.Errorf, or else "".
+func (s *statement) printingMethod() string {
+	if method, ok := cmp.Or(s.call, &ast.CallExpr{}).Fun.(*ast.SelectorExpr); ok && printingMethod.MatchString(method.Sel.Name) {
+		return method.Sel.Name
+	}
+	return ""
+}
+
 // format returns the first argument of a call if it is a string literal, or else "".
 func (s *statement) format() (text string) {
 	if len(s.call.Args) > 0 {
@@ -72,6 +80,11 @@ func (s *statement) format() (text string) {
 		}
 	}
 	return text
+}
+
+// constantWords returns the number of words in the format of a call.
+func (s *statement) constantWords() int {
+	return len(wordsOf(formatVerb.ReplaceAllString(s.format(), " ")))
 }
 
 // leadingText returns the constant text with which a call begins its message.
@@ -87,7 +100,7 @@ func (f *sourceFile) isInHelper(line int) bool {
 }
 
 // locate returns the line that has printed a message, which a log attributes to the given line. If the file has been
-// edited since, that is the nearest statement with the words of the message.
+// edited since, that is the nearest statement with the words of the message, unless a helper has more of them.
 func (f *sourceFile) locate(line int, message string) (int, evidence) {
 	best := f.statementAt(line).evidenceFor(message)
 	if best > mayPrint {
@@ -97,12 +110,21 @@ func (f *sourceFile) locate(line int, message string) (int, evidence) {
 	isPossible := best == mayPrint
 	fits := func(s *statement) bool {
 		e := s.evidenceFor(message)
-		return !isPossible && e >= printsLog || e == printsError && s.leadingText() != "" && len(wordsOf(formatVerb.ReplaceAllString(s.format(), " "))) > 1
+		return !isPossible && e >= printsLog || e == printsError && s.leadingText() != "" && s.constantWords() > 1
+	}
+	inHelper := 0 // the most words that a fitting statement in a helper has
+	for i := range f.statements {
+		if s := &f.statements[i]; fits(s) && f.isInHelper(s.from) {
+			inHelper = max(inHelper, s.constantWords())
+		}
+	}
+	if isPossible && inHelper > 0 && f.statementAt(line).printingMethod() != "" { // the helper's caller was on this line
+		best = cannotPrint
 	}
 	found, distance := line, len(f.text)
 	for i := range f.statements {
 		s := &f.statements[i]
-		if d := max(s.from-line, line-s.from); d < distance && fits(s) && !f.isInHelper(s.from) {
+		if d := max(s.from-line, line-s.from); d < distance && fits(s) && s.constantWords() >= inHelper && !f.isInHelper(s.from) {
 			found, best, distance = s.from, s.evidenceFor(message), d
 		}
 	}
