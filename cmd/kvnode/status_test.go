@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -26,16 +27,27 @@ func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string
 	return startConfiguredCluster(t, nodes, httpnode.Config{Machine: core.Config{ShardCount: shards}})
 }
 
+// clusterOnFreePorts creates a cluster. It looks for other ports if a parallel test has taken one first.
+func clusterOnFreePorts(t *testing.T, nodes int, config httpnode.Config) (*localCluster, []string) {
+	t.Helper()
+	for attempt := 1; ; attempt++ {
+		addresses, err := freeAddresses(nodes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		store, err := newLocalCluster(config, addresses)
+		if err == nil {
+			return store, addresses
+		}
+		if !errors.Is(err, syscall.EADDRINUSE) || attempt == 20 {
+			t.Fatal(err)
+		}
+	}
+}
+
 func startConfiguredCluster(t *testing.T, nodes int, config httpnode.Config) (*localCluster, []string) {
 	t.Helper()
-	addresses, err := freeAddresses(nodes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	store, err := newLocalCluster(config, addresses)
-	if err != nil {
-		t.Fatal(err)
-	}
+	store, addresses := clusterOnFreePorts(t, nodes, config)
 	ctx, stop := context.WithCancel(context.Background())
 	store.startNodes(ctx)
 	t.Cleanup(func() {
