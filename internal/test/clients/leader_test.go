@@ -57,20 +57,36 @@ func (c remote) sendsTo(s site, command ...any) bool {
 // follow names s as the leader, and waits until the client sends its commands and strong reads there.
 func (c remote) follow(sites []site, s site) {
 	c.t.Helper()
+	await(c.t, "the client follows the leader", func() bool { return c.followsSoon(sites, s) })
+}
+
+// followsSoon names s as the leader, and reports whether the client follows it within a few calls.
+func (c remote) followsSoon(sites []site, s site) bool {
+	c.t.Helper()
 	nameLeader(sites, s.node.Address)
-	i := 0
-	await(c.t, "the client follows the leader", func() bool {
-		i++ // the client does not know the shard of a new key
-		return c.sendsTo(s, "put", fmt.Sprint("new", i), i) && c.sendsTo(s, "get", "k", object{"consistency": "strong"})
+	for i := range 3 {
+		key := fmt.Sprint("new", time.Now().UnixNano()) // the client does not know its shard
+		if c.sendsTo(s, "put", key, i) && c.sendsTo(s, "get", "k", object{"consistency": "strong"}) {
+			return true
+		}
+	}
+	return false
+}
+
+// openFollowing returns a client that has followed each of the leaders. A client measures a node's latency once in 30 s,
+// so a pause of its process can make a leader seem too slow for that long. Another client is then tried.
+func (d *driver) openFollowing(t *testing.T, sites, leaders []site) (c remote) {
+	t.Helper()
+	await(t, "a client follows each leader", func() bool {
+		c = d.openAt("east/a", sites)
+		return !slices.ContainsFunc(leaders, func(s site) bool { return !c.followsSoon(sites, s) })
 	})
+	return c
 }
 
 func testLeader(t *testing.T, d *driver) {
 	sites := startReplicas(t, "east/a", "east/a", "east/a")
-	c := d.openAt("east/a", sites)
-	for _, s := range sites {
-		c.follow(sites, s)
-	}
+	c := d.openFollowing(t, sites, sites)
 
 	// A hint is no reason to connect to an address.
 	stranger := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -98,7 +114,7 @@ func testBadLeader(t *testing.T, d *driver) {
 	sites := startReplicas(t, "east/a", "east/a", "east/a", "east/b")
 	slow, otherZone := sites[2], sites[3]
 	slow.editStatus(func(object) { time.Sleep(time.Second) })
-	c := d.openAt("east/a", sites)
+	c := d.openFollowing(t, sites, sites[:2])
 	avoids := func(s site, why string) {
 		t.Helper()
 		for i := range 3 {
@@ -107,8 +123,6 @@ func testBadLeader(t *testing.T, d *driver) {
 			}
 		}
 	}
-	c.follow(sites, sites[0])
-	c.follow(sites, sites[1])
 	nameLeader(sites, slow.node.Address)
 	avoids(slow, "is slow")
 	nameLeader(sites, otherZone.node.Address)
