@@ -40,32 +40,27 @@ func fakeNode(t *testing.T, handle http.HandlerFunc) string {
 // has since renewed a lease.
 func testQueue(t *testing.T, d *driver) {
 	const limit, calls = 256, 300
-	var mu sync.Mutex
-	arrived, open := 0, make(chan struct{})
-	release := sync.OnceFunc(func() {
-		if arrived != limit {
-			t.Errorf("%d writes are in flight, want %d", arrived, limit)
-		}
-		close(open)
-	})
+	const ttl = 15 // seconds; a client that stalls for most of them loses the lease, and never renews it
+	var held atomic.Int64
+	open, release := context.WithCancel(t.Context())
+	defer release()
 	c := d.openPinned("a", 50, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
-		isLease := !strings.Contains(r.URL.Path, "/app/")
-		mu.Lock()
-		if !isLease {
-			arrived++
-		} else if arrived >= limit {
-			release()
-		}
-		mu.Unlock()
-		if !isLease {
+		if strings.Contains(r.URL.Path, "/app/") {
+			held.Add(1)
 			select {
-			case <-open:
-			case <-r.Context().Done():
+			case <-open.Done():
+			case <-r.Context().Done(): // a health check has timed out
 			}
+			held.Add(-1)
+		} else if n := held.Load(); n >= limit && open.Err() == nil {
+			if n != limit {
+				t.Errorf("%d writes are in flight, want %d", n, limit)
+			}
+			release()
 		}
 		fmt.Fprintf(w, `{"message":"ok","causal-metadata":%q,"value":{"number":1},"results":[{"key":"lease","existed":false,"value":{"number":1}}]}`, opaque)
 	}))
-	c.do("try acquire", "lease", "me", 3).succeeds()
+	c.do("try acquire", "lease", "me", ttl).succeeds()
 	puts := list{"together"}
 	for i := range calls {
 		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
