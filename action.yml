@@ -35,7 +35,7 @@ runs:
           cd "$SOURCE"
           export GOFLAGS=-mod=readonly GOWORK=off GOOS= GOARCH= # the job's settings apply only to its own module
           go build -o "$RUNNER_TEMP/try" ./cmd/try
-          go build -o "$RUNNER_TEMP/try-split" cmd/try/pasted/split.go
+          go build -o "$RUNNER_TEMP/try-split" internal/try/pasted/split.go
         )
         [ -z "$TESTS" ] || ARGUMENTS="test $TESTS"
         # try-split handles quotes as a shell does, and expands nothing. The arguments may be secrets, so they are never written to a file.

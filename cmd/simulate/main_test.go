@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
-	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
 )
 

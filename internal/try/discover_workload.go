@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
-	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
 )

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
-	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
@@ -169,7 +169,7 @@ var bypass = regexp.MustCompile(`^(os\.(Stdout|Stderr|Create|CreateTemp|OpenFile
 func TestOutputIsNotBypassed(t *testing.T) {
 	allowed := map[string]bool{
 		"cmd/try/main.go main os.Stdout": true, "cmd/try/main.go main os.Stderr": true, // Run wraps them
-		"cmd/try/pasted/split.go main fmt.Print": true, "cmd/try/pasted/split.go main os.Stderr": true, // a separate command of the action
+		"internal/try/pasted/split.go main fmt.Print": true, "internal/try/pasted/split.go main os.Stderr": true, // a separate command of the action
 	}
 	t.Chdir("../..")
 	check := func(name string, entry fs.DirEntry, err error) error {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
-	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
+	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"

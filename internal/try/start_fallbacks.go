@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/needs"
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
-	"github.com/sequitur-kv/sequitur/cmd/try/survey"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/try/scenario"
+	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"

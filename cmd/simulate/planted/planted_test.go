@@ -1,4 +1,4 @@
-package planted
+package planted_test
 
 import (
 	"context"
@@ -10,10 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 const root = "../../.."
@@ -28,14 +28,14 @@ func skipUnlessAll(t *testing.T) {
 	}
 }
 
-// planted prepares programs with all bugs.
-func planted(t *testing.T) ([]Bug, *Builder) {
+// plantAll prepares programs with all bugs.
+func plantAll(t *testing.T) ([]planted.Bug, *planted.Builder) {
 	t.Helper()
-	bugs, _, err := List("testdata")
+	bugs, _, err := planted.List("testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
-	builder, err := NewBuilder(root, bugs, t.TempDir())
+	builder, err := planted.NewBuilder(root, bugs, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func planted(t *testing.T) ([]Bug, *Builder) {
 }
 
 // simulate runs the simulator with a bug, or without one, and returns its exit code and JSON.
-func (b *Builder) simulate(t *testing.T, bug *Bug, into any, args ...string) int {
+func simulate(t *testing.T, b *planted.Builder, bug *planted.Bug, into any, args ...string) int {
 	t.Helper()
 	command, err := b.Simulate(context.Background(), bug, append(args, "--json")...)
 	if err != nil {
@@ -72,7 +72,7 @@ type replay struct{ Verdict, Rule, Differs string }
 // scorecard searches for the bugs from scratch instead.
 func TestPlantedBugs(t *testing.T) {
 	skipUnlessAll(t)
-	bugs, builder := planted(t)
+	bugs, builder := plantAll(t)
 	if len(bugs) < 40 {
 		t.Fatalf("%d planted bugs, want 40", len(bugs))
 	}
@@ -80,7 +80,7 @@ func TestPlantedBugs(t *testing.T) {
 		t.Run(bug.Name, func(t *testing.T) {
 			t.Parallel()
 			if bug.AlsoTest != "" {
-				also := Bug{Name: bug.Name, File: bug.File, Test: bug.AlsoTest}
+				also := planted.Bug{Name: bug.Name, File: bug.File, Test: bug.AlsoTest}
 				if fails, err := builder.DedicatedTestFails(context.Background(), &also); err != nil || !fails {
 					t.Errorf("the test %s does not find it: %v", also.Test, err)
 				}
@@ -93,7 +93,7 @@ func TestPlantedBugs(t *testing.T) {
 			}
 			if bug.Sweep > 0 { // "make seeds" has these without the bug
 				var swept struct{ Complaints []string }
-				code := builder.simulate(t, &bug, &swept, "sweep", "--scenario", bug.Scenario, "--seeds", fmt.Sprint("1..", bug.Sweep), "--capsules", "")
+				code := simulate(t, builder, &bug, &swept, "sweep", "--scenario", bug.Scenario, "--seeds", fmt.Sprint("1..", bug.Sweep), "--capsules", "")
 				if code != 1 || len(swept.Complaints) == 0 {
 					t.Errorf("no effort statistic doubled: exit code %d", code)
 				}
@@ -104,10 +104,10 @@ func TestPlantedBugs(t *testing.T) {
 				t.Fatal(err)
 			}
 			var with, without []replay
-			if code := builder.simulate(t, &bug, &with, "replay", "--verdict-only", capsule); code != 0 {
+			if code := simulate(t, builder, &bug, &with, "replay", "--verdict-only", capsule); code != 0 {
 				t.Errorf("the capsule no longer reproduces the bug: %s; regenerate it with make scorecard WRITE=1", with[0].Differs)
 			}
-			if builder.simulate(t, nil, &without, "replay", "--verdict-only", capsule); without[0].Verdict != "holds" {
+			if simulate(t, builder, nil, &without, "replay", "--verdict-only", capsule); without[0].Verdict != "holds" {
 				t.Errorf("without the bug the capsule is %s %s", without[0].Verdict, without[0].Rule)
 			}
 		})
@@ -117,7 +117,7 @@ func TestPlantedBugs(t *testing.T) {
 // TestExploration checks that simulate explore finds some resharding bugs without relying on chance.
 func TestExploration(t *testing.T) {
 	skipUnlessAll(t)
-	bugs, builder := planted(t)
+	bugs, builder := plantAll(t)
 	for _, name := range []string{"slots-dropped-when-sealed", "retires-when-one-covers", "seal-by-others", "serves-when-prepared"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -125,8 +125,8 @@ func TestExploration(t *testing.T) {
 				Verdict  string
 				Failures []struct{ Name string }
 			}
-			bug := &bugs[slices.IndexFunc(bugs, func(b Bug) bool { return b.Name == name })]
-			code := builder.simulate(t, bug, &explored, "explore", "--reshard", "split", "--depth", "300", "--reorderings", "0", "--budget", "3000", "--first-failure")
+			bug := &bugs[slices.IndexFunc(bugs, func(b planted.Bug) bool { return b.Name == name })]
+			code := simulate(t, builder, bug, &explored, "explore", "--reshard", "split", "--depth", "300", "--reorderings", "0", "--budget", "3000", "--first-failure")
 			if code != 1 || explored.Verdict != "violated" || len(explored.Failures) == 0 {
 				t.Fatalf("exit code %d, %+v", code, explored)
 			}
@@ -138,12 +138,12 @@ func TestExploration(t *testing.T) {
 // TestBugsApply checks that every planted bug still matches the source, and has a capsule or test that detects it.
 // TestPlantedBugs compiles them.
 func TestBugsApply(t *testing.T) {
-	bugs, _, err := List("testdata")
+	bugs, _, err := planted.List("testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, bug := range bugs {
-		if _, err := Overlay(root, bug.File, t.TempDir()); err != nil {
+		if _, err := planted.Overlay(root, bug.File, t.TempDir()); err != nil {
 			t.Error(err)
 		}
 		shows := bug.Capsule()
@@ -161,12 +161,12 @@ func TestBugsApply(t *testing.T) {
 
 func TestChangedConstants(t *testing.T) {
 	skipUnlessAll(t)
-	_, constants, err := List("testdata")
+	_, constants, err := planted.List("testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range constants {
-		binary, err := Build(t.Context(), root, name, t.TempDir())
+		binary, err := planted.Build(t.Context(), root, name, t.TempDir())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -182,45 +182,5 @@ func TestChangedConstants(t *testing.T) {
 		if same*100 > seeds {
 			t.Errorf("%s: %d of %d digests stay the same", name, same, seeds)
 		}
-	}
-}
-
-// TestOverlay checks that an edit that does not match is rejected, and that a valid one may change a file twice and
-// leaves the tree unmodified.
-func TestOverlay(t *testing.T) {
-	tree, dir := t.TempDir(), t.TempDir()
-	write := func(name, text string) string {
-		file := filepath.Join(tree, name)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return file
-	}
-	source := write("a.go", "one\ntwo\nthree\n")
-	write("c.go", "one\ntwo\none\n")
-	good := write("good.txt", "Wrong.\nrule §1: right\nlayer configuration\nscenario restarts\nfile a.go\nold\ntwo\nnew\n2\nfile a.go\nold\none\nnew\n")
-	if _, err := Overlay(tree, good, dir); err != nil {
-		t.Fatal(err)
-	}
-	changed, err := os.ReadFile(filepath.Join(dir, "changed0.go"))
-	if err != nil || string(changed) != "2\nthree\n" {
-		t.Errorf("the changed file is %q, %v", changed, err)
-	}
-	if text, err := os.ReadFile(source); err != nil || string(text) != "one\ntwo\nthree\n" {
-		t.Errorf("the tree was touched: %q, %v", text, err)
-	}
-	if bug, err := Read(good); err != nil || bug.Scenario != "restarts" || bug.Rule != "§1: right" || !bug.Configuration || bug.Sentence != "Wrong." || bug.Name != "good" {
-		t.Errorf("%+v, %v", bug, err)
-	}
-	for name, text := range map[string]string{
-		"gone": "x\nfile a.go\nold\nfour\nnew\n", "twice": "x\nfile c.go\nold\none\nnew\n", "no file": "x\n",
-		"no old": "x\nfile a.go\nnew\n", "nothing": "x\nfile b.go\nold\na\nnew\n",
-	} {
-		if _, err := Overlay(tree, write("bad.txt", text), dir); err == nil {
-			t.Errorf("%s: the change is accepted", name)
-		}
-	}
-	if _, err := Read(write("bad.txt", "x\nnonsense 1\nfile a.go\nold\none\nnew\n")); err == nil || !strings.Contains(err.Error(), "nonsense") {
-		t.Errorf("an unknown header line is accepted: %v", err)
 	}
 }

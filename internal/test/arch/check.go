@@ -18,6 +18,7 @@ func checkTree(dir, path string) (*sourceTree, []finding, error) {
 	}
 	r := &findingCollector{root: dir}
 	t.checkImports(r)
+	t.checkCommandImports(r)
 	t.checkTransitiveImports(r)
 	if err := t.checkDeterminism(r); err != nil {
 		return nil, nil, err

@@ -66,6 +66,25 @@ func (t *sourceTree) checkImports(r *findingCollector) {
 	}
 }
 
+// checkCommandImports checks that only packages under cmd import packages under cmd. The rule includes tests, and no
+// row of the policy table can lift it.
+func (t *sourceTree) checkCommandImports(r *findingCollector) {
+	const commands = "./cmd/..."
+	for _, m := range t.packages {
+		from := t.relativeImportPath(m.path)
+		if matchesPattern(commands, from) {
+			continue
+		}
+		for _, file := range m.files {
+			for _, s := range file.imports {
+				if to := t.relativeImportPath(s.path); matchesPattern(commands, to) {
+					r.add(file.name, s.line, "cmd", "%s is not under cmd, so it may not import %s; move the shared code to internal", from, to)
+				}
+			}
+		}
+	}
+}
+
 // importViolation returns the reason why a file may not import path, or "" if it may.
 func (t *sourceTree) importViolation(policy *packagePolicy, pkg *treePackage, path string, test bool) string {
 	local := t.relativeImportPath(path)

@@ -311,10 +311,13 @@ var table = []packagePolicy{
 		testAllow: []string{"./netsim/netsimtest/..."},
 		never:     portable,
 	},
+	{packages: "./cmd/simulate/planted", allow: []string{"./internal/tools/planted"}, testAllow: []string{"./internal/kvsim/invariants"}, never: portable},
 	{
 		packages: "./cmd/simulate/...",
 		allow:    append([]string{"./checker", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
 		never:    portable,
+
+		testAllow: []string{"./internal/tools/planted"},
 	},
 	{
 		// This package may have few dependencies, because it is linked into the judge binary, which is only a few
@@ -324,18 +327,25 @@ var table = []packagePolicy{
 		never:    portable,
 	},
 	{packages: "./cmd/judge", allow: []string{"./internal/judgecmd", "./internal/version"}, never: portable},
-	{packages: "./internal/tools/scorecard", allow: []string{"./cmd/simulate/planted", "./core/release", "./internal/kvsim/...", "./internal/tools/checkout"}},
-	{packages: "./internal/tools/mutants/...", allow: []string{"./cmd/simulate/planted/...", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"}},
+	{packages: "./internal/tools/scorecard", allow: []string{"./internal/tools/planted", "./core/release", "./internal/kvsim/...", "./internal/tools/checkout"}},
+	{packages: "./internal/tools/planted"},
+	{packages: "./internal/tools/mutants/on"}, // instrumented copies of the core import it
+	{packages: "./internal/tools/mutants/...", allow: []string{"./internal/tools/planted", "./internal/tools/mutants/on", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"}},
 	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{packages: "./cmd/tab"},
 	{packages: "./cmd/try", allow: []string{"./internal/try"}}, // a separate program, because it runs WebAssembly
-	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/try/fallback", "./internal/try/project", "./internal/base/lines", "./internal/base/mark", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
+	{packages: "./cmd/try/...", allow: []string{"./internal/try/needs", "./internal/try/pasted", "./internal/try/routes", "./internal/try/survey", "./netsim/program/web"}}, // released import paths
+	{packages: "./internal/try/needs", allow: []string{"./internal/try/fallback", "./internal/try/project", "./internal/try/source", "go.yaml.in/yaml/v3"}},
+	{packages: "./internal/try/pasted", allow: []string{"./netsim/program/web", "./internal/try/pasted", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
+	{packages: "./internal/try/routes", allow: []string{"./internal/try/fallback", "./internal/try/source", "./internal/base/mark"}},
+	{packages: "./internal/try/survey", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./internal/try/fallback", "./internal/try/routes", "./internal/base/mark", "./internal/base/words"}},
+	{packages: "./internal/try/source", allow: []string{"./internal/try/project"}},
 	{packages: "./internal/try/hurl"},
 	{packages: "./internal/try/project", allow: []string{"./internal/base/lines"}},
 	{packages: "./internal/try/fallback", allow: []string{"./internal/try/project", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/...", "./internal/base/ginkgo", "./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./internal/try/...", "./internal/base/ginkgo", "./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},
@@ -386,7 +396,7 @@ var table = []packagePolicy{
 		// The tests of this package run the production node, including its IO code, in the simulator. Only tests may
 		// combine the two.
 		packages:  "./internal/test/shell",
-		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest", "./internal/stack"},
+		testAllow: []string{"./internal/tools/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest", "./internal/stack"},
 	},
 	{
 		// This package runs the production node and client as programs, and may not look inside them.
@@ -401,7 +411,7 @@ var table = []packagePolicy{
 		allow:    []string{"./core", "./core/view", "./core/wire", "./internal/kvsim/protocol", "./internal/stack/remote", "./netsim/program/sim", pebble},
 	},
 	{packages: "./internal/stack/...", allow: []string{"./client", "./httpnode/backup", "./internal/kvsim/oracle", "./internal/stack/remote"}},
-	{packages: "./internal/tools/stack", allow: []string{"./cmd/simulate/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
+	{packages: "./internal/tools/stack", allow: []string{"./internal/tools/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
 	{
 		packages:  "./internal/test/clients",
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie"},

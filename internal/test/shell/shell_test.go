@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/netsimtest"

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/internal/stack"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"

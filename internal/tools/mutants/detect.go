@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted/mutants/on"
+	"github.com/sequitur-kv/sequitur/internal/tools/mutants/on"
 )
 
 // mutantDetector tries to detect mutants with simulated runs and with tests.

@@ -70,7 +70,7 @@ func (c *mutatedTree) instrumentPackage(pkgDir string, p *gosource.CheckedPackag
 		if len(one.found) == 0 {
 			continue
 		}
-		one.edits.replace(one.offset(file.Name.End()), 0, fmt.Sprintf("; import mutants0 %q", p.Module.Path+"/cmd/simulate/planted/mutants/on"))
+		one.edits.replace(one.offset(file.Name.End()), 0, fmt.Sprintf("; import mutants0 %q", p.Module.Path+"/internal/tools/mutants/on"))
 		c.mutants = append(c.mutants, one.found...)
 		c.files[name] = one.edits.apply(one.text)
 	}

@@ -22,7 +22,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 const harmlessFile = "internal/tools/mutants/harmless.txt"

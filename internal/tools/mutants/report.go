@@ -6,7 +6,7 @@ import (
 	"path"
 	"text/tabwriter"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // detectionCounts counts the outcomes of mutants.

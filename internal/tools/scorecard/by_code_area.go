@@ -11,8 +11,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // detectionCount counts the bugs in some part of the code, and how many of them simulation finds.

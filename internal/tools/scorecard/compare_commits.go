@@ -10,9 +10,9 @@ import (
 	"slices"
 	"text/tabwriter"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // comparedTree is one of the two source trees in a comparison, with its planted bugs and the cost of finding them.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // found is the score of a bug that was found.

@@ -6,8 +6,8 @@ import (
 	"io"
 	"text/tabwriter"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // searchWithRandomScenarios searches for each bug with randomly composed scenarios (the swarm). It ignores the

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // scenarioSweep is a scenario, with the number of seeds that "make seeds" runs for it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
 // TestPruneRows checks that one of two rows that find the same bug stays, and that a row is not kept for a bug that it

@@ -14,9 +14,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/stack"
+	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 	"github.com/sequitur-kv/sequitur/netsim/program"

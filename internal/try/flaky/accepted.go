@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 

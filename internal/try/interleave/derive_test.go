@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )

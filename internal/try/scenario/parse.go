@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/try/hurl"
+	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/base/mark"
 	"github.com/sequitur-kv/sequitur/internal/try/hurl"
+	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 

@@ -21,8 +21,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/cmd/simulate/planted/mutants/on"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/tools/mutants/on"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
 	"github.com/sequitur-kv/sequitur/internal/try/project"
+	"github.com/sequitur-kv/sequitur/internal/try/source"
 )
 
 // programSource indexes the source of the analyzed program by name.

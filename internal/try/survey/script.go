@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 

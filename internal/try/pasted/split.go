@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
+	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 )
 
 func main() {

@@ -21,5 +21,4 @@
 //	secret_files.go     all files that may hold secrets, whether or not the program reads them
 //	schema_files.go     selecting the SQL files that create the tables
 //	combine.go          combining the results of both analyses
-//	deprecated.go       former names
 package needs

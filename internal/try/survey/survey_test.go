@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/base/mark"
+	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"

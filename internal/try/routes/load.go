@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/internal/source"
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
+	"github.com/sequitur-kv/sequitur/internal/try/source"
 )
 
 // program holds the source of the program's own packages, with the type information that can be derived without their

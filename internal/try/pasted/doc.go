@@ -18,5 +18,4 @@
 //	sample_schema.go   generating objects and arrays that satisfy a schema
 //	sample_scalars.go  generating strings and numbers that satisfy a schema
 //	split.go           a command with which the GitHub Action splits its inputs
-//	deprecated.go      former names
 package pasted

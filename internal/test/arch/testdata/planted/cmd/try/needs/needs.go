@@ -1,0 +1,2 @@
+// Package needs may be imported only from under cmd.
+package needs
