@@ -13,8 +13,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
-	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 	"github.com/sequitur-kv/sequitur/netsim/program/servers"
@@ -28,17 +26,17 @@ type machineGroup struct {
 	arguments []string
 	prepares  bool             // it runs before the service, on its first node; see preparedNode
 	built     *program.Program // with the user's settings only
-	program   *program.Program // also with the requirements in use
+	program   *program.Program // also with the requirements of a deployment
 }
 
 var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
 
 // machineGroupsFromFlags returns the groups of simulated machines that the command-line flags specify, one for each
 // program. The group of the program that receives the clients' requests comes first.
-func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
-	all := []*machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
-	names := []string{t.nodeName}
-	for _, text := range t.withFlags {
+func machineGroupsFromFlags(o *serviceOptions, set *serverSet) ([]*machineGroup, error) {
+	all := []*machineGroup{{name: o.nodeName, count: o.nodeCount, pkg: o.pkg, arguments: o.arguments}}
+	names := []string{o.nodeName}
+	for _, text := range o.withFlags {
 		if _, ok := servers.Lookup(text); ok {
 			continue
 		}
@@ -52,7 +50,7 @@ func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
 		all = append(all, &machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:], prepares: preparationName.MatchString(fields[0])})
 		names = append(names, fields[0])
 	}
-	for _, s := range t.servers {
+	for _, s := range set.all {
 		names = append(names, s.name)
 	}
 	for i, name := range names {
@@ -63,16 +61,16 @@ func (t *serviceCommand) machineGroupsFromFlags() ([]*machineGroup, error) {
 			return nil, fmt.Errorf("two programs use the node name %s; rename one with --name or --with", name)
 		}
 	}
-	if t.nodeCount < 1 || t.nodeCount > 9 {
-		return nil, fmt.Errorf("--machines must be from 1 to 9, got %d", t.nodeCount)
+	if o.nodeCount < 1 || o.nodeCount > 9 {
+		return nil, fmt.Errorf("--machines must be from 1 to 9, got %d", o.nodeCount)
 	}
 	return all, nil
 }
 
 // buildPrograms compiles each distinct package once, and sets the arguments, environment and files of each program.
-func (t *serviceCommand) buildPrograms(ctx context.Context) error {
+func (t *serviceCommand) buildPrograms(ctx context.Context, machines []*machineGroup) error {
 	built := map[string]*program.Program{}
-	files, err := program.ReadFiles(t.files...)
+	files, err := program.ReadFiles(t.options.files...)
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
@@ -80,9 +78,9 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the current directory: %w", err)
 	}
-	env := slices.Clone(t.env)
+	env := slices.Clone(t.options.env)
 	slices.Reverse(env) // the last flag for a name wins, but a program uses the first entry
-	for _, m := range t.machines {
+	for _, m := range machines {
 		if built[m.pkg] == nil {
 			if built[m.pkg], err = t.compilePackage(ctx, m.pkg); err != nil {
 				return err
@@ -90,36 +88,8 @@ func (t *serviceCommand) buildPrograms(ctx context.Context) error {
 		}
 		m.built = built[m.pkg].With()
 		m.built.Env, m.built.Files, m.built.Tree = append(slices.Clone(env), cheapHashesEnv), files, tree
-		if t.verbose {
-			m.built.Prints = func(at netsim.Time, line string) {
-				if t.report.Requests == nil {
-					fmt.Fprintf(t.progress, "    %8.3f s  %s prints: %s\n", at.Duration().Seconds(), m.name, oneLine(line))
-				}
-			}
-		}
 	}
-	t.configurePrograms()
 	return nil
-}
-
-// configurePrograms replaces t.machines with groups whose programs have the files and variables of t.needs.
-func (t *serviceCommand) configurePrograms() {
-	built := t.machines[0].built
-	for path := range built.Files { // a generated file never replaces one from --file
-		delete(t.needs.Files, path)
-	}
-	tree := built.Tree.WithFiles(t.needs.Files)
-	t.machines = slices.Clone(t.machines)
-	for i, m := range t.machines {
-		configured := *m
-		configured.program = m.built.With(m.arguments...)
-		configured.program.Env, configured.program.Tree = slices.Clone(m.built.Env), tree
-		t.machines[i] = &configured
-	}
-	first := t.machines[0].program
-	for i, v := range t.needs.Env { // the first entry for a name wins
-		first.Env = slices.Insert(first.Env, i, v.Name+"="+v.Value)
-	}
 }
 
 // cheapHashesEnv is the environment variable that makes bcrypt use its lowest cost. Otherwise logins would take most of
@@ -162,8 +132,8 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 	step := t.startProgress("compiling " + pkg)
 	defer step.end()
 	var flags []string
-	if t.tags != "" {
-		flags = []string{"-tags", t.tags}
+	if t.options.tags != "" {
+		flags = []string{"-tags", t.options.tags}
 	}
 	p, err := buildProgram(ctx, step, pkg, flags)
 	if ctx.Err() != nil {
@@ -175,26 +145,8 @@ func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*progr
 		}
 		return nil, err
 	}
-	t.printLine("builds", "%s, in %s", pkg, step.elapsed())
+	t.log.printLine("builds", "%s, in %s", pkg, step.elapsed())
 	return p, nil
-}
-
-// simulatedMachines returns the simulated machines of all programs and servers, for the Nodes field of a lab.Plan.
-func (t *serviceCommand) simulatedMachines() (all []lab.Machines[program.Message]) {
-	first := slices.IndexFunc(t.machines, func(m *machineGroup) bool { return m.prepares })
-	for i, m := range t.machines {
-		switch {
-		case m.prepares:
-		case first < 0 || 0 < i && i < first: // a preparation may need the programs that precede it
-			all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)
-		default:
-			all = append(all, lab.Nodes(m.name, m.count, bootAfter(t.preparations(), m.program))...)
-		}
-	}
-	for _, s := range t.servers {
-		all = append(all, lab.Nodes(s.name, 1, s.boot)...)
-	}
-	return all
 }
 
 // mainDirs is a template for goList that selects the directories of main packages.

@@ -32,26 +32,26 @@ func newConsole(stdout, stderr io.Writer) console {
 
 // collectFlagSecrets registers the secrets in the command-line flags, so that they are masked in the output. It runs
 // before the flags are validated, because validation errors quote the flags.
-func (t *serviceCommand) collectFlagSecrets() {
-	for _, v := range t.env {
+func (c console) collectFlagSecrets(o *serviceOptions) {
+	for _, v := range o.env {
 		if name, value, found := strings.Cut(v, "="); found {
-			t.secrets.AddSetting("--env", name, value)
+			c.secrets.AddSetting("--env", name, value)
 		}
 	}
-	for _, line := range t.headers {
-		t.secrets.AddRequest("--header", "", line, "")
+	for _, line := range o.headers {
+		c.secrets.AddRequest("--header", "", line, "")
 	}
-	t.secrets.AddArguments("--real", t.realFlags)
-	t.secrets.AddArguments("the arguments", t.arguments)
-	for _, text := range t.withFlags {
+	c.secrets.AddArguments("--real", o.realFlags)
+	c.secrets.AddArguments("the arguments", o.arguments)
+	for _, text := range o.withFlags {
 		words, err := pasted.SplitShellWords(text)
 		if err != nil { // machineGroupsFromFlags will quote the text in its error
 			words = strings.Fields(text)
 		}
-		t.secrets.AddArguments("--with", words)
+		c.secrets.AddArguments("--with", words)
 	}
-	for _, line := range slices.Concat(t.requestFlags, t.logins, t.withFlags) {
-		t.secrets.AddText("the command line", line)
+	for _, line := range slices.Concat(o.requestFlags, o.logins, o.withFlags) {
+		c.secrets.AddText("the command line", line)
 	}
 }
 
@@ -65,16 +65,16 @@ func (c console) collectRequestSecrets(origin string, requests web.Requests) {
 
 // collectSettingSecrets registers the secrets in the program's environment, files and database schema, so that they are
 // masked in the output.
-func (t *serviceCommand) collectSettingSecrets() {
-	for _, v := range t.needs.Env {
+func (c console) collectSettingSecrets(o *serviceOptions, s *subject, required *needs.Requirements) {
+	for _, v := range required.Env {
 		if needs.IsPrivateDotenv(v.From) { // collected before other .env files, so that the value in use gets the variable's name
-			t.secrets.AddSetting(v.From, v.Name, v.Value)
+			c.secrets.AddSetting(v.From, v.Name, v.Value)
 		} else if v.From != needs.MadeUp {
-			t.secrets.AddConfigEntry(v.From, v.Name, v.Value)
+			c.secrets.AddConfigEntry(v.From, v.Name, v.Value)
 		}
 	}
-	named := slices.Concat(t.needs.Configs, t.files)
-	for _, m := range t.machines {
+	named := slices.Concat(required.Configs, o.files)
+	for _, m := range s.machines {
 		for _, arg := range m.arguments {
 			path := arg[strings.LastIndexByte(arg, '=')+1:]
 			if info, err := os.Stat(path); err == nil && !info.IsDir() {
@@ -82,13 +82,13 @@ func (t *serviceCommand) collectSettingSecrets() {
 			}
 		}
 	}
-	t.collectFileSecrets(".", named...)
-	for _, script := range slices.Concat(t.needs.Schema[needs.Postgres], t.needs.Schema[needs.MySQL]) {
-		t.secrets.AddSQL(script.Path, script.SQL)
+	c.collectFileSecrets(".", named...)
+	for _, script := range slices.Concat(required.Schema[needs.Postgres], required.Schema[needs.MySQL]) {
+		c.secrets.AddSQL(script.Path, script.SQL)
 	}
-	t.secrets.MarkPublic(t.pkg)
-	for i := range t.routes {
-		t.secrets.MarkPublic(t.routes[i].Path)
+	c.secrets.MarkPublic(o.pkg)
+	for i := range s.routes {
+		c.secrets.MarkPublic(s.routes[i].Path)
 	}
 }
 

@@ -73,9 +73,9 @@ func (c console) execute(ctx context.Context, args []string) error {
 		_, err := io.WriteString(c.out, version.FormatVersionLine("try"))
 		return err
 	}
-	t := serviceCommand{console: c, report: serviceReport{Answers: map[string]int{}, Reached: map[string]int{}}}
+	o := &serviceOptions{}
 	if len(args) > 0 && args[0] == "init" {
-		t.drafting, args = true, args[1:]
+		o.drafting, args = true, args[1:]
 	}
 	command := &cobra.Command{
 		Use:           "try [init] [flags] PACKAGE [ARGUMENTS]",
@@ -87,34 +87,34 @@ func (c console) execute(ctx context.Context, args []string) error {
 			if len(args) == 0 {
 				return errors.New("no package specified; " + suggestPackages(command.Context()))
 			}
-			t.flags, t.pkg, t.arguments = command.Flags(), args[0], args[1:]
-			return t.run(command.Context())
+			o.flags, o.pkg, o.arguments = command.Flags(), args[0], args[1:]
+			return newServiceCommand(c, o).run(command.Context())
 		},
 	}
 	flags := command.Flags()
 	flags.SetInterspersed(false) // arguments after the package belong to the program
-	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "send this `REQUEST`, written as \"PUT /value hello\" or as a curl command (repeatable)")
-	flags.StringVar(&t.requestsFile, "requests", "", "read requests from `FILE`: one request per line, an HTTP archive (.har), or an OpenAPI description")
-	flags.StringVar(&t.scenarioFile, "scenario", "", "read requests and checks from the Hurl `FILE` (default: try.hurl, if it exists)")
-	flags.StringArrayVar(&t.checkFlags, "check", nil, "fail if this SQL `QUERY` returns a row after any run (repeatable)")
-	flags.StringArrayVar(&t.logins, "login", nil, "log in with this `REQUEST`, and send the resulting token or cookie with all others (repeatable; put a sign-up first)")
-	flags.StringArrayVar(&t.headers, "header", nil, "add the header `\"NAME: VALUE\"` to every request (repeatable)")
-	flags.StringVar(&t.nodeName, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
-	flags.IntVar(&t.nodeCount, "machines", 1, "number of nodes that run the service, from 1 to 9")
-	flags.StringArrayVar(&t.withFlags, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or before the service if NAME is migrate or seed; or a simulated server: "+simulatedServerNames()+" (repeatable)")
-	flags.StringArrayVar(&t.realFlags, "real", nil, "use a real `SERVER`: postgres, mysql or redis starts one; db=localhost:5432 or a URL selects a running one (repeatable)")
-	flags.StringArrayVar(&t.schemas, "schema", nil, "create the tables from the SQL file or directory at `PATH` (default: the repository's migrations)")
-	flags.StringArrayVar(&t.env, "env", nil, "set the environment variable `NAME=VALUE` for all programs (repeatable)")
-	flags.StringArrayVar(&t.files, "file", nil, "copy the file or directory at `PATH` to the simulated disks, in addition to the current directory (repeatable)")
-	flags.StringVar(&t.tags, "tags", "", "build `TAGS`, as for go build")
-	flags.IntVar(&t.port, "port", 0, "port to send requests to (default: the port that responds to HTTP)")
-	flags.StringSliceVar(&t.faultNames, "faults", nil, "inject only these `KINDS` of fault: "+strings.Join(faultGroupNames(), ", "))
-	flags.Uint64Var(&t.seed, "seed", 0, "run only this seed, to reproduce a failure")
-	flags.IntVar(&t.seeds, "seeds", 40, "number of runs for each kind of fault")
-	flags.DurationVar(&t.timeLimit, "for", 10*time.Second, "time limit for each kind of fault, and for the races of each write request")
-	flags.StringVar(&t.testFile, "write-test", "", "generate a Go test that repeats these checks, as `FILE` in the service's directory")
-	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
-	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print the service's output and each request while try discovers its API")
+	flags.StringArrayVarP(&o.requestFlags, "request", "r", nil, "send this `REQUEST`, written as \"PUT /value hello\" or as a curl command (repeatable)")
+	flags.StringVar(&o.requestsFile, "requests", "", "read requests from `FILE`: one request per line, an HTTP archive (.har), or an OpenAPI description")
+	flags.StringVar(&o.scenarioFile, "scenario", "", "read requests and checks from the Hurl `FILE` (default: try.hurl, if it exists)")
+	flags.StringArrayVar(&o.checkFlags, "check", nil, "fail if this SQL `QUERY` returns a row after any run (repeatable)")
+	flags.StringArrayVar(&o.logins, "login", nil, "log in with this `REQUEST`, and send the resulting token or cookie with all others (repeatable; put a sign-up first)")
+	flags.StringArrayVar(&o.headers, "header", nil, "add the header `\"NAME: VALUE\"` to every request (repeatable)")
+	flags.StringVar(&o.nodeName, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
+	flags.IntVar(&o.nodeCount, "machines", 1, "number of nodes that run the service, from 1 to 9")
+	flags.StringArrayVar(&o.withFlags, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or before the service if NAME is migrate or seed; or a simulated server: "+simulatedServerNames()+" (repeatable)")
+	flags.StringArrayVar(&o.realFlags, "real", nil, "use a real `SERVER`: postgres, mysql or redis starts one; db=localhost:5432 or a URL selects a running one (repeatable)")
+	flags.StringArrayVar(&o.schemas, "schema", nil, "create the tables from the SQL file or directory at `PATH` (default: the repository's migrations)")
+	flags.StringArrayVar(&o.env, "env", nil, "set the environment variable `NAME=VALUE` for all programs (repeatable)")
+	flags.StringArrayVar(&o.files, "file", nil, "copy the file or directory at `PATH` to the simulated disks, in addition to the current directory (repeatable)")
+	flags.StringVar(&o.tags, "tags", "", "build `TAGS`, as for go build")
+	flags.IntVar(&o.port, "port", 0, "port to send requests to (default: the port that responds to HTTP)")
+	flags.StringSliceVar(&o.faultNames, "faults", nil, "inject only these `KINDS` of fault: "+strings.Join(faultGroupNames(), ", "))
+	flags.Uint64Var(&o.seed, "seed", 0, "run only this seed, to reproduce a failure")
+	flags.IntVar(&o.seeds, "seeds", 40, "number of runs for each kind of fault")
+	flags.DurationVar(&o.timeLimit, "for", 10*time.Second, "time limit for each kind of fault, and for the races of each write request")
+	flags.StringVar(&o.testFile, "write-test", "", "generate a Go test that repeats these checks, as `FILE` in the service's directory")
+	flags.BoolVar(&o.json, "json", false, "print the result as JSON")
+	flags.BoolVarP(&o.verbose, "verbose", "v", false, "print the service's output and each request while try discovers its API")
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetArgs(args)
 	command.SetOut(c.out)

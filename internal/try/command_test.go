@@ -336,11 +336,13 @@ func TestLastEnvFlagWins(t *testing.T) {
 		return &program.Program{}, nil
 	}
 	var out strings.Builder
-	c := serviceCommand{console: newConsole(&out, &out), pkg: ".", env: []string{"A=1", "A=2"}, machines: []*machineGroup{{name: "s"}, {name: "back"}}}
-	if err := errors.Join(c.analyzeSource(t.Context()), c.buildPrograms(t.Context())); err != nil {
+	c := newServiceCommand(newConsole(&out, &out), &serviceOptions{pkg: ".", env: []string{"A=1", "A=2"}})
+	machines := []*machineGroup{{name: "s"}, {name: "back"}}
+	_, required, err := c.analyzeSource(t.Context())
+	if err := errors.Join(err, c.buildPrograms(t.Context(), machines)); err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range c.machines {
+	for _, m := range newDeployment(c.console, c.options, machines, &serverSet{}, required).machines {
 		if m.program.Env[0] != "A=2" {
 			t.Errorf("%s has the environment %q, want A=2 first", m.name, m.program.Env)
 		}

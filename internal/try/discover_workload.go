@@ -1,120 +1,132 @@
 package try
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
 	"github.com/sequitur-kv/sequitur/internal/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/keep"
 )
 
-// analyzeSource finds the program's routes and requirements in its source. Errors in the source are left for the
-// build to report.
-func (t *serviceCommand) analyzeSource(ctx context.Context) error {
-	step := t.startProgress("reading " + t.pkg)
-	defer step.end()
-	var both sync.WaitGroup
-	both.Go(func() { t.routes, _ = routes.Find(ctx, t.pkg, t.tags) })
-	found, err := needs.Find(ctx, t.pkg, t.tags, t.env)
-	both.Wait()
-	if t.needs = found; err != nil {
-		t.needs = &needs.Requirements{Files: map[string]string{}}
-		for _, v := range slices.Backward(t.env) { // the last flag for a name wins
-			name, value, _ := strings.Cut(v, "=")
-			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
-		}
-		t.warn("cannot read the service's settings: " + strings.TrimPrefix(err.Error(), "needs: "))
-		return ctx.Err()
-	}
-	text := words.Counted(len(t.routes), "route")
-	var kinds []string
-	for _, w := range t.needs.Servers {
-		kinds = append(kinds, string(w.Kind))
-	}
-	if len(kinds) > 0 {
-		text += ", and a client of " + words.List(kinds)
-	}
-	step.end()
-	t.printLine("source", "%s", text)
-	return nil
+// A discovery is the result of an attempt to start the service and find a workload for it.
+type discovery struct {
+	deployment     *deployment
+	workload       workload
+	crash          *failureReport // a crash during the trial requests
+	firstErrorLine string         // see probeSimulation
+	unavailable    []string       // see launcher
+	settings       string         // describes what try supplied to make the service start
+	servers        []string       // describes each server
+}
+
+// An attempt starts the service in one deployment, and fills in a discovery. It holds back its lines and warnings,
+// because only the best attempt is reported.
+type attempt struct {
+	console
+	discovery
+	subject  *subject
+	launcher *launcher
+	log      *transcript
+	lines    strings.Builder // the output of log
+	err      error           // why the service cannot be tested
+	outcome  discoveryOutcome
+}
+
+// runAttempt makes an attempt with the deployment d, whose report starts with the given warnings. guessing is true if d
+// has the guesses of package fallback.
+func runAttempt(ctx context.Context, s *subject, d *deployment, guessing bool, warnings []string) *attempt {
+	a := &attempt{console: d.console, subject: s, discovery: discovery{deployment: d, workload: workload{Requests: s.user.named}}}
+	a.log = &transcript{out: &a.lines, warnings: slices.Clone(warnings)}
+	a.launcher = &launcher{subject: s, deployment: d, log: a.log, guessing: guessing}
+	a.err = a.startAndDiscoverWorkload(ctx)
+	a.unavailable = a.launcher.unavailable
+	a.outcome = a.rate()
+	return a
 }
 
 // startAndDiscoverWorkload starts the program and its servers, and sends trial requests to find a workload for the runs
 // with faults.
-func (t *serviceCommand) startAndDiscoverWorkload(ctx context.Context) error {
-	if err := t.startServers(ctx); err != nil {
+func (a *attempt) startAndDiscoverWorkload(ctx context.Context) error {
+	if err := a.deployment.startServers(ctx); err != nil {
 		return err
 	}
-	step := t.startProgress("starting " + t.pkg)
+	step := a.startProgress("starting " + a.deployment.options.pkg)
 	defer step.end()
 	for {
-		s, port, err := t.startProgram(ctx)
+		s, port, err := a.launcher.startProgram(ctx)
 		if err != nil {
 			step.end()
-			t.printEnvironment()
+			a.printEnvironment()
 			return err
 		}
-		found, again, err := t.probeRoutes(ctx, step, s, port)
+		found, again, err := a.probeRoutes(ctx, step, s, port)
+		a.firstErrorLine = cmp.Or(a.firstErrorLine, s.firstErrorLine)
 		if s.close(); again && err == nil {
 			continue
 		}
 		step.end()
-		t.crash = s.crash
-		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.mode != realOnly })
-		t.printEnvironment()
+		a.crash = s.crash
+		a.deployment.servers.closeIf(func(one *server) bool { return one.real != nil && !s.reached[one] && one.mode != realOnly })
+		a.printEnvironment()
 		if port == 0 {
-			return t.handleNonHTTPProgram(s)
+			return a.launcher.handleNonHTTPProgram(s)
 		}
-		t.printLine("listens", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
+		a.log.printLine("listens", "at port %d, %.1f s after its start", port, a.deployment.startsWithin.Duration().Seconds())
 		if err != nil {
 			return err
 		}
-		return t.adoptDiscoveredWorkload(ctx, found, s.readWrites)
+		return a.adoptDiscoveredWorkload(ctx, found, s.readWrites)
+	}
+}
+
+// printEnvironment prints the settings, files, arguments and servers that try supplied to make the program start.
+func (a *attempt) printEnvironment() {
+	d := a.deployment
+	a.settings, a.servers = d.describeSettings(), d.servers.describe()
+	if a.settings != "" {
+		a.log.printLine("settings", "%s", a.settings)
+	}
+	for _, line := range a.servers {
+		a.log.printLine("server", "%s", line)
+	}
+	if d.servers.schemaError != "" {
+		a.log.warn(d.servers.schemaError)
 	}
 }
 
 // probeRoutes sends trial requests to learn how the program's routes behave. The result "again" is true if the program
 // tried to connect to an additional server, such as a database, in the meantime. The probing must then be repeated with
 // that server running.
-func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s *probeSimulation, port int) (found *survey.Result, again bool, err error) {
+func (a *attempt) probeRoutes(ctx context.Context, step *progressLine, s *probeSimulation, port int) (found *survey.Result, again bool, err error) {
 	if port == 0 {
 		return nil, false, nil
 	}
-	t.machines[0].program.Port, t.report.Port = port, port
-	if slices.Contains(s.Names(), "c1") {
-		return nil, false, errors.New("the node name c is reserved for the simulated clients; choose another in --name, --with or --real")
-	}
-	if err := t.checkStablePort(ctx, port); err != nil {
+	if err := a.launcher.usePort(ctx, s, port); err != nil {
 		return nil, false, err
 	}
-	for _, m := range t.machines {
-		m.program.Restart = netsim.Second // as a supervisor would
-	}
-	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.hasServer(needs.Kafka, needs.NATS),
-		Header: strings.Join(slices.Concat(t.headers, []string{""}), "\n"), Discover: t.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
+	d, user := a.deployment, &a.subject.user
+	options := survey.Options{Given: user.named, Routes: a.subject.routes, Login: user.login, Keys: a.apiKeys(), Clients: clientCount, Queued: d.servers.has(needs.Kafka, needs.NATS),
+		Header: strings.Join(slices.Concat(d.options.headers, []string{""}), "\n"), Discover: user.scenario.Discover, LastChange: func() netsim.Time { return s.lastChange },
 		Progress: func(what string, done, all int) {
 			step.setText("trying its %s, %d of %d", what, done, all)
 		}}
-	if len(t.routes) == 0 { // fall back to catch-all routes
+	if len(a.subject.routes) == 0 { // fall back to catch-all routes
 		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
 	}
-	if t.targetNodes(realServerNodes) != 0 {
-		if other, tables, err := t.startWithTables(ctx); err == nil { // the rows and enumerations are only hints
+	if d.servers.hasReal() {
+		if other, tables, err := startWithTables(ctx, d); err == nil { // the rows and enumerations are only hints
 			enumerations, _ := other.Enumerations()
 			other.Close()
-			options.Tables, options.Passwords = tables, t.passwordsInSource()
-			for _, r := range t.routes {
+			options.Tables, options.Passwords = tables, a.passwordsInSource()
+			for _, r := range a.subject.routes {
 				addSchemaHints(r.Fields, r.Path, enumerations)
 				addSchemaHints(r.Query, r.Path, enumerations)
 			}
@@ -124,24 +136,19 @@ func (t *serviceCommand) probeRoutes(ctx context.Context, step *progressLine, s 
 		found, err = survey.Run(s, options)
 	}
 	if err == nil {
-		again, err = t.startServerForFailedDial(ctx, s)
+		again, err = a.launcher.startServerForFailedDial(ctx, s)
 	}
 	return found, again, err
-}
-
-// hasServer reports whether one of the servers is of one of the given kinds.
-func (t *serviceCommand) hasServer(kinds ...needs.ServerKind) bool {
-	return slices.ContainsFunc(t.servers, func(s *server) bool { return slices.Contains(kinds, needs.ServerKind(s.kind)) })
 }
 
 var apiKeyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?key$`)
 
 // apiKeys returns the values of settings that may authenticate a client: keys first, and then passwords.
-func (t *serviceCommand) apiKeys() (all []string) {
+func (a *attempt) apiKeys() (all []string) {
 	const maxOfKind = 4
 	for _, matches := range []func(string) bool{apiKeyName.MatchString, fallback.IsAdminPasswordSetting} {
 		limit := len(all) + maxOfKind
-		for _, v := range t.needs.Env {
+		for _, v := range a.deployment.needs.Env {
 			if matches(v.Name) && v.Value != "" && len(all) < limit {
 				all = append(all, v.Value)
 			}
@@ -152,99 +159,96 @@ func (t *serviceCommand) apiKeys() (all []string) {
 
 // passwordsInSource returns the passwords that the service, or a command that prepares it, may give to its accounts.
 // It adds them to the secrets.
-func (t *serviceCommand) passwordsInSource() []string {
+func (a *attempt) passwordsInSource() []string {
 	var packages []string
-	for _, m := range t.machines {
+	for _, m := range a.deployment.machines {
 		packages = append(packages, m.pkg)
 	}
-	passwords := fallback.Passwords(packages, t.tags)
+	passwords := fallback.Passwords(packages, a.deployment.options.tags)
 	for _, password := range passwords {
-		t.secrets.AddConfigEntry("the source", "password", password)
+		a.secrets.AddConfigEntry("the source", "password", password)
 	}
 	return passwords
 }
 
 // adoptDiscoveredWorkload sets the workload of the simulated clients to the requests that were found by probing the
 // service's routes, and prints those requests. readWrites is true if a read has changed data.
-func (t *serviceCommand) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result, readWrites bool) error {
-	t.survey, t.script, t.workload = *found, found.Script, found.Requests
-	t.report.Requests = append([]survey.Trait{}, found.Traits...)
-	for _, route := range found.Skipped {
-		t.report.Skipped = append(t.report.Skipped, route.Request)
-	}
-	t.warn(found.Warnings...)
-	if found.Limited {
-		t.pace = netsim.Second
-	}
+func (a *attempt) adoptDiscoveredWorkload(ctx context.Context, found *survey.Result, readWrites bool) error {
+	a.workload = workload(*found)
+	a.workload.Traits = append([]survey.Trait{}, found.Traits...) // not null in JSON
+	a.deployment.finish(found.Warms)
+	a.log.warn(found.Warnings...)
 	if found.Warms > 0 {
-		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
-		t.warn(fmt.Sprintf("the service responds without its data for %.1f s after a start; no data is lost, and the clients wait that long",
+		a.log.warn(fmt.Sprintf("the service responds without its data for %.1f s after a start; no data is lost, and the clients wait that long",
 			found.Warms.Duration().Seconds()))
 	}
-	t.dryRun(ctx)
-	for _, r := range t.report.Requests {
+	a.dryRun(ctx)
+	for _, r := range a.workload.Traits {
 		meaning := strings.Replace(r.Meaning, survey.LeftOut, "not read back: ", 1) // it is still part of the script
-		request := oneLine(t.secrets.Mask(r.Request))
+		request := oneLine(a.secrets.Mask(r.Request))
 		if short := fmt.Sprintf("%.90s", request); short != request {
 			request = short + "…"
 		}
-		t.printLine("", "%s   %s", request, strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
+		a.log.printLine("", "%s   %s", request, strings.TrimSpace(fmt.Sprint(r.Status, "   ", meaning)))
 	}
-	canRace := readWrites || t.targetNodes(realServerNodes) != 0 && len(t.writeRouteNames(slices.Concat(t.script, t.survey.Rejected))) > 0
-	if len(t.named) == 0 && len(t.readableWrites()) == 0 && !canRace {
-		return t.noWorkloadError()
+	canRace := readWrites || a.deployment.servers.hasReal() && len(a.subject.routes.writeRouteNames(slices.Concat(a.workload.Script, a.workload.Rejected))) > 0
+	if len(a.subject.user.named) == 0 && len(a.workload.readableWrites()) == 0 && !canRace {
+		return a.workload.noWorkloadError(a.firstErrorLine)
 	}
 	return nil
 }
 
-// noWorkloadError returns the error that explains why a program cannot be tested: no request was found that writes a
-// value which another request can read back.
-func (t *serviceCommand) noWorkloadError() error {
-	const how = `Write the requests in try.hurl ("try init" drafts it), or specify them with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
-		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
-	r := t.survey.Refusal
-	instance := "\n  " + oneLine(r.Request) + "\n  response: " + oneLine(r.Answer)
+// A discoveryOutcome rates the result of the start and the trial requests. A higher value is closer to a verdict.
+type discoveryOutcome int
+
+const (
+	notStarted discoveryOutcome = iota
+	noWorkload
+	tooFewRoutes
+	crashed
+	testable
+)
+
+// rate returns the outcome of the attempt. The result does not depend on --faults or --seed, so the command that
+// reproduces a failure makes the same choice.
+func (a *attempt) rate() discoveryOutcome {
 	switch {
-	case len(t.survey.Doubts) > 0:
-		return errors.New(t.unreadableWriteMessage())
-	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
-		return fmt.Errorf("the service requires authentication; for example%s\n"+
-			`Log in with --login 'POST /login {"user":"x","password":"y"}', or send a key with --header 'Authorization: Bearer KEY'`, instance)
-	case r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented:
-		if t.firstErrorLine != "" {
-			instance += "\n  the service logged: " + t.firstErrorLine
-		}
-		return fmt.Errorf("found no write request that succeeds and whose value can be read back; for example%s\n"+
-			"If tables are missing, pass --schema PATH; if a server is missing, pass --real or --with\n%s", instance, how)
-	case len(t.report.Requests) > 0:
-		return errors.New("none of the service's writes can be read back, so a lost write cannot be detected\n" + how)
-	case r.Status != 0:
-		return fmt.Errorf("the service rejects the requests derived from its source; for example%s\n%s", instance, how)
+	case a.crash != nil && a.deployment.port != 0:
+		return crashed
+	case a.err != nil && a.deployment.port == 0:
+		return notStarted
+	case a.err != nil:
+		return noWorkload
+	case a.launcher.dialedTooEarly:
+		return noWorkload
+	case a.deployment.noHTTP:
+		return testable
 	}
-	return errors.New("found no route in the source that writes data, so there is nothing to check\n" + how)
+	options := *a.deployment.options
+	options.seed, options.faultNames = 0, nil
+	best := evidence{options: &options, subject: a.subject, discovery: a.discovery} // as if every write that succeeded will be checked
+	best.results.tried = []faultResult{{ReadBack: 1}}
+	if a.deployment.servers.hasReal() {
+		best.results.raced = a.workload.Script
+	}
+	if best.measureCoverage().why != "" {
+		return tooFewRoutes
+	}
+	return testable
 }
 
-// handleNonHTTPProgram handles a program that does not serve HTTP. The only checks for such a program are that it
-// starts again after a crash, and the durability checks that the program itself makes with package netsim/program/keep.
-func (t *serviceCommand) handleNonHTTPProgram(s *probeSimulation) error {
-	kept := s.ProbeHits(keep.Committed)
-	if kept == 0 && t.needs.GRPC && len(s.Service().ListeningPorts()) > 0 {
-		return errors.New("the service uses gRPC, which try does not support")
+// fallbacksDiffer reports whether the fallbacks could change the behavior of a service that has started.
+func (a *attempt) fallbacksDiffer() bool {
+	values := func(r *needs.Requirements) map[string]string {
+		all := map[string]string{}
+		for _, v := range r.Env {
+			all[v.Name] = v.Value
+		}
+		return all
 	}
-	if text := s.Service().Output(); kept == 0 && len(s.Service().ListeningPorts()) == 0 && len(t.routes) > 0 {
-		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
-	}
-	t.report.StartsWithin = 0
-	text := "at no port"
-	if ports := s.Service().ListeningPorts(); len(ports) > 0 {
-		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but not for HTTP"
-	}
-	t.noHTTP = true
-	t.printLine("listens", "%s", text)
-	if kept > 0 {
-		t.printLine("", "package keep committed %s", words.Counted(kept, "value"))
-		return nil
-	}
-	t.warn("only restarts were tested, because the program has no HTTP API; use package netsim/program/keep to check that its data survives")
-	return nil
+	used, guessed := a.deployment.needs, a.subject.fallbackNeeds
+	return !maps.Equal(values(used), values(guessed)) || !maps.Equal(used.Files, guessed.Files) ||
+		!maps.EqualFunc(used.Schema, guessed.Schema, slices.Equal) || used.Migrates != guessed.Migrates ||
+		!slices.EqualFunc(used.Servers, guessed.Servers, func(a, b needs.Server) bool { return a.Optional == b.Optional && slices.Equal(a.Ports, b.Ports) }) ||
+		a.deployment.hasGuessedArguments() || a.launcher.portsInDoubt
 }

@@ -17,8 +17,8 @@ import (
 var routineHeaders = regexp.MustCompile(`(?im)^(content-type|accept[\w-]*|user-agent|origin|referer|sec-[\w-]+|authorization|cookie):.*\n?`)
 
 // describeMessage formats a message for a failure trace.
-func (t *serviceCommand) describeMessage(m program.Message) string {
-	t.collectMessageSecrets(m)
+func (c console) describeMessage(m program.Message) string {
+	c.collectMessageSecrets(m)
 	m.Header = routineHeaders.ReplaceAllString(m.Header, "")
 	return m.String()
 }

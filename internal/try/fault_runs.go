@@ -3,7 +3,6 @@ package try
 import (
 	"cmp"
 	"context"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,15 +16,57 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// workerCount returns how many simulation runs may execute concurrently.
-func (t *serviceCommand) workerCount() int {
-	if slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil && s.real.Shared }) {
-		return 1
+// A faultTester runs the search for races and the groups of faults, prints each result, and collects them.
+type faultTester struct {
+	console
+	options    *serviceOptions
+	log        *transcript
+	subject    *subject
+	deployment *deployment
+	workload   *workload
+	plans      planner
+
+	results testResults
+}
+
+// testFaults runs the selected groups of faults against the service that has been found. If its workload is not usable,
+// the only result is its crash.
+func testFaults(ctx context.Context, log *transcript, s *subject, found *discovery, usable bool) testResults {
+	d := found.deployment
+	t := faultTester{console: d.console, options: d.options, log: log, subject: s, deployment: d, workload: &found.workload,
+		plans: planner{deployment: d, workload: &found.workload, checks: s.user.checks}, results: newTestResults()}
+	if found.crash != nil {
+		t.addResult(faultResult{Faults: "none", Runs: 1, Verdict: lab.Violated.String(), Failure: found.crash})
 	}
-	if len(t.servers) > 0 {
-		return min(runtime.GOMAXPROCS(0), 4) // each run has a connection pool
+	for _, g := range t.selectedFaultGroups() {
+		switch {
+		case !usable, ctx.Err() != nil, t.deployment.noHTTP && !g.killsProcess, t.results.programLostAllDataOnRestart() && g.killsProcess:
+		case g.name == racesGroup:
+			t.searchRaces(ctx)
+		case !t.deployment.noHTTP && len(t.subject.user.named)+len(t.results.raced)+len(t.workload.readableWrites())+len(t.subject.user.checks) == 0: // nothing could be checked
+		case g.name != "none" || found.crash == nil:
+			t.runFaultGroup(ctx, g)
+		}
 	}
-	return runtime.GOMAXPROCS(0)
+	return t.results
+}
+
+// selectedFaultGroups returns the groups that --faults selects or, by default, all that can affect this program.
+func (t *faultTester) selectedFaultGroups() (all []faultGroup) {
+	for _, g := range faultGroups {
+		idle := g.name == "network" && t.deployment.targetNodes(allNodes).Len() < 2 || g.name == "disk" && len(t.deployment.servers.all) > 0 && !t.deployment.hasWrittenFiles()
+		switch selected := slices.Contains(t.options.faultNames, g.name); {
+		case selected && t.deployment.targetNodes(g.targets) == 0:
+			t.log.warn("--faults " + g.name + " was skipped: the program has no such server")
+		case g.name == racesGroup && !selected:
+			if t.options.seed == 0 && t.deployment.targetNodes(g.targets) != 0 && t.options.selectsRaces() {
+				all = append(all, g)
+			}
+		case selected, len(t.options.faultNames) == 0 && !idle && t.deployment.targetNodes(g.targets) != 0:
+			all = append(all, g)
+		}
+	}
+	return all
 }
 
 // minReadBack is the minimum number of writes that must be verified by a later read, on average per run, for the
@@ -33,15 +74,15 @@ func (t *serviceCommand) workerCount() int {
 const minReadBack = 2
 
 // runFaultGroup searches for a seed that fails under the faults of g, and adds the result to the report.
-func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
+func (t *faultTester) runFaultGroup(ctx context.Context, g faultGroup) {
 	step := t.startProgress("faults: " + g.name)
 	defer step.end()
-	plan := t.newPlan(g, clientCount)
+	plan := t.plans.newPlan(g, clientCount)
 	var acknowledged, readBack atomic.Int64
 	counting := plan
-	if !t.noHTTP {
+	if !t.deployment.noHTTP {
 		counting.History = func(h *lab.History) *lab.Failure {
-			a, s := t.workload.ReadBack(h)
+			a, s := t.workload.Requests.ReadBack(h)
 			acknowledged.Add(int64(a))
 			readBack.Add(int64(s))
 			return plan.History(h)
@@ -50,7 +91,7 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 	var swept uint64
 	var worst *lab.Result
 	var scriptWrites atomic.Int64
-	readable, share := t.noHTTP || len(t.readableWrites()) > 0, 1
+	readable, share := t.deployment.noHTTP || len(t.workload.readableWrites()) > 0, 1
 	if readable {
 		swept, worst = t.runSeedsUntilFailure(ctx, step, mustNewSystem(counting), 1)
 		share = 4
@@ -58,27 +99,27 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 	enough := int(readBack.Load()) >= max(1, minReadBack*int(swept))
 	if worst == nil && t.needsScriptRuns() {
 		var runs uint64
-		plan = t.newScriptPlan(g, &scriptWrites)
+		plan = t.plans.newScriptPlan(g, &scriptWrites)
 		runs, worst = t.runSeedsUntilFailure(ctx, step, mustNewSystem(plan), share)
 		swept += runs
 	}
 	result := faultResult{Faults: g.name, Runs: swept, ReadBack: int(readBack.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
-	t.report.Acknowledged += int(acknowledged.Load() + scriptWrites.Load())
-	t.report.ReadBack += result.ReadBack
+	t.results.acknowledged += int(acknowledged.Load() + scriptWrites.Load())
+	t.results.readBack += result.ReadBack
 	switch {
 	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, unsupportedRule}, worst.Failure.Rule())):
 		result.Why = oneLine(worst.Failure.Headline())
 	case worst != nil:
 		result.Verdict, result.Failure = lab.Violated.String(), t.explainFailure(step, mustNewSystem(plan), worst)
 		result.Failure.removeUnrelatedEvents(plan.Begins)
-	case enough, t.report.Reached[keep.Checked] > 0, len(g.kinds) == 0 && len(t.raced) > 0,
-		!readable && scriptWrites.Load() > 0 && len(t.raced)+len(t.checks()) > 0: // the summary says that no lost writes were checked
+	case enough, t.results.reached[keep.Checked] > 0, len(g.kinds) == 0 && len(t.results.raced) > 0,
+		!readable && scriptWrites.Load() > 0 && len(t.results.raced)+len(t.subject.user.checks) > 0: // the summary says that no lost writes were checked
 		result.Verdict = lab.Holds.String()
-	case !t.needsReadBack() && acknowledged.Load()+scriptWrites.Load() > 0:
-		t.report.ReadBack -= result.ReadBack
+	case !t.workload.needsReadBack(t.subject.user.named, t.results.raced) && acknowledged.Load()+scriptWrites.Load() > 0:
+		t.results.readBack -= result.ReadBack
 		result.Verdict, result.ReadBack = lab.Holds.String(), 0
-		t.warn("too few writes were read back to check for lost writes with " + g.description + "; name a read in try.hurl")
-	case t.noHTTP:
+		t.log.warn("too few writes were read back to check for lost writes with " + g.description + "; name a read in try.hurl")
+	case t.deployment.noHTTP:
 		result.Why = "the program restarts, but its data was not checked"
 	case acknowledged.Load()+scriptWrites.Load() == 0:
 		result.Why = "no write succeeded"
@@ -88,43 +129,44 @@ func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
 		result.Why = "only " + words.Counted(result.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
 	}
 	if len(g.kinds) == 0 && result.Failure != nil && worst.Failure.Kind == lab.KindHistory {
-		t.warn("the service fails without faults; if a route is not meant to store its input, select the others with --request")
+		t.log.warn("the service fails without faults; if a route is not meant to store its input, select the others with --request")
 	}
 	step.end()
 	t.addResult(result)
 }
 
 // needsScriptRuns reports whether the script has a request that the runs with the workload do not send.
-func (t *serviceCommand) needsScriptRuns() bool {
-	if len(t.readableWrites()) == 0 {
-		return slices.ContainsFunc(t.script, func(r web.Request) bool { return !r.Opens })
+func (t *faultTester) needsScriptRuns() bool {
+	if len(t.workload.readableWrites()) == 0 {
+		return slices.ContainsFunc(t.workload.Script, func(r web.Request) bool { return !r.Opens })
 	}
 	missing := func(r web.Request) bool {
-		return !r.Reads() && !slices.ContainsFunc(t.workload, func(w web.Request) bool { return w.String() == r.String() })
+		return !r.Reads() && !slices.ContainsFunc(t.workload.Requests, func(w web.Request) bool { return w.String() == r.String() })
 	}
-	return slices.ContainsFunc(t.named, missing) || (len(t.named) == 0 || t.scenario.Discover) && slices.ContainsFunc(t.script, missing)
+	return slices.ContainsFunc(t.subject.user.named, missing) || (len(t.subject.user.named) == 0 || t.subject.user.scenario.Discover) && slices.ContainsFunc(t.workload.Script, missing)
 }
 
-func (t *serviceCommand) addResult(result faultResult) {
+func (t *faultTester) addResult(result faultResult) {
 	if f := result.Failure; f != nil && f.Rule == outside.CheckRule {
 		t.collectDataSecrets(f.Text, f.Details)
 	}
-	t.report.Tried = append(t.report.Tried, result)
-	t.printFaultResult(&result)
+	t.results.tried = append(t.results.tried, result)
+	explained := result.Failure != nil && t.results.isFailureAlreadyReported(result.Faults, result.Failure.Rule)
+	printFaultResult(t.log, &result, explained, t.secrets.Mask)
 }
 
 // runSeedsUntilFailure runs one simulation for each seed until one fails, and returns the number of runs and the
 // failure, if any. It continues after a web.WrongAnswer failure, because a later seed may reveal data loss, which is
 // more serious. The limits of --seeds and --for are divided by share.
-func (t *serviceCommand) runSeedsUntilFailure(ctx context.Context, step *progressLine, system lab.System, share int) (runs uint64, worst *lab.Result) {
-	limit, cancel := context.WithTimeout(ctx, t.timeLimit/time.Duration(share))
+func (t *faultTester) runSeedsUntilFailure(ctx context.Context, step *progressLine, system lab.System, share int) (runs uint64, worst *lab.Result) {
+	limit, cancel := context.WithTimeout(ctx, t.options.timeLimit/time.Duration(share))
 	defer cancel()
-	options := lab.SweepOptions{First: 1, Last: uint64(max(1, t.seeds/share)), Workers: t.workerCount(), FirstFailure: true}
+	options := lab.SweepOptions{First: 1, Last: uint64(max(1, t.options.seeds/share)), Workers: t.deployment.workerCount(), FirstFailure: true}
 	if system.Name() == "none" { // runs without faults differ little
 		options.Last = min(options.Last, 10)
 	}
-	if t.seed != 0 {
-		options.First, options.Last = t.seed, t.seed
+	if t.options.seed != 0 {
+		options.First, options.Last = t.options.seed, t.options.seed
 	}
 	options.Progress = func(p lab.Progress) {
 		step.setText("faults: %s, %s", system.Name(), words.Counted(runs+p.Seeds, "run"))
@@ -132,7 +174,7 @@ func (t *serviceCommand) runSeedsUntilFailure(ctx context.Context, step *progres
 	for {
 		swept := lab.Sweep(limit, system, options)
 		runs, options.First = runs+swept.Seeds, options.First+swept.Seeds
-		t.report.addSweepCounts(&swept)
+		t.results.addSweepCounts(&swept)
 		for i := range swept.Failures {
 			if f := &swept.Failures[i]; f.Failure.Rule() != web.WrongAnswer {
 				return runs, f
@@ -151,15 +193,15 @@ func (t *serviceCommand) runSeedsUntilFailure(ctx context.Context, step *progres
 var shrinkRuns uint64 = 120
 
 // explainFailure minimizes a failing run and builds the report of its failure, including the trace of events.
-func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r *lab.Result) *failureReport {
-	runs, end := shrinkRuns, time.Now().Add(t.timeLimit+t.timeLimit/2) // limit how long the user waits for shrinking
-	keepsNothing := faultGroupNamed(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.hasWrittenFiles() && len(t.servers) == 0
-	if keepsNothing || t.isFailureAlreadyReported(system.Name(), r.Failure.Rule()) {
+func (t *faultTester) explainFailure(step *progressLine, system lab.System, r *lab.Result) *failureReport {
+	runs, end := shrinkRuns, time.Now().Add(t.options.timeLimit+t.options.timeLimit/2) // limit how long the user waits for shrinking
+	keepsNothing := faultGroupNamed(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.deployment.hasWrittenFiles() && len(t.deployment.servers.all) == 0
+	if keepsNothing || t.results.isFailureAlreadyReported(system.Name(), r.Failure.Rule()) {
 		runs = 1
 	}
 	capsule := lab.NewCapsule(system, r)
 	var result lab.Result
-	options := lab.ShrinkOptions{Workers: t.workerCount(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
+	options := lab.ShrinkOptions{Workers: t.deployment.workerCount(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
 		step.setText("seed %d fails; shrinking it: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
 	}}
 	options.Enough = func() bool { return time.Now().After(end) }
@@ -185,37 +227,11 @@ func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r
 		f.Conditions = nil
 	}
 	f.Details = cmp.Or(f.Details, f.knownDataLossCause())
-	f.Reproduce = t.reproCommand(system.Name(), r.Seed)
+	f.Reproduce = t.options.reproCommand(system.Name(), r.Seed)
 	if keepsNothing {
 		f.Text = "the service writes no files, so every restart loses all acknowledged writes"
 	}
 	return f
-}
-
-// programLostAllDataOnRestart reports whether a failure under an earlier group of faults showed that the program keeps
-// no data across a restart.
-func (t *serviceCommand) programLostAllDataOnRestart() bool {
-	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool { return before.Failure != nil && before.Failure.KeepsNothing })
-}
-
-// hasWrittenFiles reports whether any of the programs has written a file.
-func (t *serviceCommand) hasWrittenFiles() bool {
-	return slices.ContainsFunc(t.machines, func(m *machineGroup) bool { return m.program.HasOpenedFileForWriting() })
-}
-
-// isFailureAlreadyReported reports whether the report already has a violation of the named rule under another, similar
-// group of faults, so that this one needs no explanation of its own.
-func (t *serviceCommand) isFailureAlreadyReported(faults, rule string) bool {
-	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool {
-		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && faultGroupsShareFailureCause(faultGroupNamed(before.Faults), faultGroupNamed(faults))
-	})
-}
-
-// faultGroupsShareFailureCause reports whether a failure under an earlier group of faults is assumed to have the same
-// cause as one under a later group. That is the case if the earlier group injects no faults, if both groups kill
-// processes, or if both disrupt the connection between a program and its servers.
-func faultGroupsShareFailureCause(earlier, later faultGroup) bool {
-	return len(earlier.kinds) == 0 || earlier.killsProcess && later.killsProcess || earlier.targets != programNodes && later.targets != programNodes
 }
 
 // stripProgramRestartHint removes from a failure message the hint to set Program.Restart, which users of the command

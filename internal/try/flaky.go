@@ -12,33 +12,34 @@ import (
 
 // runTests implements "try test". It lends package flaky the console and the database servers.
 func runTests(ctx context.Context, args []string, c console) error {
-	t := serviceCommand{console: c}
-	defer t.closeServers(func(*server) bool { return true })
+	var set serverSet
+	defer set.close()
 	code, err := flaky.Run(ctx, args, flaky.Host{
 		Stdout: c.out, Stderr: c.progress, Secrets: c.secrets,
 		CollectSecrets: func(root string) { c.collectFileSecrets(root) },
 		StartProgress: func(text string) (func(string, ...any), func()) {
-			line := t.startProgress(text)
+			line := c.startProgress(text)
 			return line.setText, line.end
 		},
-		StartServers: t.startTestServers,
+		StartServers: func(ctx context.Context, realFlags, schemas []string) (all []gotest.Server, shared bool, err error) {
+			if set, err = c.parseServerFlags(schemas, realFlags, nil); err != nil {
+				return nil, false, err
+			}
+			return startTestServers(ctx, &set)
+		},
 	})
 	return cmp.Or[error](err, exitError(code))
 }
 
-// startTestServers implements flaky.Host.StartServers.
-func (t *serviceCommand) startTestServers(ctx context.Context, realFlags, schemas []string) (all []gotest.Server, shared bool, err error) {
-	t.realFlags, t.schemas = realFlags, schemas
-	if err := t.parseServerFlags(); err != nil {
+// startTestServers starts the real servers of set and creates their tables.
+func startTestServers(ctx context.Context, set *serverSet) (all []gotest.Server, shared bool, err error) {
+	if err := set.startReal(ctx); err != nil {
 		return nil, false, err
 	}
-	if err := t.startRealServers(ctx); err != nil {
-		return nil, false, err
-	}
-	for _, s := range t.servers {
-		if len(t.schema) > 0 && s.kind != string(outside.Redis) {
-			if err := t.loadSchema(ctx, s, t.schema); err != nil || t.schemaError != "" {
-				return nil, false, cmp.Or(err, errors.New(t.schemaError))
+	for _, s := range set.all {
+		if len(set.schema) > 0 && s.kind != string(outside.Redis) {
+			if err := set.loadSchema(ctx, s, set.schema); err != nil || set.schemaError != "" {
+				return nil, false, cmp.Or(err, errors.New(set.schemaError))
 			}
 		}
 		all, shared = append(all, gotest.Server{Name: s.name, Port: defaultPort(s.kind), Boot: s.boot}), shared || s.real.Shared

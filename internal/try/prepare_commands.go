@@ -18,13 +18,21 @@ import (
 var preparationName = regexp.MustCompile(`^(migrate|seed)(-|$)`)
 
 // preparations returns the commands that run before the service, in order.
-func (t *serviceCommand) preparations() []*machineGroup {
-	return slices.DeleteFunc(slices.Clone(t.machines), func(m *machineGroup) bool { return !m.prepares })
+func preparations(machines []*machineGroup) []*machineGroup {
+	return slices.DeleteFunc(slices.Clone(machines), func(m *machineGroup) bool { return !m.prepares })
 }
 
-// hasMigrateCommand reports whether a preparation is expected to create the tables.
-func (t *serviceCommand) hasMigrateCommand() bool {
-	return slices.ContainsFunc(t.preparations(), func(m *machineGroup) bool { return strings.HasPrefix(m.name, "migrate") })
+// withoutLatePreparations returns copies of the groups in which only the first keep preparations run before the
+// service. It also returns a warning about each of the others.
+func withoutLatePreparations(machines []*machineGroup, keep int) (copies []*machineGroup, warnings []string) {
+	for _, m := range machines {
+		copies = append(copies, new(*m))
+	}
+	for _, m := range preparations(copies)[keep:] {
+		m.prepares = false
+		warnings = append(warnings, m.name+" ran on a separate node together with the service, which could not be tested with "+m.name+" running first")
+	}
+	return copies, warnings
 }
 
 // A preparedNode starts its program once the preparations have finished. The first node runs them itself, as the shell

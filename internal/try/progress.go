@@ -20,23 +20,23 @@ const (
 	reminderInterval = 4 * time.Second // the longest time without output
 )
 
-func (t *serviceCommand) startProgress(text string) *progressLine {
+func (c console) startProgress(text string) *progressLine {
 	s := &progressLine{begin: time.Now()}
 	s.text.Store(&text)
 	stop := make(chan struct{})
 	s.end = sync.OnceFunc(func() {
 		stop <- struct{}{}
-		t.progress.ShowStatus("")
+		c.progress.ShowStatus("")
 	})
 	every := reminderInterval
-	if t.progress.IsTerminal() {
+	if c.progress.IsTerminal() {
 		every = redrawInterval
 	}
 	go func() {
 		for tick := time.Tick(every); ; {
 			select {
 			case <-tick:
-				t.progress.ShowStatus(fmt.Sprintf("  … %s, %s", *s.text.Load(), s.elapsed()))
+				c.progress.ShowStatus(fmt.Sprintf("  … %s, %s", *s.text.Load(), s.elapsed()))
 			case <-stop:
 				return
 			}

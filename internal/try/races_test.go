@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/internal/try/routes"
 	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
@@ -172,17 +172,27 @@ func TestVariantsOfServers(t *testing.T) {
 	contains(t, out, "/visits get responses", "/welcome leave data", "[welcome]", "4 of 4 write routes checked")
 }
 
+// newEvidence returns evidence about a service without servers, for a test to fill in.
+func newEvidence(o serviceOptions) *evidence {
+	return &evidence{options: &o, subject: &subject{}, discovery: discovery{deployment: &deployment{servers: &serverSet{}, needs: &needs.Requirements{}}}}
+}
+
+// printed returns the end of the report for a verdict.
+func printed(e *evidence, v verdict) string {
+	var out strings.Builder
+	_ = newServiceCommand(newConsole(&out, &out), e.options).printVerdict(e, v)
+	return out.String()
+}
+
 func TestUnreliableRead(t *testing.T) {
 	write := web.Request{Method: "POST", Path: "/scores"}
 	for want, named := range map[string]web.Requests{"holds": {write}, "undecided": {write, {Path: "/scores"}}} {
-		var out strings.Builder
-		c := serviceCommand{console: newConsole(&out, &out), named: named, raced: named[:1], survey: survey.Result{Doubts: []string{"GET /scores lacks a value"}}}
-		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
-		_ = c.printVerdict(false)
-		contains(t, out.String(), want, c.survey.Doubts[0])
-		c.survey.Stale = true
-		_ = c.printVerdict(false)
-		contains(t, c.report.Verdict, "undecided")
+		e := newEvidence(serviceOptions{})
+		e.subject.user.named, e.workload.Doubts = named, []string{"GET /scores lacks a value"}
+		e.results = testResults{raced: named[:1], tried: []faultResult{{Faults: racesGroup, Verdict: "holds"}}}
+		contains(t, printed(e, e.decide(false)), want, e.workload.Doubts[0])
+		e.workload.Stale = true
+		contains(t, newServiceReport(e, e.decide(false), nil).Verdict, "undecided")
 	}
 }
 
@@ -209,11 +219,12 @@ func TestScenarioSecrets(t *testing.T) {
 	t.Setenv("HURL_SECRET_client_id", "northwind")
 	t.Setenv("HURL_SECRET_key", "open$sesame")
 	var out strings.Builder
-	c := serviceCommand{console: newConsole(&out, &out), scenarioFile: writeScenario(t, "GET /a/{{client_id}}/{{key}}/$top")}
-	if err := c.readScenario(); err != nil {
+	c := newServiceCommand(newConsole(&out, &out), &serviceOptions{scenarioFile: writeScenario(t, "GET /a/{{client_id}}/{{key}}/$top")})
+	var user userRequests
+	if err := c.readScenario(&user); err != nil {
 		t.Fatal(err)
 	}
-	c.printLine("key", "%s", c.workload[0].About())
+	c.log.printLine("key", "%s", user.named[0].About())
 	contains(t, out.String(), "/a/SECRET/SECRET/$top")
 }
 
@@ -231,39 +242,42 @@ func TestCoverage(t *testing.T) {
 		{web.Requests{pay, hang}, "undecided  no request to GET /slow succeeded"},
 		{web.Requests{pay, cart}, "holds"},
 	} {
-		var out strings.Builder
-		c := serviceCommand{
-			console: newConsole(&out, &out), named: test.named, script: web.Requests{pay}, raced: web.Requests{pay},
-			survey:    survey.Result{Skipped: []survey.Trait{{Request: ship.String(), Status: 403}, {Request: typo.String(), Status: 404}}},
-			validated: []survey.Trait{{Request: hang.String()}, {Request: cart.String(), Status: 200}},
-			routes:    []routes.Route{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}},
+		e := newEvidence(serviceOptions{})
+		e.subject.user.named = test.named
+		e.subject.routes = routeTable{{Method: "DELETE", Path: "/orders/{id}"}, {Method: "POST", Path: "/orders/{id}/pay"}, {Method: "POST", Path: "/orders/{id}/ship"}}
+		e.workload = workload{
+			Script:  web.Requests{pay},
+			Skipped: []survey.Trait{{Request: ship.String(), Status: 403}, {Request: typo.String(), Status: 404}},
+			Traits:  []survey.Trait{{Request: cart.String(), Status: 404}},
 		}
-		c.report.Requests = []survey.Trait{{Request: cart.String(), Status: 404}}
-		c.report.Tried = []faultResult{{Faults: racesGroup, Verdict: "holds"}}
-		_ = c.printVerdict(false)
-		contains(t, out.String(), "1 of 3 write routes checked", "DELETE /orders/{id}: ", "/ship: rejected with status 403", test.want)
+		e.validated = []survey.Trait{{Request: hang.String()}, {Request: cart.String(), Status: 200}}
+		e.results = testResults{raced: web.Requests{pay}, tried: []faultResult{{Faults: racesGroup, Verdict: "holds"}}}
+		contains(t, printed(e, e.decide(false)), "1 of 3 write routes checked", "DELETE /orders/{id}: ", "/ship: rejected with status 403", test.want)
 	}
 }
 
 func TestCoverageOfNamedRoutes(t *testing.T) {
 	named := web.Requests{{Method: "POST", Path: "/a"}, {Method: "POST", Path: "/b"}, {Method: "POST", Path: "/c"}}
 	for name, test := range map[string]struct {
-		command serviceCommand
-		raced   int
-		want    string
+		options   serviceOptions
+		user      userRequests
+		unchanged web.Requests
+		raced     int
+		want      string
 	}{
-		"all":                {serviceCommand{}, 3, ""},
-		"all but one":        {serviceCommand{}, 2, "POST /c was not checked: sent, but neither interleaved nor read back"},
-		"unchanged":          {serviceCommand{unchanged: named[2:]}, 2, "POST /c was not checked: succeeded, but changed no data"},
-		"check without runs": {serviceCommand{checkFlags: []string{"select 1"}, faultNames: []string{racesGroup}}, 2, "POST /c was not checked"},
-		"login":              {serviceCommand{login: named[2:]}, 2, ""},
-		"one seed":           {serviceCommand{seed: 7}, 1, ""},
-		"most of a file":     {serviceCommand{requestsFile: "api.har"}, 2, ""},
-		"little of a file":   {serviceCommand{requestsFile: "api.har"}, 1, "fewer than half of the write routes that you named"},
+		"all":                {raced: 3},
+		"all but one":        {raced: 2, want: "POST /c was not checked: sent, but neither interleaved nor read back"},
+		"unchanged":          {unchanged: named[2:], raced: 2, want: "POST /c was not checked: succeeded, but changed no data"},
+		"check without runs": {user: userRequests{checks: []string{"select 1"}}, options: serviceOptions{faultNames: []string{racesGroup}}, raced: 2, want: "POST /c was not checked"},
+		"login":              {user: userRequests{login: named[2:]}, raced: 2},
+		"one seed":           {options: serviceOptions{seed: 7}, raced: 1},
+		"most of a file":     {options: serviceOptions{requestsFile: "api.har"}, raced: 2},
+		"little of a file":   {options: serviceOptions{requestsFile: "api.har"}, raced: 1, want: "fewer than half of the write routes that you named"},
 	} {
-		c := test.command
-		c.named, c.script, c.raced = named, named, named[:test.raced]
-		if got := c.measureCoverage(); !strings.HasPrefix(got, test.want) || test.want == "" && got != "" {
+		e := newEvidence(test.options)
+		e.subject.user, e.results = test.user, testResults{raced: named[:test.raced], unchanged: test.unchanged}
+		e.subject.user.named, e.workload.Script = named, named
+		if got := e.measureCoverage().why; !strings.HasPrefix(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
@@ -272,10 +286,10 @@ func TestCoverageOfNamedRoutes(t *testing.T) {
 // TestFailingRequestBesideFile checks that a --request must succeed, unlike the requests of a file.
 func TestFailingRequestBesideFile(t *testing.T) {
 	for failing, want := range map[string]bool{"GET /flag": true, "GET /file": false} {
-		c := serviceCommand{requestFlags: []string{"GET /flag"}, requestsFile: "api.har"}
-		c.named = web.Requests{{Method: "GET", Path: "/flag"}, {Method: "GET", Path: "/file"}}
-		c.report.Requests = []survey.Trait{{Request: failing, Status: 404}}
-		if why := c.measureCoverage(); (why != "") != want {
+		e := newEvidence(serviceOptions{requestFlags: []string{"GET /flag"}, requestsFile: "api.har"})
+		e.subject.user.named = web.Requests{{Method: "GET", Path: "/flag"}, {Method: "GET", Path: "/file"}}
+		e.workload.Traits = []survey.Trait{{Request: failing, Status: 404}}
+		if why := e.measureCoverage().why; (why != "") != want {
 			t.Errorf("%s fails: got %q, want undecided = %t", failing, why, want)
 		}
 	}
@@ -285,14 +299,15 @@ func TestFailingRequestBesideFile(t *testing.T) {
 func TestCoverageOfCurlReads(t *testing.T) {
 	for status, want := range map[int]string{200: "", 404: "no request to GET /b succeeded; --verbose prints the responses"} {
 		var out strings.Builder
-		c := serviceCommand{console: newConsole(&out, &out), nodeName: "s", nodeCount: 1, seeds: 1}
-		c.requestFlags = []string{"POST /a", "curl localhost/a", "curl localhost/b", "curl -I localhost/a"}
-		if err := c.parseFlags(); err != nil {
+		e := newEvidence(serviceOptions{nodeName: "s", nodeCount: 1, seeds: 1})
+		e.options.requestFlags = []string{"POST /a", "curl localhost/a", "curl localhost/b", "curl -I localhost/a"}
+		var err error
+		if e.subject, err = newServiceCommand(newConsole(&out, &out), e.options).parseFlags(); err != nil {
 			t.Fatal(err)
 		}
-		c.raced, c.report.Requests = c.named[:1], []survey.Trait{{Request: "GET /b", Status: status}}
-		if got := c.measureCoverage(); got != want || len(c.report.Routes) != 1 {
-			t.Errorf("status %d: got %q and the write routes %v, want %q and only POST /a", status, got, c.report.Routes, want)
+		e.results.raced, e.workload.Traits = e.subject.user.named[:1], []survey.Trait{{Request: "GET /b", Status: status}}
+		if got := e.measureCoverage(); got.why != want || len(got.routes) != 1 {
+			t.Errorf("status %d: got %q and the write routes %v, want %q and only POST /a", status, got.why, got.routes, want)
 		}
 	}
 }
@@ -313,8 +328,9 @@ func TestSecretsInStatements(t *testing.T) {
 		contains(t, c.secrets.Mask(fmt.Sprintln(s.Text, s.Parameters)), want)
 	}
 	var out strings.Builder
-	c := serviceCommand{console: newConsole(&out, &out)}
-	c.addResult(faultResult{Faults: "none", Verdict: "violated", Failure: &failureReport{Rule: outside.CheckRule, Details: `[{"invite":"` + random + `"}]`}})
+	c := newConsole(&out, &out)
+	tester := faultTester{console: c, log: &transcript{out: c.out}}
+	tester.addResult(faultResult{Faults: "none", Verdict: "violated", Failure: &failureReport{Rule: outside.CheckRule, Details: `[{"invite":"` + random + `"}]`}})
 	contains(t, out.String(), `"invite":"SECRET"`)
 }
 

@@ -1,12 +1,11 @@
 package try
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/spf13/pflag"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/interleave"
@@ -67,38 +66,25 @@ type traceEvent struct {
 	Wrong   bool    `json:"wrong,omitempty"`
 }
 
-// addSweepCounts adds the response and probe counts of a sweep to r.
-func (r *serviceReport) addSweepCounts(s *lab.SweepResult) {
-	for _, p := range s.Probes {
-		r.Reached[p.Name] += int(p.Count)
-	}
-	for _, o := range s.Outcomes {
-		r.Answers[o.Name] += int(o.Count)
-	}
-}
-
-// printFaultResult prints the result for one fault group. It omits the trace if a failure of the same rule has
-// already been explained.
-func (t *serviceCommand) printFaultResult(result *faultResult) {
+// printFaultResult prints the result for one fault group. It omits the trace if explained is true, because
+// an earlier failure has the same cause. mask hides secrets.
+func printFaultResult(log *transcript, result *faultResult, explained bool, mask func(string) string) {
 	f, faults := result.Failure, faultGroupNamed(result.Faults).description
 	if result.Verdict == lab.Undecided.String() {
-		t.printLine("", "%-24s %s: %s", faults, output.Unsure.Paint("undecided"), result.Why)
+		log.printLine("", "%-24s %s: %s", faults, output.Unsure.Paint("undecided"), result.Why)
 		return
 	}
 	if f == nil {
-		t.printLine("", "%-24s %s, %s", faults, output.Good.Paint("holds"), words.Counted(result.Runs, "run"))
+		log.printLine("", "%-24s %s, %s", faults, output.Good.Paint("holds"), words.Counted(result.Runs, "run"))
 		return
 	}
-	t.printLine("", "%-24s %s", faults, output.Bad.Paint(oneLine(f.Text)))
+	log.printLine("", "%-24s %s", faults, output.Bad.Paint(oneLine(f.Text)))
 	if f.KeepsNothing {
-		t.printLine("", "%-24s if that is intended, use --faults none,network,time,goroutines", "")
+		log.printLine("", "%-24s if that is intended, use --faults none,network,time,goroutines", "")
 		return
 	}
-	if f.Race == nil && t.isFailureAlreadyReported(result.Faults, f.Rule) {
-		t.printLine("", "%-24s as above; for the trace, run: %s", "", f.Reproduce)
-		return
-	}
-	if t.json {
+	if f.Race == nil && explained {
+		log.printLine("", "%-24s as above; for the trace, run: %s", "", f.Reproduce)
 		return
 	}
 	var b strings.Builder
@@ -112,7 +98,7 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 		fmt.Fprintf(&b, "    %8.3f s  %s%s\n", s.Seconds, oneLine(s.Text), mark)
 	}
 	if f.Race != nil {
-		fmt.Fprintf(&b, "    %s\n", strings.Join(f.Race.Lines(t.secrets.Mask), "\n    "))
+		fmt.Fprintf(&b, "    %s\n", strings.Join(f.Race.Lines(mask), "\n    "))
 	}
 	if f.Omitted > 0 {
 		fmt.Fprintf(&b, "    (without %s)\n", words.Counted(f.Omitted, "other event"))
@@ -123,38 +109,41 @@ func (t *serviceCommand) printFaultResult(result *faultResult) {
 		}
 	}
 	fmt.Fprintf(&b, "\n    again: %s\n\n", f.Reproduce)
-	_, _ = fmt.Fprint(t.out, b.String())
+	log.print(b.String())
 }
 
-// reproCommand returns the command that reproduces a failure.
-func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
-	return output.ShellCommand(output.Self(), t.commandLine(faults, seed))
+// printVerdict prints the end of the report, or all of it as JSON, and returns an error that carries the exit code.
+func (t *serviceCommand) printVerdict(e *evidence, v verdict) error {
+	t.log.warn(slices.Concat(v.warnings, v.coverage.warnings)...)
+	if v.code != output.ExitOK {
+		t.log.warn(e.deployment.servers.redisWarnings()...)
+	}
+	printCoverage(t.log, v.coverage)
+	if v.sent > 0 {
+		t.log.printLine("sent", "%s: %s", words.Counted(v.sent, "request"), formatCounts(e.results.answers))
+	}
+	if len(e.results.reached) > 0 {
+		t.log.printLine("reached", "%s", formatCounts(e.results.reached))
+	}
+	t.log.printWarnings()
+	t.log.printLine(map[int]string{output.ExitOK: "holds", output.ExitFailed: "fails", output.ExitUndecided: "undecided"}[v.code], "%s", v.text)
+	if t.options.json {
+		return cmp.Or[error](t.out.WriteJSON(newServiceReport(e, v, t.log.warnings)), exitError(v.code))
+	}
+	return exitError(v.code)
 }
 
-// commandLine returns the arguments that repeat this command with the given values of --faults and --seed.
-func (t *serviceCommand) commandLine(faults string, seed uint64) (line []string) {
-	omitted := []string{"faults", "seed", "write-test", "json", "verbose"}
-	if seed != 0 && faults != racesGroup {
-		omitted = append(omitted, "seeds", "for")
+func newServiceReport(e *evidence, v verdict, warnings []string) *serviceReport {
+	verdicts := map[int]lab.Verdict{output.ExitOK: lab.Holds, output.ExitFailed: lab.Violated, output.ExitUndecided: lab.Undecided}
+	r := &serviceReport{
+		Verdict: verdicts[v.code].String(), Why: v.why, Routes: v.coverage.routes, CheckedRoutes: v.coverage.checked, Warnings: warnings,
+		Port: e.deployment.port, StartsWithin: e.deployment.startsWithin, Settings: e.settings, Servers: e.servers, Requests: e.workload.Traits,
+		Acknowledged: e.results.acknowledged, ReadBack: e.results.readBack, Tried: e.results.tried, Answers: e.results.answers, Reached: e.results.reached,
 	}
-	t.flags.Visit(func(f *pflag.Flag) {
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, value := range values {
-			if !slices.Contains(omitted, f.Name) {
-				line = append(line, "--"+f.Name, value)
-			}
-		}
-	})
-	if faults != "" {
-		line = append(line, "--faults", faults)
+	for _, route := range e.workload.Skipped {
+		r.Skipped = append(r.Skipped, route.Request)
 	}
-	if seed != 0 {
-		line = append(line, "--seed", fmt.Sprint(seed))
-	}
-	return slices.Concat(line, []string{t.pkg}, t.arguments)
+	return r
 }
 
 // formatCounts formats counters, sorted by name.

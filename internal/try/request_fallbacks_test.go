@@ -51,12 +51,13 @@ func TestCoverageOfGuessedPaths(t *testing.T) {
 		{"POST PUT PATCH", "/a/", false},
 		{"POST POST POST", "", false},
 	} {
-		c := serviceCommand{script: checked, raced: checked}
+		e := newEvidence(serviceOptions{})
+		e.workload.Script, e.results.raced = checked, checked
 		for i, method := range strings.Fields(test.methods) {
-			c.routes = append(c.routes, routes.Route{Method: method, Path: "/a/" + "xyz"[i:i+1], Subtree: test.subtree})
+			e.subject.routes = append(e.subject.routes, routes.Route{Method: method, Path: "/a/" + "xyz"[i:i+1], Subtree: test.subtree})
 		}
-		if why := c.measureCoverage(); (why == "") != test.holds || len(c.report.Routes) != 3 {
-			t.Errorf("%+v: got %q and the routes %v", test, why, c.report.Routes)
+		if got := e.measureCoverage(); (got.why == "") != test.holds || len(got.routes) != 3 {
+			t.Errorf("%+v: got %q and the routes %v", test, got.why, got.routes)
 		}
 	}
 }

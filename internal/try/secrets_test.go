@@ -149,12 +149,12 @@ func TestSecretsKeepTheirNames(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{".a.env": "DB_PASSWORD=CANARYunused\n", ".env": "DB_PASSWORD=CANARYdb\nAPI_KEY=CANARYkey\nsmtp_pass=CANARYmail\n"})
 	var out strings.Builder
-	tr := serviceCommand{console: newConsole(&out, &out), env: []string{"TOKEN=CANARYtoken"}, headers: []string{"X-API-Key: CANARYkey"},
-		arguments: []string{"-db-password", "CANARYflag"}, needs: &needs.Requirements{Env: []needs.Setting{{Name: "DB_PASSWORD", Value: "CANARYdb", From: ".env"}}}}
-	tr.secrets.AddEnvironment([]string{"TOKEN=CANARYprocess"})
-	tr.collectFlagSecrets()
-	tr.collectSettingSecrets()
-	s := generatedTestSecrets{set: tr.secrets}
+	c := newConsole(&out, &out)
+	o := &serviceOptions{env: []string{"TOKEN=CANARYtoken"}, headers: []string{"X-API-Key: CANARYkey"}, arguments: []string{"-db-password", "CANARYflag"}}
+	c.secrets.AddEnvironment([]string{"TOKEN=CANARYprocess"})
+	c.collectFlagSecrets(o)
+	c.collectSettingSecrets(o, &subject{}, &needs.Requirements{Env: []needs.Setting{{Name: "DB_PASSWORD", Value: "CANARYdb", From: ".env"}}})
+	s := generatedTestSecrets{set: c.secrets}
 	const want = "{{DB_PASSWORD}} {{API_KEY}} {{smtp_pass}} {{TOKEN}} {{DB_PASSWORD_2}}"
 	if got := s.replaceSecretsWithEnvRefs("CANARYdb CANARYkey CANARYmail CANARYtoken CANARYflag"); got != want {
 		t.Errorf("got %s, want %s", got, want)

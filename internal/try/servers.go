@@ -100,79 +100,94 @@ func invalidURLError(address string) error {
 		"and percent-encode special characters in the password (%%23 for #, %%2F for /, %%3F for ?, %%25 for %%)", scheme)
 }
 
-// parseServerFlags parses --schema, --real, and the servers among the values of --with.
-func (t *serviceCommand) parseServerFlags() (err error) {
-	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
-		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
+// A serverSet holds the servers of one deployment or of "try test", at most one of each kind.
+type serverSet struct {
+	all         []*server
+	schema      []needs.SQLScript // from --schema
+	schemaError string            // describes an SQL script that a server rejected
+}
+
+// parseServerFlags parses --schema, --real, and the servers among the values of --with. It starts no server.
+func (c console) parseServerFlags(schemas, realFlags, withFlags []string) (set serverSet, err error) {
+	if set.schema, err = needs.ReadSchema(schemas...); err != nil {
+		return serverSet{}, fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
 	}
-	for _, script := range t.schema {
-		t.secrets.AddSQL(script.Path, script.SQL)
+	for _, script := range set.schema {
+		c.secrets.AddSQL(script.Path, script.SQL)
 	}
-	for _, text := range t.realFlags {
+	for _, text := range realFlags {
 		s, err := parseRealFlag(text)
 		if err != nil {
-			return err
+			return serverSet{}, err
 		}
-		t.servers = append(t.servers, s)
+		set.all = append(set.all, s)
 	}
-	for _, text := range t.withFlags {
+	for _, text := range withFlags {
 		if inside, ok := servers.Lookup(text); ok {
-			t.servers = append(t.servers, &server{kind: inside.Name, name: inside.Name, mode: simulatedOnly})
+			set.all = append(set.all, &server{kind: inside.Name, name: inside.Name, mode: simulatedOnly})
 		}
 	}
-	for i, s := range t.servers {
-		if slices.ContainsFunc(t.servers[:i], func(other *server) bool { return other.kind == s.kind }) {
-			return fmt.Errorf("the flags --real and --with specify more than one %s server; only one server of each kind is supported", s.kind)
+	for i, s := range set.all {
+		if slices.ContainsFunc(set.all[:i], func(other *server) bool { return other.kind == s.kind }) {
+			return serverSet{}, fmt.Errorf("the flags --real and --with specify more than one %s server; only one server of each kind is supported", s.kind)
 		}
 		s.ports = []int{defaultPort(s.kind)}
 	}
-	return nil
+	return set, nil
 }
 
-// selectServers replaces t.servers with new servers, which are not running yet, for the flags and for the program's
-// required clients. Optional servers are added when the program dials them.
-func (t *serviceCommand) selectServers() {
-	before := t.servers
-	t.servers = nil
-	for _, s := range before {
-		if s.mode != realOrSimulated { // from a flag
-			t.servers = append(t.servers, &server{kind: s.kind, name: s.name, address: s.address, mode: s.mode, ports: []int{defaultPort(s.kind)}})
+// selectServers returns new servers, which are not running yet, for the flags and for the program's required clients.
+// Optional servers are added when the program dials them.
+func selectServers(flags *serverSet, clients []needs.Server, machines []*machineGroup) *serverSet {
+	set := &serverSet{schema: flags.schema}
+	for _, s := range flags.all {
+		set.all = append(set.all, &server{kind: s.kind, name: s.name, address: s.address, mode: s.mode, ports: []int{defaultPort(s.kind)}})
+	}
+	for _, needed := range clients {
+		if !needed.Optional && realKinds[string(needed.Kind)] != "" || set.has(needed.Kind) {
+			set.add(needed, machines)
 		}
 	}
-	for _, needed := range t.needs.Servers {
-		if !needed.Optional && realKinds[string(needed.Kind)] != "" || t.hasServer(needed.Kind) {
-			t.addServer(needed)
-		}
-	}
+	return set
 }
 
-// addServer returns the server of the kind that the program needs, adding one to t.servers if there is none yet. It
+// has reports whether one of the servers is of one of the given kinds.
+func (set *serverSet) has(kinds ...needs.ServerKind) bool {
+	return slices.ContainsFunc(set.all, func(s *server) bool { return slices.Contains(kinds, needs.ServerKind(s.kind)) })
+}
+
+// hasReal reports whether one of the servers runs outside the simulation.
+func (set *serverSet) hasReal() bool {
+	return slices.ContainsFunc(set.all, func(s *server) bool { return s.real != nil })
+}
+
+// add returns the server of the kind that the program needs, adding one if there is none yet. It
 // returns nil if try cannot provide that kind.
-func (t *serviceCommand) addServer(needed needs.Server) *server {
+func (set *serverSet) add(needed needs.Server, machines []*machineGroup) *server {
 	kind := string(needed.Kind)
 	if defaultPort(kind) == 0 {
 		return nil
 	}
-	i := slices.IndexFunc(t.servers, func(s *server) bool { return s.kind == kind })
+	i := slices.IndexFunc(set.all, func(s *server) bool { return s.kind == kind })
 	if i < 0 {
-		if slices.ContainsFunc(t.machines, func(m *machineGroup) bool { return m.name == kind }) {
+		if slices.ContainsFunc(machines, func(m *machineGroup) bool { return m.name == kind }) {
 			return nil // a program from --with replaces this server
 		}
-		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
+		i, set.all = len(set.all), append(set.all, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
 	}
-	t.servers[i].ports = append(t.servers[i].ports, needed.Ports...)
-	return t.servers[i]
+	set.all[i].ports = append(set.all[i].ports, needed.Ports...)
+	return set.all[i]
 }
 
 // startServer is a variable so that tests can hide an installed server.
 var startServer = outside.Start
 
-// startRealServers concurrently starts or connects to the real servers that are not running yet. If one is not
-// installed, startServers may substitute a simulated one.
-func (t *serviceCommand) startRealServers(ctx context.Context) error {
+// startReal concurrently starts or connects to the real servers that are not running yet. If one is not
+// installed, deployment.startServers may substitute a simulated one.
+func (set *serverSet) startReal(ctx context.Context) error {
 	var all sync.WaitGroup
-	errs := make([]error, len(t.servers))
-	for i, s := range t.servers {
+	errs := make([]error, len(set.all))
+	for i, s := range set.all {
 		if s.real != nil || s.simulated != nil || s.mode == simulatedOnly || outside.Kind(s.kind).Port() == 0 {
 			continue
 		}
@@ -199,50 +214,10 @@ func (t *serviceCommand) startRealServers(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// startServers starts all servers, creates their tables, and forwards the programs' connections to them.
-func (t *serviceCommand) startServers(ctx context.Context) error {
-	if err := t.startRealServers(ctx); err != nil {
-		return err
-	}
-	forward := map[int]string{}
-	if len(t.needs.Servers) > 0 {
-		forward[0] = "" // resolve all host names, to learn which ports the program dials
-	}
-	for _, s := range t.servers {
-		if inside, _ := servers.Lookup(s.kind); s.real == nil && s.simulated == nil {
-			step := t.startProgress("compiling " + inside.Is)
-			var err error
-			s.simulated, err = inside.Build(ctx)
-			if step.end(); err != nil {
-				return err
-			}
-			s.simulated.Restart = netsim.Second
-		}
-		for _, port := range s.ports {
-			if forward[port] == "" || port == defaultPort(s.kind) {
-				forward[port] = fmt.Sprintf("%s1:%d", s.name, defaultPort(s.kind))
-			}
-		}
-	}
-	for _, m := range t.machines {
-		m.program.Forward = forward
-	}
-	// Load the tables into each database, unless the program creates them itself.
-	migrates := t.needs.Migrates || t.hasMigrateCommand()
-	for _, s := range t.servers {
-		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!migrates || s.real == nil || len(t.schema) > 0) {
-			if err := t.loadSchema(ctx, s, scripts); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // loadSchema arranges for every simulation run to start with the tables that scripts create on the database server s.
-// If a script fails, the error is recorded in t.schemaError and the other scripts still apply.
-func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []needs.SQLScript) error {
-	s.schema, t.schemaError = scripts, ""
+// If a script fails, the error is recorded in set.schemaError and the other scripts still apply.
+func (set *serverSet) loadSchema(ctx context.Context, s *server, scripts []needs.SQLScript) error {
+	s.schema, set.schemaError = scripts, ""
 	texts := make([]string, len(scripts))
 	for i, script := range scripts {
 		texts[i] = script.SQL
@@ -253,23 +228,23 @@ func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []ne
 	}
 	err := s.real.Load(ctx, texts...)
 	if failed, ok := errors.AsType[*outside.ScriptError](err); ok && failed.Index >= 0 {
-		t.schemaError = fmt.Sprintf("%s fails in %s: %v; --schema PATH selects other files, and --real another server", scripts[failed.Index].Path, s.real.Version, failed.Err)
+		set.schemaError = fmt.Sprintf("%s fails in %s: %v; --schema PATH selects other files, and --real another server", scripts[failed.Index].Path, s.real.Version, failed.Err)
 		return nil
 	}
 	return err
 }
 
 // schemaScripts returns the SQL scripts that can create the tables for s.
-func (t *serviceCommand) schemaScripts(s *server) []needs.SQLScript {
-	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
-		return t.schema
+func (set *serverSet) schemaScripts(s *server, required *needs.Requirements) []needs.SQLScript {
+	if len(set.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
+		return set.schema
 	}
-	return t.needs.Schema[needs.ServerKind(s.kind)]
+	return required.Schema[needs.ServerKind(s.kind)]
 }
 
-// printServers prints a description of each server.
-func (t *serviceCommand) printServers() {
-	for _, s := range t.servers {
+// describe returns a description of each server.
+func (set *serverSet) describe() (lines []string) {
+	for _, s := range set.all {
 		inside, _ := servers.Lookup(s.kind)
 		text := inside.Is + " in the simulation; a crash keeps " + inside.Keeps
 		if s.real != nil {
@@ -284,18 +259,15 @@ func (t *serviceCommand) printServers() {
 		if len(s.schema) > 1 {
 			text += fmt.Sprintf(" and %d more", len(s.schema)-1)
 		}
-		t.report.Servers = append(t.report.Servers, s.name+"1: "+text)
-		t.printLine("server", "%s1: %s", s.name, text)
+		lines = append(lines, s.name+"1: "+text)
 	}
-	if t.schemaError != "" {
-		t.warn(t.schemaError)
-	}
+	return lines
 }
 
-// warnOfRedisRestrictions adds a warning if a failure may be caused by the restricted account that try uses on the
+// redisWarnings returns a warning if a failure may be caused by the restricted account that try uses on the
 // user's own Redis server.
-func (t *serviceCommand) warnOfRedisRestrictions() {
-	for _, s := range t.servers {
+func (set *serverSet) redisWarnings() (warnings []string) {
+	for _, s := range set.all {
 		if s.real == nil {
 			continue
 		}
@@ -308,19 +280,23 @@ func (t *serviceCommand) warnOfRedisRestrictions() {
 			causes = append(causes, "the service sent a Lua script, which sees try's key prefix and can use only the keys in KEYS")
 		}
 		if len(causes) > 0 {
-			t.warn("try's restricted account on your Redis may be the cause: " + strings.Join(causes, ", and ") +
+			warnings = append(warnings, "try's restricted account on your Redis may be the cause: "+strings.Join(causes, ", and ")+
 				"; --real redis starts a temporary server without these restrictions")
 		}
 	}
+	return warnings
 }
 
-// closeServers removes the servers for which selected returns true. It stops those that try started, and deletes try's
+// closeIf removes the servers for which selected returns true. It stops those that try started, and deletes try's
 // data from those that were already running.
-func (t *serviceCommand) closeServers(selected func(s *server) bool) {
-	t.servers = slices.DeleteFunc(t.servers, func(s *server) bool {
+func (set *serverSet) closeIf(selected func(s *server) bool) {
+	set.all = slices.DeleteFunc(set.all, func(s *server) bool {
 		if selected(s) && s.real != nil {
 			s.real.Close()
 		}
 		return selected(s)
 	})
 }
+
+// close closes all servers. It may be called more than once.
+func (set *serverSet) close() { set.closeIf(func(*server) bool { return true }) }

@@ -138,18 +138,16 @@ func TestRestrictedAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, verdict := range []lab.Verdict{lab.Holds, lab.Violated, lab.Undecided} {
-			var out strings.Builder
-			tr := serviceCommand{console: newConsole(&out, &out), servers: []*server{{real: shared}}}
-			tr.report.Tried = []faultResult{{Faults: "none", Verdict: verdict.String()}}
+			e := newEvidence(serviceOptions{})
+			e.deployment.servers.all, e.results.tried = []*server{{real: shared}}, []faultResult{{Faults: "none", Verdict: verdict.String()}}
+			v := e.decide(false)
 			if verdict == lab.Undecided {
-				_ = tr.reportUndecided(errors.New("the service exited"))
-			} else {
-				_ = tr.printVerdict(false)
+				v = e.undecided(errors.New("the service exited"))
 			}
-			if want != "" && verdict != lab.Holds {
-				contains(t, out.String(), "restricted account", want, "--real redis")
-			} else if strings.Contains(out.String(), "restricted account") {
-				t.Errorf("%s, %s: unexpected warning:\n%s", command, verdict, &out)
+			if out := printed(e, v); want != "" && verdict != lab.Holds {
+				contains(t, out, "restricted account", want, "--real redis")
+			} else if strings.Contains(out, "restricted account") {
+				t.Errorf("%s, %s: unexpected warning:\n%s", command, verdict, out)
 			}
 		}
 	}
@@ -184,13 +182,13 @@ func TestParseReal(t *testing.T) {
 	for _, text := range []string{"db=postgres://me:hunter2@h/d", "oracle://me:hunter2@h", "me:hunter2@h:1", "host=h password=hunter2", "JWT_SECRET=hunter2", "X-API-Key: hunter2",
 		`curl -H "Authorization: Bearer hunter2" h`, `POST /login {"password":"hunter2"}`, "postgres://h/d?password=hunter2", "postgres://me:hunter2@%zz"} {
 		var out strings.Builder
-		tr := serviceCommand{console: newConsole(&out, &out), realFlags: []string{text}}
-		tr.collectFlagSecrets()
+		c := newConsole(&out, &out)
+		c.collectFlagSecrets(&serviceOptions{realFlags: []string{text}})
 		s, err := parseRealFlag(text)
 		if err == nil {
 			err = errors.New(s.address) // as when the server cannot be reached
 		}
-		if tr.exitCode(err); strings.Contains(out.String(), "hunter2") {
+		if c.exitCode(err); strings.Contains(out.String(), "hunter2") {
 			t.Errorf("%s is printed with its password: %s", text, &out)
 		}
 	}

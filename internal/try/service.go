@@ -8,201 +8,144 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/spf13/pflag"
 
 	"github.com/sequitur-kv/sequitur/internal/try/needs"
-	"github.com/sequitur-kv/sequitur/internal/try/routes"
-	"github.com/sequitur-kv/sequitur/internal/try/scenario"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
-	"github.com/sequitur-kv/sequitur/internal/try/survey"
-	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/lab"
-	"github.com/sequitur-kv/sequitur/netsim/program/web"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
-// serviceCommand is one invocation of "try PACKAGE", which tests a service. It holds the flags, what has been
-// discovered about the service, and the report.
+// serviceCommand is one invocation of "try PACKAGE", which tests a service. It keeps no findings: each phase takes the
+// results of the earlier ones as arguments, and returns its own.
 type serviceCommand struct {
 	console
+	options *serviceOptions
+	log     *transcript // prints nothing with --json
+}
 
-	flags              *pflag.FlagSet
-	pkg                string
-	arguments          []string
-	requestFlags       []string
-	requestsFile       string
-	scenarioFile       string
-	checkFlags         []string
-	drafting           bool // the command is "try init"
-	logins, headers    []string
-	nodeName           string
-	nodeCount          int
-	withFlags, env     []string
-	realFlags, schemas []string
-	files              []string
-	tags               string
-	port               int
-	faultNames         []string
-	seed               uint64
-	seeds              int
-	timeLimit          time.Duration
-	testFile           string
-	json, verbose      bool
+func newServiceCommand(c console, o *serviceOptions) *serviceCommand {
+	if o.json {
+		return &serviceCommand{c, o, &transcript{out: io.Discard}}
+	}
+	return &serviceCommand{c, o, &transcript{out: c.out}}
+}
 
-	needs          *needs.Requirements // the requirements in use
-	fallbackNeeds  *needs.Requirements // those to try if the service cannot be tested with needs; may be nil
-	guessing       bool                // the fallbacks are in use
-	heldLines      *strings.Builder    // if not nil, it receives the lines of the report
-	portsInDoubt   bool                // the service serves several ports, or dials one that only a guess assigns to a server
-	dialedTooEarly bool                // a preparation tried to connect to the service
-	routes         []routes.Route
-	machines       []*machineGroup
-	servers        []*server
-	schema         []needs.SQLScript // from --schema
-	schemaError    string            // describes an SQL script that a server rejected
-	firstErrorLine string            // the program's error output at its first 5xx response
-	unavailable    []string          // servers that the program dialed and that try cannot provide
-	login          web.Requests
-	scenario       scenario.Scenario
-	named          web.Requests   // the requests that the user specified
-	workload       web.Requests   // the requests whose responses are checked for lost and duplicate writes
-	script         web.Requests   // all requests; see survey.Result
-	raced          web.Requests   // the writes that were checked for races
-	unchanged      web.Requests   // writes that succeeded in the search for races, but changed no data
-	survey         survey.Result  // the findings of the trial requests
-	validated      []survey.Trait // the statuses of the scenario, run from top to bottom
-	crash          *failureReport // a crash during the trial requests
-	pace           netsim.Time    // the delay between requests that avoids the service's rate limit
-	noHTTP         bool           // the program does not serve HTTP
-	report         serviceReport
+// A subject holds what the flags and the source say about the service. Once the programs have been built, only the
+// hints in its routes change.
+type subject struct {
+	user          userRequests
+	machines      []*machineGroup
+	servers       serverSet // from the flags; each deployment runs its own copies
+	routes        routeTable
+	needs         *needs.Requirements
+	fallbackNeeds *needs.Requirements // those to try if the service cannot be tested with needs; may be nil
+}
+
+// fallbacksMayAvoid reports whether err is about a server that is not installed, and the guesses require fewer servers.
+func (s *subject) fallbacksMayAvoid(err error) bool {
+	return errors.Is(err, outside.ErrNotInstalled) && s.fallbackNeeds != nil && slices.ContainsFunc(s.fallbackNeeds.Servers, func(guess needs.Server) bool {
+		return guess.Optional && slices.ContainsFunc(s.needs.Servers, func(w needs.Server) bool { return w.Kind == guess.Kind && !w.Optional })
+	})
 }
 
 // run implements the command. It builds the program, discovers how its requests behave without faults, and then runs it
 // with faults.
 func (t *serviceCommand) run(ctx context.Context) error {
-	if err := t.parseFlags(); err != nil {
+	s, err := t.parseFlags()
+	if err != nil {
 		return err
 	}
-	if err := t.analyzeSource(ctx); err != nil {
+	if s.routes, s.needs, err = t.analyzeSource(ctx); err != nil {
 		return err
 	}
-	if all := t.needs.Alternatives; len(all) > 1 {
-		t.needs, t.fallbackNeeds = all[0], all[1]
+	if all := s.needs.Alternatives; len(all) > 1 {
+		s.needs, s.fallbackNeeds = all[0], all[1]
 	}
-	t.selectServers()
-	t.collectSettingSecrets()
-	defer t.closeServers(func(*server) bool { return true })
+	t.collectSettingSecrets(t.options, s, s.needs)
+	attempts := discoverer{console: t.console, options: t.options, subject: s}
+	defer attempts.close()
+	servers := attempts.newServers(s.needs)
 	started := make(chan error, 1)
 	building, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
-		err := t.startRealServers(ctx)
-		if started <- err; err != nil && !t.fallbacksMayAvoid(err) {
+		err := servers.startReal(ctx)
+		if started <- err; err != nil && !s.fallbacksMayAvoid(err) {
 			stop()
 		}
 	}()
-	built := t.buildPrograms(building)
+	built := t.buildPrograms(building, s.machines)
 	serverErr := <-started
-	if serverErr != nil && !t.fallbacksMayAvoid(serverErr) && (built == nil || errors.Is(built, stepper.ErrInterrupted)) {
+	if serverErr != nil && !s.fallbacksMayAvoid(serverErr) && (built == nil || errors.Is(built, stepper.ErrInterrupted)) {
 		return serverErr
 	}
 	if built != nil {
 		return built
 	}
-	unusable := t.discover(ctx)
-	if serverErr != nil && unusable != nil && t.crash == nil {
+	best := attempts.discover(ctx, servers)
+	t.log.print(best.lines.String())
+	t.log.warn(best.log.warnings...)
+	if serverErr != nil && best.err != nil && best.crash == nil {
 		return serverErr
 	}
-	return t.testService(ctx, unusable)
+	return t.testService(ctx, s, best.discovery, best.err)
 }
 
 // testService tests the programs after the discovery of their workload, which has returned the error unusable.
-func (t *serviceCommand) testService(ctx context.Context, unusable error) error {
-	if t.drafting && len(t.script)+len(t.survey.Rejected) > 0 {
-		return t.writeDraft(ctx)
+func (t *serviceCommand) testService(ctx context.Context, s *subject, found discovery, unusable error) error {
+	e := &evidence{discovery: found, options: t.options, subject: s, results: newTestResults()}
+	d, w := e.deployment, &e.workload
+	if t.options.drafting && len(w.Script)+len(w.Rejected) > 0 {
+		return t.writeDraft(ctx, d, w)
 	}
-	if t.drafting || unusable != nil && t.crash == nil {
-		return t.reportUndecided(cmp.Or(unusable, errors.New("found no request to write to a scenario file")))
+	if t.options.drafting || unusable != nil && e.crash == nil {
+		return t.printVerdict(e, e.undecided(cmp.Or(unusable, errors.New("found no request to write to a scenario file"))))
 	}
 	if unusable == nil {
-		if err := t.validateScenario(ctx); err != nil {
+		v, err := t.validateScenario(ctx, &s.user, d, w)
+		if err != nil {
 			return err
 		}
+		e.validated, e.crash, e.firstErrorLine = v.statuses, cmp.Or(e.crash, v.crash), cmp.Or(e.firstErrorLine, v.firstErrorLine)
 	}
-	if t.crash != nil {
-		t.addResult(faultResult{Faults: "none", Runs: 1, Verdict: lab.Violated.String(), Failure: t.crash})
+	e.results = testFaults(ctx, t.log, s, &e.discovery, unusable == nil)
+	if len(e.results.tried) == 0 && len(w.readableWrites()) == 0 && !d.noHTTP && ctx.Err() == nil {
+		return t.printVerdict(e, e.undecided(w.noWorkloadError(e.firstErrorLine)))
 	}
-	for _, g := range t.selectedFaultGroups() {
-		switch {
-		case unusable != nil, ctx.Err() != nil, t.noHTTP && !g.killsProcess, t.programLostAllDataOnRestart() && g.killsProcess:
-		case g.name == racesGroup:
-			t.searchRaces(ctx)
-		case !t.noHTTP && len(t.named)+len(t.raced)+len(t.readableWrites())+len(t.checks()) == 0: // nothing could be checked
-		case g.name != "none" || t.crash == nil:
-			t.runFaultGroup(ctx, g)
-		}
-	}
-	if len(t.report.Tried) == 0 && len(t.readableWrites()) == 0 && !t.noHTTP && ctx.Err() == nil {
-		return t.reportUndecided(t.noWorkloadError())
-	}
-	if t.testFile != "" {
+	if t.options.testFile != "" {
 		if err := t.writeTest(ctx); err != nil {
 			return err
 		}
 	}
-	return t.printVerdict(ctx.Err() != nil)
+	return t.printVerdict(e, e.decide(ctx.Err() != nil))
 }
 
 // parseFlags parses and validates the flag values before any slow work starts.
-func (t *serviceCommand) parseFlags() (err error) {
-	t.collectFlagSecrets()
-	if t.workload, err = t.parseRequests(); err != nil {
-		return err
+func (t *serviceCommand) parseFlags() (s *subject, err error) {
+	s = &subject{}
+	t.collectFlagSecrets(t.options)
+	if s.user.named, err = t.parseRequests(t.options); err != nil {
+		return nil, err
 	}
-	for _, line := range t.headers {
+	for _, line := range t.options.headers {
 		if name, _, found := strings.Cut(line, ":"); !found || strings.ContainsAny(name, " \t") || name == "" || strings.ContainsAny(line, "\r\n") {
-			return errors.New(`--header: want one line of the form "NAME: VALUE", such as "X-API-Key: secret"`)
+			return nil, errors.New(`--header: want one line of the form "NAME: VALUE", such as "X-API-Key: secret"`)
 		}
 	}
-	if t.login, err = t.parseRequestFlag("--login", t.logins); err != nil {
-		return err
+	if s.user.login, err = t.parseRequestFlag("--login", t.options.logins); err != nil {
+		return nil, err
 	}
-	if err := errors.Join(t.validateTestFileName(), t.validateFaultFlags(), t.readScenario()); err != nil {
-		return err
+	if err := errors.Join(t.options.validateTestFileName(), t.options.validateFaultFlags(), t.readScenario(&s.user)); err != nil {
+		return nil, err
 	}
-	t.named = t.workload
-	for i, v := range t.env {
+	s.user.checks = slices.Concat(s.user.scenario.Checks, t.options.checkFlags)
+	for i, v := range t.options.env {
 		if name, _, found := strings.Cut(v, "="); !found || name == "" {
-			return fmt.Errorf("the value of --env flag number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
+			return nil, fmt.Errorf("the value of --env flag number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
 		}
 	}
-	if err := t.parseServerFlags(); err != nil {
-		return err
+	if s.servers, err = t.parseServerFlags(t.options.schemas, t.options.realFlags, t.options.withFlags); err != nil {
+		return nil, err
 	}
-	t.machines, err = t.machineGroupsFromFlags()
-	return err
+	s.machines, err = machineGroupsFromFlags(t.options, &s.servers)
+	return s, err
 }
-
-// warn adds warnings to the report, except those that it already has.
-func (t *serviceCommand) warn(texts ...string) {
-	for _, text := range texts {
-		if !slices.Contains(t.report.Warnings, text) {
-			t.report.Warnings = append(t.report.Warnings, text)
-		}
-	}
-}
-
-// printLine prints a labeled line of the report, unless --json is set.
-func (t *serviceCommand) printLine(label, format string, args ...any) {
-	var to io.Writer = t.out
-	if t.heldLines != nil {
-		to = t.heldLines
-	}
-	if !t.json {
-		_, _ = fmt.Fprintf(to, "  %-10s %s\n", label, fmt.Sprintf(format, args...))
-	}
-}
-
-// oneLine replaces each run of white space in a text with one space.
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -94,18 +94,15 @@ func TestFileFlagOverridesGeneratedFile(t *testing.T) {
 	buildProgram = func(context.Context, *progressLine, string, []string) (*program.Program, error) {
 		return &program.Program{}, nil
 	}
-	generated := func() *needs.Requirements {
-		return &needs.Requirements{Files: map[string]string{"a.json": "", "conf/b.json": "", "c.json": ""}}
-	}
+	generated := &needs.Requirements{Files: map[string]string{"a.json": "", "conf/b.json": "", "c.json": ""}}
 	var out strings.Builder
-	c := serviceCommand{console: newConsole(&out, &out), files: []string{"./a.json", "conf"}, machines: []*machineGroup{{name: "s"}},
-		needs: generated(), fallbackNeeds: generated()}
-	if err := c.buildPrograms(t.Context()); err != nil {
+	c := newServiceCommand(newConsole(&out, &out), &serviceOptions{files: []string{"./a.json", "conf"}})
+	machines := []*machineGroup{{name: "s"}}
+	if err := c.buildPrograms(t.Context(), machines); err != nil {
 		t.Fatal(err)
 	}
-	c.useFallbacks()
-	if c.printEnvironment(); c.report.Settings != "its own c.json" {
-		t.Errorf("the settings are %q, want only c.json", c.report.Settings)
+	if got := newDeployment(c.console, c.options, machines, &serverSet{}, generated).describeSettings(); got != "its own c.json" {
+		t.Errorf("the settings are %q, want only c.json", got)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // requests one at a time. It implements survey.World.
 type probeSimulation struct {
 	*stepper.Simulation
-	trial      *serviceCommand
+	deployment *deployment
 	ctx        context.Context
 	seed       netsim.Seed
 	reached    map[*server]bool // servers that the program connected to, across resets
@@ -26,15 +26,17 @@ type probeSimulation struct {
 	readWrites bool             // a read has changed data on a real server
 	last       traceEvent       // the latest request
 	crash      *failureReport   // the first panic or unexpected exit
+
+	firstErrorLine string // the program's error output at its first 5xx response
 }
 
-func (t *serviceCommand) newProbeSimulation(ctx context.Context, seed netsim.Seed) (*probeSimulation, error) {
-	s := &probeSimulation{trial: t, ctx: ctx, seed: seed, reached: map[*server]bool{}}
+func newProbeSimulation(ctx context.Context, d *deployment, seed netsim.Seed) (*probeSimulation, error) {
+	s := &probeSimulation{deployment: d, ctx: ctx, seed: seed, reached: map[*server]bool{}}
 	return s, s.startSimulation()
 }
 
 func (s *probeSimulation) startSimulation() (err error) {
-	s.Simulation, err = stepper.New(s.ctx, s.trial.simulatedMachines(), s.seed, netsim.Millisecond)
+	s.Simulation, err = stepper.New(s.ctx, s.deployment.simulatedMachines(), s.seed, netsim.Millisecond)
 	s.lastChange, s.OnStatements = 0, func(r program.ServerResponse) {
 		if slices.ContainsFunc(r.Statements, func(s program.Statement) bool { return s.Changed }) {
 			s.lastChange = s.Now()
@@ -44,11 +46,11 @@ func (s *probeSimulation) startSimulation() (err error) {
 }
 
 // startWithTables starts the service, and returns the rows with which its database starts.
-func (t *serviceCommand) startWithTables(ctx context.Context) (s *probeSimulation, tables map[string][]outside.Row, err error) {
-	if s, err = t.newProbeSimulation(ctx, 1); err != nil {
+func startWithTables(ctx context.Context, d *deployment) (s *probeSimulation, tables map[string][]outside.Row, err error) {
+	if s, err = newProbeSimulation(ctx, d, 1); err != nil {
 		return nil, nil, err
 	}
-	if err = s.Wait(t.readyAt()); err == nil {
+	if err = s.Wait(d.readyAt()); err == nil {
 		tables, err = outside.Snapshot(s.World)
 	}
 	if err != nil {
@@ -61,12 +63,12 @@ func (t *serviceCommand) startWithTables(ctx context.Context) (s *probeSimulatio
 func (s *probeSimulation) recordCrash() {
 	if err := program.NoCrashes(s.World); err != nil && s.crash == nil {
 		text, stack, _ := strings.Cut(err.Error(), "\n")
-		s.crash = &failureReport{Rule: program.CrashRule, Text: text, Details: stack, Seed: 1, Story: []traceEvent{s.last}, Reproduce: s.trial.reproCommand("none", 1)}
+		s.crash = &failureReport{Rule: program.CrashRule, Text: text, Details: stack, Seed: 1, Story: []traceEvent{s.last}, Reproduce: s.deployment.options.reproCommand("none", 1)}
 	}
 }
 
 func (s *probeSimulation) close() {
-	for _, server := range s.trial.servers {
+	for _, server := range s.deployment.servers.all {
 		s.reached[server] = s.reached[server] || s.serverSession(server) != nil
 	}
 	s.recordCrash()
@@ -89,11 +91,11 @@ func (s *probeSimulation) programOutput() string { return strings.Join(s.Service
 func (s *probeSimulation) roundTrip(m program.Message, timeout netsim.Time) (program.Message, error) {
 	s.recordCrash()
 	answer, err := s.RoundTrip(m, timeout)
-	s.last = traceEvent{Seconds: s.Now().Duration().Seconds(), Text: s.trial.describeMessage(m) + "; response: " + formatResponse(answer), Wrong: true}
+	s.last = traceEvent{Seconds: s.Now().Duration().Seconds(), Text: s.deployment.describeMessage(m) + "; response: " + formatResponse(answer), Wrong: true}
 	s.recordCrash()
-	s.trial.collectMessageSecrets(answer)
-	if s.trial.verbose {
-		fmt.Fprintf(s.trial.progress, "    %8.3f s  %s; response: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), formatResponse(answer))
+	s.deployment.collectMessageSecrets(answer)
+	if s.deployment.options.verbose {
+		fmt.Fprintf(s.deployment.progress, "    %8.3f s  %s; response: %s\n", s.Now().Duration().Seconds(), oneLine(m.String()), formatResponse(answer))
 	}
 	return answer, err
 }
@@ -103,9 +105,9 @@ func (s *probeSimulation) Ask(m program.Message) (program.Message, error) {
 	before := s.lastChange
 	answer, err := s.roundTrip(m, 10*netsim.Second)
 	s.readWrites = s.readWrites || m.Method == http.MethodGet && s.lastChange != before
-	if text := s.Service().Output(); answer.Status >= http.StatusInternalServerError && s.trial.firstErrorLine == "" {
+	if text := s.Service().Output(); answer.Status >= http.StatusInternalServerError && s.firstErrorLine == "" {
 		if i := slices.IndexFunc(text[max(0, len(text)-4):], errorLine.MatchString); i >= 0 {
-			s.trial.firstErrorLine = oneLine(text[max(0, len(text)-4)+i])
+			s.firstErrorLine = oneLine(text[max(0, len(text)-4)+i])
 		}
 	}
 	return answer, err
@@ -119,18 +121,9 @@ func (s *probeSimulation) Restart() error {
 	if err := s.InjectFault(netsim.Fault{Kind: netsim.Stop, For: netsim.Millisecond, Nodes: netsim.Nodes(0)}); err != nil {
 		return err
 	}
-	return s.WaitFor(netsim.Second+2*s.trial.report.StartsWithin, func() bool {
-		return s.Service() != before && slices.Contains(s.Service().ListeningPorts(), s.trial.report.Port)
+	return s.WaitFor(netsim.Second+2*s.deployment.startsWithin, func() bool {
+		return s.Service() != before && slices.Contains(s.Service().ListeningPorts(), s.deployment.port)
 	})
-}
-
-// warmUpTime is how long a program runs before it gets the first trial request. It leaves time for a leader election,
-// for example.
-const warmUpTime = 3 * netsim.Second
-
-// readyAt returns the time at which a service that has just been started can take requests.
-func (t *serviceCommand) readyAt() netsim.Time {
-	return t.report.StartsWithin + warmUpTime + t.machines[0].program.Warms
 }
 
 // Reset implements survey.World.
@@ -139,7 +132,7 @@ func (s *probeSimulation) Reset() error {
 	if err := s.startSimulation(); err != nil {
 		return err
 	}
-	return s.Wait(s.trial.readyAt())
+	return s.Wait(s.deployment.readyAt())
 }
 
 // formatResponse formats a response on one line.

@@ -8,150 +8,132 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
+	"github.com/sequitur-kv/sequitur/internal/try/survey"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
-	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// reportUndecided prints the verdict "undecided", with err as the reason. It is used when no workload could be found
-// for the service.
-func (t *serviceCommand) reportUndecided(err error) error {
-	why := stripProgramRestartHint(err.Error())
-	if len(t.unavailable) > 0 {
-		why = t.unavailableMessage() + "\n" + why
-	}
-	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
-	const indent = "             "
-	if why = strings.ReplaceAll(output.Truncate(why), "\n", "\n"+indent); t.report.Port != 0 {
-		t.measureCoverage()
-	} else if len(t.unavailable) == 0 {
-		why += "\n" + indent + "the program may need arguments (after " + t.pkg + "), settings (--env NAME=VALUE), a file or directory (--file PATH), tables (--schema PATH) or a server (--real, --with)"
-	}
-	return t.printSummary(output.ExitUndecided, why, 0)
+// evidence holds everything on which the verdict rests. Its methods only read it.
+type evidence struct {
+	discovery
+	options   *serviceOptions
+	subject   *subject
+	validated []survey.Trait // the statuses of the scenario, run from top to bottom
+	results   testResults
 }
 
-// printVerdict prints the overall verdict, and returns an error that carries the corresponding exit code. The service
-// passes (the verdict "holds") only if it passes under every group of faults and enough routes were checked.
-func (t *serviceCommand) printVerdict(interrupted bool) error {
-	total := t.warnOfCoverageGaps()
-	code, text := output.ExitOK, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
-	if t.report.ReadBack == 0 {
-		text = "no failure was found; lost writes were not checked, which needs runs with faults and a write that can be read back"
+// A verdict is the conclusion from the evidence.
+type verdict struct {
+	code     int    // the exit code
+	text     string // for the last line of the report
+	why      string // the reason why the verdict is undecided
+	sent     int    // the number of requests in all runs
+	coverage coverage
+	warnings []string
+}
+
+// undecided returns the verdict for a service for which no workload could be found, with err as the reason.
+func (e *evidence) undecided(err error) verdict {
+	why := stripProgramRestartHint(err.Error())
+	if len(e.unavailable) > 0 {
+		why = e.unavailableMessage() + "\n" + why
 	}
-	uncovered := ""
-	if t.noHTTP {
-		text = "all committed values survived every restart"
+	v := verdict{code: output.ExitUndecided, why: why}
+	const indent = "             "
+	if why = strings.ReplaceAll(output.Truncate(why), "\n", "\n"+indent); e.deployment.port != 0 {
+		v.coverage = e.measureCoverage()
+	} else if len(e.unavailable) == 0 {
+		why += "\n" + indent + "the program may need arguments (after " + e.options.pkg + "), settings (--env NAME=VALUE), a file or directory (--file PATH), tables (--schema PATH) or a server (--real, --with)"
+	}
+	v.text = why
+	return v
+}
+
+// decide returns the overall verdict. The service passes (the verdict "holds") only if it passes under every group of
+// faults and enough routes were checked.
+func (e *evidence) decide(interrupted bool) (v verdict) {
+	v.warnings, v.sent = e.coverageGaps()
+	v.code, v.text = output.ExitOK, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(e.results.acknowledged, "write"), words.Grouped(uint64(e.results.readBack)))
+	if e.results.readBack == 0 {
+		v.text = "no failure was found; lost writes were not checked, which needs runs with faults and a write that can be read back"
+	}
+	if e.deployment.noHTTP {
+		v.text = "all committed values survived every restart"
 	} else {
-		uncovered = t.measureCoverage()
+		v.coverage = e.measureCoverage()
 	}
-	if skipped := len(t.report.Routes) - t.report.CheckedRoutes; skipped > 0 {
-		text += "; " + words.Counted(skipped, "write route") + " skipped (see above), which you can describe in try.hurl"
+	if skipped := len(v.coverage.routes) - v.coverage.checked; skipped > 0 {
+		v.text += "; " + words.Counted(skipped, "write route") + " skipped (see above), which you can describe in try.hurl"
 	}
-	t.report.Verdict = lab.Holds.String()
 	var failed []string
-	for _, tried := range t.report.Tried {
+	for _, tried := range e.results.tried {
 		switch tried.Verdict {
 		case lab.Violated.String():
 			failed = append(failed, faultGroupNamed(tried.Faults).description)
 		case lab.Undecided.String():
-			t.report.Why = cmp.Or(t.report.Why, tried.Why)
+			v.why = cmp.Or(v.why, tried.Why)
 		}
 	}
 	switch {
 	case len(failed) > 0:
-		code, t.report.Verdict, t.report.Why, text = output.ExitFailed, lab.Violated.String(), "", "with "+strings.Join(slices.Compact(failed), "; with ")
+		v.code, v.why, v.text = output.ExitFailed, "", "with "+strings.Join(slices.Compact(failed), "; with ")
 	case interrupted:
-		t.report.Why = "it was interrupted"
-	case len(t.survey.Doubts) > 0 && t.needsReadBack():
-		t.report.Why = t.unreadableWriteMessage()
-	case len(t.report.Tried) == 0:
-		t.report.Why = "none of the selected faults applies to this program"
+		v.why = "it was interrupted"
+	case len(e.workload.Doubts) > 0 && e.workload.needsReadBack(e.subject.user.named, e.results.raced):
+		v.why = e.workload.unreadableWriteMessage()
+	case len(e.results.tried) == 0:
+		v.why = "none of the selected faults applies to this program"
 	default:
-		t.report.Why = cmp.Or(t.report.Why, uncovered)
+		v.why = cmp.Or(v.why, v.coverage.why)
 	}
-	if t.report.Why != "" {
-		code, t.report.Verdict, text = output.ExitUndecided, lab.Undecided.String(), t.report.Why+t.suggestFlags()
+	if v.why != "" {
+		v.code, v.text = output.ExitUndecided, v.why+e.suggestFlags()
 	}
-	return t.printSummary(code, text, total)
+	return v
 }
 
-// printSummary prints the end of the report, or all of it as JSON, and returns an error that carries the exit code.
-// total is the number of requests sent.
-func (t *serviceCommand) printSummary(code int, text string, total int) error {
-	if code != output.ExitOK {
-		t.warnOfRedisRestrictions()
-	}
-	t.printCoverage()
-	if total > 0 {
-		t.printLine("sent", "%s: %s", words.Counted(total, "request"), formatCounts(t.report.Answers))
-	}
-	if len(t.report.Reached) > 0 {
-		t.printLine("reached", "%s", formatCounts(t.report.Reached))
-	}
-	for _, w := range t.report.Warnings {
-		t.printLine("warning", "%s", oneLine(w))
-	}
-	t.printLine(map[int]string{output.ExitOK: "holds", output.ExitFailed: "fails", output.ExitUndecided: "undecided"}[code], "%s", text)
-	if t.json {
-		return cmp.Or[error](t.out.WriteJSON(&t.report), exitError(code))
-	}
-	return exitError(code)
-}
-
-// needsReadBack reports whether a write that cannot be read back reliably leaves the verdict undecided. A guessed list
-// may be a ranking or a sample, so it does not outweigh a search for races.
-func (t *serviceCommand) needsReadBack() bool {
-	return len(t.raced) == 0 || t.survey.Stale || slices.ContainsFunc(t.named, func(r web.Request) bool { return r.Reads() })
-}
-
-// unreadableWriteMessage describes the first write whose value a later read did not return, even in a run without
-// faults. Only the user can decide whether that is data loss.
-func (t *serviceCommand) unreadableWriteMessage() string {
-	return oneLine(t.survey.Doubts[0]) + ", with one client and no faults. If this route is not meant to store its input, select the others with --request"
-}
-
-func (t *serviceCommand) unavailableMessage() string {
-	return "the service connects to " + words.List(t.unavailable) + ", which try does not support"
+func (e *evidence) unavailableMessage() string {
+	return "the service connects to " + words.List(e.unavailable) + ", which try does not support"
 }
 
 // suggestFlags returns a hint on which flags to pass when a run verified no writes, or "" if no hint applies.
-func (t *serviceCommand) suggestFlags() string {
+func (e *evidence) suggestFlags() string {
 	switch {
-	case t.noHTTP || len(t.survey.Doubts) > 0 || t.report.ReadBack+len(t.raced) > 0 || len(t.report.Tried) == 0:
+	case e.deployment.noHTTP || len(e.workload.Doubts) > 0 || e.results.readBack+len(e.results.raced) > 0 || len(e.results.tried) == 0:
 		return ""
-	case len(t.writeRouteNames(t.script)) == 0:
+	case len(e.subject.routes.writeRouteNames(e.workload.Script)) == 0:
 		return "; no request writes data; add one with --request 'PUT /path $value'"
-	case t.report.Acknowledged == 0:
+	case e.results.acknowledged == 0:
 		return "; --verbose prints the responses, which may show that the requests need a login, a setup or other values"
 	}
 	return "; add a read that returns the written values with --request 'GET /path'"
 }
 
-// warnOfCoverageGaps adds a warning for each reason why parts of the service went untested, such as rejected requests.
-// It returns the total number of requests sent.
-func (t *serviceCommand) warnOfCoverageGaps() (total int) {
+// coverageGaps returns a warning for each reason why parts of the service went untested, such as rejected requests. It
+// also returns the total number of requests sent.
+func (e *evidence) coverageGaps() (warnings []string, total int) {
 	const fewRuns = 10
 	failed := 0
-	for outcome, n := range t.report.Answers {
+	for outcome, n := range e.results.answers {
 		if total += n; outcome >= "400" && !slices.Contains([]string{"404", "409", "410", "412"}, outcome) { // these depend on the data
 			failed += n
 		}
 	}
 	if failed*2 > total {
-		t.warn(fmt.Sprintf("%d %% of the requests were rejected or failed, so much was not tested; correct them with --request, --login or try.hurl", failed*100/total))
+		warnings = append(warnings, fmt.Sprintf("%d %% of the requests were rejected or failed, so much was not tested; correct them with --request, --login or try.hurl", failed*100/total))
 	}
-	for _, tried := range t.report.Tried {
-		if tried.Failure == nil && tried.Faults != racesGroup && tried.Runs < uint64(min(fewRuns, t.seeds)) && t.seed == 0 {
-			t.warn("some kinds of fault had time for only a few runs; raise --for")
+	for _, tried := range e.results.tried {
+		if tried.Failure == nil && tried.Faults != racesGroup && tried.Runs < uint64(min(fewRuns, e.options.seeds)) && e.options.seed == 0 {
+			warnings = append(warnings, "some kinds of fault had time for only a few runs; raise --for")
 		}
 	}
-	if len(t.survey.Doubts) > 0 && !t.needsReadBack() {
-		t.warn(t.unreadableWriteMessage())
+	if len(e.workload.Doubts) > 0 && !e.workload.needsReadBack(e.subject.user.named, e.results.raced) {
+		warnings = append(warnings, e.workload.unreadableWriteMessage())
 	}
-	if len(t.unavailable) > 0 {
-		t.warn(t.unavailableMessage())
+	if len(e.unavailable) > 0 {
+		warnings = append(warnings, e.unavailableMessage())
 	}
-	if t.needs != nil && t.needs.GRPC && !t.noHTTP {
-		t.warn("the service uses gRPC, which try does not support, so only its HTTP routes were tested")
+	if e.deployment.needs.GRPC && !e.deployment.noHTTP {
+		warnings = append(warnings, "the service uses gRPC, which try does not support, so only its HTTP routes were tested")
 	}
-	return total
+	return warnings, total
 }

@@ -2,11 +2,8 @@ package try
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"go/format"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -42,14 +39,14 @@ func TestTry(t *testing.T) {
 // writeTest implements --write-test. It generates a Go test that repeats this command.
 func (t *serviceCommand) writeTest(ctx context.Context) error {
 	here, _ := filepath.Abs(".") // on error, the generated test gets a wrong path and reports it
-	dir, _ := filepath.Abs(filepath.Dir(t.testFile))
+	dir, _ := filepath.Abs(filepath.Dir(t.options.testFile))
 	workingDir, _ := filepath.Rel(dir, here)
 	secrets := &generatedTestSecrets{set: t.secrets}
-	args := secrets.goExpressions(t.commandLine(strings.Join(t.faultNames, ","), t.seed))
+	args := secrets.goExpressions(t.options.commandLine(strings.Join(t.options.faultNames, ","), t.options.seed))
 	var imports, names, prologue string
 	for _, v := range secrets.used {
 		names += fmt.Sprintf(", %q", v.Variable)
-		t.printLine("test", "reads the environment variable %s, a secret from %s", v.Variable, v.Origin)
+		t.log.printLine("test", "reads the environment variable %s, a secret from %s", v.Variable, v.Origin)
 	}
 	if names != "" {
 		imports, prologue = "\n"+`"github.com/sequitur-kv/sequitur/netsim/program/programtest"`, "secrets := programtest.ReadSecrets(t"+names+")\n"
@@ -57,29 +54,12 @@ func (t *serviceCommand) writeTest(ctx context.Context) error {
 	pkg, _ := goList(context.WithoutCancel(ctx), dir, "{{.Name}}") // the directory may have no package yet
 	text, err := format.Source(fmt.Appendf(nil, testTemplate, append(pkg, "main")[0], imports, prologue, output.CommandPackage, args, filepath.ToSlash(workingDir)))
 	if err == nil {
-		err = output.CreateFile(t.testFile, string(text), t.secrets)
+		err = output.CreateFile(t.options.testFile, string(text), t.secrets)
 	}
 	if err != nil {
 		return fmt.Errorf("--write-test: %w", err)
 	}
-	t.printLine("wrote", "%s; in its directory, run: go get -tool %s && go test", t.testFile, output.CommandPackage)
-	return nil
-}
-
-// validateTestFileName validates the file name of --write-test before any work is done.
-func (t *serviceCommand) validateTestFileName() error {
-	if t.testFile == "" {
-		return nil
-	}
-	if !strings.HasSuffix(t.testFile, "_test.go") {
-		return fmt.Errorf("--write-test %s: the file name must end in _test.go", t.testFile)
-	}
-	if _, err := os.Stat(t.testFile); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("--write-test %s: the file already exists; choose another name", t.testFile)
-	}
-	if _, err := os.Stat(filepath.Dir(t.testFile)); err != nil {
-		return fmt.Errorf("--write-test: %w", err)
-	}
+	t.log.printLine("wrote", "%s; in its directory, run: go get -tool %s && go test", t.options.testFile, output.CommandPackage)
 	return nil
 }
 
