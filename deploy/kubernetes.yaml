@@ -1,7 +1,7 @@
 # Six nodes in two shards on Kubernetes:
 #   kubectl apply -f kubernetes.yaml
 # Push the image to a registry that Kubernetes can pull from, and set its name below.
-# Clients inside Kubernetes use http://sequitur:8085. docs/store/operations.md explains
+# Clients inside Kubernetes use http://sequitur:8085. docs/store/deploy.md explains
 # this manifest and how to add nodes.
 #
 # Anyone who can reach the ports has full access. To start with TLS and authentication:

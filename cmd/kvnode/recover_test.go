@@ -146,7 +146,7 @@ func fingerprints(t *testing.T, dirs []string) map[string]string {
 func runbook(t *testing.T) (recovery, node, status string) {
 	t.Helper()
 	commands := runbookCommands(t, disasterEntry)
-	if len(commands) != 3 || !strings.Contains(readText(t, "../../docs/store/operations.md"), strings.Join(commands, "\n")) {
+	if len(commands) != 3 || !strings.Contains(readText(t, "../../docs/store/recovery.md"), strings.Join(commands, "\n")) {
 		t.Fatalf("the runbook must have the manual's three commands, but has %q", commands)
 	}
 	args := func(i int) string { return strings.TrimPrefix(commands[i], "kvnode ") }

@@ -20,7 +20,7 @@ const (
 	adminTimeout = 11 * second // a node responds to a change of members or shards within 10 s
 )
 
-// operator reshards the cluster, and follows the procedures of docs/store/operations.md. It implements netsim.Node. Its
+// operator reshards the cluster, and follows the procedures of the manual in docs/store. It implements netsim.Node. Its
 // work is a coroutine, which is resumed for each event.
 type operator struct {
 	run    *run
