@@ -28,8 +28,8 @@ func newRulesCommand() *cobra.Command {
 		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
 of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
 applies to it. The rules are defined in internal/kvsim: those in noderules and writerules apply to
-the mixed scenarios too, and the group oracle takes the place of those in invariants. The volume
-scenarios check only the group volume.
+the mixed scenarios too, and the group oracle takes the place of those in invariants. In the
+volume scenarios, the group volume does.
 
 Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.
 
