@@ -114,8 +114,8 @@ images: ## regenerate docs/images (needs Chromium and Graphviz)
 bench: ## print the benchmark table (15 minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
-soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html
-	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m)
+soak: ## run a real cluster under load and faults for MINUTES=10, after an upgrade from BASE if it is set (needs Linux)
+	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m) $(if $(BASE),-base $(BASE))
 
 soak-alerts: ## run a healthy cluster under load for SOAK=40m, and check that no alert fires (needs Linux and promtool)
 	@[ "$$(go env GOOS)" = linux ] || { echo "soak-alerts: the test runs only on Linux" >&2; exit 1; }

@@ -382,9 +382,10 @@ var table = []packagePolicy{
 	},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
-		// responses, and client for YCSB and leases. Only the module in bench/peers imports etcd and NATS.
+		// responses, and client for YCSB, leases and the soak test. Only the module in bench/peers imports etcd and
+		// NATS.
 		packages: "./internal/tools/bench/...",
-		allow:    []string{"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/bench/suite", "./internal/tools/checkout", "./internal/base/words", router},
+		allow:    []string{"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/bench/suite", "./internal/tools/checkout", "./internal/base/words", router, "golang.org/x/sys/unix"},
 	},
 	{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each

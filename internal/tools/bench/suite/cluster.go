@@ -103,11 +103,16 @@ func withPopulatedCluster(o options, nodes, shards int, fn func(*cluster, *keysp
 
 // startNode starts the process of the node at s.addresses[i], with args as additional arguments.
 func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
+	return startServerProcess(s.ctx, s.env, s.kvnode, s.nodeArgs(i, append(args, "--log-level", "error")...)...)
+}
+
+// nodeArgs appends the arguments of the node at s.addresses[i] to args.
+func (s *cluster) nodeArgs(i int, args ...string) []string {
 	view := s.addresses
 	if s.relays != nil {
 		view, args = s.relays, append(args, "--listen-address", s.addresses[i])
 	}
-	args = append(args, "--socket-address", view[i], "--view", strings.Join(view, ","), "--log-level", "error")
+	args = append(args, "--socket-address", view[i], "--view", strings.Join(view, ","))
 	if s.data == "" {
 		args = append(args, "--in-memory")
 	} else {
@@ -122,7 +127,7 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	if i == 0 && s.debug != "" {
 		args = append(args, "--debug-address", s.debug)
 	}
-	return startServerProcess(s.ctx, s.env, s.kvnode, args...)
+	return args
 }
 
 func (s *cluster) dataDir(i int) string { return filepath.Join(s.data, fmt.Sprint(i)) }

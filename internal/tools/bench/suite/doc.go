@@ -68,7 +68,15 @@
 //	recording.go             the cost of recording a node's inputs
 //	many_watchers.go         the cost of thousands of watchers
 //	earlier_release.go       this source tree against an earlier release
-//	soak.go                  the soak test, a long run in which soak_session.go checks every response
-//	soak_faults.go           its fault injection
-//	soak_metrics.go          its check for resource growth; soak_charts.go renders the charts
+//
+// The soak test:
+//
+//	soak.go                  the course of the test; soak_record.go collects its results and gives the verdict
+//	soak_cluster.go          the nodes in three regions; soak_disk_linux.go delays their syncs
+//	soak_faults.go           the faults; soak_upgrade.go upgrades the cluster before them
+//	soak_load.go             the clients, and the final checks
+//	soak_session.go          gets, puts and deletes
+//	soak_commands.go         counters, conditional updates, transfers and a lease
+//	soak_watch.go            watches
+//	soak_metrics.go          the check for resource growth; soak_charts.go renders the charts
 package suite

@@ -15,13 +15,18 @@ const minThroughputVsEarlierRelease = 0.98
 // cluster built from an earlier commit.
 func benchAgainstEarlierCommit(o options, w io.Writer) error {
 	before := o
-	before.kvnode = filepath.Join(o.scratch, "earlier-kvnode")
-	err := checkout.WithTree(o.ctx, o.base, func(tree string) error {
-		return runProgram(o.ctx, "go", "-C", tree, "build", "-o", before.kvnode, "./cmd/kvnode")
-	})
-	if err != nil {
+	var err error
+	if before.kvnode, err = buildEarlierKvnode(o); err != nil {
 		return err
 	}
 	p := clusterComparison{description: "runs this tree while the other runs " + o.base, names: [2]string{"earlier", "current"}, targets: [2]float64{minThroughputVsEarlierRelease, minThroughputVsEarlierRelease}}
 	return p.run(o, w, before, o)
+}
+
+// buildEarlierKvnode builds the kvnode of o.base, and returns its path.
+func buildEarlierKvnode(o options) (string, error) {
+	kvnode := filepath.Join(o.scratch, "earlier-kvnode")
+	return kvnode, checkout.WithTree(o.ctx, o.base, func(tree string) error {
+		return runProgram(o.ctx, "go", "-C", tree, "build", "-o", kvnode, "./cmd/kvnode")
+	})
 }

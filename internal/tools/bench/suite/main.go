@@ -44,6 +44,8 @@ type options struct {
 	rate   int           // requests per second
 	period time.Duration // length of each measured phase
 
+	baseKvnode string // binary of the release from which a soak test upgrades
+
 	base     string      // earlier commit to compare with
 	record   string      // directory for the nodes' recordings; if empty, none are made
 	security credentials // credentials of the nodes
@@ -131,12 +133,19 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 		return benchLease
 	case "soak":
 		o.durable = true
-		rate(300)
-		flags.DurationVar(&o.period, "for", 10*time.Minute, "duration of the test")
-		flags.StringVar(&o.picture, "picture", "soak.html", "output file for the charts")
+		o.addSoakFlags(flags)
 		return benchSoak
 	}
 	return nil
+}
+
+func (o *options) addSoakFlags(flags *flag.FlagSet) {
+	flags.IntVar(&o.rate, "rate", 50, "calls per second")
+	flags.DurationVar(&o.period, "for", 10*time.Minute, "duration of the test, including the upgrade")
+	flags.StringVar(&o.picture, "picture", "soak.html", "output file for the charts")
+	flags.StringVar(&o.base, "base", "", "start on this release or commit, and upgrade under load before the faults begin")
+	flags.StringVar(&o.baseKvnode, "base-kvnode", "", "like -base, but start on this kvnode binary")
+	flags.StringVar(&o.only, "only", "", "inject only the faults whose name contains this text")
 }
 
 func (o *options) addTableFlags(flags *flag.FlagSet) {

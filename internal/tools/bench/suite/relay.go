@@ -13,6 +13,7 @@ import (
 type linkShape struct {
 	roundTrip time.Duration
 	rate      float64 // bytes per second in each direction; 0 means unlimited
+	regions   int     // if positive, site i is in region i%regions, and links within a region have no delay
 }
 
 // linkBuffer is how much traffic a link queues. The rest waits in the senders' sockets.
@@ -25,14 +26,15 @@ type relayNetwork struct {
 
 	mu        sync.Mutex
 	shape     linkShape
-	sites     map[string]int       // by the address of a relay
-	busyUntil map[[2]int]time.Time // by the sites of sender and receiver
-	connected context.Context      // done while the sites are cut off from each other
+	sites     map[string]int           // by the address of a relay, or the name of a client
+	busyUntil map[[2]int]time.Time     // by the sites of sender and receiver
+	blocked   map[[2]int]chan struct{} // by the sites that open and accept a connection; closed by unblock
+	connected context.Context          // done while the sites are cut off from each other
 	cut       context.CancelFunc
 }
 
 func newRelayNetwork(ctx context.Context) *relayNetwork {
-	n := &relayNetwork{ctx: ctx, sites: map[string]int{}, busyUntil: map[[2]int]time.Time{}}
+	n := &relayNetwork{ctx: ctx, sites: map[string]int{}, busyUntil: map[[2]int]time.Time{}, blocked: map[[2]int]chan struct{}{}}
 	n.connect(linkShape{})
 	return n
 }
@@ -51,6 +53,61 @@ func (n *relayNetwork) disconnect() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cut()
+}
+
+// block acts like a firewall that drops the packets of all connections that one site opens to another. Neither end gets
+// an error, and connections in the opposite direction keep working.
+func (n *relayNetwork) block(from, to int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if link := [2]int{from, to}; n.blocked[link] == nil {
+		n.blocked[link] = make(chan struct{})
+	}
+}
+
+// unblock ends all blocks. Connections that were open before a block deliver their data late, as TCP's retransmissions
+// would. Those that were opened during it are closed without delivering anything.
+func (n *relayNetwork) unblock() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, ended := range n.blocked {
+		close(ended)
+	}
+	clear(n.blocked)
+}
+
+// waitWhileBlocked waits until the connections from one site to another are not blocked, and reports whether they were.
+func (n *relayNetwork) waitWhileBlocked(from, to int) bool {
+	n.mu.Lock()
+	ended := n.blocked[[2]int{from, to}]
+	n.mu.Unlock()
+	if ended == nil {
+		return false
+	}
+	select {
+	case <-ended:
+	case <-n.ctx.Done():
+	}
+	return true
+}
+
+// blockableConn is either end of a connection that the site from has opened to the site to.
+type blockableConn struct {
+	net.Conn
+	network  *relayNetwork
+	from, to int
+}
+
+func (c blockableConn) Write(data []byte) (int, error) {
+	c.network.waitWhileBlocked(c.from, c.to)
+	return c.Conn.Write(data)
+}
+
+// addClient places the clients at a site whose requests have a header that ends with name.
+func (n *relayNetwork) addClient(name string, site int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.sites[name] = site
 }
 
 // addServer starts a relay to the server at address. It returns the relay's address, which the server must advertise to
@@ -102,6 +159,9 @@ func (n *relayNetwork) relay(client net.Conn, address string) {
 		return
 	}
 	from, to, alive := n.route(header[:size], client.LocalAddr().String())
+	if n.waitWhileBlocked(from, to) {
+		return
+	}
 	server, err := new(net.Dialer).DialContext(alive, "tcp", address)
 	if err != nil {
 		return
@@ -109,11 +169,17 @@ func (n *relayNetwork) relay(client net.Conn, address string) {
 	hangUp := func() { client.Close(); server.Close() }
 	defer hangUp()
 	defer context.AfterFunc(alive, hangUp)()
+	toClient, toServer := client, server
+	if from != to {
+		toClient, toServer = blockableConn{client, n, from, to}, blockableConn{server, n, from, to}
+	}
 	go func() {
 		defer hangUp()
-		n.carry(client, server, to, from)
+		n.carry(toClient, server, to, from)
+		n.waitWhileBlocked(from, to)
 	}()
-	n.carry(server, io.MultiReader(bytes.NewReader(header[:size]), client), from, to)
+	n.carry(toServer, io.MultiReader(bytes.NewReader(header[:size]), client), from, to)
+	n.waitWhileBlocked(from, to) // a block also hides that the other end has closed the connection
 }
 
 // carry copies one direction of a connection, until reading ends and everything is delivered.
@@ -159,5 +225,8 @@ func (n *relayNetwork) reserve(from, to, size int) (sent, arrival time.Time) {
 		sent = sent.Add(time.Duration(float64(size) / n.shape.rate * float64(time.Second)))
 	}
 	n.busyUntil[link] = sent
+	if regions := n.shape.regions; regions > 0 && from%regions == to%regions {
+		return sent, sent
+	}
 	return sent, sent.Add(n.shape.roundTrip / 2)
 }

@@ -57,3 +57,33 @@ func TestDisconnectAffectsOnlyOtherSites(t *testing.T) {
 		t.Error("another site does not reach the server after connect")
 	}
 }
+
+func TestBlockHoldsOneDirection(t *testing.T) {
+	sys, address := serve(t, func(http.ResponseWriter, *http.Request) {})
+	n := sys.newRelayNetwork()
+	var clients [2]*rawClient
+	var requests [2][]byte
+	for from := range clients {
+		relay, err := n.addServer(address, 1-from)
+		if err == nil {
+			clients[from], err = sys.connect(relay)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.addClient(fmt.Sprint("client-", from), from)
+		requests[from] = rawRequest("GET", "/", fmt.Sprintf("Name: client-%d\r\n", from), "")
+	}
+	expect(t, clients[0].roundTripWithTimeout(requests[0]), "")
+	n.block(0, 1)
+	held := make(chan error, 1)
+	go func() { held <- clients[0].roundTripWithTimeout(requests[0]) }()
+	expect(t, clients[1].roundTripWithTimeout(requests[1]), "")
+	select {
+	case err := <-held:
+		t.Fatalf("a blocked request returned, with the error %v", err)
+	case <-time.After(50 * time.Millisecond):
+	}
+	n.unblock()
+	expect(t, <-held, "")
+}

@@ -2,155 +2,108 @@ package suite
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
+	"os"
 	"sync"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// The numbers of nodes, shards and client sessions in the soak test.
-const (
-	soakNodes    = 7
-	soakShards   = 2
-	soakSessions = 12
-)
-
-// maxFailedPercent limits the share of failed requests, since a cluster that rejects everything violates no guarantee.
-// One of the seven nodes is down for a small part of the time.
-const maxFailedPercent = 5
-
-// soakTest is a long-running test of a cluster under load and faults.
-type soakTest struct {
-	*cluster
-	begin time.Time
-	log   io.Writer
-
-	mu          sync.Mutex
-	faults      []faultRecord
-	measured    []intervalMetrics
-	violations  []string
-	stream      *checker.Stream // checks the operations on keys that all sessions share
-	shared      int             // operations on shared keys
-	owned       int             // operations on keys private to a session
-	requests    int             // all requests of the sessions
-	unavailable int             // requests that were rejected or have an unknown outcome
-}
-
-func newSoakTest(log io.Writer) *soakTest {
-	s := &soakTest{log: log, begin: time.Now(), stream: checker.NewStream(checker.Options{
-		Levels: []checker.Level{checker.CausalConvergence},
-	})}
-	s.stream.Exact = true // each value is written once, and shared keys are never deleted
-	return s
-}
-
+// benchSoak runs the soak test: a cluster in three regions serves default clients through an upgrade and through
+// faults. Every shard keeps a quorum throughout, so no call may fail.
 func benchSoak(o options, w io.Writer) (err error) {
-	s := newSoakTest(w)
-	if s.cluster, err = startCluster(o, soakNodes, soakShards); err != nil {
+	if o.rate < 1 || o.period < 2*samplingInterval {
+		return fmt.Errorf("-rate must be positive and -for at least %v, got %d and %v", 2*samplingInterval, o.rate, o.period)
+	}
+	faults, err := selectSoakFaults(o.only)
+	if err != nil {
 		return err
 	}
-	defer func() { err = cmp.Or(s.stop(), err) }()
-	s.client.Transport = &http.Transport{MaxIdleConnsPerHost: soakSessions}
-	fmt.Fprintf(w, "soak test with %d nodes and %d client sessions at about %d requests/s for %v; each line below is an injected fault or an admin operation\n", soakNodes, soakSessions, o.rate, o.period)
-	s.begin = time.Now()
+	if o.baseKvnode == "" && o.base != "" {
+		if o.baseKvnode, err = buildEarlierKvnode(o); err != nil {
+			return err
+		}
+	}
+	logs, err := os.MkdirTemp("", "soak-logs")
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(w, "the logs of the nodes are in %s, which is kept if the test fails\n", logs)
+	if err = runSoak(o, faults, logs, w); err != nil && !errors.Is(err, errTargetMissed) {
+		return fmt.Errorf("%w\nthe logs of the nodes are in %s", err, logs)
+	}
+	return cmp.Or(os.RemoveAll(logs), err)
+}
 
-	over := make(chan struct{})
-	var working, watching sync.WaitGroup
-	sessions := make([]*soakSession, soakSessions)
-	for i := range sessions {
-		sessions[i] = newSoakSession(s, i)
-		working.Go(func() { sessions[i].run(over, time.Second*soakSessions/time.Duration(o.rate)) })
+func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error) {
+	ctx, cancel := context.WithCancel(o.ctx)
+	defer cancel()
+	c, err := newSoakCluster(ctx, o.data, logs)
+	if err != nil {
+		return err
 	}
-	ended := make(chan struct{})
-	watching.Go(func() { s.sampleProcessMetrics(ended) })
-	failed := s.injectFaults(o.period)
-	close(over)
-	working.Wait()
-	if failed == nil {
-		failed = s.readSharedKeysAfterConvergence(sessions)
+	defer func() { err = cmp.Or(c.stop(), err) }()
+	if err := c.bootstrap(cmp.Or(o.baseKvnode, o.kvnode)); err != nil {
+		return err
 	}
-	close(ended)
-	watching.Wait()
-	if drawn := s.writeCharts(o.picture); drawn != nil {
-		failed = errors.Join(failed, drawn)
+	record := newSoakRecord(w)
+	fmt.Fprintf(w, "soak test with %d nodes in %d regions, %v apart, for %v from %s\n",
+		soakNodes, soakRegions, regionLink.roundTrip, o.period, record.begin.Format("15:04:05.000"))
+	for i, address := range c.relays {
+		fmt.Fprintf(w, "node %d is %s in %s\n", i+1, address, regionName(i%soakRegions))
+	}
+	load, err := newSoakLoad(ctx, c, record)
+	if err != nil {
+		return err
+	}
+	defer load.close()
+	loaded, stopSampling := context.WithCancel(ctx)
+	var sampling sync.WaitGroup
+	sampling.Go(func() { repeatEvery(loaded, samplingInterval, func() { record.sampleProcessMetrics(c) }) })
+	stopLoad := load.start(o.rate)
+
+	operator := &soakOperator{cluster: c, record: record, kvnode: o.kvnode, shards: soakShards}
+	if o.baseKvnode != "" {
+		err = operator.upgrade(o.baseKvnode, o.period)
+	}
+	if err == nil {
+		err = operator.injectFaults(faults, record.begin.Add(o.period))
+	}
+	stopLoad()
+	stopSampling()
+	sampling.Wait()
+	if err == nil {
+		err = record.during("final checks", "final checks", func() error { return load.checkFinalState(c, o.kvnode) })
+	}
+	load.stopWatches()
+
+	if drawn := record.writeCharts(o.picture); drawn != nil {
+		err = errors.Join(err, drawn)
 	} else {
 		fmt.Fprintf(w, "\ncharts written to %s\n", o.picture)
 	}
-	judged := s.reportVerdict()
-	if failed != nil && errors.Is(judged, errTargetMissed) {
-		return failed // errTargetMissed would hide this error unless -strict is set
-	}
-	return errors.Join(failed, judged)
+	return record.reportVerdict(err)
 }
 
-// readSharedKeysAfterConvergence waits for the replicas to converge, then makes every session read all shared keys.
-func (s *soakTest) readSharedKeysAfterConvergence(sessions []*soakSession) error {
-	if _, err := pollUntil(2*time.Minute, "the replicas have not converged", s.hasConverged); err != nil {
-		return err
-	}
-	for key := range soakSharedKeys {
-		var reads []soakResponse
-		for i, session := range sessions {
-			session.node = (i + key) % soakNodes
-			reads = append(reads, session.readSharedKey(key))
-		}
-		s.checkFinalReads(key, reads)
-	}
-	return nil
-}
-
-// checkFinalReads checks that all reads of a shared key succeeded and returned the same value.
-func (s *soakTest) checkFinalReads(key int, reads []soakResponse) {
-	for _, read := range reads {
-		switch {
-		case read.outcome != checker.Acknowledged:
-			s.reportViolation("a final read of shared-%d failed with status %d", key, read.status)
-			return
-		case read.value != reads[0].value:
-			s.reportViolation("the final reads of shared-%d returned both %q and %q", key, reads[0].value, read.value)
-			return
+// repeatEvery calls fn after each interval, until ctx is done.
+func repeatEvery(ctx context.Context, interval time.Duration, fn func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+			fn()
 		}
 	}
 }
 
-// reportViolation records that a response violated a guarantee of the store. Only the first few violations are printed.
-func (s *soakTest) reportViolation(format string, args ...any) {
-	text := fmt.Sprintf("%v: ", time.Since(s.begin).Round(time.Millisecond)) + fmt.Sprintf(format, args...)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.violations = append(s.violations, text); len(s.violations) <= maxPrintedFailures {
-		fmt.Fprintln(s.log, "VIOLATION", text)
+// sleepUnlessDone waits until d has passed or ctx is done.
+func sleepUnlessDone(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
-}
-
-// reportVerdict prints the result of the soak test. It returns an error if a consistency guarantee was violated, an
-// administrative operation failed or too many requests did, and errTargetMissed if the nodes' resource use grew.
-func (s *soakTest) reportVerdict() error {
-	fmt.Fprintf(s.log, "%d operations on keys shared by all sessions, %d on keys private to one session; %d of %d requests failed\n", s.shared, s.owned, s.unavailable, s.requests)
-	grown := s.reportResourceGrowth()
-	report, history, err := s.stream.Close()
-	switch {
-	case err != nil:
-		return err
-	case report.Status() != checker.Holds:
-		if err := report.Explain(s.log, history); err != nil {
-			return err
-		}
-		return fmt.Errorf("the history did not pass the check for causal convergence: the verdict is %v", report.Status())
-	case len(s.violations) > 0:
-		return fmt.Errorf("%d responses were incorrect", len(s.violations))
-	case 100*s.unavailable > maxFailedPercent*s.requests:
-		return fmt.Errorf("%d of %d requests failed, more than %d %%", s.unavailable, s.requests, maxFailedPercent)
-	}
-	for _, f := range s.faults {
-		if f.problem != "" {
-			return fmt.Errorf("the step %q at %v failed: %s", f.name, f.from.Round(time.Second), f.problem)
-		}
-	}
-	fmt.Fprintln(s.log, "no violation: the history is causally convergent, and every session read its own writes")
-	return errIfTargetMissed(grown)
 }

@@ -50,7 +50,7 @@ type faultChartRegion struct {
 }
 
 // writeCharts writes an HTML page with the metrics and the injected faults.
-func (s *soakTest) writeCharts(path string) error {
+func (s *soakRecord) writeCharts(path string) error {
 	measured := s.measured[:max(0, len(s.measured)-1)]
 	if len(measured) == 0 {
 		return fmt.Errorf("cannot draw charts: the soak test must run for at least %v", samplingInterval)
@@ -61,13 +61,16 @@ func (s *soakTest) writeCharts(path string) error {
 	for _, f := range soakMetrics() {
 		charts = append(charts, newChart(&f, measured, x))
 	}
-	failures := soakMetric{name: "failed requests", of: func(m *intervalMetrics) []float64 { return []float64{float64(m.failed)} }}
+	failures := soakMetric{name: "failed calls", of: func(m *intervalMetrics) []float64 { return []float64{float64(m.failed)} }}
 	charts = append(charts, newChart(&failures, measured, x))
 	var bands []faultChartRegion
 	room := 0.0
 	for i, d := range s.faults {
+		if float64(d.from) > whole {
+			break // after the last sample
+		}
 		b := faultChartRegion{
-			X: x(d.from), Width: max(1, x(d.to)-x(d.from)), Number: i + 1, Name: d.name, From: d.from.Round(time.Second),
+			X: x(d.from), Width: max(1, min(x(d.to), chartWidth)-x(d.from)), Number: i + 1, Name: d.name, From: d.from.Round(time.Second),
 			Seconds: (d.to - d.from).Seconds(), Problem: d.problem,
 		}
 		if b.Numbered = b.X >= room; b.Numbered {
@@ -86,8 +89,8 @@ func (s *soakTest) writeCharts(path string) error {
 	}
 	var b strings.Builder
 	err = page.Execute(&b, map[string]any{
-		"Nodes": soakNodes, "Took": time.Duration(whole).Round(time.Second), "Charts": charts, "Bands": bands, "Ticks": ticks, "Violations": s.violations,
-		"Width": chartWidth, "Height": chartHeight,
+		"Nodes": soakNodes, "Took": time.Duration(whole).Round(time.Second), "Charts": charts, "Bands": bands, "Ticks": ticks,
+		"Violations": slices.Concat(s.violations, s.failures), "Width": chartWidth, "Height": chartHeight,
 	})
 	if err != nil {
 		return err

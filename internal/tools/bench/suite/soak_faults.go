@@ -7,145 +7,216 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 )
 
-// faultRecord describes a fault that the soak test injected, or an administrative operation that it ran. The test runs
-// only one of them at a time.
-type faultRecord struct {
-	name     string
-	from, to time.Duration
-	problem  string // error text, or "" on success
+// faultInterval is how long the soak test waits after one fault ends before it injects the next.
+const faultInterval = 5 * time.Second
+
+// soakOperator injects faults and runs administrative operations, one at a time.
+type soakOperator struct {
+	cluster *soakCluster
+	record  *soakRecord
+	kvnode  string // the program under test
+	shards  int
 }
 
-// faultInterval is how long the soak test waits after one fault ends before it injects the next.
-const faultInterval = 7 * time.Second
+// soakFault is a kind of fault or administrative operation. It affects one node, and no node loses the only copy of a
+// write, so every shard keeps its quorum and its data.
+type soakFault struct {
+	kind   string
+	leader bool // the node is the leader of a shard; otherwise it is any node
 
-// injectFaults cycles through the faults and operations that a cluster sees in production, until period has passed.
-// At most one node is down at a time, and no node loses the only copy of a write, so no data may be lost.
-func (s *soakTest) injectFaults(period time.Duration) error {
-	random := rand.New(rand.NewPCG(uint64(s.begin.UnixNano()), 1))
-	shards := soakShards
-	for turn := 0; ; turn++ {
-		if time.Since(s.begin)+faultInterval > period {
-			time.Sleep(time.Until(s.begin.Add(period)))
-			return nil
+	// plan chooses the details for node i. It returns their description, and the function that injects the fault and
+	// repairs it.
+	plan func(o *soakOperator, i int) (details string, act func() error)
+}
+
+// selectSoakFaults returns the faults whose kind contains only.
+func selectSoakFaults(only string) ([]soakFault, error) {
+	const deaf, mute, some, all = true, false, true, false
+	var kinds []string
+	faults := slices.DeleteFunc([]soakFault{
+		{"deaf leader", true, oneWayLinks(deaf, all)},
+		{"mute leader", true, oneWayLinks(mute, all)},
+		{"partly deaf leader", true, oneWayLinks(deaf, some)},
+		{"partly mute leader", true, oneWayLinks(mute, some)},
+		{"deaf node", false, oneWayLinks(deaf, all)},
+		{"mute node", false, oneWayLinks(mute, all)},
+		{"slow disk of a leader", true, (*soakOperator).slowDisk},
+		{"slow disk", false, (*soakOperator).slowDisk},
+		{"frozen leader", true, (*soakOperator).freeze},
+		{"frozen node", false, (*soakOperator).freeze},
+		{"killed leader", true, (*soakOperator).kill},
+		{"killed node", false, (*soakOperator).kill},
+		{"restart", false, withoutDetails((*soakOperator).restart)},
+		{"replacement", false, withoutDetails((*soakOperator).replace)},
+		{"reshard", false, (*soakOperator).reshard},
+		{"backup", false, withoutDetails((*soakOperator).downloadBackup)},
+	}, func(f soakFault) bool {
+		kinds = append(kinds, f.kind)
+		return !strings.Contains(f.kind, only)
+	})
+	if len(faults) == 0 {
+		return nil, fmt.Errorf("-only %q matches none of the faults: %s", only, strings.Join(kinds, ", "))
+	}
+	return faults, nil
+}
+
+func withoutDetails(act func(*soakOperator, int) error) func(*soakOperator, int) (string, func() error) {
+	return func(o *soakOperator, i int) (string, func() error) {
+		return "", func() error { return act(o, i) }
+	}
+}
+
+// injectFaults injects all faults in a random order, again and again until end.
+func (o *soakOperator) injectFaults(faults []soakFault, end time.Time) error {
+	for {
+		for _, n := range rand.Perm(len(faults)) {
+			sleepUnlessDone(o.cluster.ctx, min(faultInterval, time.Until(end)))
+			if err := o.cluster.ctx.Err(); err != nil || !time.Now().Before(end) {
+				return err
+			}
+			if err := o.inject(faults[n]); err != nil {
+				return err
+			}
 		}
-		time.Sleep(faultInterval)
-		i := random.IntN(soakNodes)
-		away := time.Duration(random.Int64N(int64(6 * time.Second)))
-		name := fmt.Sprintf("node %d", i+1)
-		var act func() error
-		switch turn % 7 {
-		case 0:
-			name, act = name+" is frozen", func() error { return s.pauseNode(i, away) }
-		case 1:
-			name, act = name+" is killed", func() error { return s.stopAndRestartNode(i, syscall.SIGKILL, away) }
-		case 2:
-			shards = 5 - shards
-			name, act = fmt.Sprintf("reshard to %d", shards), func() error { return s.requestReshard(shards) }
-		case 3:
-			name, act = name+" is restarted", func() error { return s.stopAndRestartNode(i, syscall.SIGTERM, 0) }
-		case 4:
-			name, act = name+" is backed up", func() error { return s.downloadBackup(i) }
-		case 5:
-			name, act = name+" is replaced", func() error { return s.replaceNode(i, shards) }
-		default:
-			name, act = "all keys are listed", s.checkSharedKeyListing
-		}
-		d := faultRecord{name: name, from: time.Since(s.begin)}
-		if err := act(); err != nil {
-			d.problem = err.Error()
-		}
-		d.to = time.Since(s.begin)
-		s.mu.Lock()
-		s.faults = append(s.faults, d)
-		s.mu.Unlock()
-		fmt.Fprintf(s.log, "%8s  %-24s %6.2f s  %s\n", d.from.Round(time.Second), d.name, (d.to - d.from).Seconds(), d.problem)
-		if err := s.waitUntilServing(s.addresses[i]); err != nil {
+	}
+}
+
+func (o *soakOperator) inject(f soakFault) (err error) {
+	i := rand.IntN(soakNodes)
+	if f.leader {
+		if i, err = o.cluster.findLeader(i); err != nil {
 			return err
 		}
 	}
+	details, act := f.plan(o, i)
+	return o.step(f.kind, fmt.Sprintf("%s: node %d%s", f.kind, i+1, details), act)
 }
 
-func (s *soakTest) pauseNode(i int, downtime time.Duration) error {
-	process := s.nodes[i].Process
-	if err := process.Signal(syscall.SIGSTOP); err != nil {
-		return err
-	}
-	time.Sleep(downtime)
-	return process.Signal(syscall.SIGCONT)
-}
-
-func (s *soakTest) stopAndRestartNode(i int, signal os.Signal, downtime time.Duration) error {
-	if err := s.signalAndWait(i, signal); err != nil {
-		return err
-	}
-	time.Sleep(downtime)
-	return s.startStoppedNode(i)
-}
-
-func (s *soakTest) startStoppedNode(i int) error {
-	node, err := s.startNode(i)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	s.nodes[i] = node
-	s.mu.Unlock()
-	return s.waitUntilServing(s.addresses[i])
-}
-
-// replaceNode removes node i from the cluster's membership, and starts a node with an empty disk in its place.
-func (s *soakTest) replaceNode(i, shards int) error {
-	other, address := s.addresses[(i+1)%soakNodes], s.addresses[i]
-	if err := s.sendAdminRequest(http.MethodDelete, other, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
-		return err
-	}
-	if err := s.signalAndWait(i, syscall.SIGTERM); err != nil {
-		return err
-	}
-	if err := os.RemoveAll(filepath.Join(s.data, fmt.Sprint(i))); err != nil {
-		return err
-	}
-	if err := s.startStoppedNode(i); err != nil {
-		return err
-	}
-	if _, err := s.waitUntilClusterMember(other, address); err != nil {
-		return err
-	}
-	return s.requestReshard(shards) // the new node has no shard yet
-}
-
-// requestReshard reshards the cluster into the given number of shards. If that is the current number, the shards are
-// only rebalanced.
-func (s *soakTest) requestReshard(shards int) error {
-	return s.sendAdminRequest(http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, shards))
-}
-
-// sendAdminRequest requests a membership change, retrying while the previous one is in progress.
-func (s *soakTest) sendAdminRequest(method, address, path, body string) error {
-	_, err := pollUntil(2*time.Minute, method+" "+path+" "+body+" has not succeeded", func() (bool, error) {
-		code, text, err := s.sendRequest(method, address, path, body)
-		switch {
-		case err != nil:
-			return false, err
-		case code == http.StatusOK || code == http.StatusCreated:
-			return true, nil
-		case code == http.StatusConflict || code == http.StatusServiceUnavailable || code == http.StatusBadRequest: // some node is not back yet
-			time.Sleep(200 * time.Millisecond)
-			return false, nil
+// step records a fault, which lasts until act has returned and the cluster is healthy.
+func (o *soakOperator) step(kind, name string, act func() error) error {
+	return o.record.during(kind, name, func() error {
+		if err := act(); err != nil {
+			return err
 		}
-		return false, fmt.Errorf("%d %s", code, text)
+		return o.cluster.waitUntilHealthy()
 	})
-	return err
 }
 
-func (s *soakTest) downloadBackup(i int) (err error) {
-	response, err := s.client.Get("http://" + s.addresses[i] + "/sequitur/backup")
+// lastingFaultDuration returns how long a bad link or a slow disk lasts. One in four outlasts the 30 s for which a
+// client retries, so that a call cannot succeed by merely waiting for the repair.
+func lastingFaultDuration() time.Duration {
+	if rand.IntN(4) == 0 {
+		return 40 * time.Second
+	}
+	return 3*time.Second + rand.N(12*time.Second)
+}
+
+// oneWayLinks returns the plan of a fault that blocks the connections to a node if deaf is set, and otherwise those
+// from it. It affects some or all of its peers, and no clients.
+func oneWayLinks(deaf, some bool) func(*soakOperator, int) (string, func() error) {
+	return func(o *soakOperator, i int) (string, func() error) {
+		peers := slices.DeleteFunc(rand.Perm(soakNodes), func(peer int) bool { return peer == i })
+		details := ""
+		if some {
+			peers = peers[:1+rand.IntN(len(peers)-1)]
+			slices.Sort(peers)
+			details = ", to nodes"
+			for _, peer := range peers {
+				details += fmt.Sprint(" ", peer+1)
+			}
+		}
+		return details, func() error {
+			defer o.cluster.network.unblock()
+			for _, peer := range peers {
+				if deaf {
+					o.cluster.network.block(peer, i)
+				} else {
+					o.cluster.network.block(i, peer)
+				}
+			}
+			sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
+			return nil
+		}
+	}
+}
+
+func (o *soakOperator) slowDisk(i int) (string, func() error) {
+	delay := 200 * time.Millisecond << rand.IntN(5)
+	return fmt.Sprintf(", %v per sync", delay), func() error {
+		o.cluster.syncDelays[i].Store(int64(delay))
+		defer o.cluster.syncDelays[i].Store(0)
+		sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
+		return nil
+	}
+}
+
+func randomDowntime() time.Duration { return rand.N(6 * time.Second).Round(100 * time.Millisecond) }
+
+func (o *soakOperator) freeze(i int) (string, func() error) {
+	downtime := randomDowntime()
+	return fmt.Sprintf(", for %v", downtime), func() error {
+		process := o.cluster.nodes[i].Process
+		if err := process.Signal(syscall.SIGSTOP); err != nil {
+			return err
+		}
+		sleepUnlessDone(o.cluster.ctx, downtime)
+		return process.Signal(syscall.SIGCONT)
+	}
+}
+
+func (o *soakOperator) kill(i int) (string, func() error) {
+	downtime := randomDowntime()
+	return fmt.Sprintf(", for %v", downtime), func() error { return o.cluster.restart(i, os.Kill, downtime, o.kvnode) }
+}
+
+func (o *soakOperator) restart(i int) error {
+	return o.cluster.restart(i, syscall.SIGTERM, 0, o.kvnode)
+}
+
+// replace removes node i from the cluster's membership, and starts a node with an empty disk in its place.
+func (o *soakOperator) replace(i int) error {
+	c, other := o.cluster, (i+1)%soakNodes
+	if err := o.changeMembership(other, http.MethodDelete, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, c.relays[i])); err != nil {
+		return err
+	}
+	if err := c.signalAndWait(i, syscall.SIGTERM); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(c.dataDir(i)); err != nil {
+		return err
+	}
+	if err := c.start(i, o.kvnode); err != nil {
+		return err
+	}
+	if _, err := c.waitUntilClusterMember(c.addresses[other], c.relays[i]); err != nil {
+		return err
+	}
+	return o.requestReshard(other) // the new node has no shard yet
+}
+
+func (o *soakOperator) reshard(i int) (string, func() error) {
+	o.shards = 2*soakShards + 1 - o.shards
+	return fmt.Sprintf(", to %d shards", o.shards), func() error { return o.requestReshard(i) }
+}
+
+// requestReshard asks node i for o.shards shards. If that is the current number, the shards are only rebalanced.
+func (o *soakOperator) requestReshard(i int) error {
+	return o.changeMembership(i, http.MethodPut, shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, o.shards))
+}
+
+// changeMembership sends a request to node i, and retries while the previous change is in progress.
+func (o *soakOperator) changeMembership(i int, method, path, body string) error {
+	return o.cluster.waitFor(func() error { return o.cluster.requestJSON(nil, method, o.cluster.addresses[i], path, body) })
+}
+
+func (o *soakOperator) downloadBackup(i int) (err error) {
+	response, err := o.cluster.client.Get("http://" + o.cluster.addresses[i] + "/sequitur/backup")
 	if err != nil {
 		return err
 	}
@@ -155,20 +226,4 @@ func (s *soakTest) downloadBackup(i int) (err error) {
 	}
 	_, err = io.Copy(io.Discard, response.Body)
 	return err
-}
-
-// checkSharedKeyListing lists the keys that all sessions write, which are never deleted, and checks that none is
-// missing.
-func (s *soakTest) checkSharedKeyListing() error {
-	code, text, err := s.sendRequest(http.MethodGet, s.addresses[0], "/key-value-store-keys?limit=10000&prefix=shared-", "")
-	if err != nil {
-		return err
-	}
-	if code != http.StatusOK {
-		return fmt.Errorf("%d %s", code, text)
-	}
-	if keys := strings.Count(string(text), `"shared-`); keys != soakSharedKeys && time.Since(s.begin) > time.Minute {
-		s.reportViolation("a listing has %d of %d keys: %s", keys, soakSharedKeys, text)
-	}
-	return nil
 }

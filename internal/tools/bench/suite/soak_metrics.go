@@ -8,8 +8,6 @@ import (
 	"slices"
 	"text/tabwriter"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/checker"
 )
 
 // samplingInterval is how often the soak test samples its metrics. Each sample covers the time since the previous one.
@@ -29,51 +27,24 @@ type intervalMetrics struct {
 	disk          []float64 // in MB
 }
 
-// recordRequest adds the latency or failure of a request to the metrics of the current sampling interval. The caller
-// holds s.mu.
-func (s *soakTest) recordRequest(write bool, took time.Duration, outcome checker.Outcome) {
-	if len(s.measured) == 0 {
-		s.measured = append(s.measured, intervalMetrics{})
+// sampleProcessMetrics ends the current sampling interval, and records the memory, open files and disk usage of each
+// node in it.
+func (s *soakRecord) sampleProcessMetrics(c *soakCluster) {
+	var memory, descriptors, disk []float64
+	for i := range soakNodes {
+		pid := int(c.pids[i].Load())
+		resident, _ := residentMemoryOf(pid)
+		memory = append(memory, float64(resident)/(1<<20))
+		descriptors = append(descriptors, float64(countOpenDescriptors(pid)))
+		disk = append(disk, float64(directorySize(c.dataDir(i)))/(1<<20))
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	m := &s.measured[len(s.measured)-1]
-	s.requests++
-	switch {
-	case outcome != checker.Acknowledged:
-		m.failed++
-		s.unavailable++
-	case write:
-		m.writes = append(m.writes, took)
-	default:
-		m.reads = append(m.reads, took)
-	}
-}
-
-// sampleProcessMetrics periodically records the memory, open files and disk usage of each node, until ended is closed.
-func (s *soakTest) sampleProcessMetrics(ended <-chan struct{}) {
-	ticker := time.NewTicker(samplingInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ended:
-			return
-		case <-ticker.C:
-		}
-		s.mu.Lock()
-		if len(s.measured) > 0 {
-			m := &s.measured[len(s.measured)-1]
-			m.at = time.Since(s.begin)
-			slices.Sort(m.reads)
-			slices.Sort(m.writes)
-			for i, node := range s.nodes {
-				now, _ := residentMemoryOf(node.Process.Pid)
-				m.memory = append(m.memory, float64(now)/(1<<20))
-				m.descriptors = append(m.descriptors, float64(countOpenDescriptors(node.Process.Pid)))
-				m.disk = append(m.disk, float64(directorySize(filepath.Join(s.data, fmt.Sprint(i))))/(1<<20))
-			}
-			s.measured = append(s.measured, intervalMetrics{})
-		}
-		s.mu.Unlock()
-	}
+	m.at, m.memory, m.descriptors, m.disk = time.Since(s.begin), memory, descriptors, disk
+	slices.Sort(m.reads)
+	slices.Sort(m.writes)
+	s.measured = append(s.measured, intervalMetrics{})
 }
 
 // countOpenDescriptors counts the open files and connections of a process (Linux).
@@ -112,14 +83,14 @@ func soakMetrics() []soakMetric {
 		{"memory of a node", "MB", func(m *intervalMetrics) []float64 { return m.memory }, 1.1},
 		{"open files and connections of a node", "", func(m *intervalMetrics) []float64 { return m.descriptors }, 1.1},
 		{"disk usage of a node", "MB", func(m *intervalMetrics) []float64 { return m.disk }, 1.1},
-		{"p99 latency of GETs", "ms", latency(func(m *intervalMetrics) latencies { return m.reads }), 1.5},
+		{"p99 latency of reads", "ms", latency(func(m *intervalMetrics) latencies { return m.reads }), 1.5},
 		{"p99 latency of writes", "ms", latency(func(m *intervalMetrics) latencies { return m.writes }), 1.5},
 	}
 }
 
 // reportResourceGrowth prints the median of each metric in the second and in the last quarter of the soak test. It
 // reports whether any metric grew by more than its limit between the two.
-func (s *soakTest) reportResourceGrowth() (grown bool) {
+func (s *soakRecord) reportResourceGrowth() (grown bool) {
 	measured := s.measured[:max(0, len(s.measured)-1)] // the last one is incomplete
 	quarter := len(measured) / 4
 	if quarter == 0 {

@@ -1,0 +1,172 @@
+package suite
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+)
+
+// The size of the cluster in the soak test. Reshards alternate between soakShards and one more, so every shard has at
+// least three replicas, and one in each region.
+const (
+	soakNodes   = 9
+	soakRegions = 3
+	soakShards  = 2
+)
+
+// soakWaitTimeout limits each wait for the cluster in the soak test.
+const soakWaitTimeout = 2 * time.Minute
+
+// soakCluster is the cluster of the soak test. Node i is alone at site i of the network, in region i%soakRegions. Peers
+// and clients reach it through its relay, and the operator directly.
+type soakCluster struct {
+	*cluster
+	network    *relayNetwork
+	logs       string // directory with a log file for each node
+	pids       [soakNodes]atomic.Int64
+	syncDelays [soakNodes]atomic.Int64 // added to each sync of a node, in nanoseconds
+}
+
+// soakStatus holds the fields of GET /sequitur/status that the soak test uses.
+type soakStatus struct {
+	Release    string
+	MinRelease string   `json:"min-release"`
+	WaitsFor   []string `json:"upgrade-waits-for"`
+	Leads      bool     `json:"shard-leader"`
+	Unready    string
+	Reshard    struct{ Phase string }
+	Members    []struct {
+		Address, State string
+		Up             bool
+	}
+}
+
+func regionName(region int) string { return fmt.Sprintf("region-%c", 'a'+region) }
+
+// newSoakCluster returns a cluster that ends with ctx. It does not start the nodes.
+func newSoakCluster(ctx context.Context, data, logs string) (*soakCluster, error) {
+	addresses, release, err := reserveAddresses(soakNodes)
+	if err != nil {
+		return nil, err
+	}
+	defer release() // only now, or a relay might take one of them
+	c := &soakCluster{
+		cluster: &cluster{ctx: ctx, data: data, addresses: addresses, nodes: make([]*exec.Cmd, soakNodes)},
+		network: newRelayNetwork(ctx), logs: logs,
+	}
+	c.client.Timeout = time.Minute
+	c.network.connect(linkShape{roundTrip: regionLink.roundTrip, regions: soakRegions})
+	for i, address := range addresses {
+		relay, err := c.network.addServer(address, i)
+		if err != nil {
+			return nil, err
+		}
+		c.relays = append(c.relays, relay)
+	}
+	return c, nil
+}
+
+// bootstrap starts all nodes with the program kvnode, and waits until the cluster is healthy.
+func (c *soakCluster) bootstrap(kvnode string) error {
+	for i := range soakNodes {
+		if err := c.start(i, kvnode, "--shard-count", fmt.Sprint(soakShards)); err != nil {
+			return err
+		}
+	}
+	return c.waitUntilHealthy()
+}
+
+// start starts node i with the program kvnode.
+func (c *soakCluster) start(i int, kvnode string, args ...string) error {
+	log, err := os.OpenFile(filepath.Join(c.logs, fmt.Sprintf("node%d.log", i+1)), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	node := exec.CommandContext(c.ctx, kvnode, c.nodeArgs(i, append(args, "--region", regionName(i%soakRegions))...)...)
+	node.Stdout, node.Stderr = log, log
+	if err := startWithSyncDelay(node, &c.syncDelays[i]); err != nil {
+		return err
+	}
+	c.nodes[i] = node
+	c.pids[i].Store(int64(node.Process.Pid))
+	return nil
+}
+
+// restart stops node i with a signal, and starts it with the program kvnode after downtime.
+func (c *soakCluster) restart(i int, signal os.Signal, downtime time.Duration, kvnode string) error {
+	if err := c.signalAndWait(i, signal); err != nil {
+		return err
+	}
+	sleepUnlessDone(c.ctx, downtime)
+	return c.start(i, kvnode)
+}
+
+func (c *soakCluster) status(i int) (st soakStatus, err error) {
+	err = c.requestJSON(&st, http.MethodGet, c.addresses[i], "/sequitur/status", "")
+	return st, err
+}
+
+// waitFor calls check until it returns nil. After soakWaitTimeout, it returns the last error.
+func (c *soakCluster) waitFor(check func() error) error {
+	for begin := time.Now(); c.ctx.Err() == nil; sleepUnlessDone(c.ctx, 250*time.Millisecond) {
+		err := check()
+		if err == nil {
+			return nil
+		}
+		if time.Since(begin) > soakWaitTimeout {
+			return fmt.Errorf("after %v: %w", soakWaitTimeout, err)
+		}
+	}
+	return c.ctx.Err()
+}
+
+// waitForAll waits until check returns nil for the status of every node.
+func (c *soakCluster) waitForAll(check func(soakStatus) error) error {
+	return c.waitFor(func() error {
+		for i := range soakNodes {
+			st, err := c.status(i)
+			if err == nil {
+				err = check(st)
+			}
+			if err != nil {
+				return fmt.Errorf("node %d: %w", i+1, err)
+			}
+		}
+		return nil
+	})
+}
+
+// waitUntilHealthy waits until every node is ready, and reports that all nodes are up and serve a shard.
+func (c *soakCluster) waitUntilHealthy() error {
+	return c.waitForAll(func(st soakStatus) error {
+		if st.Unready != "" || st.Reshard.Phase != "idle" || len(st.Members) != soakNodes {
+			return fmt.Errorf("it has %d members, the phase of its reshard is %s, and its reason for not being ready is %q", len(st.Members), st.Reshard.Phase, st.Unready)
+		}
+		for _, m := range st.Members {
+			if !m.Up || m.State != "serving" {
+				return fmt.Errorf("its member %s is %s (up: %t)", m.Address, m.State, m.Up)
+			}
+		}
+		return nil
+	})
+}
+
+// findLeader returns the first node from i on that leads a shard.
+func (c *soakCluster) findLeader(i int) (int, error) {
+	err := c.waitFor(func() error {
+		for range soakNodes {
+			if st, err := c.status(i); err != nil || st.Leads {
+				return err
+			}
+			i = (i + 1) % soakNodes
+		}
+		return fmt.Errorf("none of the %d nodes leads a shard", soakNodes)
+	})
+	return i, err
+}
