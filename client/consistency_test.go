@@ -29,6 +29,7 @@ func TestReportsPlainWrites(t *testing.T) {
 		{"a rejected fallback", "", keepsIDs, []string{noQuorum, noQuorum, invalid}, false, false},
 		{"plain by setting", client.Available, keepsIDs, []string{done}, false, false},
 		{"plain by region", "", twoRegions, []string{done}, false, false},
+		{"plain by region, in a new shard", "", twoRegions, []string{`200 {"shard-id":"2"}`}, false, false},
 		{"a node that requires a quorum", client.Available, keepsIDs, []string{committed}, true, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
