@@ -72,7 +72,8 @@
 // The soak test:
 //
 //	soak.go                  the course of the test; soak_record.go collects its results and gives the verdict
-//	soak_cluster.go          the nodes in three regions; soak_disk_linux.go delays their syncs
+//	soak_cluster.go          the nodes in three regions
+//	soak_disk_linux.go       delaying their syncs (soak_disk_other.go)
 //	soak_faults.go           the faults; soak_upgrade.go upgrades the cluster before them
 //	soak_load.go             the clients, and the final checks
 //	soak_session.go          gets, puts and deletes

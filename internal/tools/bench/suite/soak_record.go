@@ -20,7 +20,10 @@ import (
 // client's default patience.
 const soakCallTimeout = 2 * time.Minute
 
-// maxPrintedSoakLines limits the violations, the failed calls and the fallbacks that the soak test prints.
+// slowCallThreshold is the duration above which the soak test prints a successful call. A failover takes less.
+const slowCallThreshold = 7 * time.Second
+
+// maxPrintedSoakLines limits the lines of each kind, such as violations, that the soak test prints.
 const maxPrintedSoakLines = 50
 
 // soakRecord collects the results of a soak test. It is safe for concurrent use until the verdict.
@@ -33,6 +36,7 @@ type soakRecord struct {
 	measured   []intervalMetrics // the last one is the current interval
 	violations []string
 	failures   []string            // the calls that failed
+	slow       []string            // the calls that succeeded after slowCallThreshold
 	fallbacks  []string            // the writes that found no quorum, and became plain writes
 	calls      map[string]int      // by method
 	slowest    map[string]soakCall // by kind of fault
@@ -53,6 +57,7 @@ type soakCall struct {
 	method, key string
 	from, to    time.Time
 	err         error
+	route       *callRoute // nil for a watch
 }
 
 func (c soakCall) took() time.Duration { return c.to.Sub(c.from) }
@@ -61,7 +66,16 @@ func (c soakCall) String() string {
 	return fmt.Sprintf("%s %s in %s", c.method, c.key, regionName(c.region))
 }
 
-// callRoute lists the nodes that a call has contacted, to explain its failure.
+// describe returns the call with its duration, the active fault and its route.
+func (c soakCall) describe(fault faultRecord) string {
+	text := fmt.Sprintf("%v took %v (%s)", c, c.took().Round(time.Millisecond), fault.name)
+	if c.route != nil {
+		text += fmt.Sprint(" and contacted ", c.route)
+	}
+	return text
+}
+
+// callRoute lists the nodes that a call has contacted, to explain a delay or a failure.
 type callRoute struct {
 	begin time.Time
 
@@ -129,11 +143,9 @@ func (s *soakRecord) call(ctx context.Context, c soakCall, fn func(context.Conte
 	limited, cancel := context.WithTimeout(ctx, soakCallTimeout)
 	defer cancel()
 	c.from = time.Now()
-	route := &callRoute{begin: c.from}
-	c.err = fn(httptrace.WithClientTrace(limited, &httptrace.ClientTrace{GetConn: route.add}))
-	if c.to = time.Now(); c.err != nil {
-		c.err = fmt.Errorf("%w; it contacted %v", c.err, route)
-	}
+	c.route = &callRoute{begin: c.from}
+	c.err = fn(httptrace.WithClientTrace(limited, &httptrace.ClientTrace{GetConn: c.route.add}))
+	c.to = time.Now()
 	if ctx.Err() == nil { // otherwise the test was interrupted
 		s.addCall(c)
 	}
@@ -148,13 +160,16 @@ func (s *soakRecord) addCall(c soakCall) {
 	switch {
 	case c.err != nil:
 		m.failed++
-		s.note(&s.failures, "FAILED CALL", fmt.Sprintf("%v, after %v (%s): %v", c, c.took().Round(time.Millisecond), fault.name, c.err))
+		s.note(&s.failures, "FAILED CALL", fmt.Sprintf("%s: %v", c.describe(fault), c.err))
 	case c.method == "Acquire" || c.method == "Watch": // these wait for other clients
 		return
 	case c.method == "Get" || c.method == "Read" || c.method == "Keys":
 		m.reads = append(m.reads, c.took())
 	default:
 		m.writes = append(m.writes, c.took())
+	}
+	if c.err == nil && c.took() > slowCallThreshold {
+		s.note(&s.slow, "slow call", c.describe(fault))
 	}
 	if c.took() > s.slowest[fault.kind].took() {
 		s.slowest[fault.kind] = c

@@ -50,7 +50,7 @@ func TestSoakVerdict(t *testing.T) {
 			_ = r.during("deaf node", "deaf node: node 3", func() error {
 				return caller(r).call("Put", "k", func(context.Context) error { return client.Unknown }).err
 			})
-		}, "(deaf node: node 3): "},
+		}, "(deaf node: node 3) and contacted"},
 		"stale read": {func(r *soakRecord) {
 			r.addToHistory(0, checker.Read, "", soakCall{key: "k", from: time.Now(), to: time.Now()})
 		}, "causal convergence"},
