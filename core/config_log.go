@@ -38,6 +38,9 @@ type configLogState struct {
 	epochSince    time.Duration // when this node adopted the current epoch
 	nextUnseat    time.Duration // earliest time to propose view.VoterRemoved again
 
+	unseating      view.IncarnationID // as leader: the member that loses its vote before its eviction
+	unseatingUntil time.Duration      // a poll must confirm that by this time
+
 	// maxReportEpoch is the highest epoch in which this incarnation can have reported: that of the configuration on
 	// disk at boot, or of its last report since.
 	maxReportEpoch uint64
@@ -231,7 +234,7 @@ func (l *configLog) proposeEntry(entry view.Entry) bool {
 // reconcileVoters aligns the Raft membership with the cluster's members, if this node is the leader. A member that is
 // being deleted is removed from the Raft group before it is removed from the cluster; see view.VoterRemoved.
 func (l *configLog) reconcileVoters() {
-	if !l.IsLeader() {
+	if !l.IsLeader() || l.hasPendingEviction() {
 		return
 	}
 	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
@@ -241,8 +244,8 @@ func (l *configLog) reconcileVoters() {
 	}
 	desired := make([]consensus.ID, 0, len(members))
 	for i := range members {
-		if members[i].Life != 0 && (!members[i].Leaving || l.mustKeepVote(members[i].Life)) {
-			desired = append(desired, consensus.ID(members[i].Life))
+		if life := members[i].Life; life != 0 && !l.isUnseating(life) && (!members[i].Leaving || l.mustKeepVote(life)) {
+			desired = append(desired, consensus.ID(life))
 		}
 	}
 	l.ReconcileMembers(desired)

@@ -136,6 +136,7 @@
 //	upgrade.go             the upgrade from release 0.4.0, and what that release leaves behind
 //	admin_request.go       membership and reshard requests; rollback of a stalled reshard
 //	member_removal.go      expelling a leaving member
+//	evicted_voters.go      taking the vote from a member before its eviction
 //	member_replacement.go  evicting a member that stays down, and filling its place (--replace-after)
 //	catchup.go             fetching missed writes after a restart or pause
 //	readiness.go           when a rolling restart may stop the next node

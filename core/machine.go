@@ -146,7 +146,7 @@ func (m *Machine) reset(e nodeEnv) {
 		nodeEnv:        e,
 		raft:           configLog{replicaState: state, imports: &m.imports},
 		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
-		replacer:       memberReplacer{placement: placement, raft: &m.raft},
+		replacer:       memberReplacer{placement: placement, raft: &m.raft, lag: &m.lag},
 		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
 		clocks:         clockTracker{replicaState: state},
 		evaluator:      changeEvaluator{replicaState: state, collector: &m.collector, clocks: &m.clocks},

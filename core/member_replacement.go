@@ -15,6 +15,7 @@ import (
 type memberReplacer struct {
 	*placement
 	raft *configLog
+	lag  *lagTracker
 
 	absences   []absence
 	measuredAt time.Duration
@@ -81,7 +82,16 @@ func (r *memberReplacer) overdue() (members []view.IncarnationID) {
 
 // evictable returns the members that this node agrees to evict.
 func (r *memberReplacer) evictable() []view.IncarnationID {
-	return slices.DeleteFunc(r.overdue(), r.wasImporting)
+	return slices.DeleteFunc(r.overdue(), func(life view.IncarnationID) bool { return r.wasImporting(life) || r.mayLackWritesOf(life) })
+}
+
+// mayLackWritesOf reports whether this node has been behind its shard for so long that it may be missing writes
+// that an absent member of that shard has acknowledged. The eviction could leave one copy of them. A node that is out of
+// space does not object, since it may need the eviction to drop its tombstones.
+func (r *memberReplacer) mayLackWritesOf(life view.IncarnationID) bool {
+	members := r.configuration.Members
+	return members[r.configuration.MemberOf(life)].Shard == members[r.self].Shard && !r.readOnly && r.memory != MemoryFull &&
+		!r.lag.copying && r.lag.lag >= r.config.ReplaceAfter/2
 }
 
 // wasImporting reports whether a member had keys of a backup left in its last heartbeat. The configuration does not know
@@ -106,11 +116,20 @@ func (r *memberReplacer) isInCharge() bool {
 	return r.config.ReplaceAfter > 0 && r.raft.Log != nil && r.raft.IsLeader() && !r.readOnly && !r.stopRequested
 }
 
+// planEviction returns the next entry toward the eviction of a member, or the reason why there is none.
+func (r *memberReplacer) planEviction(life view.IncarnationID) (next view.Entry, obstacle string) {
+	next, obstacle = r.configuration.PlanEviction(life, r.unavailable())
+	if _, evicts := next.(view.Evict); evicts && !r.raft.canLoseVoter(life) {
+		return nil, "the cluster would have too few voters to survive the loss of a disk; start a spare, or delete the member from the view"
+	}
+	return next, obstacle
+}
+
 // nextEntry returns the entry that advances the eviction of one of the given members, or else one that fills a vacancy,
 // or nil.
 func (r *memberReplacer) nextEntry(overdue []view.IncarnationID) view.Entry {
 	for _, life := range overdue {
-		if entry, _ := r.configuration.PlanEviction(life, r.unavailable()); entry != nil {
+		if entry, _ := r.planEviction(life); entry != nil {
 			return entry
 		}
 	}
@@ -175,6 +194,10 @@ func (r *memberReplacer) proposeIfAgreed() {
 	r.poll.until = r.mono
 	r.narrowPoll(r.evictable()) // a member may have returned meanwhile
 	entry := r.nextEntry(r.poll.overdue)
+	if e, evicts := entry.(view.Evict); evicts && r.raft.hasLiveVote(e.Life) {
+		r.raft.unseat(e.Life) // the next poll decides on the eviction
+		return
+	}
 	if entry == nil || !r.raft.proposeEntry(entry) {
 		return
 	}
@@ -186,13 +209,13 @@ func (r *memberReplacer) proposeIfAgreed() {
 
 // describeDelay explains why an overdue member has not been evicted.
 func (r *memberReplacer) describeDelay(life view.IncarnationID) string {
-	entry, obstacle := r.configuration.PlanEviction(life, r.unavailable())
+	entry, obstacle := r.planEviction(life)
 	switch {
 	case entry == nil:
 	case r.wasImporting(life):
 		obstacle = "it has yet to import a backup"
 	default:
-		obstacle = "not all members that are up agree: one of them still hears it, has started recently, or has another --replace-after"
+		obstacle = "not all members that are up agree: one of them still hears it, has started recently, is behind its shard, or has another --replace-after"
 	}
 	return fmt.Sprintf("%s has been down for more than %v, but cannot be removed: %s", r.addressOf(r.configuration.MemberOf(life)), r.config.ReplaceAfter, obstacle)
 }

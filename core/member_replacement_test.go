@@ -88,14 +88,14 @@ func TestDeadMemberIsReplaced(t *testing.T) {
 }
 
 func TestEvictedNodeFillsItsOwnVacancy(t *testing.T) {
-	c := newReplacingCluster(t, 3, 0, nil)
+	c := newReplacingCluster(t, 4, 0, nil)
 	c.crash("n3")
 	c.advance(2 * replaceAfter)
-	c.wantMembers("n1", "n1:1 n2:1")
+	c.wantMembers("n1", "n1:1 n2:1 n4:1")
 	c.wantProblem("missing-replica: shard 1 has lost a member, and no suitable spare is up")
 	c.restart("n3")
 	c.advance(5 * time.Second)
-	c.wantMembers("n3", "n1:1 n2:1 n3:1")
+	c.wantMembers("n3", "n1:1 n2:1 n3:1 n4:1")
 	c.wantProblem("")
 }
 
@@ -245,7 +245,7 @@ func TestMemberIsKept(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := newReplacingCluster(t, max(3, test.owners), test.spares, test.adapt)
+			c := newReplacingCluster(t, max(4, test.owners), test.spares, test.adapt)
 			before, leader, other := c.nodes["n3"].machine.Configuration(), c.nodes["n3"].machine.Stats().Leader, "n1"
 			if leader == other {
 				other = "n2"
@@ -266,7 +266,7 @@ func TestMemberIsKept(t *testing.T) {
 
 // A response must not count in a later poll, since its sender may have heard from the member in between.
 func TestLateResponseToAPollIsIgnored(t *testing.T) {
-	c := newReplacingCluster(t, 3, 0, nil)
+	c := newReplacingCluster(t, 4, 0, nil)
 	leader := c.nodes["n1"].machine.Stats().Leader
 	followers := slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return name == leader })
 	c.relays, c.held[followers[0]+"->* absences"] = false, true
@@ -275,9 +275,9 @@ func TestLateResponseToAPollIsIgnored(t *testing.T) {
 	if !slices.ContainsFunc(c.inflight, func(e envelope) bool { return e.kind == "absences" }) {
 		t.Fatal("no response is in flight")
 	}
-	c.cut = map[string]bool{followers[1] + "->" + leader: true}
+	c.cut = map[string]bool{followers[1] + "->" + leader: true, followers[1] + "->" + followers[2]: true}
 	c.advance(3 * time.Second)
 	clear(c.held)
 	c.advance(replaceAfter)
-	c.wantMembers(leader, "n1:1 n2:1 n3:1")
+	c.wantMembers(leader, "n1:1 n2:1 n3:1 n4:1")
 }

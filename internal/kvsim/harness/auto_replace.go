@@ -123,8 +123,8 @@ func (r *Run) CanReplace() bool {
 }
 
 // mustBeEvicted reports whether the cluster must remove a dead server without an operator, because each shard of its
-// data has two live owners, and each log in which it votes has a live majority. A server with a backup may have died
-// before the others learned that it had imported it.
+// data has two live owners, each shard log in which it votes has a live majority, and three live members stay to vote in
+// the configuration log. A server with a backup may have died before the others learned that it had imported it.
 func (r *Run) mustBeEvicted(server int) bool {
 	if !r.CanReplace() || r.Known.Newest.AwaitsRestore() || len(r.BackupOf(server)) > 0 {
 		return false
@@ -132,7 +132,13 @@ func (r *Run) mustBeEvicted(server int) bool {
 	c := r.Known.Newest
 	dead := &c.Members[c.MemberAt(r.Names[server])]
 	isAlive := func(member int) bool { return member >= 0 && !r.IsMemberLost(&c.Members[member]) }
-	return dead.Life != 0 && CanSpare(c, dead.Life, isAlive, false)
+	staying := 0
+	for i := range c.Members {
+		if c.Members[i].Life != 0 && !c.Members[i].Leaving && isAlive(i) {
+			staying++
+		}
+	}
+	return dead.Life != 0 && (staying >= 3 || dead.Leaving) && CanSpare(c, dead.Life, isAlive, false)
 }
 
 // CanSpare reports whether an incarnation's slots and votes are safe with the members for which isAlive returns true:

@@ -3,6 +3,7 @@ package invariants
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
@@ -34,6 +35,11 @@ var _ = injectWhereDetected("evicted.can_be_spared",
 	}),
 	evictInstead(func(_ *run, _ *harness.Server, a *noderules.AppendedEviction) func() { // it is the only voter of a log
 		return replace(&a.Under.Logs[0].Voters, []view.IncarnationID{a.Life})
+	}))
+
+var _ = injectWhereDetected("evicted.has_no_vote",
+	evictInstead(func(_ *run, s *harness.Server, a *noderules.AppendedEviction) func() {
+		return replace(&s.Log.Voters, []consensus.ID{consensus.ID(a.Life)})
 	}))
 
 var _ = injectWhereDetected("settled.evicted_are_replaced",

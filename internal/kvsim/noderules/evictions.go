@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -118,6 +119,21 @@ var _ = define(harness.MembersRules, harness.Rule{
 		hasPart := c.PartStage(a.Life) != view.PartUnknown && c.PartStage(a.Life) != view.PartImported
 		if !harness.CanSpare(c, a.Life, isRunning, true) || c.Reshard.Phase == view.Copying || c.AwaitsRestore() || hasPart {
 			return fmt.Errorf("%s evicts %s, although the cluster still needs its data or its vote", r.Names[o.Server.Index], r.Names[r.Known.ServerOf(a.Life)])
+		}
+		return nil
+	},
+})
+
+var _ = define(harness.MembersRules, harness.Rule{
+	Name: "evicted.has_no_vote", Spec: 12, Scenario: evictionScenario, At: harness.AtStep, Only: replacesMembers,
+	Description: "A member that still has its data is evicted only after it has lost its vote in the configuration log.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		a := harness.ProcessState[AppendedEviction](o.Server)
+		if a.Under == nil || !slices.Contains(o.Server.Log.Voters, consensus.ID(a.Life)) {
+			return nil
+		}
+		if evicted := r.Servers[r.Known.ServerOf(a.Life)]; evicted.Life == a.Life {
+			return fmt.Errorf("%s evicts %s, which is still a voter of the configuration log", r.Names[o.Server.Index], r.Names[evicted.Index])
 		}
 		return nil
 	},
