@@ -35,12 +35,12 @@ func (t *testReport) testCases() []testCase {
 	if len(t.Failures) == 1 && t.Failures[0].Test == t.Test {
 		return []testCase{t.Failures[0].testCase(t, true)}
 	}
-	all := []testCase{{name: t.Test, headline: string(t.Status) + ": " + t.headline(), details: indentedLines(t.notes()), action: actionSkip, undecided: t.isUndecided()}}
+	all := []testCase{{name: t.Test, headline: t.label() + ": " + t.headline(), details: indentedLines(t.notes()), action: actionSkip, undecided: t.isUndecided()}}
 	switch own := &all[0]; {
 	case t.failsJob():
 		own.action = actionFail
 	case t.Accepted:
-		own.headline = string(t.Status) + " (accepted): " + t.headline()
+		own.headline = t.label() + " (accepted): " + t.headline()
 	case t.leak != nil:
 		own.action, own.details = actionPass, finding{t, []*failure{t.leak}}.details(true)
 	case t.Status == statusOK:

@@ -70,6 +70,16 @@ func (t *testReport) leaks() bool     { return t.Status == statusOK && t.Leak !=
 func (f *failure) failsJob() bool     { return !f.Accepted }
 func (f *failure) occurredHere() bool { return f.Logged != notReproduced }
 
+// failsJobHere is like failsJob, but ignores the failures in the log of -from that were not reproduced.
+func (t *testReport) failsJobHere() bool {
+	return slices.ContainsFunc(t.Failures, func(f *failure) bool { return f.failsJob() && f.occurredHere() })
+}
+
+// failedOnlyInLog reports whether a test has failures, and none of them was reproduced.
+func (t *testReport) failedOnlyInLog() bool {
+	return t.Failures != nil && !slices.ContainsFunc(t.Failures, (*failure).occurredHere)
+}
+
 // isUndecided reports whether a test ran out of time, failed in the simulator and has no native result, or has a logged
 // failure and could not be tested.
 func (t *testReport) isUndecided() bool {

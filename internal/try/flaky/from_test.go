@@ -179,6 +179,19 @@ func TestGoneNeedsAnEqualSearch(t *testing.T) {
 	}
 }
 
+func TestLabelsOfMissingTarget(t *testing.T) {
+	test := &testReport{Result: gotest.Result{Test: "TestA"}}
+	test.add(&failure{Test: "TestA/b", Status: statusFlaky, Logged: notReproduced})
+	p := &packageReport{Package: "shop", Tests: []*testReport{test}}
+	for _, want := range []string{"NOT REPRODUCED", "FLAKY"} {
+		events, headline := packageEvents(p), test.testCases()[0].headline
+		if !strings.HasPrefix(events[0].Output, want) || events[1].Action != actionFail || !strings.HasPrefix(headline, want) {
+			t.Errorf("got %+v and %q, want a failed package and the label %s", events, headline, want)
+		}
+		test.add(&failure{Test: "TestA/c", Status: statusFlaky, Logged: notLogged})
+	}
+}
+
 func TestLikeness(t *testing.T) {
 	testify := func(line, expected int) string {
 		return fmt.Sprintf("cart_test.go:%d: \n\tError Trace:\tshop/cart/cart_test.go:%[1]d\n\tError:\tNot equal:\n\texpected: %d\n\tactual  : 1", line, expected)

@@ -16,6 +16,8 @@ const (
 	indent       = "    "
 	namesPerLine = 4
 	slowGoTest   = 10 * time.Second // the summary mentions a first native run that is as long, because -for omits it
+
+	notReproducedLabel = "NOT REPRODUCED"
 )
 
 // printf prints to the text report, unless standard output carries JSON.
@@ -32,12 +34,20 @@ func (f *failure) label() (string, output.Style) {
 	if f.Status == statusOK {
 		return "LEAK", output.Unsure
 	} else if f.Logged == notReproduced {
-		label, style = strings.ToUpper(string(notReproduced)), output.Unsure
+		label, style = notReproducedLabel, output.Unsure
 	}
 	if f.Accepted {
 		return label + " (accepted)", output.Unsure
 	}
 	return label, style
+}
+
+// label returns the word that the reports use for a test as a whole.
+func (t *testReport) label() string {
+	if t.failedOnlyInLog() {
+		return notReproducedLabel
+	}
+	return string(t.Status)
 }
 
 // printResults prints the tests that pass, the logged failures that are gone, and the findings.
@@ -127,8 +137,10 @@ func (p *packageReport) label() (string, output.Style) {
 		return found.failures[0].failsJob() && found.failures[0].Status == statusFail
 	}):
 		return string(statusFail), output.Bad
-	case slices.ContainsFunc(p.Tests, (*testReport).failsJob):
+	case slices.ContainsFunc(p.Tests, (*testReport).failsJobHere):
 		return string(statusFlaky), output.Bad
+	case slices.ContainsFunc(p.Tests, (*testReport).failsJob):
+		return notReproducedLabel, output.Bad
 	case slices.ContainsFunc(p.Tests, (*testReport).wasTested) && !slices.ContainsFunc(p.Tests, (*testReport).isUndecided):
 		return string(statusOK), output.Good
 	}
@@ -180,7 +192,7 @@ func countTests(tests []*testReport) string {
 			counts[accepted]++
 		case t.leaks():
 			counts[leaking]++
-		case t.Failures != nil && !slices.ContainsFunc(t.Failures, (*failure).occurredHere):
+		case t.failedOnlyInLog():
 			counts[status(notReproduced)]++
 		default:
 			counts[t.Status]++
