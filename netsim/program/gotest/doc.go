@@ -43,6 +43,7 @@
 //	shuffle.go                  the orders of go test -shuffle
 //	explain_failure.go          the delayed goroutine of a failing run, and the code that did not wait for it
 //	randomness.go               the map loops and random numbers of a failing run
+//	module_types.go             type-checking the module, to recognize its maps
 //	native_overlay.go           reproducing a delay with go test -overlay
 //	footprint.go                the effects of a test outside its process, over all of its runs
 //	inputs.go                   the inputs of the tests, and their sources of variation

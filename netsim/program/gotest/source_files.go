@@ -27,6 +27,10 @@ type sourceFile struct {
 	pollLines map[int]bool // the lines inside a loop of the same function that waits for a condition
 	sendLines map[int]bool // the select statements that send
 	syncLines map[int]bool // the lines that appear to synchronize with other goroutines or to use the clock
+
+	rangeLines  map[int]bool // the first lines of range statements
+	keysLines   map[int]bool // the calls that appear to iterate over a map
+	randomLines map[int]bool // the calls that appear to use random numbers
 }
 
 // synchronization matches source text that probably affects or observes other goroutines. It only guides the search.
@@ -119,6 +123,7 @@ func parseSourceFile(name string) *sourceFile {
 		return &sourceFile{}
 	}
 	f := &sourceFile{path: name, text: text, syntax: syntax, positions: set.File(syntax.Pos()), loopLines: map[int]bool{}, pollLines: map[int]bool{}, syncLines: map[int]bool{}, sendLines: map[int]bool{}}
+	f.rangeLines, f.keysLines, f.randomLines = map[int]bool{}, map[int]bool{}, map[int]bool{}
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		f.syncLines[i+1] = synchronization.Match(line)
 	}
@@ -134,7 +139,10 @@ func parseSourceFile(name string) *sourceFile {
 			if and, _ := n.Cond.(*ast.BinaryExpr); n.Post == nil || and == nil || and.Op == token.LAND || endsEarly(n.Body) {
 				mark(f.pollLines, n, true)
 			}
+		case *ast.CallExpr:
+			f.markRandomness(n)
 		case *ast.RangeStmt:
+			f.rangeLines[f.positions.Line(n.Pos())] = true
 			if n.Value == nil { // it may range over a channel
 				mark(f.loopLines, n, true)
 			}

@@ -46,6 +46,7 @@ type Suite struct {
 	inheritedEnv func() []string
 	inputs       *inputRecord
 	sources      *sync.Map // file name → *sourceFile
+	types        *moduleTypes
 }
 
 // Server is a node that receives the tests' connections to a port of any host, such as a program.Gateway.
@@ -76,7 +77,7 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.PathInModule(), "TMPDIR=/tmp"}
 	s := &Suite{Package: p, Limit: defaultLimit, Day: time.Now().UTC().Truncate(24 * time.Hour), program: made, sources: &sync.Map{}}
-	s.inputs = newInputRecord()
+	s.inputs, s.types = newInputRecord(), newModuleTypes(p.Module, p.Root)
 	s.inheritedEnv = sync.OnceValue(func() []string { return slices.DeleteFunc(slices.Clone(s.Env), hostVariable.MatchString) })
 	return s, nil
 }
