@@ -337,9 +337,9 @@ var table = []packagePolicy{
 	{packages: "./cmd/try/...", allow: []string{"./internal/try/needs", "./internal/try/pasted", "./internal/try/routes", "./internal/try/survey", "./netsim/program/web"}}, // released import paths
 	{packages: "./internal/try/needs", allow: []string{"./internal/try/fallback", "./internal/try/project", "./internal/try/source", "go.yaml.in/yaml/v3"}},
 	{packages: "./internal/try/pasted", allow: []string{"./netsim/program/web", "./internal/try/pasted", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
-	{packages: "./internal/try/routes", allow: []string{"./internal/try/fallback", "./internal/try/source", "./internal/base/mark"}},
+	{packages: "./internal/try/routes", allow: []string{"./internal/try/fallback", "./internal/try/project", "./internal/try/source", "./internal/base/mark"}},
 	{packages: "./internal/try/survey", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./internal/try/fallback", "./internal/try/routes", "./internal/base/mark", "./internal/base/words"}},
-	{packages: "./internal/try/source", allow: []string{"./internal/try/project"}},
+	{packages: "./internal/try/source"},
 	{packages: "./internal/try/hurl"},
 	{packages: "./internal/try/project", allow: []string{"./internal/base/lines"}},
 	{packages: "./internal/try/fallback", allow: []string{"./internal/try/project", "go.yaml.in/yaml/v3"}},

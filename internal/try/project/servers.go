@@ -44,7 +44,7 @@ var knownServers = []serverInfo{
 // program uses. It needs no server.
 const SQLite ServerKind = "sqlite"
 
-// EmbeddedStores lists parts of the import paths of embedded Databases, and Databases the servers that can replace one.
+// EmbeddedStores lists parts of the import paths of embedded databases, and Databases the servers that can replace one.
 var (
 	EmbeddedStores = []string{"sqlite", "/bbolt", "boltdb/bolt", "/badger", "cockroachdb/pebble", "goleveldb", "buntdb", "asdine/storm", "nutsdb"}
 	Databases      = []ServerKind{Postgres, MySQL, "mongodb", "sqlserver"}

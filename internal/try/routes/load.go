@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/try/fallback"
+	"github.com/sequitur-kv/sequitur/internal/try/project"
 	"github.com/sequitur-kv/sequitur/internal/try/source"
 )
 
@@ -172,7 +173,7 @@ func (p *program) indexDeclaration(d *ast.GenDecl) {
 // formatPosition formats pos as file:line, with the file relative to the current directory.
 func (p *program) formatPosition(pos token.Pos) string {
 	at := p.fset.PositionFor(pos, false)
-	return fmt.Sprintf("%s:%d", source.Relative(at.Filename), at.Line)
+	return fmt.Sprintf("%s:%d", project.Relative(at.Filename), at.Line)
 }
 
 // baseType returns t without aliases and pointers.

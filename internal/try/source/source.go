@@ -15,8 +15,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/sequitur-kv/sequitur/internal/try/project"
 )
 
 // A Package is an entry in the output of go list, with its parsed files.
@@ -85,6 +83,3 @@ func Load(ctx context.Context, fset *token.FileSet, pkg, tags string) ([]Package
 	}
 	return all, err
 }
-
-// Relative returns a path relative to the working directory and with slashes, or "." if that is impossible.
-func Relative(path string) string { return project.Relative(path) }
