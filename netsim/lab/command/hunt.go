@@ -172,7 +172,7 @@ func (x *huntResult) runTimeSlice(ctx context.Context, c *commandState, slice ti
 func (x *huntResult) runRandomSeeds(ctx context.Context, c *commandState, system lab.System, workers int) error {
 	c.scenario = system.Name()
 	first, _ := randomSeedRange()
-	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
+	swept := sweepWithSteadyHeap(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed
 	x.Undecided += swept.Undecided

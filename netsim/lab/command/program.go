@@ -15,6 +15,7 @@
 //	replay.go, shrink.go       replaying and shrinking a capsule
 //	explain.go, inspect.go     a capsule's failure trace and picture; its state at one moment
 //	explore.go, capsule.go     exhaustive exploration; reading and writing capsule files
+//	heap.go                    the garbage collector's settings during a sweep
 //	report.go, progress.go     reports of runs and sweeps; the progress line
 //	review.go                  a system's review of a whole sweep, and its tables (--show)
 //	deprecated.go              former names

@@ -60,7 +60,7 @@ combine the outputs with merge.`,
 			stats := c.newStats()
 			options.Each = stats.Add
 			begin := time.Now()
-			sweep := lab.Sweep(cmd.Context(), system, options)
+			sweep := sweepWithSteadyHeap(cmd.Context(), system, options)
 			elapsed := time.Since(begin)
 			bar.finish()
 			err = c.reportSweep(system, &sweep, whole, stats, elapsed)
