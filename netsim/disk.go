@@ -327,3 +327,14 @@ func (w *World[M]) traceSurvivingRecords(id NodeID, surviving, persisted, writte
 		w.traceText(fmt.Sprintf("%s keeps %d of %d unsynced records", w.config.Names[id], surviving-persisted, written-persisted))
 	}
 }
+
+// scan yields the records of the log without copying them.
+func (d *disk) scan(yield func(record []byte) bool) {
+	start := 0
+	for _, end := range d.ends {
+		if !yield(d.bytes[start:end:end]) {
+			return
+		}
+		start = end
+	}
+}

@@ -50,16 +50,19 @@ type event[M any] struct {
 // allocateSlot stores e in a free slot of the event table and returns the slot's index. It may reallocate the table,
 // which invalidates pointers into it.
 func (w *World[M]) allocateSlot(e event[M]) int32 {
+	slot := w.takeSlot(e.kind)
+	w.events[slot] = e
+	return slot
+}
+
+// takeSlot is like allocateSlot, but the caller must set all fields of the event.
+func (w *World[M]) takeSlot(kind eventKind) (slot int32) {
 	if last := len(w.free) - 1; last >= 0 {
-		slot := w.free[last]
-		w.free = w.free[:last]
-		w.events[slot] = e
-		w.observer.recordEventOrigin(slot, e.kind, w.now)
-		return slot
+		slot, w.free = w.free[last], w.free[:last]
+	} else {
+		slot, w.events = int32(len(w.events)), append(w.events, event[M]{})
 	}
-	w.events = append(w.events, e)
-	slot := int32(len(w.events) - 1)
-	w.observer.recordEventOrigin(slot, e.kind, w.now)
+	w.observer.recordEventOrigin(slot, kind, w.now)
 	return slot
 }
 

@@ -5,6 +5,8 @@ import "math/bits"
 // link is the state of the network connection from one node to another, in one direction.
 type link struct {
 	key Seed
+	// These rows of key are drawn from for most messages.
+	jitter, loss, duplication row
 	// base is the minimum latency of this link, chosen once per seed.
 	base Time
 	// count is the number of messages sent so far, which is also the index of the next message.
@@ -70,7 +72,7 @@ func (w *World[M]) isMessageLost(from, to NodeID, l *link, index uint64) (faultI
 		fault.touched++
 		return i, true
 	}
-	if w.config.Network.Loss.Num > 0 && !w.healed && w.config.Network.Loss.Hits(l.key.At(keyNetworkLoss, index)) {
+	if w.config.Network.Loss.Num > 0 && !w.healed && w.config.Network.Loss.Hits(l.loss.at(index)) {
 		return lostByNetwork, true
 	}
 	return 0, false
@@ -135,7 +137,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 			f = w.newLinkEffects(from, to, l, index, 0)
 		}
 		network := &w.config.Network
-		if network.Duplicate.Num > 0 && !w.healed && network.Duplicate.Hits(l.key.At(keyNetworkDuplicate, index)) {
+		if network.Duplicate.Num > 0 && !w.healed && network.Duplicate.Hits(l.duplication.at(index)) {
 			f.twice = true
 		}
 	}
@@ -144,7 +146,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 		at = w.departureTime(l, m) + l.base
 	}
 	if jitter := w.config.Network.Jitter; jitter > 0 {
-		at += Range{0, jitter}.pick(l.key.At(keyJitter, index))
+		at += Range{0, jitter}.pick(l.jitter.at(index))
 	}
 	if !w.config.Network.Reorder {
 		at = max(at, l.last)
@@ -152,7 +154,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	}
 	// Add fault delays last, so that later messages can overtake this one.
 	at += f.extra
-	w.queue.push(at, w.allocateSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
+	w.queueDelivery(from, to, m, index, sum, at)
 	if f.twice {
 		w.deliverDuplicate(from, to, m, l, index, sum, at)
 	}
@@ -186,7 +188,16 @@ func (w *World[M]) deliverAgain(from, to NodeID, m M, index, sum uint64, at Time
 	if w.config.Clone != nil {
 		m = w.config.Clone(m)
 	}
-	w.queue.push(at, w.allocateSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
+	w.queueDelivery(from, to, m, index, sum, at)
+}
+
+// queueDelivery schedules the arrival of a message. It fills the event in place, because most events are deliveries.
+func (w *World[M]) queueDelivery(from, to NodeID, m M, index, sum uint64, at Time) {
+	slot := w.takeSlot(eventDeliver)
+	e := &w.events[slot]
+	e.kind, e.arrived, e.node, e.from = eventDeliver, false, to, from
+	e.boot, e.seen, e.slowed, e.index, e.sum, e.message = 0, w.begun, 0, index, sum, m
+	w.queue.push(at, slot)
 }
 
 // handleArrival delivers a message that has reached the end of its link, or that was requeued because its receiver was

@@ -36,6 +36,18 @@ func (s Seed) At(indices ...uint64) uint64 {
 	return mixBits(state)
 }
 
+// row holds the part of Seed.At with two indices that depends only on the first one.
+type row uint64
+
+func (s Seed) row(first uint64) row {
+	return row(mixBits((uint64(s) + 2*goldenRatioIncrement%(1<<64)) ^ mixBits(first+goldenRatioIncrement)))
+}
+
+// at completes the draw: s.row(i).at(j) equals s.At(i, j).
+func (r row) at(second uint64) uint64 {
+	return mixBits(mixBits(uint64(r) ^ mixBits(second+goldenRatioIncrement)))
+}
+
 // Stream returns a sequence of random values for the domain and the indices. Use it for decisions that belong together,
 // such as all parameters of one fault.
 func (s Seed) Stream(domain string, indices ...uint64) Stream {

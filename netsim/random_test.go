@@ -10,6 +10,9 @@ func TestDrawsAreKeyed(t *testing.T) {
 	if seed.Draw("latency", 1, 2) != seed.Key("latency").At(1, 2) {
 		t.Error("Draw and Key differ")
 	}
+	if seed.row(1).at(2) != seed.At(1, 2) {
+		t.Error("row and At differ")
+	}
 	seen := make(map[uint64]string)
 	add := func(draw uint64, what string) {
 		if other, twice := seen[draw]; twice {

@@ -2,6 +2,7 @@ package netsim
 
 import (
 	"fmt"
+	"iter"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -92,6 +93,7 @@ func (w *World[M]) initLinkRandomness(key Seed) {
 		// Derive the seed from the two node IDs rather than from the link's index, so that adding a node does not
 		// change other links.
 		l.key = Seed(key.At(uint64(from), uint64(to)))
+		l.jitter, l.loss, l.duplication = l.key.row(keyJitter), l.key.row(keyNetworkLoss), l.key.row(keyNetworkDuplicate)
 		latency := w.config.Network.Latency
 		for _, special := range w.config.Links {
 			if special.From.Has(w.hostOf(NodeID(from))) && special.To.Has(w.hostOf(NodeID(to))) {
@@ -263,6 +265,10 @@ func (w *World[M]) Appended(id NodeID) Position { return w.nodes[id].disk.append
 
 // Log returns the records in a node's log, including those that are not yet durable.
 func (w *World[M]) Log(id NodeID) [][]byte { return w.nodes[id].disk.records() }
+
+// ScanLog is like Log, but does not copy the records. They must not be modified, and are valid only until the node's
+// log changes.
+func (w *World[M]) ScanLog(id NodeID) iter.Seq[[]byte] { return w.nodes[id].disk.scan }
 
 // FaultsEnded reports whether fault injection has ended, that is, whether the run has reached Config.ChaosEnd.
 func (w *World[M]) FaultsEnded() bool { return w.healed }
