@@ -82,11 +82,10 @@ func (q *commandQueue) isLeading() bool {
 func (q *commandQueue) unblock() { q.unblocked = true }
 
 // input describes this node and its waiting commands to the logs.
-func (q *commandQueue) input() shardlog.Input {
-	in := shardlog.Input{
-		Now: q.mono, Wall: q.clocks.confirmedWallTime(), Durable: shardlog.Position(q.durable), ReadOnly: q.readOnly, Stopping: q.stopRequested,
-		Waiting: q.waiting.len() > 0, Commands: q.waiting.len(),
-	}
+func (q *commandQueue) input() (in shardlog.Input) {
+	in.Now, in.Wall, in.Durable = q.mono, q.clocks.confirmedWallTime(), shardlog.Position(q.durable)
+	in.ReadOnly, in.Stopping = q.readOnly, q.stopRequested
+	in.Waiting, in.Commands = q.waiting.len() > 0, q.waiting.len()
 	for _, c := range slices.Backward(q.waiting.calls) {
 		if !c.awaitsLeader() {
 			continue

@@ -265,7 +265,7 @@ func (m *Machine) replyToForwardedCall(c *call, r callResult) {
 	case r.includesCausalContextOf(c):
 		reply.Context = r.context
 	default:
-		m.mergeContexts(c, r)
+		m.mergeContexts(c, &r)
 		reply.Context = causal.Pack(m.reply)
 	}
 	if c.op.Writes() && m.monitor != nil {

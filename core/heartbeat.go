@@ -99,7 +99,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	m.confirmer.recheck = true
 	m.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
-	if m.detectDataLoss(heartbeat.Have) {
+	if m.detectDataLoss(heartbeat.Have) || m.hasAllWritesOf(p.lastHave) {
 		return
 	}
 	if missing, slot, ok := m.findMissingPeerWriteIn(new(m.transfers.repairableSlots()), p.lastHave); ok && p.have.At(slot).Covers(missing) {
@@ -162,6 +162,9 @@ func (m *Machine) detectFailures() {
 		m.detector.ExtendDeadlines(m.mono)
 	}
 	m.expired = m.detector.MarkSilentMembersDown(m.self, m.mono, m.expired[:0])
+	if len(m.expired) == 0 {
+		return
+	}
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
 		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)

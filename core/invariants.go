@@ -21,7 +21,10 @@ func (m *Machine) Check() error {
 	if m.configuration != nil {
 		gone = m.isRetired
 	}
-	err := cmp.Or(m.store.Check(gone), m.waiting.checkIndexes(), m.transfers.receiver.Check())
+	err := cmp.Or(m.store.Check(gone), m.waiting.checkIndexes(), m.transfers.receiver.Check(), m.verifier.passes.Check())
+	if m.monitor != nil {
+		err = cmp.Or(err, m.monitor.Check(m.mono))
+	}
 	for i := range m.streams {
 		err = cmp.Or(err, m.streams[i].checkBuffer())
 	}

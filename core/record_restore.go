@@ -69,9 +69,11 @@ func lastRecordIndexByKey(records []Record) map[string]int {
 	if distinct == len(records) {
 		return nil
 	}
-	last := make(map[string]int, len(records))
-	for i := range records {
-		last[string(records[i].Key)] = i
+	last := make(map[string]int)
+	for i := len(records) - 1; i >= 0; i-- {
+		if _, ok := last[string(records[i].Key)]; !ok { // only an assignment copies the key
+			last[string(records[i].Key)] = i
+		}
 	}
 	return last
 }

@@ -70,13 +70,26 @@ func (rs *replicaState) findMissingPeerWrite(peerApplied causal.Coverage) (missi
 	return rs.findMissingPeerWriteIn(new(rs.active.Intersect(&rs.complete)), peerApplied) // new slots get a full transfer instead
 }
 
+// hasAllWritesOf reports whether this node has applied all writes that a peer has, in the slots that both hold.
+func (rs *replicaState) hasAllWritesOf(peerApplied causal.Coverage) bool {
+	applied := rs.store.Applied()
+	for i := range peerApplied {
+		for j := range applied {
+			if !applied[j].Vector.CoversAll(peerApplied[i].Vector) && applied[j].Slots.Intersects(&peerApplied[i].Slots) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // findMissingPeerWriteIn is like findMissingPeerWrite, but considers only the given slots.
 func (rs *replicaState) findMissingPeerWriteIn(slots *shard.Set, peerApplied causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range peerApplied {
 		theirs := &peerApplied[i]
 		for j := range rs.store.Applied() {
 			ours := &rs.store.Applied()[j]
-			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) { // the common case
+			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) {
 				continue
 			}
 			common := ours.Slots.Intersect(&theirs.Slots)

@@ -14,8 +14,10 @@ import (
 
 // handleClientRequest handles a request from a local client.
 func (m *Machine) handleClientRequest(r *Request) {
-	m.current = call{op: r.Op, key: r.Key, value: r.Value, ttl: r.TTL, request: r.ID, copies: r.Copies, condition: r.If, timerIndex: -1, waitIndex: -1}
+	m.current = call{} // a literal with the fields below would be built elsewhere and then copied, and a call is large
 	c := &m.current
+	c.op, c.key, c.value, c.ttl, c.request, c.copies = r.Op, r.Key, r.Value, r.TTL, r.ID, r.Copies
+	c.condition, c.timerIndex, c.waitIndex = r.If, -1, -1
 	if status, reason := m.notServingStatus(); status != 0 {
 		m.respond(c, callResult{status: status, reason: reason})
 		return

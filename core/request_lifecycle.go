@@ -138,8 +138,8 @@ func (r *callResult) isWrite() bool { return isWriteStatus(r.status) }
 func isWriteStatus(s Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
 
 // resultForVersion returns a result with the given status that describes v.
-func resultForVersion(status Status, v *store.Version, after Position) callResult {
-	r := callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.IsCounterOrSet()}
+func resultForVersion(status Status, v *store.Version, after Position) (r callResult) {
+	r.status, r.context, r.clock, r.dot, r.after, r.joined = status, v.Context, v.Clock(), v.Dot, after, v.IsCounterOrSet()
 	switch {
 	case v.TTL == 0:
 	case v.Deleted: // a session that sees an expiry must also learn the expiry time
@@ -252,20 +252,20 @@ func (m *Machine) respond(c *call, r callResult) {
 		m.tasks.deliverResult(c, r)
 		return
 	}
-	response := Response{
-		ID: c.request, After: r.after, Status: r.status, Value: r.value, Shard: c.shard,
-		Dot: r.dot, Count: r.count, Reason: r.reason, Clock: r.clock, Expires: r.expires, Have: r.have,
-	}
+	m.out.Replies = append(m.out.Replies, Response{})
+	response := &m.out.Replies[len(m.out.Replies)-1] // filled in place, which saves two copies
+	response.ID, response.After, response.Status, response.Value, response.Shard = c.request, r.after, r.status, r.value, c.shard
+	response.Dot, response.Count, response.Reason = r.dot, r.count, r.reason
+	response.Clock, response.Expires, response.Have = r.clock, r.expires, r.have
 	if r.status.RevealsState() {
-		response.Token = m.responseToken(c, r)
+		response.Token = m.responseToken(c, &r)
 		response.NoQuorum = !c.op.Writes() && !c.condition.Asked && m.lacksQuorumNearby(c.shard)
 	}
-	m.out.Replies = append(m.out.Replies, response)
 }
 
 // responseToken returns the causal-metadata token for the response to c. The token covers both the request's context
 // and the result's context.
-func (m *Machine) responseToken(c *call, r callResult) []byte {
+func (m *Machine) responseToken(c *call, r *callResult) []byte {
 	start := len(m.out.text)
 	if r.includesCausalContextOf(c) {
 		m.out.text, m.scratch = m.configuration.Tokens.AppendPacked(m.out.text, m.scratch, r.context)
@@ -287,7 +287,7 @@ func (r *callResult) includesCausalContextOf(c *call) bool {
 // mergeContexts computes the causal context to return to the client, and stores it in m.reply. It is the union of the
 // contexts of the request c and the result r, without the replica ids that had retired by the union's configuration
 // epoch. The replica that serves the key does this, because the forwarding node may not know that epoch yet.
-func (m *Machine) mergeContexts(c *call, r callResult) {
+func (m *Machine) mergeContexts(c *call, r *callResult) {
 	m.reply.Epoch, m.reply.Clock, m.reply.Vector = 0, 0, m.reply.Vector[:0]
 	m.reply.Merge(c.context)
 	r.context.MergeInto(&m.reply)

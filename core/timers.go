@@ -19,7 +19,7 @@ func (m *Machine) runDueTimers() {
 	if m.configuration != nil {
 		switch {
 		case m.readOnly || m.stopping: // another member should lead
-		case m.raft.isUnfit(m.self):
+		case m.isUnfitToLead():
 			m.raft.Abstain(m.mono)
 		default:
 			m.raft.Tick(m.mono)
@@ -47,7 +47,7 @@ func (m *Machine) runDueTimers() {
 func (m *Machine) nextWakeTime() time.Duration {
 	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
-		if !m.raft.isUnfit(m.self) {
+		if !m.isUnfitToLead() {
 			next = min(next, m.raft.NextTickTime())
 		}
 		if m.raft.reportAwaited {

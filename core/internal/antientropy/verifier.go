@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"fmt"
 	"math"
 	"time"
 
@@ -150,12 +151,25 @@ func (v *Verifier) IsDue(now time.Duration) bool { return now >= v.due }
 // NextWakeTime returns the end of the next pause, or next if that is earlier. Timeouts and the period need no
 // precision, so they are left to the caller's regular steps.
 func (v *Verifier) NextWakeTime(next time.Duration) time.Duration {
+	if next <= v.due {
+		return next
+	}
 	for i := range v.passes {
 		if p := &v.passes[i]; p.paused {
 			next = min(next, p.due)
 		}
 	}
 	return next
+}
+
+// Check returns an error if a pass is due before the time on which IsDue and NextWakeTime rely. It is meant for tests.
+func (v *Verifier) Check() error {
+	for i := range v.passes {
+		if p := &v.passes[i]; p.due < v.due {
+			return fmt.Errorf("the comparison with member %d is due at %v, but the verifier is idle until %v", p.Member, p.due, v.due)
+		}
+	}
+	return nil
 }
 
 // Request is a message for a sibling.

@@ -79,6 +79,7 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 		}
 		p.impairment, m.least = impairment, min(m.least, impairment)
 	}
+	m.worse = m.IsWorseThanAny(m.self)
 }
 
 // Cost rates a peer as the target of a request. Unlike its impairment, it counts a relay, and puts a peer that may not
@@ -111,6 +112,9 @@ func (m *Monitor) Impairment(member int) (impairment int, since time.Duration) {
 func (m *Monitor) IsWorseThanAny(member int) bool {
 	return m.peers[member].impairment >= m.least+Margin
 }
+
+// IsWorseThanAnyPeer is IsWorseThanAny for this node.
+func (m *Monitor) IsWorseThanAnyPeer() bool { return m.worse }
 
 // HasSlowDisk reports whether the syncs of a member, which may be this node, are clearly slower than a fast disk's.
 func (m *Monitor) HasSlowDisk(member int) bool {

@@ -1,6 +1,8 @@
 package health
 
 import (
+	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -38,11 +40,15 @@ type Monitor struct {
 	stalled       bool
 	isolated      bool         // no paths of good links lead to a majority of its shard
 	cutOff        bool         // see IsCutOff
+	worse         bool         // see IsWorseThanAnyPeer
 	report        *wire.Health // of this node; nil if nothing is wrong
 	least         int          // the lowest impairment of any member
 
 	due   time.Duration // no link changes its quality before this time
 	stale bool          // the conclusions must be drawn again
+	// reviewAt holds, by member, when its link or its contact changes unless a message arrives. It is zero if that must
+	// be computed again, so each method that changes the underlying times resets it.
+	reviewAt []time.Duration
 
 	// Buffers that are reused between updates.
 	relays   []int
@@ -79,7 +85,7 @@ type peer struct {
 // New returns a monitor that presumes that all members are healthy. It keeps the measurements and reports of old, which
 // may be nil.
 func New(config Config, now time.Duration, members []Member, self int, old *Monitor) *Monitor {
-	m := &Monitor{config: config, self: self, peers: make([]peer, len(members)), stale: true}
+	m := &Monitor{config: config, self: self, peers: make([]peer, len(members)), stale: true, reviewAt: make([]time.Duration, len(members))}
 	for i, member := range members {
 		p := &m.peers[i]
 		*p = peer{in: inbound{heardAt: now, beatAt: now}, inContact: true, heardAt: now, since: now, changedAt: now}
@@ -133,7 +139,7 @@ func (m *Monitor) index(p *peer) {
 // so does the response of a member that is not a neighbor.
 func (m *Monitor) Hear(now time.Duration, member int, route *wire.Route, isHeartbeat bool) {
 	p := &m.peers[member]
-	if p.heardAt = now; !p.inContact {
+	if p.heardAt, m.reviewAt[member] = now, 0; !p.inContact {
 		p.inContact, p.since, m.stale = true, now, true
 	}
 	if route != nil {
@@ -153,6 +159,7 @@ func (m *Monitor) Hear(now time.Duration, member int, route *wire.Route, isHeart
 func (m *Monitor) Presume(now time.Duration, member int) {
 	p := &m.peers[member]
 	p.heardAt, p.in.heardAt, p.in.beatAt = now, now, now+m.config.HeartbeatInterval
+	m.reviewAt[member] = 0
 }
 
 // SetReport records the report in a member's newest heartbeat, which may be nil.
@@ -191,12 +198,13 @@ func (m *Monitor) SetStopping(member int, stopping bool) {
 func (m *Monitor) Restarted(now time.Duration, member int) {
 	p := &m.peers[member]
 	p.in.gaps, p.in.gapUntil, p.in.lossyUntil, p.in.beatAt = 0, 0, 0, max(p.in.beatAt, now)
-	p.stopping, p.changedAt, m.stale = false, now, true
+	p.stopping, p.changedAt, m.stale, m.reviewAt[member] = false, now, true, 0
 }
 
 // Resume restarts all measurements, because this node was paused.
 func (m *Monitor) Resume(now time.Duration) {
 	m.disk.writtenAt = now
+	clear(m.reviewAt)
 	for i := range m.peers {
 		p := &m.peers[i]
 		if p.since = now; p.inContact {
@@ -253,25 +261,11 @@ func (m *Monitor) Update(now time.Duration) (changed bool) {
 
 func (m *Monitor) update(now time.Duration) (changed bool) {
 	m.due = never
-	for i := range m.peers {
-		p := &m.peers[i]
-		if i == m.self || p.Life == 0 {
-			continue
+	for i, at := range m.reviewAt {
+		if now >= at || at == 0 {
+			at = m.review(now, i)
 		}
-		if p.wayBack != nil && now >= p.wayBackUntil {
-			p.wayBack, m.stale = nil, true
-		}
-		before := p.in.quality
-		m.due = min(m.due, p.in.update(&m.config, now))
-		if m.stale = m.stale || p.in.quality != before; !p.inContact {
-			continue
-		}
-		if lostAt := p.heardAt + m.config.SuspectAfter + 1; now < lostAt {
-			m.due = min(m.due, lostAt)
-		} else {
-			p.inContact, p.report, p.owesReport, p.deaf, m.stale = false, nil, true, false, true
-			m.index(p)
-		}
+		m.due = min(m.due, at)
 	}
 	if changed, m.stale = m.stale, false; changed {
 		m.findRoutes()
@@ -279,6 +273,54 @@ func (m *Monitor) update(now time.Duration) (changed bool) {
 		m.updateReport()
 	}
 	return changed
+}
+
+// review judges the link and the contact of a member, and returns the time at which either changes next.
+func (m *Monitor) review(now time.Duration, member int) (next time.Duration) {
+	p := &m.peers[member]
+	if member == m.self || p.Life == 0 {
+		m.reviewAt[member] = never
+		return never
+	}
+	if p.wayBack != nil && now >= p.wayBackUntil {
+		p.wayBack, m.stale = nil, true
+	}
+	before := p.in.quality
+	next = p.in.update(&m.config, now)
+	m.stale = m.stale || p.in.quality != before
+	switch lostAt := p.heardAt + m.config.SuspectAfter + 1; {
+	case !p.inContact:
+	case now < lostAt:
+		next = min(next, lostAt)
+	default:
+		p.inContact, p.report, p.owesReport, p.deaf, m.stale = false, nil, true, false, true
+		m.index(p)
+	}
+	if m.reviewAt[member] = next; p.wayBack != nil || !p.in.inGap && p.in.quality == wire.LinkSilent {
+		m.reviewAt[member] = 0 // the end of the way back and the start of the gap need no wake-up
+	}
+	return next
+}
+
+// Check returns an error if a cached time or conclusion is out of date. It is meant for tests.
+func (m *Monitor) Check(now time.Duration) error {
+	for i, at := range m.reviewAt {
+		p := m.peers[i]
+		if at <= now || at == 0 || i == m.self || p.Life == 0 {
+			continue
+		}
+		next := p.in.update(&m.config, now)
+		if p.inContact {
+			next = min(next, p.heardAt+m.config.SuspectAfter+1)
+		}
+		if at != next {
+			return fmt.Errorf("the link from member %d is next reviewed at %v, want %v", i, at, next)
+		}
+	}
+	if m.worse != m.IsWorseThanAny(m.self) {
+		return errors.New("the cached comparison of this node with its peers is stale")
+	}
+	return nil
 }
 
 func (m *Monitor) updateReport() {

@@ -126,9 +126,11 @@ func (s *Logs) Advance(in Input, r *Ready) bool {
 	for r.reset(); s.at < len(s.all); {
 		l := s.all[s.at]
 		if s.next == nil {
-			s.next = (*Log).wake
+			s.next = l.wake()
+		} else {
+			s.next = s.next(l)
 		}
-		if s.next = s.next(l); s.next == nil {
+		if s.next == nil {
 			s.at++
 		}
 		if !r.isEmpty() {
@@ -180,6 +182,9 @@ func (l *Log) act() stage {
 // NextWakeTime returns the time at which a log next has work, or latest if that is earlier.
 func (s *Logs) NextWakeTime(latest time.Duration) time.Duration {
 	for _, l := range s.all {
+		if l.due|l.repairAt|l.transfer.deadline|l.group.deadline == 0 {
+			continue
+		}
 		latest = min(latest, cmp.Or(l.due, latest), cmp.Or(l.repairAt, latest), cmp.Or(l.transfer.deadline, latest), cmp.Or(l.group.deadline, latest))
 	}
 	return latest

@@ -162,6 +162,9 @@ func (r *Receiver) HasFailed(k Kind, now time.Duration, shouldLeave func(source 
 
 // NextWakeTime returns the time at which the next pull times out, or latest if that is earlier.
 func (r *Receiver) NextWakeTime(latest time.Duration) time.Duration {
+	if r.IsIdle() {
+		return latest
+	}
 	for _, t := range r.transfers {
 		for _, f := range t.allFlights() {
 			if f.attempts > 0 {

@@ -129,7 +129,9 @@ func (r *Receiver) Reset() (hadVersions bool) {
 }
 
 // IsIdle reports whether no transfer is in progress.
-func (r *Receiver) IsIdle() bool { return r.transfers == [kindCount]*transfer{} }
+func (r *Receiver) IsIdle() bool {
+	return r.transfers[Repair] == nil && r.transfers[Backlog] == nil && r.transfers[Full] == nil
+}
 
 // Running returns the transfer of the given kind, or nil. The caller must not modify it.
 func (r *Receiver) Running(k Kind) *Request {
