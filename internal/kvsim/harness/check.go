@@ -18,28 +18,18 @@ import (
 type ruleSet struct {
 	updates   [NumHooks][]func(r *Run, o *Observation)
 	checks    [NumHooks][]ruleCheck
+	used      Hook // the hooks that have updates or checks
 	detectors []probeDetector
 	observed  Observation
 	rules     []*Rule // by check number; the first is nil
 	running   int     // number of the running check, or zero; a pointer would cost a write barrier
 }
 
-// ruleCheck is the check function of a rule, wrapped in the rule's preconditions.
+// ruleCheck holds the fields of a rule that each check needs.
 type ruleCheck struct {
-	call   func(r *Run, o *Observation) error
-	number int // index into ruleSet.rules
-}
-
-func newRuleCheck(rule *Rule, number int) ruleCheck {
-	if !rule.NeedsHonestDisk {
-		return ruleCheck{rule.Check, number}
-	}
-	return ruleCheck{func(r *Run, o *Observation) error {
-		if r.Impact.DiskLied {
-			return nil
-		}
-		return rule.Check(r, o)
-	}, number}
+	call            func(r *Run, o *Observation) error
+	number          int // index into ruleSet.rules
+	needsHonestDisk bool
 }
 
 // SetRules makes r check those of the given rules that apply to its cluster.
@@ -54,12 +44,14 @@ func (r *Run) SetRules(all []*Rule) {
 		if rule.Only != nil && !rule.Only(s) {
 			continue
 		}
+		p.used |= rule.At
 		for i := range NumHooks {
 			if rule.At&(1<<i) != 0 {
-				p.checks[i] = append(p.checks[i], newRuleCheck(rule, number+1))
+				p.checks[i] = append(p.checks[i], ruleCheck{rule.Check, number + 1, rule.NeedsHonestDisk})
 			}
 		}
 		for _, when := range slices.Sorted(maps.Keys(rule.Updates)) {
+			p.used |= when
 			for i := range NumHooks {
 				if when&(1<<i) != 0 {
 					p.updates[i] = append(p.updates[i], rule.Updates[when])
@@ -88,7 +80,7 @@ func (r *Run) CheckRules(hooks Hook, seen Observation) bool {
 
 // runHooks is like CheckRules, but uses an existing observation instead of a copy.
 func (r *Run) runHooks(when Hook, o *Observation) bool {
-	for ; when != 0; when &= when - 1 {
+	for when &= r.ruleSet.used; when != 0; when &= when - 1 {
 		i := bits.TrailingZeros64(uint64(when))
 		o.Hook = 1 << i
 		for _, update := range r.ruleSet.updates[i] {
@@ -98,6 +90,9 @@ func (r *Run) runHooks(when Hook, o *Observation) bool {
 			continue
 		}
 		for _, c := range r.ruleSet.checks[i] {
+			if c.needsHonestDisk && r.Impact.DiskLied {
+				continue
+			}
 			r.ruleSet.running = c.number
 			if err := c.call(r, o); err != nil {
 				if r.recordViolation(r.ruleSet.rules[c.number], o, err); r.skipsChecks(o.Hook) {

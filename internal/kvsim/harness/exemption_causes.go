@@ -22,8 +22,9 @@ func (r *Run) observeCauses(s *Server) {
 		r.Impact.HadSoleOwner = true
 	}
 	if r.Cluster.VariesSettings && s.Leads {
-		if voters := slices.Concat(s.Log.Voters, []consensus.ID{0}, s.Log.Learners); !slices.Equal(voters, r.Impact.voters) {
-			r.Impact.voters, r.Impact.VotersChanged = voters, r.World.Now()
+		var buf [2 * consensus.MaxVoters]consensus.ID
+		if voters := append(append(append(buf[:0], s.Log.Voters...), 0), s.Log.Learners...); !slices.Equal(voters, r.Impact.voters) {
+			r.Impact.voters, r.Impact.VotersChanged = slices.Clone(voters), r.World.Now()
 		}
 	}
 	if slices.Contains(r.Output.Probes, core.ProbeForwardTooOld) {

@@ -22,7 +22,8 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	r, out, o := s.Run, &s.Run.Output, &s.selfObservation
 	s.observeClock()
 	s.Times.Gap, s.Times.stepped = r.World.Now()-s.Times.stepped, r.World.Now()
-	s.Log, s.Chance = s.Machine.LogStatus(), r.sampleSeed.At(uint64(s.Index), uint64(r.World.Now()))
+	s.observeLogStatus()
+	s.Chance = r.sampleSeed.At(uint64(s.Index), uint64(r.World.Now()))
 	if s.FormerLife = s.Life; s.Life != s.Machine.Incarnation() {
 		r.observeNewIncarnation(s)
 	}
@@ -33,7 +34,7 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	s.Leads, s.elected = leads, leads && !s.Leads
 	r.observeCauses(s)
 	if !s.Stepped {
-		s.Stepped = true
+		s.Stepped, s.watched = true, true
 		r.observeRecoveredState(s)
 		s.Have = s.Machine.Applied().CopyInto(s.Have)
 		s.markAllSynced()
@@ -41,7 +42,9 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	r.Effort.countStep(s)
 	r.entries.recordStep(r, s)
 	r.ShardLogs.Observe(protocol.StepOf(r.World.Now(), s.Index, s.Machine, r.Received, out))
-	r.runHooks(s.hooksOfStep(), o)
+	hooks := s.hooksOfStep()
+	s.watched = false
+	r.runHooks(hooks, o)
 	for i := range out.Accepted {
 		r.observeWrite(s, &out.Accepted[i])
 	}
@@ -64,6 +67,24 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	}
 }
 
+// observeLogStatus records the status of a server's configuration log.
+func (s *Server) observeLogStatus() {
+	applied, snapshot, voters := s.Log.Applied, s.Log.Snapshot, s.Log.Voters
+	s.Log = s.Machine.LogStatus()
+	s.logChanged = s.Log.Applied != applied || s.Log.Snapshot != snapshot || !slices.Equal(s.Log.Voters, voters)
+}
+
+// hasChanged reports whether the latest step has changed the server's incarnation, its configuration, or the applied
+// entries, snapshot or voters of its configuration log. So may a peer's notice, and the first step after a long pause.
+func (s *Server) hasChanged() bool {
+	_, isNotice := ReceivedBody[*wire.Notice](s.Run)
+	return s.Life != s.FormerLife || s.Adopted != s.Former || s.logChanged || isNotice || s.Times.Gap > netsim.Time(s.Settings.SuspectAfter)
+}
+
+// WatchNextStep makes AtChange fire for the server's next step too. A rule calls it in each step while it waits for
+// something to happen. Most steps change nothing, so such a rule is much cheaper than one at AtStep.
+func (s *Server) WatchNextStep() { s.watched = true }
+
 // observeClock records the wall times that a server's latest step has used. Timers run before the input, so a step in
 // which a peer's notice corrects the node's time has also used the uncorrected one.
 func (s *Server) observeClock() {
@@ -77,7 +98,8 @@ func (s *Server) observeClock() {
 // hooksOfStep returns the hooks from AtStep to AtProbe that fire for the latest step.
 func (s *Server) hooksOfStep() Hook {
 	out := &s.Run.Output
-	return AtStep | AtSample.OnlyIf(s.IsSampledForSelfCheck()) | AtUnready.OnlyIf(s.Adopted == nil || s.Times.ready == 0) |
+	return AtStep | AtChange.OnlyIf(s.watched || s.hasChanged()) | AtSample.OnlyIf(s.IsSampledForSelfCheck()) |
+		AtUnready.OnlyIf(s.Adopted == nil || s.Times.ready == 0) |
 		AtBusy.OnlyIf(len(s.Waits.Open)+s.Pages.Len() > 0) | hooksOfReceivedMessage(s.Run.Received) |
 		AtRecord.OnlyIf(len(out.Records) > 0) | AtReplies.OnlyIf(len(out.Replies) > 0) | AtProbe.OnlyIf(len(out.Probes) > 0)
 }
@@ -202,6 +224,7 @@ func (r *Run) observeRecoveredState(s *Server) {
 func (r *Run) observeAdoptedConfig(s *Server, outbox *shell.Outbox) {
 	g, c, before := &r.Known, s.Adopted, r.Known.Newest
 	r.Impact.emptied &^= netsim.Nodes(s.ID())
+	s.hasLeaver = slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Leaving })
 	if s.Former == nil {
 		s.Waits.First, s.Times.Entered = s.Input.Mono, r.World.Now()
 	}
@@ -258,5 +281,5 @@ func (s *Server) IsSampledForSelfCheck() bool { return s.IsSampled(SelfCheckInte
 // IsSampled reports whether a check that reads all data of the server follows the current step. Such a check follows one
 // in interval steps, or fewer with Cluster.SampleOneIn.
 func (s *Server) IsSampled(interval uint64) bool {
-	return s.Chance%(interval*max(1, s.Run.Cluster.SampleOneIn)) == 0
+	return s.Chance%interval == 0 && s.Chance/interval%max(1, s.Run.Cluster.SampleOneIn) == 0 // mostly without a division
 }

@@ -55,6 +55,7 @@ type Hook uint64
 // The hooks.
 const (
 	AtStep          Hook = 1 << iota // a machine has taken a step; the hooks up to AtSendTransfer select kinds of step
+	AtChange                         // changed the node's role in the cluster (Server.hasChanged), or follows Server.WatchNextStep
 	AtSample                         // sampled for an internal consistency check (IsSampledForSelfCheck)
 	AtUnready                        // outside a cluster, or before the process was first ready
 	AtBusy                           // while requests are waiting or pages are being assembled

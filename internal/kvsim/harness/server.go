@@ -43,8 +43,11 @@ type Server struct {
 	FormerLife view.IncarnationID  // incarnation before the step
 	Adopted    *view.Configuration // configuration after the step, or nil
 	Former     *view.Configuration // configuration before the step
+	hasLeaver  bool                // a member of Adopted is leaving
 	Have       causal.Coverage     // applied vector after the step
 	Log        consensus.Status
+	logChanged bool           // see hasChanged
+	watched    bool           // see WatchNextStep
 	Leads      bool           // leads the configuration log
 	elected    bool           // became that leader in the step
 	Sent       []Transmission // the frames that the step has handed to the network
@@ -283,11 +286,12 @@ func (s *Server) Recover() (*core.Machine, error) {
 	return core.New(s.Settings, s.AllRecords(), s.Position)
 }
 
-// AllRecords returns the records that the server has written, in order. They are valid until the next call.
+// AllRecords returns the records that the server has written, in order. They are valid until the next call
+// or the next step, and must not be modified.
 func (s *Server) AllRecords() []core.Record {
 	b := &s.Run.buffers
 	b.records = b.records[:0]
-	for _, step := range s.Run.World.Log(s.ID()) {
+	for step := range s.Run.World.ScanLog(s.ID()) {
 		b.records = shell.ReadRecords(step, b.records)
 	}
 	return b.records
@@ -311,7 +315,7 @@ func (s *Server) AppendState(buf []byte) []byte { return s.Machine.AppendState(b
 // has passed since its latest step. It returns -1 if no member is leaving.
 func (s *Server) LongestLeaverSilence(elapsed time.Duration) time.Duration {
 	longest := time.Duration(-1)
-	if s.Adopted == nil {
+	if s.Adopted == nil || !s.hasLeaver {
 		return longest
 	}
 	for i := range s.Adopted.Members {

@@ -231,3 +231,35 @@ func TestRuleThatPanics(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+// TestWatchNextStep checks that AtChange skips most steps, but none that changes the configuration or follows a call
+// of WatchNextStep.
+func TestWatchNextStep(t *testing.T) {
+	type due bool
+	var steps, changes, missed int
+	runner := NewRunner(Standard())
+	runner.run.setRules([]*harness.Rule{{Updates: harness.StateUpdates{
+		harness.AtStep: func(_ *harness.Run, o *harness.Observation) {
+			s, isDue := o.Server, harness.ProcessState[due](o.Server)
+			steps++
+			*isDue = *isDue || s.Adopted != s.Former
+		},
+		harness.AtChange: func(_ *harness.Run, o *harness.Observation) {
+			changes++
+			*harness.ProcessState[due](o.Server) = false
+		},
+		harness.AtOutput: func(_ *harness.Run, o *harness.Observation) {
+			isDue := harness.ProcessState[due](o.Server)
+			if *isDue {
+				missed++
+			}
+			if *isDue = steps%50 == 0; *isDue {
+				o.Server.WatchNextStep()
+			}
+		},
+	}}})
+	runner.Run(1)
+	if missed > 0 || changes == 0 || changes > steps/4 {
+		t.Errorf("AtChange fired in %d of %d steps, and missed %d", changes, steps, missed)
+	}
+}

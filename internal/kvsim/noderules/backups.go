@@ -1,9 +1,9 @@
 package noderules
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -67,19 +67,24 @@ var _ = define(harness.BackupsRules, harness.Rule{
 
 // backUp returns the latest timestamp of each key in the backup of a disk to which the given records were written.
 func backUp(written []core.Record) (map[string]hlc.Time, error) {
-	disk := make(map[string][]byte)
-	for _, record := range written {
-		if disk[string(record.Key)] = record.Value; len(record.Value) == 0 {
-			delete(disk, string(record.Key))
+	var disk []core.Record
+	seen := make(map[string]bool)
+	for _, record := range slices.Backward(written) {
+		if seen[string(record.Key)] {
+			continue
+		}
+		if seen[string(record.Key)] = true; len(record.Value) > 0 {
+			disk = append(disk, record)
 		}
 	}
+	slices.SortFunc(disk, func(a, b core.Record) int { return bytes.Compare(a.Key, b.Key) })
 	saved := make(map[string]hlc.Time)
 	scanner := core.BackupScanner{Emit: func(e *core.BackupEntry) error {
 		saved[e.Key] = max(saved[e.Key], e.Time)
 		return nil
 	}}
-	for _, key := range slices.Sorted(maps.Keys(disk)) {
-		if err := scanner.Add(core.Record{Key: []byte(key), Value: disk[key]}); err != nil {
+	for _, record := range disk {
+		if err := scanner.Add(record); err != nil {
 			return nil, err
 		}
 	}

@@ -132,16 +132,20 @@ type PreviousLogStatus struct {
 }
 
 var _ = define(harness.ConfigurationRules, harness.Rule{
-	Name: "log.is_shortened", Spec: 11, At: harness.AtStep,
+	Name: "log.is_shortened", Spec: 11, At: harness.AtChange,
 	Description: "A configuration log that has grown too long is compacted in the next step.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, now, kept := o.Server, &o.Server.Log, harness.ProcessState[PreviousLogStatus](o.Server)
 		before := *kept
 		*kept = PreviousLogStatus{len(now.Voters) > 0, s.HasFullDisk(), now.Applied, now.Snapshot}
+		limit := uint64(cmp.Or(s.Settings.Limits.Entries, 1024))
+		if now.Applied-now.Snapshot >= limit {
+			s.WatchNextStep()
+		}
 		if s.HasFullDisk() || s.Adopted == nil || !before.Open || now.Snapshot != before.Snapshot {
 			return nil
 		}
-		if length, limit := before.Applied-before.Snapshot, uint64(cmp.Or(s.Settings.Limits.Entries, 1024)); length >= limit {
+		if length := before.Applied - before.Snapshot; length >= limit {
 			if before.full {
 				return nil // the log requests compaction in the first step in which the disk has space
 			}

@@ -47,13 +47,14 @@ type StoppedPeer struct {
 }
 
 var _ = define(harness.StopsRules, harness.Rule{
-	Name: "stop.is_remembered", Spec: 26, Scenario: "rolling-three", At: harness.AtStep, Severity: harness.SeverityMinor,
+	Name: "stop.is_remembered", Spec: 26, Scenario: "rolling-three", At: harness.AtChange, Severity: harness.SeverityMinor,
 	Description: "A node that has acknowledged the shutdown of a peer does not consider it up again until it hears from another " +
 		"process of that peer. It would forward writes whose outcome stays unknown.",
-	Updates: harness.StateUpdates{harness.AtStep: updateKnownStops},
+	Updates: harness.StateUpdates{harness.AtChange: updateKnownStops},
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s := o.Server
 		for _, peer := range harness.ProcessState[KnownStops](s).Peers {
+			s.WatchNextStep()
 			if member := s.Adopted.MemberOf(peer.Life); member >= 0 && s.Machine.IsMemberUp(member) {
 				return fmt.Errorf("%s considers %s up, although it has acknowledged its shutdown", r.Names[s.Index], s.Adopted.Members[member].Address)
 			}
@@ -102,7 +103,7 @@ type CopyState struct {
 }
 
 var _ = define(harness.StopsRules, harness.Rule{
-	Name: "ready.has_its_shard", Spec: 26, At: harness.AtStep,
+	Name: "ready.has_its_shard", Spec: 26, At: harness.AtChange,
 	Description: "A node that has joined a shard reports ready only once it has copied that shard.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, state := o.Server, harness.ProcessState[CopyState](o.Server)
@@ -111,7 +112,10 @@ var _ = define(harness.StopsRules, harness.Rule{
 				return a.Life == s.Life && a.Stage == view.Learning && !a.Target
 			})}
 		}
-		if state.Copying && s.Machine.NotReadyReason() == "" {
+		if !state.Copying {
+			return nil
+		}
+		if s.WatchNextStep(); s.Machine.NotReadyReason() == "" {
 			return fmt.Errorf("%s reports ready, although it is still copying its shard", r.Names[s.Index])
 		}
 		return nil
@@ -131,12 +135,12 @@ type PeerSnapshot struct {
 }
 
 var _ = define(harness.StopsRules, harness.Rule{
-	Name: "ready.has_what_it_missed", Spec: 26, At: harness.AtStep,
+	Name: "ready.has_what_it_missed", Spec: 26, At: harness.AtChange,
 	Description: "A node that reports ready has the writes that the reachable members had when it returned. This is " +
 		"checked in rolling restarts, and in runs whose only faults are pauses.",
 	Updates: harness.StateUpdates{
 		harness.AtRestored: startCatchUp,
-		harness.AtStep: func(r *harness.Run, o *harness.Observation) {
+		harness.AtChange: func(r *harness.Run, o *harness.Observation) {
 			if s := o.Server; s.Times.Gap > netsim.Time(s.Settings.SuspectAfter+s.Settings.HeartbeatInterval) && hasOnlyPauses(r) {
 				startCatchUp(r, o)
 			}
@@ -144,7 +148,11 @@ var _ = define(harness.StopsRules, harness.Rule{
 	},
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, state := o.Server, harness.ProcessState[CatchUp](o.Server)
-		if state.Missed == nil || s.Machine.NotReadyReason() != "" {
+		if state.Missed == nil {
+			return nil
+		}
+		if s.Machine.NotReadyReason() != "" {
+			s.WatchNextStep()
 			return nil
 		}
 		missed, c := state.Missed, s.Machine.Configuration()
@@ -189,28 +197,20 @@ func hasOnlyPauses(r *harness.Run) bool {
 	return !slices.ContainsFunc(r.Schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
 }
 
-// verifiedVoters caches a list of voters that were all found to be members of a configuration.
-type verifiedVoters struct {
-	in     *view.Configuration
-	voters []consensus.ID
-}
-
 var _ = define(harness.StopsRules, harness.Rule{
-	Name: "ready.counts_on_votes", Spec: 26, At: harness.AtStep,
+	Name: "ready.counts_on_votes", Spec: 26, At: harness.AtChange,
 	Description: "No node reports ready while a former member is still a voter in the configuration log.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s := o.Server
 		if s.Adopted == nil {
 			return nil
 		}
-		voters, known := s.Log.Voters, harness.ProcessState[verifiedVoters](s)
-		if known.in == s.Adopted && slices.Equal(known.voters, voters) {
-			return nil
-		}
+		voters := s.Log.Voters
 		gone := slices.IndexFunc(voters, func(id consensus.ID) bool { return s.Adopted.MemberOf(view.IncarnationID(id)) < 0 })
 		if gone < 0 {
-			known.in, known.voters = s.Adopted, append(known.voters[:0], voters...)
-		} else if s.Machine.NotReadyReason() == "" {
+			return nil
+		}
+		if s.WatchNextStep(); s.Machine.NotReadyReason() == "" {
 			return fmt.Errorf("%s reports ready, although incarnation %s is still a voter and no longer a member", r.Names[s.Index], view.IncarnationID(voters[gone]))
 		}
 		return nil
