@@ -12,7 +12,7 @@
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
 //	write_pacing.go       slowing down gradually when compactions fall behind
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
-//	removed_directory.go  detecting a directory that is removed or replaced; inodes: file_id_unix.go, file_id_other.go
+//	removed_directory.go  detecting a directory that is removed or replaced; inodes: file_id_*.go
 //	set_aside.go          keeping the records of an earlier incarnation until they are replaced
 //	set_aside_content.go  which of these copies are worth keeping
 //	set_aside_compare.go  finding the writes that only such a copy may have
@@ -20,6 +20,7 @@
 //	synced_watermark.go   the recorded durable position, which detects a truncated log
 //	pebble.go             Pebble's options, fatal errors and error messages
 //	pebble_filesystem.go  failed writes and syncs of Pebble's write-ahead log and manifest
+//	wal_zeroing.go        extending that log with zeros, which makes its syncs cheaper
 //	compaction_errors.go  failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
 //	compaction_room.go    aborting a compaction before it takes the last free space
 //	reclaim.go            compacting on a full disk, to free the space of deleted values

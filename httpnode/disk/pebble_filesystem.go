@@ -92,8 +92,8 @@ func (fs monitoredFS) wrapWAL(name string, f vfs.File, err error) (vfs.File, err
 	if err = fs.store.blockOnWALError(err); err != nil {
 		return nil, err
 	}
-	fs.store.trackWAL(name)
-	return walFile{f, fs.store}, nil
+	size := fs.store.trackWAL(name)
+	return &walFile{File: f, store: fs.store, tail: walTail{size: size}}, nil
 }
 
 // blockOnWALError handles the result of an operation on Pebble's write-ahead log. If err is not nil and the database is
@@ -107,22 +107,27 @@ func (s *pebbleStore) blockOnWALError(err error) error {
 }
 
 // walFile is a file of the write-ahead log. Errors from Preallocate are not checked: some file systems do not support
-// it, and Pebble writes anyway.
+// it, and Pebble writes anyway. Pebble writes and syncs it from one goroutine at a time.
 type walFile struct {
 	vfs.File
 	store *pebbleStore
+	tail  walTail
 }
 
-func (w walFile) Write(p []byte) (int, error) {
+func (w *walFile) Write(p []byte) (int, error) {
 	n, err := w.File.Write(p)
+	w.tail.written += int64(n)
 	return n, w.store.blockOnWALError(err)
 }
 
-func (w walFile) Sync() error { return w.store.blockOnWALError(w.File.Sync()) }
+func (w *walFile) Sync() error { return w.store.blockOnWALError(w.File.Sync()) }
 
-func (w walFile) SyncData() error { return w.store.blockOnWALError(w.File.SyncData()) }
+func (w *walFile) SyncData() error {
+	w.tail.prepareSync(w.File)
+	return w.store.blockOnWALError(w.File.SyncData())
+}
 
-func (w walFile) SyncTo(length int64) (bool, error) {
+func (w *walFile) SyncTo(length int64) (bool, error) {
 	full, err := w.File.SyncTo(length)
 	return full, w.store.blockOnWALError(err)
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
@@ -30,20 +32,22 @@ type openFile struct {
 // fileID distinguishes the files that exist at the same time. It is zero if the file system has no such numbers.
 type fileID struct{ device, inode uint64 }
 
-// trackWAL makes the file that was just opened at path the one that checkDirectory looks for.
-func (s *pebbleStore) trackWAL(path string) {
+// trackWAL makes the file that was just opened at path the one that checkDirectory looks for. It returns the
+// size of the file.
+func (s *pebbleStore) trackWAL(path string) (size int64) {
 	wal := &openFile{path: path}
 	if info, err := s.room.fs.Stat(path); err == nil {
-		wal.id = idOf(info)
+		wal.id, size = idOf(info), info.Size()
 	}
 	s.wal.Store(wal)
+	return size
 }
 
 // checkDirectory returns a *removedError if the current write-ahead log is no longer at its path. Other errors of the
 // file system prove nothing, and are left to the writes.
 func (s *pebbleStore) checkDirectory() error {
 	wal := s.wal.Load()
-	if wal == nil {
+	if wal == nil || s.room.fs == vfs.Default && wal.id != (fileID{}) && quickIDOf(wal.path) == wal.id {
 		return nil
 	}
 	info, err := s.room.fs.Stat(wal.path)

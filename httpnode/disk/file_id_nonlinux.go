@@ -1,0 +1,5 @@
+//go:build !linux
+
+package disk
+
+func quickIDOf(string) fileID { return fileID{} }
