@@ -205,12 +205,12 @@ func TestShutdownClosesIdle(t *testing.T) {
 	})
 }
 
-// TestAllocations checks that a request needs only two allocations: the head as a string, and the URL.
+// TestAllocations checks that a request needs only one allocation: the head as a string.
 func TestAllocations(t *testing.T) {
 	var r reusableRequest
 	r.init(t.Context(), "")
 	text := []byte("PUT /k/a HTTP/1.1\r\nHost: h\r\nUser-Agent: " + strings.Repeat("x", 40) + "\r\nContent-Length: 2\r\n\r\n{}")
-	if n := testing.AllocsPerRun(100, func() { parseRequest(text, isKeyRequest, &r) }); n > 2 || r.ContentLength != 2 {
+	if n := testing.AllocsPerRun(100, func() { parseRequest(text, isKeyRequest, &r) }); n > 1 || r.ContentLength != 2 {
 		t.Errorf("%v allocations, and a body of %d bytes", n, r.ContentLength)
 	}
 }

@@ -155,6 +155,8 @@ var requests = map[string]int{
 	"PUT /k/%2F/../%C3%A9?w=1&say=a%0Ab%20 HTTP/1.1\r\nhost: [::1]:80\r\ncontent-length: 02\r\nX:\ta é \r\nx: \r\n\r\n{}": 4,
 	"DELETE /k/a?unread HTTP/1.1\r\nHost:\r\nConnection: Keep-Alive\r\nContent-Length: 3\r\n\r\nGET":                      4,
 	"PUT /k/#? HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n":                                                          4,
+	"GET /k//a/../b.c? HTTP/1.1\r\nHost: h\r\n\r\n":                                                                       4,
+	"GET /k/a??x=#%? HTTP/1.1\r\nHost: h\r\n\r\n":                                                                         4,
 	"GET /k/a?status=304 HTTP/1.1\r\nHost: h\r\n\r\n":                                                                     4,
 	"GET /k/a?status=204&long HTTP/1.1\r\nHost: h\r\n\r\n":                                                                4,
 	"GET /k/a?status=503&long&untyped HTTP/1.1\r\nHost: h\r\n\r\n":                                                        4,

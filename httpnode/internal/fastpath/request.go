@@ -14,6 +14,7 @@ import (
 type reusableRequest struct {
 	http.Request
 	blank  http.Request // the fields common to all those requests
+	url    url.URL
 	body   bodyReader
 	values []string // backing array for the header values
 }
@@ -91,7 +92,12 @@ func parseRequest(text []byte, serves Filter, r *reusableRequest) (length int64,
 // setTargetAndBody sets the request's method, URL and body. It returns false if target is not a valid request URI.
 func (r *reusableRequest) setTargetAndBody(method, target string, content []byte) (ok bool) {
 	var err error
-	r.URL, err = url.ParseRequestURI(target)
+	if path, query, hasQuery := strings.Cut(target, "?"); allBytesInClass(path, inPlainPath) {
+		r.url = url.URL{Path: path, RawQuery: query, ForceQuery: hasQuery && query == ""}
+		r.URL = &r.url
+	} else {
+		r.URL, err = url.ParseRequestURI(target)
+	}
 	r.Method, r.RequestURI = method, target
 	if r.ContentLength = int64(len(content)); r.ContentLength > 0 {
 		r.body.Reset(content)
@@ -133,6 +139,7 @@ func parseHeaderLine(line string) (name, value string, ok bool) {
 const (
 	inHost = 1 << iota
 	inName
+	inPlainPath // a path that is the same with and without escaping
 	inTarget
 	inValue
 )
@@ -143,7 +150,9 @@ var byteClasses = func() (p [256]uint8) {
 	for c := range p {
 		switch {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '-', c == '_', c == '.':
-			p[c] = inHost | inName | inTarget | inValue
+			p[c] = inHost | inName | inPlainPath | inTarget | inValue
+		case c == '/':
+			p[c] = inPlainPath | inTarget | inValue
 		case c == ':', c == '[', c == ']':
 			p[c] = inHost | inTarget | inValue
 		case c == ' ', c == '\t':

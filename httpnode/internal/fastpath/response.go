@@ -18,7 +18,7 @@ type responseWriter struct {
 	conn    net.Conn
 	timeout time.Duration // time limit for writing a response; 0: none
 	header  http.Header
-	names   []string // sorted names of the header fields
+	fields  []headerField // the same, sorted by name
 
 	status             int // 0: the header is not written yet
 	hasLength, hasType bool
@@ -28,6 +28,11 @@ type responseWriter struct {
 	*responseBuffers          // nil between responses, so that an idle connection holds no buffers
 	date               []byte // cached Date header line
 	second             int64  // Unix time for which date was formatted
+}
+
+type headerField struct {
+	name   string
+	values []string
 }
 
 // responseBuffers holds the buffers of a response.
@@ -57,15 +62,15 @@ func (w *responseWriter) WriteHeader(status int) {
 	}
 	w.status, w.responseBuffers = status, responseBuffersPool.Get().(*responseBuffers)
 	w.hasLength, w.hasType, w.closes = false, false, false
-	w.names = w.names[:0]
-	for name := range w.header {
-		w.names = append(w.names, name)
+	w.fields = w.fields[:0]
+	for name, values := range w.header {
+		w.fields = append(w.fields, headerField{name, values})
 	}
-	slices.Sort(w.names)
+	slices.SortFunc(w.fields, func(a, b headerField) int { return strings.Compare(a.name, b.name) })
 	head := strconv.AppendInt(append(w.head[:0], "HTTP/1.1 "...), int64(status), 10)
 	head = append(append(append(head, ' '), http.StatusText(status)...), "\r\n"...)
-	for _, name := range w.names {
-		values := w.header[name]
+	for _, field := range w.fields {
+		name, values := field.name, field.values
 		switch name {
 		case "Content-Length":
 			if w.hasLength = true; !w.hasBody() {
@@ -86,6 +91,7 @@ func (w *responseWriter) WriteHeader(status int) {
 			head = append(append(head, textproto.TrimString(value)...), "\r\n"...)
 		}
 	}
+	clear(w.fields) // an idle connection must not retain the values
 	w.head, w.body = head, w.body[:0]
 }
 
