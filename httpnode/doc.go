@@ -18,6 +18,7 @@
 //	health.go             /healthz, /readyz and /startupz
 //	engine.go             passing inputs to the state machine (stepMachine), and halting on a panic
 //	engine_requests.go    submitting and canceling requests, and delivering their responses
+//	request_rate.go       whether the node is busy, so that requests share their writes to peers
 //	machine_interface.go  the methods of core.Machine that the engine uses
 //	machine_call.go       a request that waits for the state machine's response
 //	step_time.go          measuring the processor time of steps, for /debug/steps

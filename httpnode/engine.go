@@ -42,6 +42,8 @@ type engine struct {
 
 	configuration *view.Configuration // last passed to setPeers
 	origin        time.Time           // zero point of the machine's monotonic clock
+	lastStep      time.Duration       // reading of that clock in the last step
+	rate          requestRate
 	lastID        core.RequestID
 	current       *machineCall // the call that the machine is handling now; not yet in calls
 	calls         map[core.RequestID]*machineCall
@@ -235,6 +237,7 @@ func (e *engine) stepMachine(input core.Input) {
 	now := time.Now()
 	input.Wall = now.UnixMilli()
 	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
+	e.lastStep = input.Mono
 	input.Durable, input.Memory = e.durable, e.memory.state
 	e.space.setInput(&input)
 	input.Full = input.Full || e.removedDirectory != ""
@@ -311,6 +314,7 @@ func (e *engine) halt(err error) {
 	if e.fault == nil {
 		e.fault = err
 		close(e.halted)
+		e.abandonCalls()
 		e.logger.Error(err.Error())
 	}
 }

@@ -30,16 +30,23 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 	e.current = c
 	c.accepted, c.mutates = e.isRunning(), request.Op.Writes() || request.Op.IsAdministrative()
 	c.wantsLeader = mayNeedLeader(&request)
-	e.stepAndFlush(core.Input{Kind: core.InputRequest, Request: request})
+	e.stepMachine(core.Input{Kind: core.InputRequest, Request: request})
 	e.current = nil
+	busy := e.rate.note(e.lastStep)
 	if c.responded || !e.isRunning() {
 		e.mu.Unlock()
+		e.flush()
 		return
 	}
 	e.calls[c.id] = c
 	revocable := request.Op.Writes() && !e.output.Queued && !appliedOrForwardedWrite(&e.output)
 	e.mu.Unlock()
 
+	if busy { // a sender goroutine collects the messages of several requests
+		e.flush()
+	} else {
+		e.flushDirectly()
+	}
 	if revocable { // the write must not happen after its client has disconnected
 		fastpath.DetectDisconnectNow(ctx)
 	}
@@ -47,8 +54,6 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 	case <-c.done:
 	case <-ctx.Done():
 		e.cancelCall(c)
-	case <-e.halted:
-		e.abandonCall(c)
 	}
 }
 
@@ -68,24 +73,19 @@ func (e *engine) cancelCall(c *machineCall) {
 	if !c.responded {
 		e.stepAndFlush(core.Input{Kind: core.InputCancel, Request: core.Request{ID: c.id}})
 	}
-	e.detachCallLocked(c)
-}
-
-// abandonCall stops waiting for the response to c without notifying the state machine, which has halted.
-func (e *engine) abandonCall(c *machineCall) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.detachCallLocked(c)
-}
-
-// detachCallLocked makes the engine forget the pending request c, and discards any completion signal already sent to c.
-// The caller holds the mutex.
-func (e *engine) detachCallLocked(c *machineCall) {
 	delete(e.calls, c.id)
 	select {
-	case <-c.done:
+	case <-c.done: // discard a signal that was already sent
 	default:
 	}
+}
+
+// abandonCalls ends the wait of all pending requests, without a response. The caller holds the mutex.
+func (e *engine) abandonCalls() {
+	for _, c := range e.calls {
+		c.done <- struct{}{}
+	}
+	clear(e.calls)
 }
 
 // deliverResponse hands a response to the call that waits for it. If the response depends on records that are not
@@ -99,6 +99,8 @@ func (e *engine) deliverResponse(response *core.Response) {
 	}
 	switch {
 	case response.After <= e.durable:
+	case e.removedDirectory == "" && c.revealsNothing:
+		defer e.requestSync(response.After) // last, because Go first runs the goroutine that it woke last
 	case e.removedDirectory == "":
 		kept := *response
 		kept.Token = bytes.Clone(response.Token)

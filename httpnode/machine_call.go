@@ -16,13 +16,15 @@ type machineCall struct {
 	responded bool
 	response  core.Response // response.Token points into the token buffer below
 	token     []byte
-	done      chan struct{} // capacity 1; signalled if the response arrives while engine.submit waits
+	done      chan struct{} // capacity 1; signalled if the response arrives, or the engine halts, while engine.submit waits
 
 	wantsLeader bool     // see mayNeedLeader
 	leader      []string // the value of leaderHeader; nil if there is none
 
 	mutates       bool // a write, or a change of members or shards
 	readsSnapshot bool // a query of clusterSnapshot, which is answered even if the data directory was removed
+
+	revealsNothing bool // no client learns of the response, so it need not wait for the disk
 }
 
 // callPool reuses machineCall values. Each engine has its own pool, because a call contains a channel, and

@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -277,6 +278,8 @@ func (wb *watchBroadcaster) run() {
 		}
 		if rest := wb.batchDelay(); rest > 0 {
 			sleepUnlessDone(ctx, rest)
+		} else {
+			runtime.Gosched() // the watchers send their events before the long polls start again
 		}
 		for _, n := range served {
 			close(n)

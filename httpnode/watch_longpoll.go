@@ -37,6 +37,7 @@ func (wb *watchBroadcaster) longPoll(ctx context.Context, c *view.Configuration,
 			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
 		}}
 		call := wb.engine.pool.newCall()
+		call.revealsNothing = true // the fetch then runs during the sync, and its own response waits for that
 		wb.engine.submit(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &request)})
 		answered := call.response.Status == wire.StatusAnswered
 		call.release()

@@ -9,9 +9,9 @@ import (
 )
 
 // Waking a peer's sender goroutine costs more than writing a few messages: another thread starts, looks for work, and
-// sleeps again. So while the sender is idle, the goroutine that has just received messages or synced the log writes the
-// next messages itself. It never blocks on the network: bytes that the kernel does not accept immediately are left for
-// the sender.
+// sleeps again. So while the sender is idle, the goroutine that has just received messages, synced the log or
+// submitted an occasional request writes the next messages itself. It never blocks on the network: bytes that the
+// kernel does not accept immediately are left for the sender.
 
 // maxDirectBytes is the largest estimated size, in bytes, of the queued messages that a goroutine writes to a peer
 // itself instead of waking the sender goroutine.
