@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
 
 // Every value has an entity tag (RFC 9110) that depends only on the value, not on where or when it is read. If-Match
@@ -26,15 +27,22 @@ func isConditional(header http.Header) bool { return len(header[ifMatch])+len(he
 
 // entityTag returns the tag of a value, quoted for use in a header.
 func entityTag(value []byte) string {
-	tag := wire.TagOf(value)
-	var text [2 + tagLength]byte
-	text[0], text[len(text)-1] = '"', '"'
-	base64.RawURLEncoding.Encode(text[1:], tag[:])
+	text := entityTagBytes(value)
 	return string(text[:])
 }
 
+func entityTagBytes(value []byte) (text [2 + tagLength]byte) {
+	tag := wire.TagOf(value)
+	text[0], text[len(text)-1] = '"', '"'
+	base64.RawURLEncoding.Encode(text[1:], tag[:])
+	return text
+}
+
 // setETag sets the ETag header to the tag of value.
-func setETag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
+func setETag(w http.ResponseWriter, value []byte) {
+	text := entityTagBytes(value)
+	fastpath.SetHeader(w, "Etag", text[:])
+}
 
 // parseEntityTag parses an HTTP entity tag (ETag); ok is false if text is malformed. It ignores the weak prefix W/ and
 // a suffix such as "-gzip", because proxies that compress responses add them. For a well-formed tag that Sequitur

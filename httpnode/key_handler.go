@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
 
 const keyPathPrefix = "/key-value-store/"
@@ -208,7 +209,7 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, re
 
 func setCausalTokenHeader(w http.ResponseWriter, response *core.Response) {
 	if len(response.Token) > 0 {
-		w.Header()[tokenHeader] = []string{string(response.Token)}
+		fastpath.SetHeader(w, tokenHeader, response.Token)
 	}
 }
 

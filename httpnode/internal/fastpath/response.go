@@ -19,6 +19,7 @@ type responseWriter struct {
 	timeout time.Duration // time limit for writing a response; 0: none
 	header  http.Header
 	fields  []headerField // the same, sorted by name
+	storage headerStorage
 
 	status             int // 0: the header is not written yet
 	hasLength, hasType bool
@@ -131,6 +132,7 @@ func (w *responseWriter) finish(now time.Time) bool {
 	}
 	w.status, w.responseBuffers, w.sent = 0, nil, false
 	clear(w.header)
+	w.storage.reset()
 	return w.err == nil && !w.closes
 }
 
