@@ -368,7 +368,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages:  "./httpnode/disk",
-		allow:     []string{"./core", "./core/causal", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
+		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
 		testAllow: []string{"./core/..."},
 	},
 	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/words"}, never: portable},
