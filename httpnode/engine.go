@@ -235,9 +235,8 @@ func (e *engine) stepMachine(input core.Input) {
 		}
 	}()
 	now := time.Now()
-	input.Wall = now.UnixMilli()
-	input.Mono = now.Sub(e.origin) + time.Nanosecond // never zero
-	e.lastStep = input.Mono
+	e.lastStep = now.Sub(e.origin) + time.Nanosecond // never zero
+	input.Wall, input.Mono = now.UnixMilli(), e.lastStep
 	input.Durable, input.Memory = e.durable, e.memory.state
 	e.space.setInput(&input)
 	input.Full = input.Full || e.removedDirectory != ""
