@@ -175,7 +175,8 @@ class Call:
 
     def _read_at_quorum(self, search: QuorumSearch, first: Node, last_resort: Reply) -> Reply:
         """Briefly look for a better response to a read than that of a node without a quorum."""
-        if self._request.consistency == "default" and first.base != self._session.only_source:
+        searches = self._request.consistency == "default" and not self._nodes.is_multi_region(self._request.keys)
+        if searches and first.base != self._session.only_source:
             self._deadline = min(self._deadline, time.monotonic() + QUORUM_SEARCH_TIME)
             for node in search.alternatives(first):
                 if not self._remaining():

@@ -163,7 +163,8 @@ class Call {
 
   /** If a causal read was served without a quorum, briefly tries to get a result from a node that has one. */
   async #findFresher(first: Node, lastResort: Reply): Promise<Reply> {
-    if (!lastResort.noQuorum || this.request.consistency !== "default") return lastResort;
+    const { key, consistency } = this.request;
+    if (!lastResort.noQuorum || consistency !== "default" || this.nodes.spansRegions(key)) return lastResort;
     const search = new QuorumSearch(this.nodes, this.request);
     search.recordRefusal(first, lastResort);
     const failed = new Set<Node>();

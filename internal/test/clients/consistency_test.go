@@ -214,6 +214,19 @@ func testMultiRegion(t *testing.T, d *driver) {
 	east.wantAttempts(t, "id1", "none", "id2 w=1")
 	sites[1].wantAttempts(t)
 	sites[2].wantAttempts(t)
+
+	await(t, "a read stays in the region", func() bool { // a slow one is also sent to another node
+		east.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Sequitur-Quorum", "none")
+			proxyTo(east.node, w, r)
+		})
+		for _, s := range sites[1:] {
+			s.routeTo(s.node)
+		}
+		reader := c.session("reader", "")
+		reader.do("get", "k").succeeds()
+		return len(sites[1].attempts())+len(sites[2].attempts()) == 0 && reader.do("seen").text() != ""
+	})
 }
 
 // testStrongReadAtOldNode has a node that treats quorum=true as release 0.5.0 does: it ignores the option on a key, and
