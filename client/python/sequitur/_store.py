@@ -161,7 +161,7 @@ class Store:
         if not prefix:
             raise Invalid("the prefix must not be empty")
         store, count = self._with(consistency), 0
-        keys = store.keys(prefix)
+        keys = (store._confirmer() or store).keys(prefix)  # a node that lags would omit committed keys
         while batch := [Change(key, delete=True) for key in itertools.islice(keys, MAX_CHANGES)]:
             count += sum(result.existed for result in store.write(batch))
         return count

@@ -58,6 +58,13 @@ func testDeletePrefix(t *testing.T, d *driver) {
 	c.do("delete prefix", "k/").returns(1100)
 	c.do("delete prefix", "k/").returns(0)
 	c.do("keys", "").returns(kept)
+
+	// A node that lags must not hide a committed key.
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	lagBehind(t, f, node, "/key-value-store-keys?prefix=k")
+	d.openPinned("b", 20, node.Address).do("put", "k", 1).succeeds()
+	d.openPinned("c", 20, f.url).do("delete prefix", "k").returns(1)
 }
 
 func testReadManyKeys(t *testing.T, d *driver) {
