@@ -295,10 +295,11 @@ class Store:
 
     def snapshot(self, prefix: str = "", *, consistency: Consistency | None = None) -> list[Entry]:
         """Return the entries whose key starts with prefix, in byte order, from one consistent snapshot."""
-        first = next(list_pages(self._with(consistency)._call, prefix, values=True))
+        store = self._with(consistency)
+        first = next(list_pages(store._call, prefix, values=True))
         if not (first.get("next") or first.get("torn")):
             return page_of(first).entries
-        with self._watch(prefix, self._timeout) as watch:  # its first step is a snapshot of any size
+        with store._watch(prefix, self._timeout) as watch:  # its first step is a snapshot of any size
             for step in watch:
                 entries = [entry for entry in step.changes.values() if entry]
                 return sorted(entries, key=lambda entry: entry.key.encode(errors="surrogateescape"))
@@ -309,7 +310,8 @@ class Store:
         return self._watch(prefix, math.inf)
 
     def _watch(self, prefix: str, timeout: float) -> Watch:
-        return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", prefix, timeout)
+        path = f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1"
+        return Watch(self._nodes, self._session, path, prefix, timeout, self._consistency != "available")
 
     def _key_pages(self, prefix: str, end: str | None, limit: int | None, reverse: bool) -> Iterator[Iterator[str]]:
         pages = list_pages(self._call, prefix, values=False, end=end, limit=limit, reverse=reverse)

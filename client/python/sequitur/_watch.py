@@ -42,8 +42,12 @@ class Watch:
     In a forked process it starts over on its own connection, with a step that has all keys.
     """
 
-    def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str, timeout: float = math.inf) -> None:
+    def __init__(
+        self, nodes: Nodes, session: Session, path: str, prefix: str, timeout: float = math.inf,
+        prefer_quorum: bool = True,
+    ) -> None:
         self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
+        self._prefer_quorum = prefer_quorum
         self._closed = False
         self._deadline = time.monotonic() + timeout
         self._last_event_id = ""  # the event id of the last complete step
@@ -83,7 +87,7 @@ class Watch:
         backoff, self._last_event_id = MIN_BACKOFF, ""
         while True:
             untrusted = True
-            for node in self._nodes.order():
+            for node in self._nodes.order(prefer_quorum=self._prefer_quorum and not self._nodes.is_multi_region([""])):
                 if self._has_ended():
                     return
                 before = self._as_of

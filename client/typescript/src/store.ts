@@ -267,7 +267,8 @@ export class Store {
     if (!first.done && !first.value.next && !first.value.torn) return pageOf<T>(first.value).entries;
     const scope = new Scope(signal, this.#config.timeoutMs ?? DEFAULT_TIMEOUT);
     try {
-      for await (const { changes } of this.watch<T>(prefix, scope)) { // its first step is a snapshot of any size
+      // The first step of a watch is a snapshot of any size.
+      for await (const { changes } of this.watch<T>(prefix, { signal: scope.signal, consistency })) {
         return inByteOrder([...changes.values()].flatMap((entry) => entry ?? []));
       }
       throw new StoreError("unavailable", "no node returned a consistent snapshot in time");
@@ -279,7 +280,8 @@ export class Store {
   /** Watches a prefix: yields all of its keys first, then each change. Each step is added to the session. */
   watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
     const path = `${KEYS_PATH}?prefix=${escape(prefix)}&pulse=1`;
-    return new Watch(this.#nodes, this.#session, path, prefix, options.signal);
+    const prefersQuorum = this.#consistency(options) !== "available";
+    return new Watch(this.#nodes, this.#session, path, prefix, options.signal, prefersQuorum);
   }
 
   #pages(prefix: string, values: boolean, options: ListOptions): AsyncGenerator<Fields, void> {

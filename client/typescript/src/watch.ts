@@ -40,6 +40,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
     private readonly path: string,
     private readonly prefix: string,
     private readonly signal = new AbortController().signal,
+    private readonly prefersQuorum = true,
   ) {}
 
   /** How many milliseconds the steps so far may lag behind the cluster; normally below 2,000. */
@@ -50,7 +51,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
   async *[Symbol.asyncIterator](): AsyncGenerator<Step<T>, void> {
     for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
       if (this.nodes.configError) throw this.nodes.configError;
-      const order = this.nodes.order();
+      const order = this.nodes.order("", this.prefersQuorum);
       let untrusted = 0;
       for (const node of order) {
         const before = this.#asOf;

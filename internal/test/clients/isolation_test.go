@@ -70,6 +70,9 @@ func testIsolatedNode(t *testing.T, d *driver) {
 	adder.do("fallbacks").returns(list{})
 	putter.do("fallbacks").returns(list{})
 	reader.do("get", "login").returns("absent")
+	watcher := reader.session("watcher", "") // its client knows that the node has no quorum
+	watcher.do("watch", "login").succeeds()
+	watcher.do("step").returns(step(true, object{}))
 	lister.do("keys", "login").returns(list{})
 
 	local.do("get", "login", available).returns("ada")
