@@ -31,6 +31,7 @@ ID_REUSED = 422
 FINAL_STATUSES = (409, 412, ID_REUSED)  # the result of a write; other statuses concern only one attempt
 QUORUM_SEARCH_TIME = 1.0  # seconds that a read spends on other nodes after a response from one without a quorum
 NO_ROUTE_STATUSES = (403, 404, 405)  # how release 0.5.0, or a proxy in front of it, rejects an unknown path
+MAX_URL = 32 << 10  # bytes; a node needs the rest of its limit for the headers
 
 
 class Impatient(TimeoutError):
@@ -313,7 +314,8 @@ class Call:
         if (shard := reply.fields.get("shard-id")) and request.key and not request.other_keys:
             self._nodes.record_shard(request.key, shard)
         if request.as_get and reply.status in NO_ROUTE_STATUSES:
-            return self._send(node, request.as_get, seen)
+            if reply.status != 403 or len(request.as_get.path) <= MAX_URL:  # otherwise the GET would hide a denial
+                return self._send(node, request.as_get, seen)
         return checked_strong(reply) if self._strong_read else reply
 
     def _wait_check(self, node: Node, request: Request) -> WaitCheck:

@@ -9,6 +9,7 @@ const FIRST_READ_TIMEOUT = 500; // ms that a read waits for its first node; doub
 const LONG_POLL_TIMEOUT = 2000; // the same for a long poll, which a node holds for about a second
 const NO_SUCH_ROUTE = [403, 404, 405]; // from an old node, or from a proxy that was set up for one
 const URL_TOO_LONG = [414, 431];
+const MAX_URL = 32 << 10; // bytes; a node needs the rest of its limit for the headers
 
 /** Sends the HTTP requests of one call, and decides how long each may take. */
 export class Sender {
@@ -73,7 +74,8 @@ export class Sender {
       if (signal.aborted) throw signal.reason;
       if (quorum) void this.nodes.monitorHealth(node, scope);
       let response = await this.nodes.send(node, withOption(path), { method, body, headers, signal });
-      if (getPath && NO_SUCH_ROUTE.includes(response.status)) {
+      const isDenied = response.status === 403 && (getPath ?? "").length > MAX_URL; // the GET would hide that
+      if (getPath && NO_SUCH_ROUTE.includes(response.status) && !isDenied) {
         await abortable(response.text(), signal); // frees the connection
         response = await this.nodes.send(node, withOption(getPath), { headers, signal });
         if (URL_TOO_LONG.includes(response.status)) return outdated("the keys of the read do not fit in a URL");

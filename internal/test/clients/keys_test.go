@@ -188,6 +188,11 @@ func testSecuredCluster(t *testing.T, d *driver) {
 	c.do("get", "app/k").returns(1)
 	c.do("put", "other", 1).fails("denied")
 	c.do("write", list{object{"key": "app/k", "value": 2}, object{"key": "other", "value": 2}}).fails("denied")
+	var tooLongForURL []string
+	for i := range 50 {
+		tooLongForURL = append(tooLongForURL, fmt.Sprintf("other/%01000d", i))
+	}
+	c.do("read", tooLongForURL).fails("denied")
 	c.do("watch", "app/").succeeds()
 	c.do("step").returns(step(true, object{"app/k": 1}))
 	for code, c := range map[string]remote{
