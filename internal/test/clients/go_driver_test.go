@@ -100,8 +100,9 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 	region, _ := config["region"].(string)
 	consistency, _ := config["consistency"].(string)
 	fallbacks := new(fallbackLog)
+	g.t.Cleanup(transport.CloseIdleConnections)
 	store, err := client.New(client.Config{
-		Nodes: nodes, Secret: secret, Transport: transport, Patience: seconds(config["timeout"]), Zone: zone, Region: region,
+		Nodes: nodes, Secret: secret, Transport: transport.asHTTPTransport(), Patience: seconds(config["timeout"]), Zone: zone, Region: region,
 		Consistency: client.Consistency(consistency), OnFallback: fallbacks.add,
 	})
 	if err != nil {
@@ -146,6 +147,16 @@ func (t *goTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { t.reached.Store(r.URL.Host, true) }}
 	return t.Transport.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+}
+
+// asHTTPTransport returns an http.Transport that passes all requests to t. With it, a read takes the same path through
+// the client as with the built-in transport.
+func (t *goTransport) asHTTPTransport() *http.Transport {
+	outer := &http.Transport{Protocols: new(http.Protocols)}
+	outer.Protocols.SetHTTP1(true) // HTTP/2 would register itself for https
+	outer.RegisterProtocol("http", t)
+	outer.RegisterProtocol("https", t)
+	return outer
 }
 
 // together runs commands concurrently. A burst holds them until all have begun, and then runs eight at a time.
