@@ -25,18 +25,20 @@ func testSettings(t *testing.T, d *driver) {
 	values := list{object{"key": "x", "value": 1}, object{"key": "y", "delete": true}}
 	commands := []list{{"put", "k", 1}, {"get", "k"}, {"read", list{"k"}}, {"keys", "k"}, {"delete", "k"}, {"add", "n", 1}, {"committed", values}}
 	for setting, want := range map[string][]string{
-		"strong":    {"id1 quorum", "none quorum", "none quorum", "none quorum", "id2 quorum", "id3 quorum", "id4 quorum"},
-		"default":   {"id1", "none", "none", "none", "id2", "id3", "id4"},
-		"available": {"id1 w=1", "none", "none", "none", "id2 w=1", "none", "none w=1"},
+		"strong":    {"id1 quorum", "none quorum", "none quorum", "none quorum", "id1 quorum", "id1 quorum", "id1 quorum"},
+		"default":   {"id1", "none", "none", "none", "id1", "id1", "id1"},
+		"available": {"id1 w=1", "none", "none", "none", "id1 w=1", "none", "none w=1"},
 	} {
 		other := map[string]string{"strong": "available", "default": "strong", "available": "strong"}[setting]
 		for ofClient, ofCall := range map[string]object{setting: {}, other: {"consistency": setting}} {
 			c := d.open("a", object{"discover": false, "consistency": ofClient}, f.url)
-			f.routeTo(node)
+			var got []string
 			for _, command := range commands {
+				f.routeTo(node)
 				c.do(append(slices.Clip(command), ofCall)...).succeeds()
+				got = append(got, slices.Compact(f.attemptsWithQuorum())...) // a slow request is repeated
 			}
-			if got := f.attemptsWithQuorum(); !slices.Equal(got, want) {
+			if !slices.Equal(got, want) {
 				t.Errorf("a %s client with the options %v has sent %q, want %q", ofClient, ofCall, got, want)
 			}
 			c.do("fallbacks").returns(list{})
@@ -54,9 +56,10 @@ func testStreams(t *testing.T, d *driver) {
 	c.do("put", "n", 0).succeeds()
 	c.do("put", "n", 2, object{"ifAbsent": true}).fails("not-met")
 	c.do("delete", "n").succeeds()
-	stream, ok := strings.CutSuffix(f.ids()[0], ".1")
-	if !ok || !strings.HasPrefix(stream, "sequitur-auto-s.") || !slices.Equal(f.ids()[1:], []string{stream + ".2", stream + ".3"}) {
-		t.Fatalf("the idempotency keys are %q, want the first three of one stream", f.ids())
+	ids := slices.Compact(f.ids()) // a slow request is repeated
+	stream, ok := strings.CutSuffix(ids[0], ".1")
+	if !ok || !strings.HasPrefix(stream, "sequitur-auto-s.") || !slices.Equal(ids[1:], []string{stream + ".2", stream + ".3"}) {
+		t.Fatalf("the idempotency keys are %q, want the first three of one stream", ids)
 	}
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n == 1 {
@@ -250,16 +253,16 @@ func testStrongReadAtOldNode(t *testing.T, d *driver) {
 		}
 		proxyTo(node, w, r)
 	})
-	c := d.openPinned("a", 1, old.url)
+	c, hasty := d.openPinned("c", 20, old.url), d.openPinned("a", 1, old.url)
 	c.do("put", "k", 1).succeeds()
 	for _, command := range []list{{"get", "k", strong}, {"get", "missing", strong}, {"read", list{"k"}, strong}, {"keys", "k", strong}} {
-		c.do(command...).fails("unavailable").wantMessage("upgrade")
+		hasty.timesOutWith("upgrade", command...)
 		for range 4 { // some of these clients prefer the old node
 			d.openPinned("b", 20, old.url, current.url).do(command...).succeeds()
 		}
 	}
 
-	c = d.openPinned("c", 20, old.url) // the default setting does without
+	// The default setting does without.
 	c.do("publish", "missing", "post").returns("refused")
 	c.do("increment existing", "missing").returns("refused")
 	c.do("try acquire", "lease", "ada", 600).succeeds()

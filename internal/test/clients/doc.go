@@ -12,11 +12,14 @@
 //	keys_test.go          cases: keys, values, conditions, listings, bad input, secured clusters
 //	sessions_test.go      cases: session guarantees
 //	session_size_test.go  cases: sessions stay small
+//	bounds_test.go        cases: the limits on calls, health checks and a watch's tokens, at a fake node
 //	strict_proxy_test.go  a proxy with nginx's limits, which records tokens
 //	go_driver_test.go     the driver for the Go client; go_commands_test.go has its commands
 //	faults_test.go        cases: node failures and lost responses
 //	discovery_test.go     cases: nodes of other clusters
 //	idempotency_test.go   cases: idempotency keys and retry limits
+//	slots_test.go         a case: the streams of idempotency keys follow the cluster's slots
+//	lost_writes_test.go   cases: lost responses to a fallback and to an acquisition
 //	transactions_test.go  cases: counters, sets, transactions, leases
 //	watch_test.go         cases: watches
 //	values_test.go        cases: tags, comparison by value, expiry, large values
@@ -29,5 +32,6 @@
 //	ranges_test.go        cases: ranges, many keys, Touch and KeepTTL, cookies
 //	examples_test.go      a case that runs the examples while nodes are killed
 //	packages_test.go      installing the packages; Python's asyncio client
+//	python_test.go        runs the tests of forks and cookies, for what only the Python client has
 //	typescript_test.go    runs testdata/*_test.mjs, for what only the TypeScript client has
 package clients

@@ -207,6 +207,13 @@ func (c remote) do(command ...any) outcome {
 	return c.receive()
 }
 
+// timesOutWith checks that a command fails as unavailable, with a message that contains words. It repeats the command
+// until it does, because a short timeout may expire before the first response.
+func (c remote) timesOutWith(words string, command ...any) {
+	c.t.Helper()
+	await(c.t, "the error mentions "+words, func() bool { return strings.Contains(c.do(command...).fails("unavailable").Text, words) })
+}
+
 // send starts a command. The driver accepts no other until receive has returned.
 func (c remote) send(command ...any) {
 	c.t.Helper()
@@ -293,12 +300,19 @@ func (o outcome) number() (n int64) {
 // await waits until a condition holds. Any goroutine may call it.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
+	if !holdsWithin(20*time.Second, holds) {
+		t.Errorf("it waits in vain until %s", what)
+	}
+}
+
+// holdsWithin polls a condition, and reports whether it has held within limit.
+func holdsWithin(limit time.Duration, holds func() bool) bool {
 	for begin := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begin) > 20*time.Second {
-			t.Errorf("it waits in vain until %s", what)
-			return
+		if time.Since(begin) > limit {
+			return false
 		}
 	}
+	return true
 }
 
 func must(t *testing.T, err error) {

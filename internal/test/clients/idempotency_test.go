@@ -139,16 +139,21 @@ func testStaysUnknown(t *testing.T, d *driver) {
 		rejection(http.StatusForbidden, "denied", ""), rejection(http.StatusServiceUnavailable, "unavailable", "release"),
 		rejection(http.StatusServiceUnavailable, "unavailable", "quorum"),
 	} {
-		f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
-			if n == 1 {
-				cutOff(node, -1)(w, r)
-			}
-			if r.Header.Get(idHeader) == "" {
-				t.Error("a repetition has no id")
-			}
-			reject(w, r)
+		var o outcome
+		await(t, "the write is retried before its timeout", func() bool {
+			f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+				if n == 1 {
+					cutOff(node, -1)(w, r)
+				}
+				if r.Header.Get(idHeader) == "" {
+					t.Error("a repetition has no id")
+				}
+				reject(w, r)
+			})
+			o = d.openPinned("a", 2, f.url).do("put", "k", 1, object{"replicas": "all"})
+			return len(f.attempts()) > 1
 		})
-		d.openPinned("a", 2, f.url).do("put", "k", 1, object{"replicas": "all"}).fails("unknown")
+		o.fails("unknown")
 		f.wantRequests(t, 2, 10)
 	}
 }

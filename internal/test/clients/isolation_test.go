@@ -80,9 +80,8 @@ func testIsolatedNode(t *testing.T, d *driver) {
 	bank.do("get", "own", strong).returns("absent")
 	local.do("get", "own").returns(1) // only the isolated node can serve this session
 
-	stuck := d.openPinned("f", 1, cluster.near.url)
-	stuck.do("get", "login").returns("ada")
-	stuck.do("get", "login", strong).fails("unavailable").wantMessage("quorum")
+	d.openPinned("stuck", 20, cluster.near.url).do("get", "login").returns("ada")
+	d.openPinned("hasty", 1, cluster.near.url).timesOutWith("quorum", "get", "login", strong)
 
 	cluster.Heal()
 	bank.do("merge", adder.do("seen").text()).succeeds()
@@ -147,7 +146,7 @@ func testStaleRefusal(t *testing.T, d *driver) {
 
 // testLeaseSurvivesNode isolates or hangs the node that a holder prefers, which may be the leader.
 func testLeaseSurvivesNode(t *testing.T, d *driver) {
-	const ttl = 10
+	const ttl = 15 // seconds; the renewal has nine, for the failover and for a stall of the machine
 	for name, fault := range map[string]func(*nearCluster){
 		"isolated": func(n *nearCluster) { n.Partition(n.near.node) }, "hung": func(n *nearCluster) { n.near.node.Hang() },
 	} {
@@ -156,9 +155,10 @@ func testLeaseSurvivesNode(t *testing.T, d *driver) {
 			cluster := startNearCluster(t, 2)
 			holder := cluster.open(newDriver(t, d.command), "a")
 			holder.do("try acquire", "lease", "ada", ttl).succeeds()
+			expired := time.After(ttl * time.Second)
 			time.Sleep(ttl * time.Second / 4) // the first renewal comes before the node notices
 			fault(cluster)
-			time.Sleep(ttl * time.Second)
+			<-expired
 			holder.do("ended").returns(false)
 			holder.do("write holding", list{object{"key": "k", "value": 1}}).succeeds()
 		})
@@ -168,26 +168,43 @@ func testLeaseSurvivesNode(t *testing.T, d *driver) {
 // testAbandonedAcquire withholds the response to an acquisition until the caller has given up.
 func testAbandonedAcquire(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	f, other := newFaultProxy(t, node), newGoDriver(t).openPinned("b", 20, node.Address)
-	c := d.openPinned("a", 1, f.url)
-	for i, changes := range []list{{}, {object{"key": "started", "add": 1}}} {
-		var applied, gaveUp atomic.Bool
-		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-			if _, waits := ticketOf(r, "wait"); waits || r.Header.Get(idHeader) == "" || gaveUp.Load() {
-				proxyTo(node, w, r)
-				return
+	other, tries := newGoDriver(t).openPinned("b", 20, node.Address), 0
+	for _, withChanges := range []bool{false, true} {
+		var key string
+		await(t, "the caller gives up after the lease is acquired", func() bool { // on a busy machine it may do so before
+			tries++
+			key = fmt.Sprint("lease/", tries)
+			changes := list{}
+			if withChanges {
+				changes = list{object{"key": key + "/started", "add": 1}}
 			}
-			if recordResponse(node, r).Code < http.StatusMultipleChoices {
-				applied.Store(true)
-			}
-			<-r.Context().Done()
+			return abandonAcquisition(t, d, node, key, changes)
 		})
-		key := fmt.Sprint("lease/", i)
-		o := c.do("acquire", key, "ada", 600, 0.5, changes)
-		if gaveUp.Store(true); o.Error == "" || !applied.Load() {
-			t.Fatalf("acquire returned %s %s, and was applied: %t; want an error after it was applied", o.Result, o.Text, applied.Load())
-		}
 		await(t, "the lease is free", func() bool { return other.do("get", key).is("absent") })
+		if withChanges {
+			other.do("get", key+"/started").returns(1)
+		}
 	}
-	other.do("get", "started").returns(1)
+}
+
+// abandonAcquisition lets a new client time out while it acquires a lease, and reports whether node had granted it.
+func abandonAcquisition(t *testing.T, d *driver, node *storetest.Node, key string, changes list) bool {
+	t.Helper()
+	var applied, gaveUp atomic.Bool
+	defer gaveUp.Store(true)
+	f := newFaultProxy(t, node)
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		if _, waits := ticketOf(r, "wait"); waits || r.Header.Get(idHeader) == "" || gaveUp.Load() {
+			proxyTo(node, w, r)
+			return
+		}
+		if recordResponse(node, r).Code < http.StatusMultipleChoices {
+			applied.Store(true)
+		}
+		<-r.Context().Done()
+	})
+	if o := d.openPinned(key, 1, f.url).do("acquire", key, "ada", 600, 0.5, changes); o.Error == "" {
+		t.Fatalf("acquire returned %s without a response", o.Result)
+	}
+	return applied.Load()
 }

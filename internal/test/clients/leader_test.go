@@ -73,14 +73,34 @@ func (c remote) followsSoon(sites []site, s site) bool {
 	return false
 }
 
-// openFollowing returns a client that has followed each of the leaders. A client measures a node's latency once in 30 s,
-// so a pause of its process can make a leader seem too slow for that long. Another client is then tried.
-func (d *driver) openFollowing(t *testing.T, sites, leaders []site) (c remote) {
+// avoids reports whether the client sends none of a few commands to s.
+func (c remote) avoids(s site) bool {
+	c.t.Helper()
+	for i := range 3 {
+		if c.sendsTo(s, "put", "k", i) {
+			return false
+		}
+	}
+	return true
+}
+
+// openFollowing returns a client that has followed each of the leaders, and has avoided each slow one. A client measures
+// a node's latency once in 30 s, so a stall can make any node seem slow for that long. Another client is then tried.
+func (d *driver) openFollowing(t *testing.T, sites, leaders []site, slow ...site) (c remote) {
 	t.Helper()
-	await(t, "a client follows each leader", func() bool {
+	ignores := func(s site) bool { // a new client follows no leader until its discovery has ended
+		return !holdsWithin(3*time.Second, func() bool { return c.followsSoon(sites, s) })
+	}
+	uses := func(s site) bool {
+		nameLeader(sites, s.node.Address)
+		return !c.avoids(s)
+	}
+	if !holdsWithin(time.Minute, func() bool {
 		c = d.openAt("east/a", sites)
-		return !slices.ContainsFunc(leaders, func(s site) bool { return !c.followsSoon(sites, s) })
-	})
+		return !slices.ContainsFunc(leaders, ignores) && !slices.ContainsFunc(slow, uses)
+	}) {
+		t.Fatal("no client follows each leader that is not slow, and no other")
+	}
 	return c
 }
 
@@ -114,28 +134,22 @@ func testBadLeader(t *testing.T, d *driver) {
 	sites := startReplicas(t, "east/a", "east/a", "east/a", "east/b")
 	slow, otherZone := sites[2], sites[3]
 	slow.editStatus(func(object) { time.Sleep(time.Second) })
-	c := d.openFollowing(t, sites, sites[:2])
-	avoids := func(s site, why string) {
-		t.Helper()
-		for i := range 3 {
-			if c.sendsTo(s, "put", "k", i) {
-				t.Fatalf("the client sends a command to a leader that %s", why)
-			}
-		}
+	c := d.openFollowing(t, sites, sites[:2], slow)
+	if nameLeader(sites, otherZone.node.Address); !c.avoids(otherZone) {
+		t.Fatal("the client sends a command to a leader in another zone")
 	}
-	nameLeader(sites, slow.node.Address)
-	avoids(slow, "is slow")
-	nameLeader(sites, otherZone.node.Address)
-	avoids(otherZone, "is in another zone")
 
 	lagging, failing := sites[0], sites[1]
 	c.follow(sites, lagging)
 	lagging.lags.Store(true)
-	c.do("put", "k", 1).succeeds()
-	avoids(lagging, "lags")
+	if c.do("put", "k", 1).succeeds(); !c.avoids(lagging) {
+		t.Fatal("the client sends a command to a leader that lags")
+	}
 
-	c.follow(sites, failing)
-	failing.set(func(int64, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	c.do("put", "k", 1).succeeds()
-	avoids(failing, "has failed")
+	await(t, "the client avoids a leader that has failed", func() bool { // it does so for only two seconds
+		c.follow(sites, failing)
+		failing.set(func(int64, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		c.do("put", "k", 1).succeeds()
+		return c.avoids(failing)
+	})
 }

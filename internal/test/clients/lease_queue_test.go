@@ -30,7 +30,7 @@ func ticketOf(r *http.Request, action string) (ticket string, ok bool) {
 // testArrivalOrder queues four waiters at different nodes, each of which gets one 503, and two waiters that die.
 func testArrivalOrder(t *testing.T, d *driver) {
 	// A waiter that is silent for one heartbeat interval counts as dead, so allow for a busy machine.
-	config := core.Config{ShardCount: 1, HeartbeatInterval: 3 * time.Second, SuspectAfter: 9 * time.Second, RetryInterval: 100 * time.Millisecond}
+	config := core.Config{ShardCount: 1, HeartbeatInterval: 4 * time.Second, SuspectAfter: 12 * time.Second, RetryInterval: 100 * time.Millisecond}
 	sites := startSites(t, config, "/a", "/b", "/c")
 	holder := d.openPinned("a", 20, sites[0].url)
 	holder.do("try acquire", "lease", "holder", 600).succeeds()

@@ -59,7 +59,8 @@ func testLostAcquire(t *testing.T, d *driver) {
 			return
 		}
 		body, _ := io.ReadAll(r.Body) // the client may be gone
-		if lost.CompareAndSwap(nil, new(string(body))) {
+		// On a busy machine, the first request of the cleanup can overtake the acquisition.
+		if strings.Contains(string(body), `"add"`) && lost.CompareAndSwap(nil, new(string(body))) {
 			<-r.Context().Done()
 			return
 		}
@@ -73,6 +74,9 @@ func testLostAcquire(t *testing.T, d *driver) {
 		}
 	})
 	c.do("try acquire", "lease", "ada", 600, list{object{"key": "jobs", "add": 1}}).fails("unknown")
+	if !holdsWithin(20*time.Second, func() bool { return lost.Load() != nil }) {
+		t.Fatal("the acquisition has not reached the proxy")
+	}
 	time.Sleep(300 * time.Millisecond) // the cleanup may see the other client's lease
 	other.do("release").succeeds()
 	close(free)

@@ -17,8 +17,10 @@ func testReadYourWrites(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
 	writer := d.openPinned("a", 5, f.url)
-	d.openPinned("first", 20, f.url).do("put", "other", 0).succeeds() // the first idempotent write waits until the members' releases are known
+	patient := d.openPinned("patient", 20, f.url)
+	patient.do("put", "other", 0).succeeds() // the first idempotent write waits until the members' releases are known
 	store.Partition(store.Nodes[2])
+	patient.do("put", "other", 1).succeeds() // and this one for an election, if that node was the leader
 	writer.do("put", "k", 1).succeeds()
 	seen := writer.do("seen").text()
 	f.routeTo(store.Nodes[2])

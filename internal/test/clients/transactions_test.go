@@ -147,9 +147,10 @@ func testLongLease(t *testing.T, d *driver) {
 func testLease(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	ada, bo := d.open("a", object{}, store.Addresses()...), d.open("b", object{}, store.Addresses()...)
-	first := ada.do("try acquire", "lease", object{"name": "é <ada>"}, 4).number()
+	const ttl = 7 // seconds; the holder may stall for four of them
+	first := ada.do("try acquire", "lease", object{"name": "é <ada>"}, ttl).number()
 	held := object{"number": first, "holder": object{"name": "é <ada>"}}
-	ada.do("put", "clock", 0, object{"ttl": 5}).succeeds()
+	ada.do("put", "clock", 0, object{"ttl": ttl + 1}).succeeds()
 	await(t, "the first time to live is over", func() bool { return ada.do("get", "clock").is("absent") })
 	ada.do("ended").returns(false)
 	bo.do("try acquire", "lease", "bo", 4).fails("not-met").wantResult(entry("lease", held, true))
@@ -162,14 +163,14 @@ func testLease(t *testing.T, d *driver) {
 
 	ada.do("release").succeeds()
 	ada.do("ended").returns(true)
-	if second := bo.do("try acquire", "lease", "bo", 30).number(); second <= first {
+	if second := bo.do("try acquire", "lease", "bo", 24).number(); second <= first {
 		t.Errorf("the number %d follows on %d", second, first)
 	}
 	ada.do("write holding", list{object{"key": "k", "value": "late"}}).fails("not-met")
 	ada.do("release").succeeds()
 	bo.do("write holding", list{object{"key": "k", "ifValue": "ada"}}).succeeds()
 
-	// The next renewal, 10 s after the start, detects the loss. The lease would otherwise last for 28 s.
+	// The next renewal, 8 s after the start, detects the loss. The lease would otherwise outlast the wait of 20 s.
 	must(t, store.Client().Put(t.Context(), "lease", "taken away", client.IfMatch("*")))
 	await(t, "the lease ends", func() bool { return bo.do("ended").is(true) })
 	bo.do("get", "lease").returns("taken away")
@@ -182,7 +183,7 @@ func testLeaseCutOff(t *testing.T, d *driver) {
 	ada.do("try acquire", "lease", "ada", 8).succeeds()
 	store.Partition(store.Nodes[0])
 	ada.do("ended").returns(false)
-	bo.do("acquire", "lease", "bo", 8, 40).succeeds()
+	bo.do("acquire", "lease", "bo", 600, 40).succeeds()
 	ada.do("ended").returns(true)
 	store.Heal()
 	ada.do("write holding", list{object{"key": "k", "value": 1}}).fails("not-met")

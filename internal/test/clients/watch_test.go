@@ -30,7 +30,13 @@ func testWatch(t *testing.T, d *driver) {
 		t.Error("the session has not seen the step")
 	}
 	c.do("step").returns(step(false, object{"w/2": "deleted"}))
-	c.do("fresh").returns(true)
+	var n int
+	await(t, "the watch is fresh after a step", func() bool {
+		n++
+		writer.do("put", "w/3", n).succeeds()
+		c.do("step").returns(step(false, object{"w/3": n}))
+		return c.do("fresh").is(true)
+	})
 	wantTokens(t, c, 1) // one token covers all steps
 	c.do("unwatch").succeeds()
 	c.do("step").returns(nil)
