@@ -201,21 +201,23 @@ func TestOtherStores(t *testing.T) {
 			[]string{"a store-two-xy-1", "a store-two-xy-2", "a"}, "store-one-xy-2"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := &scriptedTransport{lines: map[string][]string{"a": test.lines}}
-			store, err := client.New(client.Config{Nodes: []string{"a"}, Transport: s})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer store.Close()
-			ctx := client.WithSession(context.Background(), test.seen)
-			for range 2 {
-				if _, err := store.Get(ctx, "x", nil); err != nil {
-					t.Error(err)
+			synctest.Test(t, func(t *testing.T) {
+				s := &scriptedTransport{lines: map[string][]string{"a": test.lines}}
+				store, err := client.New(client.Config{Nodes: []string{"a"}, Transport: s})
+				if err != nil {
+					t.Fatal(err)
 				}
-			}
-			if !slices.Equal(s.requests, test.asked) || client.SessionState(ctx) != test.after {
-				t.Errorf("asked %q\nwant  %q\nseen %q, want %q", s.requests, test.asked, client.SessionState(ctx), test.after)
-			}
+				defer store.Close()
+				ctx := client.WithSession(context.Background(), test.seen)
+				for range 2 {
+					if _, err := store.Get(ctx, "x", nil); err != nil {
+						t.Error(err)
+					}
+				}
+				if !slices.Equal(s.requests, test.asked) || client.SessionState(ctx) != test.after {
+					t.Errorf("asked %q\nwant  %q\nseen %q, want %q", s.requests, test.asked, client.SessionState(ctx), test.after)
+				}
+			})
 		})
 	}
 }

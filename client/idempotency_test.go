@@ -283,9 +283,12 @@ func TestNewerFeatureKeepsIdempotencyKeys(t *testing.T) {
 // the request, the client would see only a refused connection and wrongly report that nothing was written.
 func TestTransportDoesNotRetry(t *testing.T) {
 	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	node := httptest.NewUnstartedServer(nil)
 	node.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/last") {
+			time.AfterFunc(time.Second, cancel)
 			node.Listener.Close()
 			panic(http.ErrAbortHandler)
 		}
@@ -293,11 +296,11 @@ func TestTransportDoesNotRetry(t *testing.T) {
 	})
 	node.Start()
 	defer node.Close()
-	store := open(t, client.Config{Nodes: []string{node.URL}, Patience: 2 * time.Second})
-	if err := store.Put(t.Context(), "first", 1); err != nil {
+	store := open(t, client.Config{Nodes: []string{node.URL}})
+	if err := store.Put(ctx, "first", 1); err != nil {
 		t.Fatal(err)
 	}
-	if err := store.Put(t.Context(), "last", 1); !errors.Is(err, client.Unknown) {
+	if err := store.Put(ctx, "last", 1); !errors.Is(err, client.Unknown) {
 		t.Error(err)
 	}
 }

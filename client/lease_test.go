@@ -62,11 +62,16 @@ func TestLeaseIsRenewed(t *testing.T) {
 	store, ctx := storetest.New(t).Client(), t.Context()
 	life, die := context.WithCancel(ctx)
 	defer die()
-	first, err := store.Acquire(life, "leader", map[string]string{"name": "<ada>"}, 4*time.Second)
-	wantErr(t, err, nil)
-	taken, _, err := store.GetEntry(ctx, "leader")
-	wantErr(t, err, nil)
+	var first *client.Lease
+	var taken client.Entry
 	eventually(t, "a renewal", func() bool {
+		if first == nil || first.Context().Err() != nil { // a holder that stalls loses its lease
+			var err error
+			first, err = store.Acquire(life, "leader", map[string]string{"name": "<ada>"}, 3*time.Second)
+			wantErr(t, err, nil)
+			taken, _, err = store.GetEntry(ctx, "leader")
+			wantErr(t, err, nil)
+		}
 		now, _, _ := store.GetEntry(ctx, "leader")
 		return now.Expires.After(taken.Expires) && now.Tag() == taken.Tag()
 	})

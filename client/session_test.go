@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"pgregory.net/rapid"
 
@@ -88,7 +89,9 @@ func TestPruning(t *testing.T) {
 
 // TestTransportBurst makes 1,000 concurrent calls to a service that writes. The next call must carry a short header that covers them all.
 // With 100 replicas pruning is not enough, and the store that the session used last has to merge the tokens.
-func TestTransportBurst(t *testing.T) {
+func TestTransportBurst(t *testing.T) { synctest.Test(t, testTransportBurst) } // the merge has a timeout
+
+func testTransportBurst(t *testing.T) {
 	const calls = 1000
 	for _, replicas := range []int{6, 100} {
 		m := newTokenIssuer(1)

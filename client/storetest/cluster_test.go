@@ -3,6 +3,7 @@ package storetest_test
 import (
 	"context"
 	"errors"
+	"net/http/httptrace"
 	"testing"
 	"time"
 
@@ -72,7 +73,12 @@ func TestHang(t *testing.T) {
 		t.Fatal(err)
 	}
 	node.Hang()
-	if err := c.Put(briefly(t), "y", 2); !errors.Is(err, client.Unknown) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		WroteRequest: func(httptrace.WroteRequestInfo) { time.AfterFunc(200*time.Millisecond, cancel) },
+	})
+	if err := c.Put(ctx, "y", 2); !errors.Is(err, client.Unknown) {
 		t.Errorf("a write at a node that hangs: %v", err)
 	}
 	node.Resume()
