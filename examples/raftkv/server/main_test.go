@@ -161,6 +161,11 @@ func TestProcesses(t *testing.T) {
 	everyNode(c.start)
 	c.awaitProgress()
 	stopClients()
+	for begin, up := time.Now(), false; !up; time.Sleep(10 * time.Millisecond) { // a process that is starting cannot handle a signal
+		if _, up = c.call(0, 0, raftkv.Message{Op: raftkv.Get, Key: "k0"}); !up && time.Since(begin) > time.Minute {
+			t.Fatal("the first process does not respond")
+		}
+	}
 
 	t.Logf("%d requests, %d with a response", len(c.calls), c.answered)
 	if f := lab.Linearizable(model.Store)(&lab.History{Calls: c.calls, Clients: names, End: netsim.Time(time.Since(c.began))}); f != nil {
