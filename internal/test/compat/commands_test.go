@@ -23,8 +23,8 @@ import (
 
 // TestCommands runs the sessions in testdata/commands, and compares their results with each release's.
 func TestCommands(t *testing.T) {
-	// The ports are below the ephemeral range, so that no outgoing connection takes one.
-	port := 10_000 + rand.IntN(10_000)
+	// The ports are below those of package storetest and the ephemeral range, so that no other test takes one.
+	port := 10_000 + rand.IntN(1_500)
 	for _, s := range sessions(t) {
 		port = freePorts(t, port+portsPerSession)
 		t.Run(strings.TrimSuffix(filepath.Base(s.path), ".txt"), func(t *testing.T) {
