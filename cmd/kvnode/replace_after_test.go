@@ -47,11 +47,11 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 
 	c.processes[2].kill()
 	c.write(t, 0, http.MethodDelete, keysPath+"deleted", "")
-	c.untilStatusCommand(t, 1, "problem (missing-replica): shard 1 has lost a member")
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
+	c.untilStatusCommand(t, 1, "too few voters to survive the loss of a disk; start a spare")
 
 	c.addresses = all
 	c.start(t, 3)
+	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
 	c.until(t, 30*time.Second, 3, "/sequitur/status", func(a api.Response) bool { s := statusOf(t, a); return s.Shard == "1" && s.Keys == 1 })
 	c.untilStatusCommand(t, 0, all[3])
 

@@ -52,7 +52,7 @@ func drillNodeDown(t *testing.T, d *drill) {
 }
 
 func drillMissingReplica(t *testing.T, d *drill) {
-	d.begin(t, 3, "REPLACE_AFTER=1s")
+	d.begin(t, 4, "SHARD_COUNT=1", "REPLACE_AFTER=1s") // one of three voters is never evicted
 	d.stop(2)
 	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
 	d.run(t, exitFailed, "no suitable spare")
