@@ -33,6 +33,7 @@
 //	restore_check.go            holding a restore that does not fit
 //	record_budget.go      the share of it that idempotency records may use
 //	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers
+//	reversed_links.go     serving the connections that this node opens for a peer that cannot open any
 //	recorder.go           starting and ending recordings (--record, --record-rotate)
 //	deprecated.go         older names
 //

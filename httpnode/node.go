@@ -196,6 +196,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	guarded := n.newLimitListener(listener)
 	n.listener.Store(guarded)
 	server := n.newServer()
+	n.enableReversal(server, guarded)
 	served := make(chan error, 1)
 	go func() {
 		served <- server.Serve(guarded)

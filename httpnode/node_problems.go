@@ -47,6 +47,7 @@ func (n *Node) snapshotStats() statsSnapshot {
 		host, _, _ := net.SplitHostPort(clone.Remote) // empty if the connection has no such address
 		add(problemClone, clone.Address, fmt.Sprintf("a process at %s ran as %s with a copy of its data directory, and has exited; do not start it again", host, clone.Address))
 	}
+	s.problems = n.appendReversedLinks(s.problems)
 	return s
 }
 

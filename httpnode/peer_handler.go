@@ -54,6 +54,9 @@ func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httpr
 		n.serveMemoryReport(w, r)
 		return
 	}
+	if n.transport.AcceptOffer(w, r) {
+		return
+	}
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {
 	case stopped != nil:

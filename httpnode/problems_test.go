@@ -59,6 +59,8 @@ type faultyNode struct {
 	*Node
 	log logLines
 	cut sync.Map // the addresses that receive nothing from this node
+
+	noOffers atomic.Bool // its offers of a connection are lost too
 }
 
 func (n *faultyNode) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -78,7 +80,7 @@ type cuttableConn struct {
 }
 
 func (c *cuttableConn) Write(p []byte) (int, error) {
-	if _, isCut := c.from.cut.Load(c.to); isCut || c.dead {
+	if _, isCut := c.from.cut.Load(c.to); isCut || c.dead || c.from.noOffers.Load() && bytes.Contains(p, []byte("Sequitur-Query: reverse")) {
 		c.dead = true
 		return len(p), nil
 	}
@@ -146,10 +148,12 @@ func oneWayLink(from, to *faultyNode) string {
 	return fmt.Sprintf("the link from %s to %s is down", from.Address(), to.Address())
 }
 
-// TestDeafLeader cuts all links to the leader of a shard, whose own messages still arrive.
+// TestDeafLeader cuts all links to the leader of a shard, whose own messages still arrive. No connection can be
+// reversed.
 func TestDeafLeader(t *testing.T) {
 	nodes, _ := faultyCluster(t, nil)
 	deaf, others := nodes[0], nodes[1:]
+	deaf.noOffers.Store(true)
 	for _, n := range others {
 		n.cut.Store(deaf.Address(), true)
 	}

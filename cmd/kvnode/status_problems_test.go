@@ -61,7 +61,8 @@ problem (slow-disk): disk at b
 	}
 }
 
-// firewall is a Dialer that can block the peers' connections to one address.
+// firewall is a Dialer that can block the peers' connections to one address. Like a proxy that supports no upgrades,
+// it never lets them reverse a connection.
 type firewall struct{ blocked atomic.Value }
 
 func (f *firewall) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -79,7 +80,7 @@ type firewalledConn struct {
 }
 
 func (c firewalledConn) Write(p []byte) (int, error) {
-	if c.firewall.blocked.Load() == c.to {
+	if c.firewall.blocked.Load() == c.to || strings.Contains(string(p), "Sequitur-Query: reverse") {
 		return 0, errors.New("blocked by the firewall")
 	}
 	return c.Conn.Write(p)

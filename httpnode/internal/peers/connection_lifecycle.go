@@ -7,6 +7,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -46,6 +47,8 @@ type peerLink struct {
 	guard     *auth.Guard      // nil if peers do not authenticate
 	process   func() processID // nil if requests have no ProcessHeader
 
+	offered atomic.Pointer[reversedConn] // the next connection to use, instead of a dialed one; any goroutine may set it
+
 	buf []byte
 	peerConn
 
@@ -72,7 +75,7 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 		l.unsent = nil
 		err = l.write(timeout, unsent)
 	}
-	if err == nil && len(l.pending) > 0 && isClosed(l.overdue) {
+	if err == nil && (len(l.pending) > 0 && isClosed(l.overdue) || l.hasBetterConn()) {
 		l.detachConn(timeout)
 	}
 	if err == nil && l.open && (time.Since(l.begun) >= maxRequestAge || l.size >= maxRequestBytes) {
@@ -83,7 +86,7 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 	}
 	switch {
 	case err == nil:
-		if l.guard != nil && l.conn != nil && !l.open && time.Since(l.dialled) >= auth.ConnLifetime {
+		if l.guard != nil && l.conn != nil && l.reversed == nil && !l.open && time.Since(l.dialled) >= auth.ConnLifetime {
 			l.redialWithNewCredentials(timeout)
 		}
 		return nil
@@ -240,10 +243,19 @@ func (l *peerLink) ensureConnected() error {
 		return nil
 	}
 	reachable := l.reachable.whenReachableAgain()
-	conn, err := l.dialAndAuthenticate(reachable)
+	err := l.connect(reachable)
 	if err != nil && isClosed(reachable) {
-		conn, err = l.dialAndAuthenticate(nil)
+		err = l.connect(nil)
 	}
+	return err
+}
+
+// connect starts using the offered connection, or else dials one. Closing the channel giveUp aborts the dial.
+func (l *peerLink) connect(giveUp <-chan struct{}) error {
+	if offer := l.offered.Swap(nil); offer != nil {
+		return l.useOffer(offer)
+	}
+	conn, err := l.dialAndAuthenticate(giveUp)
 	if err != nil {
 		return err
 	}
@@ -255,6 +267,7 @@ func (l *peerLink) ensureConnected() error {
 func (l *peerLink) useConn(conn net.Conn) {
 	results := make(chan error, maxPendingRequests+1)
 	l.conn, l.responses, l.writeDeadline, l.responded, l.dialled = conn, results, time.Time{}, false, time.Now()
+	l.reversed, l.peerReachable = nil, l.reachable
 	l.stopAfterFunc = context.AfterFunc(l.ctx, func() { conn.Close() })
 	l.readers.Go(func() { readResponses(conn, results) })
 }

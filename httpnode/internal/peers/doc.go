@@ -12,6 +12,7 @@
 //	connection_lifecycle.go  when to dial or replace a connection, and when requests begin and end
 //	pipelined_requests.go    writing requests and matching responses to them
 //	reachable_signal.go      retrying immediately when a silent peer is heard from again
+//	reversal.go              sending over a connection that the peer has opened, if this node cannot open one
 //	rejection.go             peers that reject this node, and when that makes the node not ready
 //	min_release.go           rejecting peers whose release is older than the cluster's minimum
 //	clones.go                rejecting a second process that runs from a copy of a member's data directory

@@ -20,6 +20,7 @@ type peerConn struct {
 	peerReachable *reachableSignal
 
 	conn          net.Conn       // nil if not connected
+	reversed      *reversedConn  // the connection below conn, if the peer has opened it
 	stopAfterFunc func() bool    // cancels the callback that closes conn when the transport closes
 	responses     <-chan error   // one result per request, in order, then the error that ended conn
 	responded     bool           // a response has arrived on conn

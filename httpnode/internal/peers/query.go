@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 
 	"github.com/sequitur-kv/sequitur/core/release"
 )
@@ -29,13 +30,9 @@ func (t *Transport) Query(ctx context.Context, to string) ([]byte, error) {
 
 // query sends a request with the given QueryHeader, and returns the response and its body.
 func (t *Transport) query(ctx context.Context, to, query string) (*http.Response, []byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://peer"+Path, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	request.Host, request.Close = to, true
-	request.Header = http.Header{FromHeader: {t.self}, ReleaseHeader: {release.Current.String()}, QueryHeader: {query}, ProcessHeader: {string(t.ownProcess())}}
-	conn, err := t.guard.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) { return t.dialerFor(to).DialContext(ctx, "tcp", to) })
+	request := t.newQuery(to, query)
+	request.Close = true
+	conn, err := t.dialForQuery(ctx, to)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -51,4 +48,17 @@ func (t *Transport) query(ctx context.Context, to, query string) (*http.Response
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxQueryResponse))
 	return response, body, err
+}
+
+// newQuery returns a request with the given QueryHeader.
+func (t *Transport) newQuery(to, query string) *http.Request {
+	return &http.Request{
+		Method: http.MethodPost, URL: &url.URL{Path: Path}, Host: to,
+		Header: http.Header{FromHeader: {t.self}, ReleaseHeader: {release.Current.String()}, QueryHeader: {query}, ProcessHeader: {string(t.ownProcess())}},
+	}
+}
+
+// dialForQuery opens and authenticates a connection that is separate from the one for messages.
+func (t *Transport) dialForQuery(ctx context.Context, to string) (net.Conn, error) {
+	return t.guard.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) { return t.dialerFor(to).DialContext(ctx, "tcp", to) })
 }

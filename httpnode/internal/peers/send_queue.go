@@ -2,6 +2,7 @@ package peers
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -31,6 +32,9 @@ type peer struct {
 	// Guarded by Transport.mu.
 	contacted bool           // a message from the peer has arrived
 	release   release.Number // the peer's release, as of its last message
+	lastOffer *reversedConn  // the last connection that the peer has offered; nil if none
+
+	silentDeliveries atomic.Int32 // deliveries since the last message from the peer, failure or offer
 
 	mu              sync.Mutex
 	queue           []queuedMessage

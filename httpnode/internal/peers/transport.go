@@ -55,6 +55,8 @@ type Transport struct {
 	minRelease   atomic.Uint32 // see SetMinRelease
 	lossExpected atomic.Bool   // see ExpectLosses
 
+	reversal atomic.Pointer[Reversal] // see EnableReversal
+
 	process atomic.Pointer[processID] // see SetIncarnation
 	isClone atomic.Bool               // OnClone has been called
 
@@ -66,7 +68,7 @@ type Transport struct {
 	closed  bool
 	closing chan struct{} // closed by Close
 	senders sync.WaitGroup
-	readers sync.WaitGroup // goroutines that read responses
+	readers sync.WaitGroup // goroutines that read responses, or that handle reversed connections
 }
 
 // Dialer opens connections. *net.Dialer implements it.
@@ -137,6 +139,7 @@ func (t *Transport) RecordMessageFrom(address string, peerVersion release.Number
 	p := t.peers[address]
 	if p != nil {
 		p.contacted, p.release = true, peerVersion
+		p.silentDeliveries.Store(0)
 		if p.onMessageReceived() {
 			t.waiting = append(t.waiting, p)
 		}
@@ -259,9 +262,11 @@ func (t *Transport) runSender(p *peer) {
 		}
 		if p.updateStats(unsent) {
 			delay = minBackoff
+			t.offerConnIfSilent(p)
 		}
 		t.logDroppedMessages(p)
 		if err != nil {
+			p.silentDeliveries.Store(0)
 			t.logFailure(p, err)
 			t.sleepBeforeRetry(delay, p.link.reachable.whenReachableAgain())
 			delay = min(2*delay, maxBackoff)

@@ -1,0 +1,73 @@
+package httpnode
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+)
+
+// enableReversal lets the transport open connections for members that cannot open any to this node. server serves them
+// like those that listener accepts.
+func (n *Node) enableReversal(server httpServer, listener *limitListener) {
+	n.transport.EnableReversal(peers.Reversal{
+		IsDown: n.isMemberDown,
+		Serve: func(conn net.Conn) {
+			listener.open.Add(1)
+			one := &singleConnListener{conn: &limitedConn{Conn: n.guard.WrapConn(conn), listener: listener}, address: listener.Addr()}
+			_ = server.Serve(one) // it fails at the second Accept, and keeps serving the connection
+		},
+	})
+}
+
+func (n *Node) isMemberDown(address string) (down bool) {
+	n.engine.inspectMachine(func(m stateMachine) {
+		if c := m.Configuration(); c != nil {
+			i := slices.IndexFunc(c.Members, func(member view.Member) bool { return member.Address == address })
+			down = i >= 0 && !m.Up(i)
+		}
+	})
+	return down
+}
+
+// appendReversedLinks appends the one-way links that the state machine no longer sees, because the transport works
+// around them.
+func (n *Node) appendReversedLinks(problems []ProblemStatus) []ProblemStatus {
+	for _, peer := range n.transport.ReversedLinks() {
+		if !slices.ContainsFunc(problems, func(p ProblemStatus) bool { return p.Kind == core.ProblemOneWayLink && p.Member == peer }) {
+			const text = "the link from %s to %s is down, although the opposite direction works; messages use a connection that %[2]s has opened"
+			problems = append(problems, ProblemStatus{Kind: core.ProblemOneWayLink, Member: peer, Text: fmt.Sprintf(text, n.Address(), peer)})
+		}
+	}
+	return problems
+}
+
+// singleConnListener accepts one connection, and then behaves as if it were closed.
+type singleConnListener struct {
+	address net.Addr
+	mu      sync.Mutex
+	conn    net.Conn // nil once it has been accepted or closed
+}
+
+func (l *singleConnListener) Accept() (net.Conn, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	conn := l.conn
+	if l.conn = nil; conn == nil {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+func (l *singleConnListener) Close() error {
+	if conn, _ := l.Accept(); conn != nil {
+		return conn.Close()
+	}
+	return nil
+}
+
+func (l *singleConnListener) Addr() net.Addr { return l.address }
