@@ -90,6 +90,7 @@
 //	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
 //	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
 //	quorum_search.go                     deciding that no reachable node has a quorum
+//	detour.go                            leaving a node without a quorum in a shard that spans regions
 //	health_check.go                      detects a node that hangs or loses its quorum while requests wait for it
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
 //	idempotency_stream.go                generating idempotency keys

@@ -77,6 +77,7 @@ type callState struct {
 	roundTokens []string      // the tokens to send in this round
 	oneCluster  bool          // a node has rejected the tokens, so send those of one cluster at a time
 	nodes       []*node       // the nodes of this round, in order of preference
+	detour      *node         // if not nil, it comes first in each round; see takeDetour
 	tried       int           // the number of nodes tried in this round
 	backoff     time.Duration // the delay before the next round
 	lastErr     *Error
@@ -95,6 +96,7 @@ func (c *callState) endTurn() {
 func (c *callState) startRound(goal nodeGoal) {
 	c.store.discoverMembersIfDue()
 	c.nodes, c.tried = c.store.nodes.nodesByPreference(c.request.slot, goal), 0
+	c.preferDetour()
 	if c.roundTokens = c.store.prefix.filterTokens(slices.Clone(c.tokens)); c.oneCluster {
 		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}

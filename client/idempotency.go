@@ -112,6 +112,8 @@ func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) 
 		return false
 	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
 		return true // the response has shown that the shard spans regions
+	case c.takeDetourAfterRefusal(ctx, o.node):
+		return false
 	}
 	c.fellBack = c.tryDropIdempotencyKey(ctx)
 	return c.fellBack

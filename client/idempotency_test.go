@@ -37,6 +37,9 @@ const (
 	hasStreams = `200 {"cluster":"c","repeat-window-seconds":300,"min-release":"0.6.0"}`
 	twoRegions = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}]}`
 
+	// The same, with the warning of /readyz.
+	regionsApart = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}],"warning":"No quorum"}`
+
 	// Release 0.5.0 lists only the regions of the nodes.
 	derivedRegions = `200 {"cluster":"c","repeat-window-seconds":300,"nodes":[{"shard-id":"1","region":"e"},{"shard-id":"1","region":"w"}]}`
 	mixedRegions   = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"},{"shard-id":"2"}]}`
@@ -176,7 +179,8 @@ func TestWriteRetries(t *testing.T) {
 		{"a write stays in its region", put(), []string{twoRegions}, []string{done}, "id1 w=1 0s", nil, 0},
 		{"also at release 0.5.0", put(), []string{derivedRegions}, []string{done}, "id1 w=1 0s", nil, 0},
 		{"also once its shard is known", put(), []string{mixedRegions}, []string{noQuorumIn1, done}, "id1 0s, id1 w=1 0s", nil, 0},
-		{"an addition there asks no other node", add(), []string{twoRegions}, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
+		{"an addition there goes to a node with a quorum", add(), []string{twoRegions}, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
+		{"or else falls back at once", add(), []string{regionsApart}, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
 		{"a strong write leaves it", with(client.Strong, put()), []string{twoRegions}, []string{done}, "id1 quorum=true 0s", nil, 0},
 		{"a strong write has no fallback", with(client.Strong, put()), nil, []string{noQuorum}, "id1 quorum=true 0s, id1 …", client.Unavailable, 30 * time.Second},
 		{"an available addition is plain", with(client.Available, add()), nil, []string{done}, "0s", nil, 0},

@@ -49,6 +49,8 @@ type node struct {
 
 	noQuorumUntil map[string]time.Time // by shard, or "" for an unknown one: it is assumed to have no quorum until then
 
+	detour *detour // nil unless it has recently had no quorum of a shard that spans regions
+
 	healthCheck, quorumCheck atomic.Pointer[healthCheck] // the checks in flight, or nil; nodeSet.mu does not guard them
 }
 

@@ -40,6 +40,7 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 		c.hedgeDelay += linearizableHedgeDelay
 	}
 	c.startRound()
+	c.takeDetour(ctx, c.nodes[0])
 	if _, ok := c.store.transport.(*http.Transport); ok {
 		return c.tryNodesFromCaller(ctx)
 	}
@@ -253,6 +254,9 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 		c.markNodesSlow(c.inFlight[:i])
 	}
 	c.inFlight = slices.Delete(c.inFlight, i, i+1)
+	if o.err == nil && o.response.noQuorum && c.mayTakeDetour() {
+		c.store.seekDetour(o.node)
+	}
 	switch {
 	case o.err == nil && (!o.response.noQuorum || !c.avoidsIsolatedNodes()):
 		return c.finish(o)

@@ -48,7 +48,8 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 }
 
 func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
-	for c.startRound(); ; {
+	c.startRound()
+	for c.takeDetour(ctx, c.nodes[0]); ; {
 		if reason := c.giveUpReason(ctx); reason != "" {
 			return nil, c.unknownOutcomeError(ctx, reason)
 		}

@@ -14,6 +14,7 @@ from ._cancel import Canceled, sleep
 from ._compact import (
     COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, compact, count_fitting, fold, with_tokens,
 )
+from ._detour import Detour, can_serve
 from ._errors import Error, Invalid, Unavailable
 from ._escape import path_of
 from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
@@ -54,6 +55,7 @@ class Call:
             self._patience = request.attempt_timeout
         self._strong_read = not request.writes and request.consistency in ("strong", "current")
         self._node: Node | None = None  # of the latest attempt
+        self._detour: Node | None = None  # if set, it comes first in each round
         self._has_turn = False  # it counts toward MAX_CALLS
         self._retry = RetryState(nodes, request)
         self._failure: Error = Unavailable("no node responded in time", request.key)
@@ -109,12 +111,16 @@ class Call:
     def _try_all_nodes(self) -> tuple[Node, Reply]:
         """Return the reply that is the definite result of the call, with its node."""
         backoff = MIN_BACKOFF
+        if self._nodes.has_detours():
+            self._take_detour(self._order_nodes(False)[0])
         while True:
             untrusted, search = True, QuorumSearch(self._nodes, self._request)
             for node in self._round(search):
                 if self._remaining() <= 0:
                     self._give_up()
                 reply = self._try_node(node)
+                if other := self._seek_detour(node, reply):
+                    node, reply = other, self._try_node(other)
                 if self._retry.plan.simplify(self._retry.last, reply, self._retry.maybe_applied):
                     reply = self._try_node(node)
                 search.record(node, reply)
@@ -146,6 +152,37 @@ class Call:
                         break
                 return
 
+    def _may_take_detour(self) -> bool:
+        """Report whether the call stays with the nearest node only to avoid the latency of other regions."""
+        request = self._request
+        if request.consistency != "default" or not request.key or request.other_keys or request.long_poll:
+            return False
+        plain = request.replicas in ("1", "local") or request.merges and request.id is False
+        return self._retry.plan.may_be_plain and not plain and self._nodes.is_multi_region(request.keys)
+
+    def _take_detour(self, start: Node) -> Node | None:
+        """Prefer the alternative to a node if there is one that can serve the call, and return it."""
+        detour = start.detour
+        target = detour.target() if detour else None
+        if not target or self._detour or self._session.only_source or not self._may_take_detour():
+            return None
+        tokens = [t for t in self._seen if t.startswith(self._nodes.cluster_prefix)]
+        if can_serve(self._nodes, target, self._request.key, tokens, self._remaining()):
+            self._detour = target
+        else:
+            self._session.record_only_source(start.base)
+        return self._detour
+
+    def _seek_detour(self, node: Node, reply: Reply) -> Node | None:
+        """Look for an alternative if a reply shows that node has no quorum. Return it if a command must go there."""
+        if not (reply.no_quorum or reply.needs == "quorum") or not self._may_take_detour():
+            return None
+        detour = node.detour = node.detour or Detour(self._nodes, node)
+        if reply.code != "unavailable" or self._retry.maybe_applied:
+            return None
+        detour.await_first_check(self._remaining())
+        return self._take_detour(node)
+
     def _prefers_leader(self) -> bool:
         """Report whether the next attempt is a command or a linearizable read."""
         if self._request.writes:
@@ -171,6 +208,8 @@ class Call:
             if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
                 self._give_up()
             raise
+        if self._detour:
+            return sorted(nodes, key=lambda node: node is not self._detour)
         only_source = "" if self._request.writes or self._strong_read else self._session.only_source
         return sorted(nodes, key=lambda node: node.unresponsive or node.base != only_source) if only_source else nodes
 

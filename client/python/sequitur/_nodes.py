@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from http.client import HTTPResponse
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from ._cancel import sleep
@@ -22,6 +22,9 @@ from ._http import NETWORK_ERRORS, Transport, until
 from ._regions import Regions
 from ._streams import Streams
 from ._upload import UploadTimer
+
+if TYPE_CHECKING:
+    from ._detour import Detour
 
 DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
 DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
@@ -52,6 +55,7 @@ class Node:
     lagged_at: float = -math.inf  # when it last said so
     direct: bool = False  # base is the node's own address, and not that of a proxy
     no_quorum_at: dict[str, float] = field(default_factory=dict)  # when it last had none, by shard or ""
+    detour: Detour | None = None  # set while it has no quorum of a shard that spans regions
     last_check: float = -math.inf  # the start of its latest health check
     last_failed_check: float = -math.inf  # the start of the latest one that failed
     window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
@@ -157,6 +161,9 @@ class Nodes:
         """Report whether one of keys is known to have replicas in several regions."""
         return any(self._regions.spans_several(self._owners.get(key, "")) for key in keys)
 
+    def has_detours(self) -> bool:
+        return any(node.detour for node in self._all)
+
     def may_be_balancer(self, node: Node) -> bool:
         return self._all == [node] and not node.direct
 
@@ -192,6 +199,9 @@ class Nodes:
         fields = self._fetch_readiness(node, min(HEALTH_CHECK_TIME, timeout))
         return bool(fields) and not fields.keys() & {"error", "warning"}
 
+    def warns_of_no_quorum(self, node: Node) -> bool:
+        return "warning" in self._fetch_readiness(node, HEALTH_CHECK_TIME)
+
     def _fetch_readiness(self, node: Node, timeout: float) -> dict[str, Any]:
         try:
             return self._fetch(node, "/readyz", timeout)
@@ -200,7 +210,7 @@ class Nodes:
 
     def _check_quorum(self, node: Node) -> None:
         """Update whether a node has a quorum. Calls are poor probes: an isolated node holds them for their tokens."""
-        if "warning" in self._fetch_readiness(node, HEALTH_CHECK_TIME) and not self.may_be_balancer(node):
+        if self.warns_of_no_quorum(node) and not self.may_be_balancer(node):
             node.record_no_quorum(node.shard)
         else:
             node.no_quorum_at = {shard: at for shard, at in node.no_quorum_at.items() if at > self._last_discovery}

@@ -1,4 +1,5 @@
 import { compact, MAX_IDLE } from "./compact.js";
+import { Detour } from "./detour.js";
 import { hasCode, StoreError } from "./errors.js";
 import { TokenExchange } from "./exchange.js";
 import { RetryState } from "./idempotency.js";
@@ -42,6 +43,7 @@ class Call {
   degraded = false; // an attempt was or may have been applied without a quorum, although it would have preferred one
   #failure: StoreError;
   #failureHasCause = false; // #failure names what the cluster lacks
+  #detour: Node | undefined; // if set, it comes first in each round
   #hasTurn = false; // it counts toward the limit of the queue
   #linearizable: boolean; // it is a read, and its attempts have quorum=true
   #hopeless = false; // no failure in this round can go away by itself
@@ -72,6 +74,7 @@ class Call {
     try {
       if (signal.aborted) throw new StoreError("unavailable", NOT_STARTED, request.key, "", signal.reason);
       this.#retry.begin();
+      if (nodes.hasDetours) await this.#takeDetour(nodes.order(request.key)[0]);
       return await this.#tryRounds();
     } catch (error) {
       definite = !signal.aborted && !hasCode(error, "unknown");
@@ -111,14 +114,39 @@ class Call {
         if (candidates.length === 0) return this.#fallBack(refused);
         node = candidates.find((candidate) => !failed.has(candidate));
       }
-      node ??= nodes.order(request.key, this.#seeksQuorum(), this.#seeksLeader())
-        .find((n) => !failed.has(n) && !refused.includes(n));
+      node ??= [this.#detour, ...nodes.order(request.key, this.#seeksQuorum(), this.#seeksLeader())]
+        .find((n) => n && !failed.has(n) && !refused.includes(n));
       if (!node) return undefined;
       const reply = await this.#attempt(node, searching && !refused.includes(node));
+      if (!reply) continue;
       if (await this.#isFinal(node, reply)) return this.#accept(await this.#findFresher(node, reply));
       if (this.#isRefusal(reply)) search.recordRefusal(node, reply);
       else failed.add(node);
     }
+  }
+
+  /** Reports whether the call stays with the nearest node only to avoid the latency of other regions. */
+  #mayTakeDetour(): boolean {
+    const { consistency, key, severalKeys, needsQuorum, quorum, longPoll, plain, id } = this.request;
+    const excluded = severalKeys || needsQuorum || quorum || longPoll || plain || typeof id === "string";
+    return consistency === "default" && key !== "" && !excluded && !this.#linearizable && this.nodes.spansRegions(key);
+  }
+
+  /** Prefers the alternative to a node if there is one that can serve the call, and reports whether it did. */
+  async #takeDetour(from?: Node): Promise<boolean> {
+    if (this.#detour || !this.#mayTakeDetour()) return false;
+    this.#detour = await from?.detour?.targetFor(this.session, this.request.key, this.signal);
+    return this.#detour !== undefined;
+  }
+
+  /** Looks for an alternative if a reply shows that a node has no quorum. Reports whether a command must go there. */
+  async #seekDetour(node: Node, reply: Reply): Promise<boolean> {
+    const refused = this.#isRefusal(reply);
+    if (!(refused || reply.noQuorum) || !this.#mayTakeDetour()) return false;
+    const detour = (node.detour ??= new Detour(this.nodes, node));
+    if (!refused) return false;
+    await detour.awaitFirstCheck(this.signal);
+    return this.#takeDetour(node);
   }
 
   #seeksQuorum(): boolean {
@@ -156,7 +184,7 @@ class Call {
       this.#retry.fallingBack = true;
       const reply = await this.#attempt(node);
       this.#retry.fallingBack = false;
-      if (await this.#isFinal(node, reply)) return reply;
+      if (reply && await this.#isFinal(node, reply)) return reply;
     }
     return undefined;
   }
@@ -190,9 +218,10 @@ class Call {
 
   /**
    * Sends the request to one node. With `check`, a write first confirms that the node is reachable: sent to a
-   * dead one, it would have an unknown outcome, which can rule out the fallback.
+   * dead one, it would have an unknown outcome, which can rule out the fallback. It returns undefined if the node has
+   * refused a command, and the call continues with a detour.
    */
-  async #attempt(node: Node, check = false): Promise<Reply> {
+  async #attempt(node: Node, check = false): Promise<Reply | undefined> {
     this.#checkProgress();
     this.node = node;
     if (check && isWrite(this.request)) {
@@ -205,6 +234,7 @@ class Call {
     }
     const request = this.#linearizable ? { ...this.request, quorum: true } : this.request;
     const reply = await this.#tokens.send(node, request);
+    if (await this.#seekDetour(node, reply)) return undefined;
     return this.#retry.retryWithLess(node, reply) ? this.#tokens.send(node, request) : reply;
   }
 

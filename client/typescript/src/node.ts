@@ -1,3 +1,4 @@
+import type { Detour } from "./detour.js";
 import { now } from "./time.js";
 
 const FAILURE_PENALTY = 2000; // ms for which other nodes are preferred after a failure
@@ -32,6 +33,7 @@ export class Node {
   unresponsive = false; // its last response did not arrive in time
   unreachable = false; // more than slow: a connection, a health check or a status request has failed
   lagging = false; // its last response said that it has long lacked writes of other replicas
+  detour?: Detour | undefined; // set while it has no quorum of a shard that spans regions
   healthCheck?: Promise<unknown>; // the check that is in flight
   window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
   oldRelease = false; // it runs a release before 0.4.0

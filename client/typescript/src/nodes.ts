@@ -57,6 +57,10 @@ export class Nodes {
     return this.#all.length;
   }
 
+  get hasDetours(): boolean {
+    return this.#all.some((node) => node.detour);
+  }
+
   /** The error for every call, once a discovery has found that the configured nodes cannot be used. */
   get configError(): StoreError | undefined {
     return this.#configError ? new StoreError("invalid", this.#configError) : undefined;

@@ -188,7 +188,7 @@ func testNoKeyAfterIsolation(t *testing.T, d *driver) {
 	c.do("add", "k", 0, strong).returns(2)
 }
 
-// testMultiRegion checks that the default setting stays in the client's region, even if only another has a quorum.
+// testMultiRegion checks that the default setting stays in the client's region, even if that is cut off.
 func testMultiRegion(t *testing.T, d *driver) {
 	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "west/a", "west/b")
 	east, c := sites[0], d.openAt("east/a", sites)
@@ -205,6 +205,8 @@ func testMultiRegion(t *testing.T, d *driver) {
 	c.do("fallbacks").returns(list{})
 	east.wantAttempts(t, "id1 w=1", "id2 w=1", "id3")
 
+	sites[1].silent.Store(true)
+	sites[2].silent.Store(true)
 	east.set(func(_ int64, w http.ResponseWriter, r *http.Request) { // as if the link between the regions were down
 		if r.Header.Get(idHeader) != "" && !r.URL.Query().Has("w") {
 			rejection(http.StatusServiceUnavailable, "unavailable", "quorum")(w, r)

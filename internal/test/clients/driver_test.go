@@ -38,6 +38,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,
+	"detour":        testDetour,
 	"isolated node": testIsolatedNode, "read under lease": testReadUnderLease, "stale refusal": testStaleRefusal,
 	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,

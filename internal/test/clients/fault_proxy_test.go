@@ -28,6 +28,8 @@ type faultProxy struct {
 	status atomic.Pointer[object]       // if set, replaces the whole status
 	lags   atomic.Bool                  // if set, all responses say that the node lags
 
+	silent atomic.Bool // if set, only requests on keys get a response
+
 	lagReported atomic.Bool // a response has reported the lag
 
 	mu       sync.Mutex
@@ -53,6 +55,8 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 			f.lagReported.Store(true)
 		}
 		switch edit := f.edit.Load(); {
+		case f.silent.Load() && !strings.HasPrefix(r.URL.Path, "/key-value-store"):
+			<-r.Context().Done()
 		case strings.HasPrefix(r.URL.Path, "/key-value-store"):
 			f.mu.Lock()
 			f.requests = append(f.requests, request{r.Header.Get(idHeader), r.URL.Query().Get("w"), r.URL.Query().Has("quorum")})

@@ -16,6 +16,8 @@ type nearCluster struct {
 	near  site
 	urls  []string
 	other *storetest.Node // one of the other nodes
+
+	spansRegions atomic.Bool // the proxies also claim that the shard spans regions
 }
 
 func startNearCluster(t *testing.T, near int) *nearCluster {
@@ -24,6 +26,9 @@ func startNearCluster(t *testing.T, near int) *nearCluster {
 	for i, node := range n.Nodes {
 		f := newFaultProxy(t, node)
 		f.editStatus(func(status object) {
+			if n.spansRegions.Load() {
+				status["multi-region-shards"] = list{"1"}
+			}
 			members, _ := status["nodes"].(list)
 			for _, member := range members {
 				member.(object)["zone"] = fmt.Sprint("near-", member.(object)["address"] == n.Nodes[near].Address)
