@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
@@ -138,9 +139,6 @@ func isLocationName(name string) bool {
 	return len(name) <= maxLocationName && !strings.ContainsFunc(name, func(r rune) bool { return r == unicode.ReplacementChar || !unicode.IsPrint(r) })
 }
 
-// connectionMemory is the approximate memory of one connection, in bytes.
-const connectionMemory = 32 << 10
-
 // capToFractionOfMaxMemory returns the lesser of bytes and one sixteenth of MaxMemory. If MaxMemory is not set, it
 // returns bytes.
 func (c *Config) capToFractionOfMaxMemory(bytes int64) int64 {
@@ -169,7 +167,7 @@ func (c *Config) setDefaults() {
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultMaxConnections
 		if c.MaxMemory > 0 {
-			c.MaxConnections = int(min(DefaultMaxConnections, max(64, c.MaxMemory/8/connectionMemory)))
+			c.MaxConnections = int(min(DefaultMaxConnections, max(64, c.MaxMemory/8/budget.ConnectionMemory)))
 		}
 	}
 	if c.Machine.MaxWaitingBytes == 0 && c.MaxMemory > 0 {

@@ -70,18 +70,9 @@
 //	listing_page_builder.go  fetching a page of keys from the shards
 //	quorum_read.go           reads with quorum=true
 //	entry_json.go            the JSON form of one key and its value
-//	watch_stream.go          server-sent events: parameters, headers, event format and keep-alives
-//	watcher.go               one watcher: its state, and resuming from Last-Event-ID
-//	watch_catchup.go         a watcher that fetches its missed writes from the shards
-//	watch_follow.go          a watcher that follows the shared updates; ending the stream
-//	watch_repeats.go         dropping repeated entries
-//	watch_gc_pause.go        keeping tombstones while a watcher starts again with all keys
-//	watch_memory.go          the memory budget for events; disconnecting watchers that hold memory and do not read
-//	watch_hub.go             recent updates, shared by all watchers of a node
-//	watch_topic.go           waking watchers by key prefix
-//	watch_longpoll.go        the long poll that waits at each shard for the next write
-//	part_fetcher.go          keeping several parts in flight, for watches and snapshots
-//	watch_fetcher.go         fetching new writes from the shards, and retrying when a slot has moved
+//	watch_handler.go         a watch: parameters, permission and refusals; package httpnode/internal/watch serves it
+//	watch_stream.go          server-sent events: headers, event format, keep-alives and write deadlines
+//	watch_node.go            the engine, as a watch.Node
 //
 // Administration and monitoring:
 //

@@ -172,6 +172,12 @@ func (e *engine) inspectMachine(f func(stateMachine)) {
 	}
 }
 
+// currentConfiguration returns the configuration in force, or nil before bootstrap or if the engine is not running.
+func (e *engine) currentConfiguration() (c *view.Configuration) {
+	e.inspectMachine(func(m stateMachine) { c = m.Configuration() })
+	return c
+}
+
 // err returns nil if the engine is running. Otherwise it returns the reason: not started, closed or halted.
 func (e *engine) err() error {
 	e.mu.Lock()

@@ -119,3 +119,16 @@ func (e *engine) deliverResponse(response *core.Response) {
 		c.done <- struct{}{}
 	}
 }
+
+// submitWithTimeout returns the response to a request. Its status is zero if there is none in time.
+func (e *engine) submitWithTimeout(ctx context.Context, request core.Request, timeout time.Duration, readsSnapshot bool) core.Response {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c := e.pool.newCall()
+	defer c.release()
+	c.readsSnapshot = readsSnapshot
+	e.submit(ctx, c, request)
+	response := c.response
+	response.Token = bytes.Clone(response.Token)
+	return response
+}

@@ -149,7 +149,7 @@ type flushed struct {
 
 func (f *flushed) Flush() { f.events.Add(1) }
 
-// TestLoneChangesAtOnce checks that a watch event follows its write without delay, unless there are many writes.
+// TestLoneChangesAtOnce checks that a watch event follows its write without delay.
 func TestLoneChangesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := realNode(t, Config{})
@@ -171,10 +171,6 @@ func TestLoneChangesAtOnce(t *testing.T) {
 			if events := put(1); events != 1 {
 				t.Fatalf("write %d: %d events", i, events)
 			}
-		}
-		n.broadcaster.publish(&watchUpdate{known: n.broadcaster.now.known, entries: make([]wire.Entry, 2*broadcasterBusyEntries)})
-		if rest := n.broadcaster.batchDelay(); rest != broadcasterBatchDelay+broadcasterWakeDelay {
-			t.Errorf("after many changes the broadcaster rests for %v", rest)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // A response stays in memory until the client has read it, and a small request can have a large response. Large
@@ -15,7 +16,7 @@ import (
 const (
 	// maxBufferedBytes is the size above which a value is written directly instead of being copied into a response
 	// buffer, and above which a list of entries is sent in pieces.
-	maxBufferedBytes = connectionMemory
+	maxBufferedBytes = budget.ConnectionMemory
 	// valuePlaceholder marks the place of a large value in a response. JSON text never contains this byte.
 	valuePlaceholder = 0
 )
@@ -46,7 +47,7 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	a.engine.inspectMachine(func(m stateMachine) { copied = copied || m.Shard() != response.Shard })
 	memory := a.responses.NewReservation()
 	defer memory.Release()
-	if copied && !memory.TryGrow(bytesToReserve(len(value))) {
+	if copied && !memory.TryGrow(budget.BytesToReserve(len(value))) {
 		delete(w.Header(), "Etag")
 		writeBodyError(w, r, errBodyBusy)
 		return

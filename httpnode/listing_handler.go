@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -16,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
@@ -53,17 +55,18 @@ func commonPrefix(keys []string) string {
 // listHandler serves listings, multi-key reads and watches.
 type listHandler struct {
 	*clientAPI
-	busy        chan struct{} // semaphore for pages being built
-	guard       *auth.Guard
-	deny        func(http.ResponseWriter, *http.Request, *auth.Denial) // writes the response to a client that lacks a permission
-	broadcaster *watchBroadcaster                                      // shared source of watch events
-	catchingUp  chan struct{}                                          // semaphore for watchers that are catching up
+	busy    chan struct{} // semaphore for pages being built
+	guard   *auth.Guard
+	deny    func(http.ResponseWriter, *http.Request, *auth.Denial) // writes the response to a client that lacks a permission
+	watches *watch.Hub
+	streams context.Context // see Node.streams
 }
 
 func (n *Node) newListHandler(a *clientAPI) *listHandler {
 	return &listHandler{
 		clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: n.guard, deny: n.writeDenial,
-		broadcaster: n.broadcaster, catchingUp: make(chan struct{}, maxConcurrentCatchUps),
+		// Watchers need their own limit, because the connection limit does not bound HTTP/2 streams.
+		watches: watch.NewHub(n.streams, watchNode{n.engine}, &a.events, n.config.MaxConnections), streams: n.streams,
 	}
 }
 

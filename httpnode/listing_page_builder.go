@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
 // pageBuilder builds one page of a key listing. It fetches sorted batches of keys from one replica of each shard, and
@@ -69,7 +70,7 @@ func (b *pageBuilder) build(ctx context.Context) (problem string, c *machineCall
 		case time.Now().After(b.deadline):
 			return "The nodes do not yet agree on the assignment of keys to shards; try again later", c
 		}
-		sleepUnlessDone(ctx, slotMovedRetryDelay) // the next attempt reports a cancellation
+		fetch.Sleep(ctx, slotMovedRetryDelay) // the next attempt reports a cancellation
 		c.release()
 	}
 }
@@ -87,7 +88,7 @@ func (b *pageBuilder) reserveResponseMemory(c *machineCall, f *shardFetch) bool 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.noQuorum = b.noQuorum || c.response.NoQuorum
-	if b.size += len(c.response.Value); b.busy || !b.memory.TryGrow(bytesToReserve(b.size)) {
+	if b.size += len(c.response.Value); b.busy || !b.memory.TryGrow(budget.BytesToReserve(b.size)) {
 		b.busy, c.response.Status, f.failed = true, wire.StatusOverloaded, c
 	}
 	return !b.busy
@@ -177,7 +178,7 @@ func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.ShardSource, f
 		f.tokens = append(f.tokens, string(c.response.Token)) // even a response without keys may reflect deletions
 		c.release()
 		if b.query.Keys == nil {
-			throttleListing(ctx, time.Since(begin))
+			fetch.Throttle(ctx, time.Since(begin))
 		}
 	}
 }
@@ -204,17 +205,6 @@ func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, f *shardFetch
 		return
 	}
 	f.tokens = append(f.tokens, string(c.response.Token))
-}
-
-// After each request to a shard, a listing pauses for throttleFactor times as long as the request took, up to
-// maxThrottle, to leave time for other requests. On busy nodes the requests take longer, and so do the pauses.
-const (
-	throttleFactor = 4
-	maxThrottle    = 15 * time.Millisecond
-)
-
-func throttleListing(ctx context.Context, took time.Duration) {
-	sleepUnlessDone(ctx, min(throttleFactor*took, maxThrottle))
 }
 
 // describeUnresponsiveReplicas returns the part of an error message that names the nodes of a shard that does not

@@ -38,20 +38,11 @@ func (b *memoryBudgets) setLimits(c *Config) {
 	b.decoded.Limit, b.events.Limit = b.responses.Limit, b.responses.Limit
 }
 
-// bytesToReserve returns how many bytes a decoded request or a response of the given size must reserve from a budget.
-// It returns 0 for small sizes, because the connection limit already bounds their total.
-func bytesToReserve(size int) int64 {
-	if size <= connectionMemory {
-		return 0
-	}
-	return int64(size)
-}
-
 // A parsed request header takes about headerFieldBytes bytes of memory for each field name. A request with at most
 // maxFreeHeaderFields names reserves no memory for them.
 const (
 	headerFieldBytes    = 128
-	maxFreeHeaderFields = connectionMemory / headerFieldBytes
+	maxFreeHeaderFields = budget.ConnectionMemory / headerFieldBytes
 )
 
 // reserveMemoryForHeaders is middleware for requests with very many header fields. It reserves memory for the fields
@@ -61,7 +52,7 @@ func (b *memoryBudgets) reserveMemoryForHeaders(next http.Handler) http.Handler 
 		if len(r.Header) > maxFreeHeaderFields {
 			memory := b.responses.NewReservation()
 			defer memory.Release()
-			if !memory.TryGrow(bytesToReserve(headerFieldBytes * len(r.Header))) {
+			if !memory.TryGrow(budget.BytesToReserve(headerFieldBytes * len(r.Header))) {
 				writeBodyError(w, r, errBodyBusy)
 				return
 			}
@@ -95,13 +86,13 @@ const nestingBytes = 64
 // estimateBody returns an upper bound for the memory needed to decode the JSON body text, without parsing it.
 // Punctuation inside strings inflates the bound, so callers shrink their reservation after parsing.
 func (estimator memoryEstimator) estimateBody(text []byte) int64 {
-	if len(text) <= connectionMemory/(changeEstimator.perByte+changeEstimator.perElement) {
+	if len(text) <= budget.ConnectionMemory/(changeEstimator.perByte+changeEstimator.perElement) {
 		return 0
 	}
 	size := int64(estimator.perByte)*int64(len(text)) + memberNameBytes*int64(bytes.Count(text, []byte(":")))
 	size += int64(estimator.perElement) * int64(bytes.Count(text, []byte(",")))
 	size += nestingBytes * int64(min(maxNesting, bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{"))))
-	return bytesToReserve(int(min(size, math.MaxInt)))
+	return budget.BytesToReserve(int(min(size, math.MaxInt)))
 }
 
 // estimateRequest returns the number of bytes to reserve for a decoded request.
@@ -110,7 +101,7 @@ func (estimator memoryEstimator) estimateRequest(req *keyRequest) int64 {
 	for i := range req.Changes {
 		size += estimator.perElement * (len(req.Changes[i].Insert) + len(req.Changes[i].Remove))
 	}
-	return bytesToReserve(size)
+	return budget.BytesToReserve(size)
 }
 
 // changesSize returns the total size in bytes of the values and set elements of changes.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 )
 
 func wantNothingReserved(t *testing.T, n *Node) {
@@ -196,8 +197,8 @@ func TestLargeEvent(t *testing.T) {
 		want = append(want, `{"key":"k","value":`+value+`}`)
 	}
 	w := httptest.NewRecorder()
-	s := newEventStream(t.Context(), w, watchQuery{values: true})
-	if !s.sendEvent(entries, "", "", true) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
+	s := newEventStream(t.Context(), w, watchQuery{Query: watch.Query{Values: true}})
+	if !s.Send(watch.Event{Entries: entries, All: true, More: true}) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
 		t.Errorf("got an event of %d bytes: %.100s", w.Body.Len(), w.Body)
 	}
 	if s.buffer == nil {

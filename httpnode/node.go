@@ -22,24 +22,25 @@ import (
 
 // Node is one member of a cluster. Create one with New.
 type Node struct {
-	config      Config
-	created     time.Time
-	logger      *slog.Logger
-	engine      *engine
-	transport   *peers.Transport
-	clients     *clientAPI
-	broadcaster *watchBroadcaster
-	receiver    *peers.Receiver
-	placement   *placementMonitor
-	handler     http.Handler
-	listener    atomic.Pointer[limitListener] // nil until Run
-	guard       *auth.Guard                   // nil if the node is not secured
-	denied      [denialReasonCount]atomic.Uint64
-	start       func() error // boots the machine; tests replace it
+	config    Config
+	created   time.Time
+	logger    *slog.Logger
+	engine    *engine
+	transport *peers.Transport
+	clients   *clientAPI
+	receiver  *peers.Receiver
+	placement *placementMonitor
+	handler   http.Handler
+	listener  atomic.Pointer[limitListener] // nil until Run
+	guard     *auth.Guard                   // nil if the node is not secured
+	denied    [denialReasonCount]atomic.Uint64
+	start     func() error // boots the machine; tests replace it
 
 	lifetime   context.Context // canceled by Close
 	cancel     context.CancelFunc
-	background sync.WaitGroup // goroutines that end with lifetime
+	background sync.WaitGroup  // goroutines that end with lifetime
+	streams    context.Context // of watches and snapshots; canceled when the node starts draining
+	endStreams context.CancelFunc
 
 	inFlight atomic.Int64 // number of client requests in progress
 	leaving  atomic.Bool  // shutdown has begun; the node reports not ready
@@ -60,10 +61,10 @@ func New(config Config) (*Node, error) {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
 	n.lifetime, n.cancel = context.WithCancel(context.Background())
+	n.streams, n.endStreams = context.WithCancel(n.lifetime)
 	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
 	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
-	n.broadcaster = newWatchBroadcaster(n.engine, config.MaxConnections)
 	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
 	n.clients.setLimits(&config)
 	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
@@ -135,7 +136,6 @@ func (n *Node) Close() error {
 	defer logbuf.Drain(n.logger)
 	n.cancel()
 	n.background.Wait()
-	n.broadcaster.endStreams()
 	n.guard.Close()
 	n.engine.close()
 	n.placement.close()

@@ -155,7 +155,7 @@ func TestDescribedParameters(t *testing.T) {
 	candidates := map[string]bool{}
 	inspectSource(t, func(file string, n ast.Node) {
 		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "metrics_handler.go", "read_handler.go", "snapshot_handler.go", "watch_stream.go"}, file) {
+		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "metrics_handler.go", "read_handler.go", "snapshot_handler.go", "watch_handler.go"}, file) {
 			ofURL, _ := s.X.(*ast.SelectorExpr)
 			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
 				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)

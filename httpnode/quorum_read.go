@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // committedField confirms that a read was linearizable. Nodes of release 0.5.0 ignore quorum=true in a GET, so a client
@@ -69,7 +70,7 @@ func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *m
 	c, part := b.readWithQuorum(ctx, maxPageBytes)
 	for limit := maxPageBytes; c.response.Status == wire.StatusAnswered && !part.Last && limit < maxSnapshotBytes; {
 		// The values arrive all at once, so their memory must be reserved first.
-		if limit = min(4*limit, maxSnapshotBytes); !b.memory.TryGrow(bytesToReserve(limit)) {
+		if limit = min(4*limit, maxSnapshotBytes); !b.memory.TryGrow(budget.BytesToReserve(limit)) {
 			return errorTextForClient(errBodyBusy), c
 		}
 		c.release()
@@ -82,7 +83,7 @@ func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *m
 		b.tokens = string(c.response.Token)
 		c.release()
 		return b.build(ctx)
-	case !b.memory.TryGrow(bytesToReserve(len(c.response.Value))):
+	case !b.memory.TryGrow(budget.BytesToReserve(len(c.response.Value))):
 		return errorTextForClient(errBodyBusy), c
 	}
 	for e, ok := part.Next(); ok; e, ok = part.Next() {

@@ -69,7 +69,7 @@ func (n *Node) stopGracefully() {
 // startDraining makes the node reject new requests, and ends all watch streams.
 func (n *Node) startDraining() {
 	n.draining.Store(true)
-	n.broadcaster.endStreams()
+	n.endStreams()
 }
 
 // notifyShutdown notifies the machine that the process is shutting down.

@@ -16,6 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
 const (
@@ -88,8 +89,8 @@ func barrierRequest(slots *shard.Set) core.Request {
 // read passes batches of entries to emit. If it returns nil, the last entries of all keys form the snapshot.
 func (s *clusterSnapshot) read(ctx context.Context, emit func([]wire.Entry) error) error {
 	p := page.New(s.configuration, page.Query{Prefix: s.prefix, Values: true, Since: new(page.WatchPosition), Least: &s.start, Window: snapshotWindow}, "")
-	parts := partFetcher{engine: s.engine, page: p, timeout: snapshotRequestTimeout, adjust: s.adjustQuery, readsSnapshot: true}
-	defer parts.close()
+	parts := fetch.Parts{Submit: s.submit, Page: p, Timeout: snapshotRequestTimeout, Adjust: s.adjustQuery}
+	defer parts.Close()
 	began := time.Now()
 	scanned := began
 	for more := true; more; {
@@ -111,6 +112,10 @@ func (s *clusterSnapshot) read(ctx context.Context, emit func([]wire.Entry) erro
 		return errSnapshotOutdated
 	}
 	return s.engine.checkNoRestore()
+}
+
+func (s *clusterSnapshot) submit(ctx context.Context, request core.Request, timeout time.Duration) core.Response {
+	return s.engine.submitWithTimeout(ctx, request, timeout, true)
 }
 
 // checkNoRestore returns an error while any member imports a backup. Imports have no dependencies, so a snapshot could
@@ -138,9 +143,9 @@ func (s *clusterSnapshot) adjustQuery(query *wire.Listing) {
 }
 
 // readRound adds the next parts to their page, and reports whether they belong to the scan of all keys.
-func readRound(ctx context.Context, parts *partFetcher) (scanning bool, err error) {
-	for part := range parts.round(ctx) {
-		switch r := &part.response; {
+func readRound(ctx context.Context, parts *fetch.Parts) (scanning bool, err error) {
+	for part := range parts.Round(ctx) {
+		switch r := &part.Response; {
 		case ctx.Err() != nil:
 			return false, errors.New("the node is stopping, or the client has lost its permission")
 		case r.Status == wire.StatusUncovered:
@@ -150,7 +155,7 @@ func readRound(ctx context.Context, parts *partFetcher) (scanning bool, err erro
 		case r.Status != wire.StatusAnswered:
 			return false, fmt.Errorf("shard %v is unavailable: %s", part.Source.Shard, cmp.Or(r.Reason, "its replicas are down or lack writes"))
 		}
-		if err := part.addTo(parts.page); err != nil {
+		if err := part.AddTo(parts.Page); err != nil {
 			return false, fmt.Errorf("invalid response from shard %v: %w", part.Source.Shard, err)
 		}
 		scanning = scanning || isScanOfAllKeys(&part.Listing)

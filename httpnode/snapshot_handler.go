@@ -15,18 +15,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 const (
 	maxConcurrentSnapshots = 4
 
-	// The watermark can still rise for a few heartbeats after a node has paused tombstone collection, which fails a
-	// snapshot. A snapshot of many keys waits for that time. A smaller one is cheap to repeat, so it starts at once, and
-	// if it fails, the pause lasts until the client's retry.
-	watermarkSettleTime = 1500 * time.Millisecond
-	largeSnapshotKeys   = 200_000
-	snapshotRetryGrace  = 5 * time.Second
+	// A snapshot of many keys waits for fetch.WatermarkSettleTime. A smaller one is cheap to repeat, so it starts at
+	// once, and if it fails, tombstone collection stays paused until the client's retry.
+	largeSnapshotKeys  = 200_000
+	snapshotRetryGrace = 5 * time.Second
 )
 
 // snapshotHandler streams consistent snapshots of the whole cluster, for kvnode backup --cluster and kvnode export.
@@ -65,7 +64,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	}
 	ctx, done := h.node.guard.ContextWhileAuthorized(r, auth.Read, prefix)
 	defer done()
-	defer context.AfterFunc(h.node.broadcaster.streamsCtx, done)()
+	defer context.AfterFunc(h.node.streams, done)()
 	defer e.pauseTombstoneCollection()()
 
 	header := backup.Header{
@@ -80,7 +79,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		header.Expected = keys
 	}
 	if keys > largeSnapshotKeys && stats.Tombstones > 0 {
-		sleepUnlessDone(ctx, watermarkSettleTime)
+		fetch.Sleep(ctx, fetch.WatermarkSettleTime)
 	}
 	snapshot := clusterSnapshot{engine: e, configuration: c, prefix: prefix, withRecords: header.WithRecords}
 	if err := snapshot.runBarriers(ctx); err != nil {

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // watchClient is the connection of a watcher that can stop reading.
@@ -67,14 +65,18 @@ type watchScene struct {
 	delay   time.Duration // for new clients; see watchClient
 }
 
-const sceneValue = 1_000_000 // bytes
+const (
+	sceneValue   = 1_000_000       // bytes
+	sceneBudget  = 4 << 20         // enough for two catch-ups
+	stallTimeout = 2 * time.Second // after which a client that does not read may lose its memory
+)
 
 // withWatchers runs test, disconnects all watchers, and checks that they have released their memory.
 func withWatchers(t *testing.T, test func(*watchScene)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, hangUp := context.WithCancel(t.Context())
 		s := &watchScene{t: t, node: realNode(t, Config{}), ctx: ctx}
-		s.node.clients.events.Limit = 2 * minCatchUpMemory
+		s.node.clients.events.Limit = sceneBudget
 		test(s)
 		hangUp()
 		s.clients.Wait()
@@ -82,7 +84,7 @@ func withWatchers(t *testing.T, test func(*watchScene)) {
 	})
 }
 
-// settle lets the broadcaster and the watchers get through their pauses.
+// settle lets the hub and the watchers get through their pauses.
 func (*watchScene) settle() {
 	time.Sleep(stallTimeout / 10)
 	synctest.Wait()
@@ -154,44 +156,4 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 		<-rejected.ended
 		wantJSON(s.t, rejected.ResponseRecorder, 503, `{"error":"Too many large requests are in progress; try again later","message":"Error in GET"}`)
 	})
-}
-
-// TestStalledUpdates checks that an update that has left the broadcaster's buffer is charged once for all its watchers,
-// and that they are disconnected if it does not fit.
-func TestStalledUpdates(t *testing.T) {
-	withWatchers(t, func(s *watchScene) {
-		const fit, updates = 2 * minCatchUpMemory / sceneValue, 2*minCatchUpMemory/sceneValue + 2 + broadcasterBufferBytes/sceneValue
-		reader := s.watch("", true)
-		var stalled [fit + 2][2]*watchClient
-		for i := range updates {
-			key := string(rune('a' + i))
-			if i < len(stalled) {
-				stalled[i] = [2]*watchClient{s.watch(key, false), s.watch(key, false)}
-			}
-			s.put(key, sceneValue)
-		}
-		s.wantKeys(reader, updates)
-		for i, pair := range stalled {
-			if want := i >= fit; pair[0].hasEnded() != want || pair[1].hasEnded() != want {
-				s.t.Errorf("watchers of update %d ended: %t and %t, want %t", i, pair[0].hasEnded(), pair[1].hasEnded(), want)
-			}
-		}
-	})
-}
-
-// TestBacklogIsSmall checks that a watcher takes large updates from the broadcaster one at a time, and misses none.
-func TestBacklogIsSmall(t *testing.T) {
-	h := newWatchBroadcaster(nil, 1)
-	h.tryMarkRunning(watchUpdate{})
-	topic, _ := h.subscribe("")
-	next, _, _ := h.streamPosition()
-	for _, size := range []int{1, 1, sceneValue, sceneValue, 1} {
-		h.publish(&watchUpdate{size: size, entries: make([]wire.Entry, 1)})
-	}
-	for i, want := range []int{2, 1, 1, 1, 0} {
-		p, late := h.updatesSince(topic, next)
-		if next = p.next; late || len(p.updates) != want {
-			t.Errorf("backlog %d has %d updates, want %d; late: %t", i, len(p.updates), want, late)
-		}
-	}
 }

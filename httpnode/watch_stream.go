@@ -5,81 +5,22 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 )
 
-// Timeouts of a watch stream.
-const (
-	watchWriteTimeout = time.Minute      // for the client to read what is sent
-	watchHeartbeat    = 15 * time.Second // default and maximum interval between heartbeats
-)
+// watchWriteTimeout is how long the client of a watch stream may take to read a write.
+const watchWriteTimeout = time.Minute
 
 // maxWriteBytes is the size of the pieces in which a large value is written to a watch stream. The write deadline is
 // renewed for each piece, so only a client that has stopped reading times out.
 const maxWriteBytes = 128 << 10
 
-// isWatchRequest reports whether r requests an event stream.
-func isWatchRequest(r *http.Request) bool {
-	return strings.Contains(strings.ToLower(r.Header.Get("Accept")), "text/event-stream")
-}
-
-// isEventSource reports whether r has the headers that a browser's EventSource always sends.
-func isEventSource(r *http.Request) bool {
-	browser := strings.HasPrefix(r.UserAgent(), "Mozilla/") || r.Header.Get("Sec-Fetch-Mode") != ""
-	return browser && r.Header.Get("Cache-Control") == "no-cache"
-}
-
-// watchQuery holds the parameters of a watch request.
-type watchQuery struct {
-	prefix          string
-	values          bool
-	tags            bool          // entries include their ETags
-	heartbeat       time.Duration // time between heartbeats
-	heartbeatEvents bool          // send heartbeats as events; a browser's EventSource hides SSE comments
-	lastEventID     string        // resume after this event
-	seen            string        // the causal-metadata parameter
-}
-
-func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
-	given, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return q, fmt.Sprintf(malformedQueryFormat, err)
-	}
-	q.values, q.tags, q.heartbeat = true, prefersTags(r), watchHeartbeat
-	for name, texts := range given {
-		switch text := texts[0]; {
-		case name == "causal-metadata":
-			q.seen = strings.Join(texts, ",")
-		case len(texts) > 1:
-			return q, fmt.Sprintf("%.100s is given %d times", name, len(texts))
-		case name == "prefix":
-			q.prefix = text
-		case name == "last-event-id":
-			q.lastEventID = text
-		case name == "values":
-			if q.values = text == "true"; !q.values && text != "false" {
-				return q, fmt.Sprintf("values is %.100q; true or false is expected", text)
-			}
-		case name == "pulse":
-			seconds, err := strconv.ParseUint(text, 10, 8)
-			if q.heartbeat, q.heartbeatEvents = time.Duration(seconds)*time.Second, true; err != nil || seconds == 0 || q.heartbeat > watchHeartbeat {
-				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchHeartbeat/time.Second)
-			}
-		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a watch stream; the parameters are prefix, values, pulse, causal-metadata and last-event-id", name)
-		}
-	}
-	q.lastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.lastEventID) // a reconnecting browser reuses its URL, so the header wins
-	return q, ""
-}
-
-// eventStream writes watch events as server-sent events.
+// eventStream writes watch events as server-sent events. It implements watch.Client.
 type eventStream struct {
 	watchQuery
 	allowed    context.Context // canceled when the stream must end; nothing is written afterwards
@@ -88,19 +29,15 @@ type eventStream struct {
 	buffer     []byte
 	err        error // error of the first write that failed
 
-	mu      sync.Mutex // guards wrote, aborted and the write deadline during sendOrAbortIfStalled
+	mu      sync.Mutex // guards wrote, aborted and the write deadline
 	wrote   time.Time  // start of the last write; zero until the header is sent
 	aborted bool
 
 	opened time.Time
-	asOf   time.Time // the client has been sent all writes before this time
-	all    bool      // the next event begins a snapshot of all watched keys
-	more   bool      // the last event had "more":true
 }
 
 func newEventStream(allowed context.Context, w http.ResponseWriter, q watchQuery) *eventStream {
-	now := time.Now()
-	s := &eventStream{watchQuery: q, allowed: allowed, w: w, controller: http.NewResponseController(w), opened: now, asOf: now, all: true}
+	s := &eventStream{watchQuery: q, allowed: allowed, w: w, controller: http.NewResponseController(w), opened: time.Now()}
 	// The server's request timeout does not apply to a stream. An error only means that there is no deadline to
 	// clear.
 	_ = s.controller.SetReadDeadline(time.Time{})
@@ -122,43 +59,35 @@ func (s *eventStream) reject(r *http.Request, reason string) {
 	}
 }
 
-// sendEventOrKeepAlive sends an event with the given entries. If there is nothing to report, it sends only an SSE
-// comment and the current event id.
-func (s *eventStream) sendEventOrKeepAlive(entries []wire.Entry, id, token string) bool {
-	if len(entries) > 0 || s.all || s.more || s.heartbeatEvents {
-		return s.sendEvent(entries, id, token, false)
-	}
-	return s.writeAndFlush(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), id))
-}
-
-// sendEvent sends entries as one server-sent event. If more is true, the entries are only part of a batch, and may
-// causally depend on entries in the next events. Such an event has no ID or causal token, because the client must not
-// resume from it.
-func (s *eventStream) sendEvent(entries []wire.Entry, id, token string, more bool) bool {
+// Send sends e as one server-sent event. A heartbeat is only an SSE comment and the current event ID, unless the client
+// has requested events.
+func (s *eventStream) Send(e watch.Event) bool {
 	out := s.buffer[:0]
-	if s.more = more; !more {
-		out = append(append(append(out, "id: "...), id...), '\n')
+	if e.Heartbeat && !s.heartbeatEvents {
+		return s.writeAndFlush(fmt.Appendf(out, ": age-ms %d\nid: %s\n\n", time.Since(e.AsOf).Milliseconds(), e.ID))
+	}
+	if !e.More {
+		out = append(append(append(out, "id: "...), e.ID...), '\n')
 	}
 	out = append(out, `data: {`...)
-	if s.all {
+	if e.All {
 		out = append(out, `"all":true,`...)
 	}
 	out = append(out, `"entries":[`...)
-	for i := range entries {
+	for i := range e.Entries {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = bufferOrWriteValue(s, s.appendEntry(out, &entries[i]), nil)
+		out = bufferOrWriteValue(s, s.appendEntry(out, &e.Entries[i]), nil)
 	}
-	if out = append(out, ']'); s.more {
+	if out = append(out, ']'); e.More {
 		out = append(out, `,"more":true`...)
 	} else {
 		now := time.Now()
-		out = strconv.AppendInt(append(out, `,"age-ms":`...), now.Sub(s.asOf).Milliseconds(), 10)
+		out = strconv.AppendInt(append(out, `,"age-ms":`...), now.Sub(e.AsOf).Milliseconds(), 10)
 		out = strconv.AppendInt(append(out, `,"elapsed-ms":`...), now.Sub(s.opened).Milliseconds(), 10)
-		out = append(append(append(out, `,"causal-metadata":"`...), token...), '"')
+		out = append(append(append(out, `,"causal-metadata":"`...), e.Token...), '"')
 	}
-	s.all = false
 	return s.writeAndFlush(append(out, "}\n\n"...))
 }
 
@@ -166,7 +95,7 @@ func (s *eventStream) appendEntry(out []byte, e *wire.Entry) []byte {
 	switch {
 	case e.Deleted:
 		return append(appendKey(append(out, `{"key":`...), e.Key), `,"deleted":true}`...)
-	case !s.values:
+	case !s.Values:
 		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
 	}
 	return bufferOrWriteEntry(s, out, e, s.tags)
@@ -207,15 +136,15 @@ func (s *eventStream) extendDeadline() {
 	}
 }
 
-// timeSinceLastWrite returns the time since the last write began.
-func (s *eventStream) timeSinceLastWrite() time.Duration {
+// TimeSinceLastWrite returns the time since the last write began.
+func (s *eventStream) TimeSinceLastWrite() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Since(s.wrote)
 }
 
-// abort makes the current write and all later ones fail.
-func (s *eventStream) abort() {
+// Abort makes the current write and all later ones fail.
+func (s *eventStream) Abort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.aborted = true

@@ -274,7 +274,7 @@ func TestInterruptedCatchUp(t *testing.T) {
 		e.machine = &interruptedListing{stateMachine: e.machine, remaining: 3}
 		e.mu.Unlock()
 		c := s.watch("large&last-event-id="+id, true)
-		time.Sleep(broadcasterShardTimeout)
+		time.Sleep(2 * time.Second)
 		c.mu.Lock()
 		text := c.Body.String()
 		c.mu.Unlock()
@@ -309,24 +309,6 @@ func TestSlowCatchUpWithDeletions(t *testing.T) {
 	})
 }
 
-// TestCollectionPauseEnds checks that a watcher which is still reading its first event does not keep tombstones for
-// longer than maxCollectionPause.
-func TestCollectionPauseEnds(t *testing.T) {
-	withWatchers(t, func(s *watchScene) {
-		pause := collectionPause{engine: s.node.engine}
-		defer pause.end()
-		pause.begin()
-		s.put("key", 1)
-		do(s.node.Handler(), "DELETE", keyPathPrefix+"key", "")
-		for _, want := range []bool{true, false} {
-			time.Sleep(maxCollectionPause * 3 / 4)
-			if kept := s.node.engine.snapshotStats().Tombstones > 0; kept != want {
-				s.t.Errorf("after %v: tombstone kept: %t, want %t", time.Since(pause.since), kept, want)
-			}
-		}
-	})
-}
-
 // TestSeveralKeys checks that a multi-key read returns the keys that exist.
 func TestSeveralKeys(t *testing.T) {
 	var config Config
@@ -343,5 +325,37 @@ func TestSeveralKeys(t *testing.T) {
 	}
 	if w = do(h, "GET", listingPath+"?key=a&prefix=b", ""); w.Code != 400 {
 		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
+// TestTransactionsAcrossShardsAreSentOnce follows transactions on a healthy cluster with two shards.
+func TestTransactionsAcrossShardsAreSentOnce(t *testing.T) {
+	var config Config
+	config.Machine.ShardCount = 2
+	nodes := newCluster(t, 4, config)
+	run(t, nodes...)
+	const transactions, keys = 30, 6
+	told, seen := events(t.Context(), t, "http://"+nodes[0].Address()+listingPath+"?prefix=w/", ""), replicaView{}
+	for i := range transactions {
+		var changes []string
+		for k := range keys {
+			changes = append(changes, fmt.Sprintf(`{"key":"w/%d/%d","value":1}`, i, k))
+		}
+		body := `{"changes":[` + strings.Join(changes, ",") + `]}`
+		if w := do(nodes[i%4].Handler(), "POST", listingPath, body, "Idempotency-Key", fmt.Sprint(i)); w.Code >= 300 {
+			t.Fatalf("%d %s", w.Code, w.Body)
+		}
+	}
+	for len(seen) < transactions*keys {
+		e, ok := <-told
+		if !ok {
+			t.Fatalf("the stream ended after %d keys", len(seen))
+		}
+		for _, entry := range e.Entries {
+			if seen[entry.Key] != "" {
+				t.Fatalf("%s was sent twice", entry.Key)
+			}
+		}
+		seen.take(e)
 	}
 }

@@ -26,6 +26,18 @@ type waiter struct {
 // maxExemptBytes is the size up to which a request does not count against a budget.
 const maxExemptBytes = 4 << 10
 
+// ConnectionMemory is the approximate memory of one connection, in bytes.
+const ConnectionMemory = 32 << 10
+
+// BytesToReserve returns how many bytes a decoded request, a response or an event of the given size must reserve. It
+// returns 0 for small sizes, because the connection limit already bounds their total.
+func BytesToReserve(size int) int64 {
+	if size <= ConnectionMemory {
+		return 0
+	}
+	return int64(size)
+}
+
 // TryAcquire reserves memory without waiting. *held is the number of bytes that the caller has already reserved, and
 // TryAcquire raises it to at least size. It returns false, and changes nothing, if the budget does not have enough
 // bytes left.

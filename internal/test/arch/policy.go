@@ -211,6 +211,13 @@ var table = []packagePolicy{
 	{packages: "./internal/base/errno"},
 	{packages: "./httpnode/internal/budget"},
 	{packages: "./httpnode/internal/fastpath"},
+	{packages: "./httpnode/internal/fetch", allow: []string{"./core", "./core/page", "./core/wire"}},
+	{
+		// Watches reach the node and their clients only through interfaces.
+		packages: "./httpnode/internal/watch",
+		allow:    []string{"./core/...", "./httpnode/internal/budget", "./httpnode/internal/fetch"},
+		never:    []string{"./httpnode", "net/http"},
+	},
 	{packages: "./httpnode/internal/socket", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./internal/base/errno", "./httpnode/internal/socket"}},
 	{
@@ -356,7 +363,7 @@ var table = []packagePolicy{
 	},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics, expfmt},
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics, expfmt},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},

@@ -1,10 +1,11 @@
-package httpnode
+package watch
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -16,10 +17,10 @@ import (
 // no other update wakes it.
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := newWatchBroadcaster(nil, 0)
-		h.tryMarkRunning(watchUpdate{})
+		h := NewHub(t.Context(), nil, nil, 0)
+		h.tryMarkRunning(update{})
 		type reader struct {
-			topic *prefixWatchers
+			topic *topic
 			next  int
 			more  <-chan struct{}
 			due   []string // keys written since its last read
@@ -42,7 +43,7 @@ func TestTopics(t *testing.T) {
 				readers = slices.Delete(readers, i, i+1)
 			},
 			"publish": func(t *rapid.T) {
-				m := &watchUpdate{size: rapid.SampledFrom([]int{1, broadcasterBufferBytes}).Draw(t, "size")}
+				m := &update{size: rapid.SampledFrom([]int{1, bufferBytes}).Draw(t, "size")}
 				for _, key := range rapid.SliceOfNDistinct(key, 0, 3, rapid.ID[string]).Draw(t, "keys") {
 					m.entries = append(m.entries, wire.Entry{Key: []byte(key)})
 				}
@@ -70,7 +71,7 @@ func TestTopics(t *testing.T) {
 			},
 			"begin anew": func(*rapid.T) {
 				h.markStopped()
-				h.tryMarkRunning(watchUpdate{})
+				h.tryMarkRunning(update{})
 				for _, r := range readers {
 					r.due = append(r.due, "missed")
 				}
@@ -104,4 +105,16 @@ func TestTopics(t *testing.T) {
 			},
 		})
 	})
+}
+
+// TestBatchDelay checks that the hub pauses after many writes, but not after a single one.
+func TestBatchDelay(t *testing.T) {
+	h := NewHub(t.Context(), nil, nil, 1)
+	h.subscribe("")
+	for entries, want := range map[int]time.Duration{1: 0, 2 * busyEntries: maxBatchDelay + wakeDelay} {
+		h.publish(&update{entries: make([]wire.Entry, entries)})
+		if got := h.batchDelay(); got != want {
+			t.Errorf("after %d writes the hub pauses for %v, want %v", entries, got, want)
+		}
+	}
 }

@@ -1,4 +1,4 @@
-package httpnode
+package watch
 
 import (
 	"context"
@@ -8,11 +8,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
 // resetToFullSnapshot makes the next event a snapshot of all watched keys. The snapshot will be at least as recent as
 // the events that the client has already received.
-func (w *watcher) resetToFullSnapshot() {
+func (w *Watcher) resetToFullSnapshot() {
 	if w.token != "" {
 		w.tokens += "," + w.token
 	}
@@ -22,19 +23,19 @@ func (w *watcher) resetToFullSnapshot() {
 }
 
 // catchUp queries the shards for the writes that the client has missed, and sends them to the client, until the watcher
-// can continue from the buffer of the shared watchBroadcaster. It returns false if the client has disconnected or the
-// writes cannot be fetched.
-func (w *watcher) catchUp(ctx context.Context) bool {
+// can continue from the buffer of the hub. It returns false if the client has disconnected or the writes cannot
+// be fetched.
+func (w *Watcher) catchUp(ctx context.Context) bool {
 	defer w.releaseCatchUpSlot()
 	w.held, w.heldSize = nil, 0
 	w.releaseMemory()
-	pause := collectionPause{engine: w.handler.engine}
+	pause := collectionPause{node: w.hub.node}
 	defer pause.end()
-	for wasted := time.Duration(0); wasted < broadcasterShardTimeout; {
-		if ctx.Err() != nil || w.handler.notServingReason() != "" || !w.awaitMemory(ctx) || !w.acquireCatchUpSlot(ctx) {
+	for wasted := time.Duration(0); wasted < shardTimeout; {
+		if ctx.Err() != nil || !w.hub.isServing() || !w.awaitMemory(ctx) || !w.acquireCatchUpSlot(ctx) {
 			return false
 		}
-		next, published, running := w.handler.broadcaster.streamPosition()
+		next, published, running := w.hub.streamPosition()
 		began, f := time.Now(), w.prepareFetch(&published, running)
 		w.beginTracking(&f.query, &published)
 		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
@@ -42,18 +43,18 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 			if w.lacking > 0 {
 				return false
 			}
-			if fits && p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(w.wrote) < maxJoinLag) {
+			if fits && p.Size() <= maxEventBytes && (f.skipped || time.Since(began) < maxJoinLag || w.client.TimeSinceLastWrite() < maxJoinLag) {
 				return true
 			}
 			w.releaseCatchUpSlot() // a slow client must not block other watchers
 			entries := w.takeEntries(p, published.known.Vector, running)
-			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries, "", "", true) }) && w.acquireCatchUpSlot(ctx)
+			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendPartialEvent(entries) }) && w.acquireCatchUpSlot(ctx)
 		})
 		if outcome == fetchDone {
 			w.reservePageMemory(p, 0)
 		}
 		w.releaseCatchUpSlot()
-		if w.err != nil || w.aborted {
+		if w.failed {
 			return false
 		}
 		if outcome == fetchCompacted {
@@ -66,7 +67,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 				return false
 			}
 			if w.lacking == 0 {
-				sleepUnlessDone(ctx, watchRetryDelay)
+				fetch.Sleep(ctx, retryDelay)
 				if outcome != fetchCompacted || pause.wasSettledAt(began) {
 					wasted += time.Since(began)
 				}
@@ -77,7 +78,7 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		w.known, w.token, w.asOf = p.WatchPosition(), string(token), f.fetchedUpToTime(w.asOf)
 		entries := w.takeEntries(p, published.known.Vector, running)
 		slices.SortFunc(entries, compareEntriesByTime)
-		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.eventID(), w.token) })
+		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries) })
 		w.releaseMemory()
 		switch {
 		case !sent:
@@ -85,10 +86,10 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 		case !running:
 			// The watcher knows the open transactions of only its own keys.
 			from := page.WatchPosition{Context: w.known.Context, Expired: w.known.Expired}
-			w.handler.broadcaster.start(watchUpdate{known: from, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
+			w.hub.start(update{known: from, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			// While a shard is down, the broadcaster may never catch up, so only wait for it if there is no other way.
-			w.joinBroadcaster(next, &published, p.VersionKindsSeen() != 0 || w.untracked && !f.skipped)
+			// While a shard is down, the hub may never catch up, so only wait for it if there is no other way.
+			w.joinHub(next, &published, p.VersionKindsSeen() != 0 || w.untracked && !f.skipped)
 			return true
 		}
 	}
@@ -96,35 +97,35 @@ func (w *watcher) catchUp(ctx context.Context) bool {
 }
 
 // beginTracking prepares to record the entries that the fetch with the query q returns. published is the latest update
-// of the watchBroadcaster.
-func (w *watcher) beginTracking(q *page.Query, published *watchUpdate) {
+// of the hub.
+func (w *Watcher) beginTracking(q *page.Query, published *update) {
 	w.newest = make(map[string]wire.Entry)
 	w.repeats.keepOnly(w.known.Open)
 	isSnapshot := w.known.Epoch == 0 // which omits deletions
-	w.untracked = isSnapshot || !q.Values || !w.broadcasterHasCaughtUp(published)
+	w.untracked = isSnapshot || !q.Values || !w.hubHasCaughtUp(published)
 }
 
-// joinBroadcaster makes the watcher continue with the update that has the sequence number next. published is the update
-// before it. If waitIfAhead is true, the client gets no events until the watchBroadcaster has caught up with it.
-func (w *watcher) joinBroadcaster(next int, published *watchUpdate, waitIfAhead bool) {
+// joinHub makes the watcher continue with the update that has the sequence number next. published is the update before
+// it. If waitIfAhead is true, the client gets no events until the hub has caught up with it.
+func (w *Watcher) joinHub(next int, published *update, waitIfAhead bool) {
 	w.next, w.ahead, w.needsValues = next, time.Time{}, false
-	w.joinedSettled = w.known.IsSettled(w.prefix)
-	if waitIfAhead && !w.broadcasterHasCaughtUp(published) {
+	w.joinedSettled = w.known.IsSettled(w.query.Prefix)
+	if waitIfAhead && !w.hubHasCaughtUp(published) {
 		w.ahead, w.newest = time.Now(), nil
 	}
 }
 
-// prepareFetch returns the fetcher for the writes that the client has missed. If the watchBroadcaster is running, the
-// fetch includes at least the writes that it has published.
-func (w *watcher) prepareFetch(published *watchUpdate, running bool) watchFetcher {
-	f := watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values || w.needsValues, Since: &w.known}}
+// prepareFetch returns the fetcher for the writes that the client has missed. If the hub is running, the fetch includes
+// at least the writes that it has published.
+func (w *Watcher) prepareFetch(published *update, running bool) fetcher {
+	f := fetcher{node: w.hub.node, query: page.Query{Prefix: w.query.Prefix, Values: w.query.Values || w.needsValues, Since: &w.known}}
 	if !running {
 		return f
 	}
 	f.query.Least, w.asOf = &published.known.Context, published.asOf
 	// The fetch can skip a shard only if the watcher has all its published writes. If it has no others either, the
-	// broadcaster's open keys are its own.
-	if !w.known.OpenKnown && w.broadcasterHasCaughtUp(published) {
+	// hub's open keys are its own.
+	if !w.known.OpenKnown && w.hubHasCaughtUp(published) {
 		f.query.Since = new(w.known)
 		f.query.Since.Open, f.query.Since.OpenKnown = published.known.Open, published.known.OpenKnown
 	}
@@ -132,9 +133,9 @@ func (w *watcher) prepareFetch(published *watchUpdate, running bool) watchFetche
 }
 
 // takeEntries removes the key-value entries that were fetched into the page p, and returns those that must be sent.
-// published is the version vector of the writes that the shared watchBroadcaster has fetched. If the watchBroadcaster
-// is running, entries that it has not fetched yet are recorded in w.newest and w.repeats.
-func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running bool) []wire.Entry {
+// published is the version vector of the writes that the hub has fetched. If the hub is running, entries that it has
+// not fetched yet are recorded in w.newest and w.repeats.
+func (w *Watcher) takeEntries(p *page.Page, published causal.Vector, running bool) []wire.Entry {
 	entries := p.DrainChanges()
 	for _, e := range entries {
 		if running && !published.Covers(e.Dot) {
@@ -149,11 +150,11 @@ func (w *watcher) takeEntries(p *page.Page, published causal.Vector, running boo
 
 // acquireCatchUpSlot waits until fewer than maxConcurrentCatchUps watchers are catching up. It returns false on a
 // timeout or if the client has disconnected.
-func (w *watcher) acquireCatchUpSlot(ctx context.Context) bool {
+func (w *Watcher) acquireCatchUpSlot(ctx context.Context) bool {
 	late := time.NewTimer(catchUpWait)
 	defer late.Stop()
 	select {
-	case w.handler.catchingUp <- struct{}{}:
+	case w.hub.catchingUp <- struct{}{}:
 		w.admitted = true
 	case <-late.C:
 	case <-ctx.Done():
@@ -161,9 +162,9 @@ func (w *watcher) acquireCatchUpSlot(ctx context.Context) bool {
 	return w.admitted
 }
 
-func (w *watcher) releaseCatchUpSlot() {
+func (w *Watcher) releaseCatchUpSlot() {
 	if w.admitted {
-		<-w.handler.catchingUp
+		<-w.hub.catchingUp
 		w.admitted = false
 	}
 }

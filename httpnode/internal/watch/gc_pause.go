@@ -1,8 +1,10 @@
-package httpnode
+package watch
 
 import (
 	"sync"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
 // maxCollectionPause is how long a watcher that does not catch up may delay the collection of tombstones.
@@ -11,7 +13,7 @@ const maxCollectionPause = time.Minute
 // collectionPause pauses tombstone collection for a watcher that has missed deletions and must start again with all
 // keys. Otherwise it would miss deletions again whenever that takes longer than a few heartbeats.
 type collectionPause struct {
-	engine *engine
+	node   Node
 	resume func() // nil before the first pause
 	since  time.Time
 }
@@ -21,7 +23,7 @@ func (p *collectionPause) begin() {
 	if p.resume != nil && time.Since(p.since) < maxCollectionPause {
 		return
 	}
-	resume := sync.OnceFunc(p.engine.pauseTombstoneCollection())
+	resume := sync.OnceFunc(p.node.PauseTombstoneCollection())
 	timer := time.AfterFunc(maxCollectionPause, resume)
 	p.since, p.resume = time.Now(), func() {
 		timer.Stop()
@@ -31,7 +33,7 @@ func (p *collectionPause) begin() {
 
 // wasSettledAt reports whether the pause had stopped the watermark by the time t.
 func (p *collectionPause) wasSettledAt(t time.Time) bool {
-	return t.Sub(p.since) >= watermarkSettleTime
+	return t.Sub(p.since) >= fetch.WatermarkSettleTime
 }
 
 // end resumes collection.

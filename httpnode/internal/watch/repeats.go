@@ -1,4 +1,4 @@
-package httpnode
+package watch
 
 import (
 	"crypto/sha256"
@@ -9,9 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A version of a key can reach a watcher more than once in two ways. The watcher may fetch it before the
-// watchBroadcaster publishes it. And if a transaction wrote it, every fetch returns it while the key has the
-// transaction's intent, and once more when the intent is resolved (SPEC §24).
+// A version of a key can reach a watcher more than once in two ways. The watcher may fetch it before the hub publishes
+// it. And if a transaction wrote it, every fetch returns it while the key has the transaction's intent, and once more
+// when the intent is resolved (SPEC §24).
 
 // repeatFilter holds the last entry that a client was sent for each key that may be reported again. It drops only an
 // entry that equals this one, so it cannot lose a change.
@@ -53,7 +53,7 @@ func (f repeatFilter) keepOnly(keys []string) {
 }
 
 // hasIntent reports whether the key of e has an intent at the watcher's position.
-func (w *watcher) hasIntent(e wire.Entry) bool {
+func (w *Watcher) hasIntent(e wire.Entry) bool {
 	_, found := slices.BinarySearch(w.known.Open, string(e.Key))
 	return found
 }

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 )
 
 // distantOwner delays the parts that a machine returns, as if they came over a link.
@@ -81,13 +81,29 @@ func readSnapshot(t *testing.T, n *Node, emit func([]wire.Entry)) {
 	}
 }
 
+// firstEvent is a watch.Client that disconnects after its first complete event.
+type firstEvent struct {
+	emit     func([]wire.Entry)
+	complete bool
+}
+
+func (c *firstEvent) Send(e watch.Event) bool {
+	c.emit(e.Entries)
+	c.complete = !e.More
+	return e.More
+}
+
+func (*firstEvent) TimeSinceLastWrite() time.Duration { return time.Hour }
+
+func (*firstEvent) Abort() {}
+
 func readAsWatcher(t *testing.T, n *Node, emit func([]wire.Entry)) {
-	f := watchFetcher{engine: n.engine, query: page.Query{Values: true, Since: new(page.WatchPosition)}}
-	p, result := f.fetchWrites(context.Background(), "", func(p *page.Page) bool { emit(p.DrainChanges()); return true })
-	if result != fetchDone {
-		t.Fatalf("the fetch ended with result %d", result)
+	w, _ := watch.NewHub(t.Context(), watchNode{n.engine}, &n.clients.events, 1).Subscribe(watch.Query{Values: true, Heartbeat: watchHeartbeat})
+	defer w.Close()
+	client := &firstEvent{emit: emit}
+	if err := w.Run(t.Context(), client); !client.complete {
+		t.Fatal(err)
 	}
-	emit(p.DrainChanges())
 }
 
 func TestChangesAreFetchedInAWindow(t *testing.T) {
@@ -104,7 +120,7 @@ func TestChangesAreFetchedInAWindow(t *testing.T) {
 		{"snapshot", readSnapshot, distantOwner{roundTrip: 80 * ms, perByte: fast}, 8000, 3900 * ms, 200 * ms, 4 << 20, 64},
 		{"snapshot on a wide link", readSnapshot, distantOwner{roundTrip: 150 * ms}, 8000, 2700 * ms, 0, snapshotWindow + 128<<10, 64},
 		{"snapshot on a narrow link", readSnapshot, distantOwner{roundTrip: 80 * ms, perByte: slow}, 2000, 7500 * ms, 300 * ms, 512 << 10, 4},
-		{"watch", readAsWatcher, distantOwner{roundTrip: 80 * ms, perByte: fast}, 4000, 3000 * ms, 100 * ms, watchWindow + 16<<10, 64},
+		{"watch", readAsWatcher, distantOwner{roundTrip: 80 * ms, perByte: fast}, 4000, 3000 * ms, 100 * ms, 1<<20 + 16<<10, 64},
 		{"nearby owner", readSnapshot, distantOwner{roundTrip: ms / 2}, 1000, 20 * ms, 0, 128 << 10, 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -1,4 +1,4 @@
-package httpnode
+package watch
 
 import (
 	"context"
@@ -8,39 +8,36 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
-// newWritesSignal is the notification from a long poll to the watchBroadcaster that a shard may have new writes. The
-// watchBroadcaster closes the channel after it has fetched the writes and waited for batchDelay. The long poll then
-// starts again.
+// newWritesSignal is the notification from a long poll to the hub that a shard may have new writes. The hub closes the
+// channel after it has fetched the writes and waited for batchDelay. The long poll then starts again.
 type newWritesSignal chan struct{}
 
 // startLongPolls starts one long poll per shard, so that new writes are detected immediately without busy polling. The
 // returned function stops the polls.
-func (wb *watchBroadcaster) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- newWritesSignal) context.CancelFunc {
+func (h *Hub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- newWritesSignal) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
 	if c == nil {
 		return cancel
 	}
 	for i := range c.Shards {
-		go wb.longPoll(ctx, c, c.Shards[i].ID, to)
+		go h.longPoll(ctx, c, c.Shards[i].ID, to)
 	}
 	return cancel
 }
 
 // longPoll repeatedly waits for new writes on one shard. Whenever there may be some, it sends a newWritesSignal to the
-// watchBroadcaster, and waits until that has fetched the writes.
-func (wb *watchBroadcaster) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- newWritesSignal) {
-	for _, now, _ := wb.streamPosition(); ctx.Err() == nil; {
+// hub, and waits until that has fetched the writes.
+func (h *Hub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- newWritesSignal) {
+	for _, now, _ := h.streamPosition(); ctx.Err() == nil; {
 		known := now.known
 		request := wire.Listing{Epoch: c.Epoch, Since: &wire.ChangesSince{
 			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
 		}}
-		call := wb.engine.pool.newCall()
-		call.revealsNothing = true // the fetch then runs during the sync, and its own response waits for that
-		wb.engine.submit(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &request)})
-		answered := call.response.Status == wire.StatusAnswered
-		call.release()
+		// The fetch may start during the sync of the write, because its own response waits for that.
+		answered := h.node.Poll(ctx, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &request)})
 		signal := make(newWritesSignal)
 		select {
 		case to <- signal:
@@ -50,15 +47,15 @@ func (wb *watchBroadcaster) longPoll(ctx context.Context, c *view.Configuration,
 		case <-signal:
 		case <-ctx.Done():
 		}
-		switch _, now, _ = wb.streamPosition(); {
+		switch _, now, _ = h.streamPosition(); {
 		case !answered:
-			sleepUnlessDone(ctx, broadcasterRetryDelay)
+			fetch.Sleep(ctx, retryDelay)
 		case slices.Equal(now.known.Vector, known.Vector): // the same poll could return again immediately
-			sleepUnlessDone(ctx, broadcasterBatchDelay)
+			fetch.Sleep(ctx, maxBatchDelay)
 		default:
 			continue
 		}
-		_, now, _ = wb.streamPosition()
+		_, now, _ = h.streamPosition()
 	}
 }
 
