@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"maps"
@@ -108,8 +109,8 @@ func TestDamage(t *testing.T) {
 	for _, name := range files(t, fs, dir+"/"+storeName) {
 		path := dir + "/" + storeName + "/" + name
 		text := read(t, fs, path)
-		step := max(1, len(text)/5)
-		for at := 0; at < len(text); at += step {
+		size := len(bytes.TrimRight(text, "\x00")) // a write-ahead log ends with unused zeros
+		for at := 0; at < size; at += max(1, size/5) {
 			fs := cloneFS(fs)
 			damaged := slices.Clone(text)
 			damaged[at] ^= 0x55
