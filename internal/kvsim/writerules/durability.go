@@ -1,7 +1,6 @@
 package writerules
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -65,10 +64,12 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "memory.short_makes_no_values", Spec: 3, At: harness.AtNewWrite | harness.AtImport,
 	Description: "A node that is low on memory or disk space writes no value for a client.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
+		known := harness.RunState[knownContent](r)
+		defer known.addWrite(o)
 		if o.Server.Input.Memory == core.MemoryFree && o.Server.Input.Disk == core.DiskFree || o.NewWrite.Deleted || isPartOfLargerWrite(o) { // it must still finish transactions
 			return nil
 		}
-		if v := o.Accepted.Made; v != nil && (v.TTL != 0 || bytes.HasPrefix(v.Value, []byte("["))) {
+		if v := o.Accepted.Made; v != nil && (v.TTL != 0 || isSet(o.NewWrite.Value)) && known.has(v.Key, o.NewWrite.Value) {
 			return nil // it may be a renewal, a touch or a removal from a set
 		}
 		if c := o.NewWrite.Call; c != nil && c.Request.TTL != 0 && slices.Equal(c.Request.If.Tags, []wire.Tag{wire.TagOf(c.Request.Value)}) && !c.Request.If.Not {
