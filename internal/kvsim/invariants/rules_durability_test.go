@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
@@ -90,8 +91,28 @@ var _ = injectDuringRun("disk.low_rejects_no_deletion", func(_ *run, o *harness.
 	if o.Call == nil || o.Call.Request.Op != wire.OpDelete {
 		return nil
 	}
-	return undoAll(replace(&o.Response.Status, wire.StatusFull), replace(&o.Response.Reason, "Reading and deleting go on"))
+	return undoAll(replace(&o.Response.Status, wire.StatusFull), replace(&o.Response.Reason, noderules.AdviceToDelete))
 })
+
+// TestRejectionsHaveAdviceToDelete keeps a new wording in the core from disabling disk.low_rejects_no_deletion.
+func TestRejectionsHaveAdviceToDelete(t *testing.T) {
+	for _, name := range []string{"standard+memory", "standard+low-disks"} {
+		scenario, err := ScenarioNamed(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		runner, found := NewRunner(scenario), false
+		runner.run.setRules([]*harness.Rule{observer(stateUpdatesOf{harness.AtReply: func(_ *run, o *harness.Observation) {
+			found = found || strings.Contains(o.Response.Reason, noderules.AdviceToDelete)
+		}})})
+		for seed := uint64(1); seed <= 50 && !found; seed++ {
+			runner.Run(seed)
+		}
+		if !found {
+			t.Errorf("%s: no rejection contains %q", name, noderules.AdviceToDelete)
+		}
+	}
+}
 
 var _ = injectDuringRun("disk.is_blamed_rightly", reportRollback)
 

@@ -61,11 +61,14 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 	},
 })
 
+// AdviceToDelete is in the reason of each rejection that tells the client to delete keys.
+const AdviceToDelete = "deleting go on"
+
 var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "disk.low_rejects_no_deletion", Spec: 3, At: harness.AtReply,
 	Description: "A node never rejects a deletion with the advice to delete keys.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if o.Call != nil && o.Call.Request.Op == wire.OpDelete && o.Response.Status == wire.StatusFull && strings.Contains(o.Response.Reason, "deleting go on") {
+		if o.Call != nil && o.Call.Request.Op == wire.OpDelete && o.Response.Status == wire.StatusFull && strings.Contains(o.Response.Reason, AdviceToDelete) {
 			return fmt.Errorf("%s rejected %s: %s", r.Names[o.Server.Index], r.NameOf(o.Call), o.Response.Reason)
 		}
 		return nil
