@@ -3,16 +3,17 @@
 //
 // # Reading order
 //
-//	packet.go    the messages on the simulated network
-//	machine.go   starting a core.Machine from a simulated disk
-//	page.go      assembling the pages of listings and watches
-//	snapshot.go  the barriers before a snapshot of the cluster
-//	quorum.go    strong reads of several keys, and the barrier before a strong page
-//	watcher.go   a client's copy of the keys that it watches
-//	records.go   the format of the simulated disk
-//	describe.go  descriptions of packets, for traces
-//	escape.go    making keys and values printable
-//	stats.go     the statistics of a run
+//	packet.go      the messages on the simulated network
+//	machine.go     starting a core.Machine from a simulated disk
+//	page.go        assembling the pages of listings and watches
+//	page_parts.go  the requests for the shards' parts of a page
+//	snapshot.go    the barriers before a snapshot of the cluster
+//	quorum.go      strong reads of several keys, and the barrier before a strong page
+//	watcher.go     a client's copy of the keys that it watches
+//	records.go     the format of the simulated disk
+//	describe.go    descriptions of packets, for traces
+//	escape.go      making keys and values printable
+//	stats.go       the statistics of a run
 package shell
 
 import (
