@@ -65,6 +65,8 @@ func (b *notebook) Receive(now netsim.Clock, from netsim.NodeID, m note, out *ne
 	case "introduce":
 		out.Send(m.Client, note{Number: m.Number - 1, Text: "a late response"}, 0)
 		reply(0, "%s got %s from %s", b.boot.Names[b.boot.ID], m.Text, b.boot.Names[from])
+	case "mislead":
+		out.Send(m.Client, note{Number: m.Number - 1}, 0)
 	case "sleep":
 		b.sleeper = m
 		out.WakeAt(now.Mono + 1000*netsim.Second)
@@ -208,14 +210,23 @@ func TestAnyNodeRespondsToClient(t *testing.T) {
 	wantCall(t, nodes[0], "faults", "", "false")
 }
 
+// keptListener keeps its port when it is closed, so that no other test can take it before a restart.
+type keptListener struct{ *net.TCPListener }
+
+func (l keptListener) Close() error { return l.SetDeadline(time.Now()) }
+
 func TestRestartedPeerGetsTheNextMessage(t *testing.T) {
 	configs := newConfigs(t, 3)
+	listener := keptListener{configs[2].Listener.(*net.TCPListener)}
+	configs[2].Listener = listener
 	first, third := start(t, configs[0]), start(t, configs[2])
 	wantCall(t, first, "pass", "a", "n3 got a from n1")
 	if err := third.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	configs[2].Listener = nil
+	if err := listener.SetDeadline(time.Time{}); err != nil {
+		t.Fatal(err)
+	}
 	wantCall(t, start(t, configs[2]), "sleep", "", "awake")
 	wantCall(t, first, "pass", "b", "n3 got b from n1")
 }
@@ -262,6 +273,13 @@ func TestShutdownEndsStubbornMachine(t *testing.T) {
 
 func TestHandler(t *testing.T) {
 	config := newConfigs(t, 1)[0]
+	var giveUp context.CancelFunc
+	config.Answers = func(request, m note) bool {
+		if request.Do == "mislead" { // the machine has seen the request, and will not respond to it
+			giveUp()
+		}
+		return answersNote(request, m)
+	}
 	handler := start(t, config).Handler()
 	for _, c := range []struct {
 		method, body, site string
@@ -269,7 +287,7 @@ func TestHandler(t *testing.T) {
 		want               string
 	}{
 		{"POST", `{"do":"sleep"}`, "", http.StatusOK, `"Text":"awake"`},
-		{"POST", `{"do":"nothing"}`, "", http.StatusGatewayTimeout, "may have taken effect"},
+		{"POST", `{"do":"mislead"}`, "", http.StatusGatewayTimeout, "may have taken effect"},
 		{"POST", `{}`, "", http.StatusBadRequest, "what to do is missing"},
 		{"POST", `{"doo":"sleep"}`, "", http.StatusBadRequest, "unknown field"},
 		{"POST", `{"do":"sleep"} {}`, "", http.StatusBadRequest, "more text follows"},
@@ -279,11 +297,8 @@ func TestHandler(t *testing.T) {
 		{"POST", `{"do":"sleep"}`, "cross-site", http.StatusForbidden, "cross-origin"},
 		{"GET", "", "", http.StatusMethodNotAllowed, "POST"},
 	} {
-		patience := time.Minute
-		if c.status == http.StatusGatewayTimeout {
-			patience = 500 * time.Millisecond
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithCancel(t.Context())
+		giveUp = cancel
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, c.method, "/", bytes.NewBufferString(c.body))
 		r.Header.Set("Sec-Fetch-Site", c.site)
 		handler.ServeHTTP(w, r)
