@@ -54,7 +54,7 @@ func Find(name string) (lab.System, error) {
 	case system != nil:
 		return system.(mixed.Scenario).WithParameters(parts[1:])
 	case strings.Contains(name, "="):
-		return nil, fmt.Errorf("kvsim: nodes, shards and regions can be set only for the mixed scenarios, got %q", parts[0])
+		return nil, fmt.Errorf("kvsim: only the mixed scenarios take parameters such as nodes=N, got %q", parts[0])
 	case parts[0] == invariants.SwarmName:
 		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return cmp.Or(pickVolume(seed), pickMixed(seed, 3)) })
 	}

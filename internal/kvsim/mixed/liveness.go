@@ -212,7 +212,7 @@ func (r *run) isReadableWithoutQuorum(i int, keys []string, broken netsim.NodeSe
 		return false
 	}
 	l := r.layoutAt(at)
-	isUp := func(m int) bool { return r.isMajorityUp([]int{m}, broken, at) }
+	isUp := func(m int) bool { return r.isUp(m, broken, at) }
 	return slices.ContainsFunc(l.Shard(l.Layout.Owner(shard.SlotOf(request.Key))).Serving, isUp) && !r.tokenNeedsBrokenNodes(i, broken, false)
 }
 
@@ -300,7 +300,7 @@ func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
 	return a.Request.Copies != core.CopiesOne && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool {
 		replicas := l.Shard(l.Layout.Owner(shard.SlotOf(c.Key))).Members
 		if a.Request.Copies == core.CopiesAll {
-			return slices.ContainsFunc(replicas, func(m int) bool { return !r.isMajorityUp([]int{m}, broken, netsim.Time(call.Returned)) })
+			return slices.ContainsFunc(replicas, func(m int) bool { return !r.isUp(m, broken, netsim.Time(call.Returned)) })
 		}
 		if local := r.inRegionOf(a.Node, l.Configuration, replicas); a.Request.Copies == core.CopiesLocal && len(local) > 0 {
 			replicas = local

@@ -29,7 +29,7 @@ func (r *run) hadQuorum(i int) bool {
 func (r *run) isMemberUp(node int, broken netsim.NodeSet, at netsim.Time) bool {
 	l := r.layoutAt(at)
 	m := l.MemberAt(r.Names[node])
-	return m >= 0 && l.Members[m].Life != 0 && !l.Members[m].Leaving && r.isMajorityUp([]int{m}, broken, at)
+	return m >= 0 && l.Members[m].Life != 0 && !l.Members[m].Leaving && r.isUp(m, broken, at)
 }
 
 // hasQuorums reports whether the nodes that were not broken at the given time included a quorum of the shard of each
@@ -45,7 +45,7 @@ func (r *run) hasQuorums(keys []string, broken netsim.NodeSet, at netsim.Time) b
 	// After a change of owners, the former ones are a quorum of the shard too, until they have sealed its log. Even
 	// then, its last entry may be only on those that committed it.
 	for _, log := range l.Logs {
-		isUp := func(voter int) bool { return r.isMajorityUp([]int{l.MemberOf(log.Voters[voter])}, broken, at) }
+		isUp := func(voter int) bool { return r.isUp(l.MemberOf(log.Voters[voter]), broken, at) }
 		if log.Fixed {
 			up = up && !l.IsQuorum(&log, func(voter int) bool { return !isUp(voter) })
 		} else if log.Stage == view.Closed {
@@ -65,7 +65,7 @@ func (r *run) canRecordSeal(c *view.Configuration, broken netsim.NodeSet, at net
 	count := 0
 	for i, m := range c.Members {
 		serves := m.Shard != 0 && slices.Contains(c.Shard(m.Shard).Serving, i)
-		if (serves || r.layouts[0].MemberOf(m.Life) >= 0) && r.isMajorityUp([]int{i}, broken, at) {
+		if (serves || r.layouts[0].MemberOf(m.Life) >= 0) && r.isUp(i, broken, at) {
 			count++
 		}
 	}
@@ -85,23 +85,25 @@ func (r *run) isMajorityOfVotersUp(c *view.Configuration, broken netsim.NodeSet,
 	}
 	count := 0
 	for _, id := range newest.ids {
-		if member := c.MemberOf(view.IncarnationID(id)); member >= 0 && r.isMajorityUp([]int{member}, broken, at) {
+		if member := c.MemberOf(view.IncarnationID(id)); member >= 0 && r.isUp(member, broken, at) {
 			count++
 		}
 	}
 	return 2*count > len(newest.ids)
 }
 
-// isDestroyed reports whether the disk of m had been destroyed by the given time.
-func (r *run) isDestroyed(m *view.Member, at netsim.Time) bool {
-	return slices.ContainsFunc(r.Losses, func(l harness.Loss) bool { return l.At <= at && l.Life == m.Life })
+// isUp reports whether a member of the configuration at the given time was neither broken nor destroyed.
+func (r *run) isUp(member int, broken netsim.NodeSet, at netsim.Time) bool {
+	m := &r.layoutAt(at).Members[member]
+	isDestroyed := slices.ContainsFunc(r.Losses, func(l harness.Loss) bool { return l.At <= at && l.Life == m.Life })
+	return !isDestroyed && !broken.Has(r.hostOf(slices.Index(r.Names, m.Address)))
 }
 
-// isMajorityUp reports whether more than half of members were neither broken nor destroyed at the given time.
+// isMajorityUp reports whether more than half of members were up at the given time.
 func (r *run) isMajorityUp(members []int, broken netsim.NodeSet, at netsim.Time) bool {
-	l, count := r.layoutAt(at), 0
+	count := 0
 	for _, m := range members {
-		if member := &l.Members[m]; !r.isDestroyed(member, at) && !broken.Has(r.hostOf(slices.Index(r.Names, member.Address))) {
+		if r.isUp(m, broken, at) {
 			count++
 		}
 	}

@@ -4,13 +4,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
 
-// The first bytes of the keys of records (SPEC §29).
-const (
-	versionRecord = 'v'
-	importRecord  = 'i'
-)
+// importRecord is the first byte of the key of an entry that has yet to be imported (SPEC §29).
+const importRecord = 'i'
 
 // stored is the version of a key on a disk, without its value.
 type stored struct {
@@ -42,7 +40,7 @@ func (d *disk) apply(record core.Record, keys *keySpace) (s *stored) {
 		d.imports[string(record.Key)] = len(record.Value)
 	}
 	key, known := keys.indexes[string(record.Key[1:])]
-	if record.Key[0] != versionRecord || !known {
+	if record.Key[0] != harness.RecordVersion || !known {
 		return nil
 	}
 	if len(record.Value) > 0 {
