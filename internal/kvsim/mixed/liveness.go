@@ -297,6 +297,8 @@ func (r *run) inRegionOf(node int, c *view.Configuration, members []int) []int {
 func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
 	a, call := &r.log.Attempts[i], &r.log.Calls[i]
 	l := r.layoutAt(netsim.Time(call.Returned))
+	// The history records an unconfirmed deletion as unknown, because it may have found nothing to delete.
+	wasExecuted := call.Status.Definite() || a.Response != nil && a.Response.Status == wire.StatusUnconfirmed
 	return a.Request.Copies != core.CopiesOne && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool {
 		replicas := l.Shard(l.Layout.Owner(shard.SlotOf(c.Key))).Members
 		if a.Request.Copies == core.CopiesAll {
@@ -305,6 +307,6 @@ func (r *run) concernNeedsBrokenNodes(i int, broken netsim.NodeSet) bool {
 		if local := r.inRegionOf(a.Node, l.Configuration, replicas); a.Request.Copies == core.CopiesLocal && len(local) > 0 {
 			replicas = local
 		}
-		return call.Status.Definite() && !r.isMajorityUp(replicas, broken, netsim.Time(call.Returned))
+		return wasExecuted && !r.isMajorityUp(replicas, broken, netsim.Time(call.Returned))
 	})
 }
