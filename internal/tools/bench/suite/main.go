@@ -258,6 +258,11 @@ func exit(err error) {
 
 // runBenchmark builds kvnode if necessary and runs a benchmark.
 func runBenchmark(o options, benchmark func(options, io.Writer) error, w io.Writer) (err error) {
+	if o.profile != "" {
+		if err := os.MkdirAll(o.profile, 0o777); err != nil {
+			return fmt.Errorf("cannot create the directory for -profile: %w", err)
+		}
+	}
 	if o.scratch, err = os.MkdirTemp("", "bench"); err != nil {
 		return err
 	}
