@@ -288,7 +288,7 @@ func runBenchmark(o options, benchmark func(options, io.Writer) error, w io.Writ
 	}
 	switch {
 	case o.ctx.Err() != nil:
-		return errors.New("interrupted")
+		return errInterrupted
 	case errors.Is(err, errTargetMissed) && !o.strict:
 		return nil
 	}

@@ -3,6 +3,7 @@ package suite
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -46,8 +47,13 @@ func commandOutput(c *exec.Cmd) ([]byte, error) {
 	return text, err
 }
 
-// runProgram runs a program and returns an error if it fails.
+var errInterrupted = errors.New("interrupted")
+
+// runProgram runs a program and returns an error if it fails. After an interrupt, the error omits the program's output.
 func runProgram(ctx context.Context, program string, args ...string) error {
 	_, err := commandOutput(newInterruptibleCommand(ctx, program, args...))
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return errInterrupted
+	}
 	return err
 }
