@@ -147,14 +147,25 @@ func clientAddresses(members []etcdConnection) (addresses []string) {
 	return addresses
 }
 
+// requestContext returns a context that is canceled after requestTimeout. It has no deadline, which would be sent with
+// the request and cost the server a timer.
+func (m etcdConnection) requestContext() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(m.ctx)
+	timer := time.AfterFunc(requestTimeout, cancel)
+	return ctx, func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
 func (m etcdConnection) get(key string, serializable bool) (EtcdValue, error) {
-	ctx, cancel := context.WithTimeout(m.ctx, requestTimeout)
+	ctx, cancel := m.requestContext()
 	defer cancel()
 	return m.Get(ctx, key, serializable)
 }
 
 func (m etcdConnection) put(key, value string) error {
-	ctx, cancel := context.WithTimeout(m.ctx, requestTimeout)
+	ctx, cancel := m.requestContext()
 	defer cancel()
 	return m.Write(ctx, key, value)
 }
@@ -180,7 +191,7 @@ func (c *etcdCounter) increment() (swapped bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	ctx, cancel := context.WithTimeout(c.member.ctx, requestTimeout)
+	ctx, cancel := c.member.requestContext()
 	defer cancel()
 	c.known, swapped, err = c.member.CompareAndSwap(ctx, c.key, c.known.Revision, strconv.Itoa(n+1))
 	return swapped, err
