@@ -127,6 +127,9 @@ func (c *limitedConn) Close() error {
 	return c.Conn.Close()
 }
 
+// NetConn returns the underlying connection.
+func (c *limitedConn) NetConn() net.Conn { return c.Conn }
+
 // CloseWrite shuts down the writing side of the connection.
 func (c *limitedConn) CloseWrite() error { return closeWrite(c.Conn) }
 

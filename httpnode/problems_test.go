@@ -185,6 +185,7 @@ func TestRelayedLink(t *testing.T) {
 			dir := t.TempDir()
 			nodes, stop := faultyCluster(t, func(c *Config) { c.Recording = RecordingConfig{Dir: dir, HideValues: true} })
 			leader, follower, relay := nodes[0], nodes[1], nodes[2]
+			leader.noOffers.Store(true) // on a busy machine, an offer could come before the relay
 			if follower.cut.Store(leader.Address(), true); kind == core.ProblemBrokenLink {
 				leader.cut.Store(follower.Address(), true)
 			}

@@ -1,12 +1,14 @@
 package httpnode
 
 import (
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
@@ -61,5 +63,35 @@ func TestReversedLinks(t *testing.T) {
 				waitFor(t, "a command at "+n.Address(), n.command)
 			}
 		})
+	}
+}
+
+// TestOfferedConnCanBeReset checks that the transport can reach the socket of an accepted connection. It must discard
+// the unsent data of a connection that it abandons, or a write could arrive minutes late.
+func TestOfferedConnCanBeReset(t *testing.T) {
+	guard, err := auth.New(auth.Config{Secret: "open"}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		conn, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer conn.Close()
+		if _, ok := auth.NetConn(conn).(interface{ SetLinger(int) error }); !ok {
+			t.Errorf("the innermost connection is a %T", auth.NetConn(conn))
+		}
+		_, _ = conn.Write([]byte("HTTP/1.1 204 No Content\r\n\r\n"))
+	})}
+	defer server.Close()
+	listeners, _ := newListeners(t, 1)
+	fast := fastpath.Attach(server, mayUseFastPath)
+	go func() {
+		_ = fast.Serve(&limitListener{Listener: listeners[0], limit: 1, guard: guard, logger: slog.New(slog.DiscardHandler)})
+	}()
+	if _, err := httpStatus(http.DefaultClient, "GET", "http://"+listeners[0].Addr().String(), "", ""); err != nil {
+		t.Fatal(err)
 	}
 }

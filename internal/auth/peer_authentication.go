@@ -192,6 +192,9 @@ type RejectedError struct{ Reason string }
 
 func (e *RejectedError) Error() string { return "auth: " + e.Reason }
 
+// AcceptsUnauthenticatedPeers reports whether this node currently works with peers that have no credential.
+func (g *Guard) AcceptsUnauthenticatedPeers() bool { return g == nil || g.current.Load().peers.open }
+
 // DialPeer connects to a peer with dial, and performs mutual authentication if this node has credentials.
 func (g *Guard) DialPeer(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	conn, err := dial(ctx)
@@ -257,10 +260,10 @@ func RejectionReason(err error) string {
 // PeerConn is a mutually authenticated connection to a peer.
 type PeerConn struct{ *tls.Conn }
 
-// NetConn returns the network connection underneath a *PeerConn, and any other connection unchanged.
+// NetConn returns the network connection underneath conn. It removes all layers that have a method NetConn, such as TLS.
 func NetConn(conn net.Conn) net.Conn {
-	if peer, ok := conn.(*PeerConn); ok {
-		return peer.NetConn()
+	if layer, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return NetConn(layer.NetConn())
 	}
 	return conn
 }

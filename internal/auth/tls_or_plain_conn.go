@@ -73,6 +73,9 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
+// NetConn returns the underlying connection.
+func (c *Conn) NetConn() net.Conn { return c.Conn }
+
 // CloseWrite shuts down the writing side of the connection.
 func (c *Conn) CloseWrite() error {
 	if secured := c.tlsConn.Load(); secured != nil {

@@ -194,6 +194,9 @@ func deadlineAfter(now time.Time, timeout time.Duration) time.Time {
 	return now.Add(timeout)
 }
 
+// NetConn returns the underlying connection.
+func (c *conn) NetConn() net.Conn { return c.Conn }
+
 // CloseWrite shuts down the writing side of the connection.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {

@@ -85,7 +85,7 @@ func (l *peerLink) prepareToSend(timeout time.Duration) error {
 		err = l.awaitResponsesOrDetachConn(l.allowedPending(), timeout)
 	}
 	switch {
-	case err == nil:
+	case err == nil: // a reversed connection is renewed by the peer; see offerAndRenew
 		if l.guard != nil && l.conn != nil && l.reversed == nil && !l.open && time.Since(l.dialled) >= auth.ConnLifetime {
 			l.redialWithNewCredentials(timeout)
 		}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // A firewall or a wrong route can block the connections to a node, or those from it, and leave the others working. If
@@ -28,6 +30,8 @@ const (
 	deliveriesBeforeOffer = 3
 
 	directCheckInterval = time.Second // between attempts to reach the peer without the reversed connection
+
+	offerLifetime = 2 * deliverTimeout // an unused offer is closed after this time, before the peer's server would close it
 )
 
 // Reversal holds the callbacks with which a Transport offers connections. Both may be called concurrently.
@@ -53,11 +57,23 @@ func (t *Transport) offerConnIfSilent(p *peer) {
 		return
 	}
 	p.silentDeliveries.Store(0)
-	t.readers.Go(func() {
-		if conn := t.offerConn(p.address); conn != nil {
-			r.Serve(conn)
+	t.readers.Go(func() { t.offerAndRenew(p.address, r.Serve) })
+}
+
+// offerAndRenew offers a connection. If peers authenticate, it offers a replacement every auth.ConnLifetime until the
+// peer closes the latest one, because the peer cannot dial to switch to new credentials.
+func (t *Transport) offerAndRenew(to string, serve func(net.Conn)) {
+	var current *reversedConn
+	for {
+		delay := renewRetryDelay
+		if conn := t.offerConn(to); conn != nil {
+			current, delay = newReversedConn(conn), auth.ConnLifetime
+			serve(current)
 		}
-	})
+		if current == nil || t.guard == nil || !current.staysOpenFor(t.ctx, delay) {
+			return
+		}
+	}
 }
 
 // offerConn returns a connection on which the peer will send requests, or nil if it does not accept one.
@@ -80,18 +96,46 @@ func (t *Transport) offerConn(to string) net.Conn {
 	return conn
 }
 
-// reversedConn is a connection that a peer has opened for this node's messages.
+// reversedConn is either end of a connection that the receiver of its messages has opened.
 type reversedConn struct {
 	net.Conn
 	closed    chan struct{}
 	closeOnce sync.Once
+
+	// Only the sender's end uses these.
+	plaintext bool        // the offer arrived without TLS
 	needed    atomic.Bool // this node has failed to reach the peer by itself
 	obsolete  atomic.Bool // it has succeeded
 }
 
+func newReversedConn(conn net.Conn) *reversedConn {
+	return &reversedConn{Conn: conn, closed: make(chan struct{})}
+}
+
+// NetConn returns the underlying connection; see auth.NetConn.
+func (c *reversedConn) NetConn() net.Conn { return c.Conn }
+
+// isNeeded reports whether c is this node's only way to reach the peer. c may be nil.
+func (c *reversedConn) isNeeded() bool {
+	return c != nil && c.needed.Load() && !c.obsolete.Load() && !isClosed(c.closed)
+}
+
+// staysOpenFor waits for d. It returns false as soon as c is closed or ctx is done.
+func (c *reversedConn) staysOpenFor(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-c.closed:
+	case <-ctx.Done():
+	}
+	return false
+}
+
 func (c *reversedConn) Close() error {
 	c.closeOnce.Do(func() { close(c.closed) })
-	return c.Conn.Close()
+	err := auth.NetConn(c.Conn).Close() // first, because closing TLS waits for room in the send buffer
+	_ = c.Conn.Close()
+	return err
 }
 
 // AcceptOffer takes over the connection of r if r is an offer from a known peer, and reports whether it did.
@@ -116,9 +160,11 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 		conn.Close()
 		return true
 	}
-	offer := &reversedConn{Conn: conn, closed: make(chan struct{})}
+	offer := newReversedConn(conn)
+	offer.plaintext = r.TLS == nil
+	offer.needed.Store(p.lastOffer.isNeeded()) // a renewal does not interrupt the report of the link
 	if unused := p.link.offered.Swap(offer); unused != nil {
-		t.readers.Go(func() { _ = unused.Close() }) // with TLS, closing can block
+		_ = unused.Close()
 	}
 	p.lastOffer = offer
 	p.link.reachable.broadcast() // the sender may be waiting for a dial or a response
@@ -126,14 +172,15 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// awaitDirectConn marks offer as obsolete once this node can reach p without it. It also returns if offer is closed.
+// awaitDirectConn marks offer as obsolete once this node can reach p without it. It also returns if offer is closed
+// or stays unused.
 func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
 	defer func() {
 		if p.link.offered.CompareAndSwap(offer, nil) {
 			_ = offer.Close() // it was never used
 		}
 	}()
-	for {
+	for begin := time.Now(); p.link.offered.Load() != offer || time.Since(begin) < offerLifetime; {
 		ctx, cancel := context.WithTimeout(t.ctx, deliverTimeout)
 		response, _, err := t.query(ctx, p.address, queryProcess)
 		cancel()
@@ -142,11 +189,7 @@ func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
 			return
 		}
 		offer.needed.Store(true)
-		select {
-		case <-time.After(directCheckInterval):
-		case <-offer.closed:
-			return
-		case <-t.ctx.Done():
+		if !offer.staysOpenFor(t.ctx, directCheckInterval) {
 			return
 		}
 	}
@@ -157,7 +200,7 @@ func (t *Transport) ReversedLinks() (addresses []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for address, p := range t.peers {
-		if c := p.lastOffer; c != nil && c.needed.Load() && !c.obsolete.Load() && !isClosed(c.closed) {
+		if p.lastOffer.isNeeded() {
 			addresses = append(addresses, address)
 		}
 	}
@@ -172,7 +215,11 @@ func (l *peerLink) hasBetterConn() bool {
 
 // useOffer authenticates an offered connection, and starts using it.
 func (l *peerLink) useOffer(offer *reversedConn) error {
-	conn, err := l.guard.DialPeer(l.ctx, func(context.Context) (net.Conn, error) { return offer, nil })
+	guard := l.guard
+	if offer.plaintext && guard.AcceptsUnauthenticatedPeers() {
+		guard = nil // the peer has no credential in common with this node, and a failed handshake would end the connection
+	}
+	conn, err := guard.DialPeer(l.ctx, func(context.Context) (net.Conn, error) { return offer, nil })
 	if err != nil {
 		return err
 	}
