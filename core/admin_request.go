@@ -87,6 +87,25 @@ func (ad *adminHandler) advanceRequests() {
 	})
 }
 
+// proposalTimer is due at the next proposal. Only the first undecided request is proposed.
+func (ad *adminHandler) proposalTimer() timer {
+	for _, req := range ad.requests {
+		if !req.decided {
+			return timer(req.due)
+		}
+	}
+	return never
+}
+
+// deadlineTimer is due at the first deadline. A reshard outlasts its deadline, and is then polled.
+func (ad *adminHandler) deadlineTimer() timer {
+	next := timer(never)
+	for _, req := range ad.requests {
+		next = min(next, timer(max(req.deadline, ad.mono+ad.config.HeartbeatInterval/4)))
+	}
+	return next
+}
+
 // proposeUntilDecided proposes the administrative request req to the Raft configuration log, and proposes it again
 // whenever a retry is due. It reports whether the configuration shows that req has been applied.
 func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {

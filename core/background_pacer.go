@@ -71,21 +71,3 @@ func (p *backgroundPacer) nextRoundTime(ready time.Duration) time.Duration {
 	}
 	return max(ready, p.due)
 }
-
-// hasBacklog reports whether any task of the pacer has work left. Imports may have to wait for those in flight.
-func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasLocalBacklog() }
-
-func (m *Machine) hasLocalBacklog() bool {
-	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.lister.hasKeysToSort()
-}
-
-// nextBackgroundTime returns when the machine next needs a Step for the tasks of the pacer.
-func (m *Machine) nextBackgroundTime() time.Duration {
-	ready := m.expirer.nextExpiryTime()
-	if m.hasLocalBacklog() {
-		ready = m.mono
-	} else if due, ok := m.imports.nextImportTime(); ok {
-		ready = min(ready, due)
-	}
-	return m.pacer.nextRoundTime(ready)
-}

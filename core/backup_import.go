@@ -1,19 +1,13 @@
 package core
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
 	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -25,9 +19,10 @@ const importIDFlag RequestID = 1 << 63
 // applies it with its original timestamp, unless it has a version that is at least as new. So imports may run in any
 // order and more than once, and never overwrite newer data.
 type backupImporter struct {
+	*nodeEnv
 	*journal
-	pacer  *backgroundPacer
-	submit func(id RequestID, e BackupEntry, isSample bool) *call // see Machine.importKey
+	*placement
+	pacer *backgroundPacer
 
 	part view.BackupPart // zero if the records do not identify their backup
 
@@ -37,6 +32,7 @@ type backupImporter struct {
 	awaited          bool   // the configuration waits for this member's imports; the restore stays in progress until that ends
 	held             bool   // the configuration does not let this member import its part yet
 	needsAllReplicas bool   // the cluster serves no keys yet, so an import is done only once all replicas have it
+	restoreWait      string // the reason for rejecting requests for keys while the cluster is restored, or ""
 	pending          []pendingImport
 	failed           []pendingImport // to be retried
 	flow             importFlow
@@ -76,29 +72,25 @@ func (i *backupImporter) nextImportTime() (due time.Duration, ok bool) {
 	}
 }
 
-// startImportBatch starts writing the next batch of backup keys into the cluster, once this node is a member. The batch
-// is small enough not to disturb clients.
-func (i *backupImporter) startImportBatch() {
+// beginBatch reports whether this Step may start a batch of imports.
+func (i *backupImporter) beginBatch() bool {
 	if due, ok := i.nextImportTime(); !ok || due > i.mono || !i.pacer.startBatch() {
-		return
+		return false
 	}
 	if len(i.pending) == 0 {
 		i.pending, i.failed = i.failed, nil
 	}
-	size := 0 // the shell holds several copies of a batch until it is durable
-	for range i.config.Limits.ImportBatch {
-		if len(i.pending) == 0 || !i.flow.hasRoom() || size >= i.config.CopyBytes {
-			break
-		}
-		next := i.pending[0]
-		i.pending[0] = pendingImport{}
-		i.pending = i.pending[1:]
-		size += len(next.Value)
-		sampled := i.flow.count(&next.BackupEntry)
-		if c := i.submit(importIDFlag|RequestID(next.number), next.BackupEntry, sampled > 0); c != nil && sampled > 0 {
-			i.flow.addSample(c, sampled)
-		}
+	return true
+}
+
+// takeNext returns the next import of the batch, if there is one and the windows have room for it.
+func (i *backupImporter) takeNext() (next pendingImport, ok bool) {
+	if len(i.pending) == 0 || !i.flow.hasRoom() {
+		return next, false
 	}
+	next, i.pending[0] = i.pending[0], pendingImport{}
+	i.pending = i.pending[1:]
+	return next, true
 }
 
 // areAllImportsDone reports whether no imports of a restore remain, even after a crash.
@@ -159,6 +151,19 @@ func (i *backupImporter) persistUnfinishedImports() {
 	i.addRecord(recordImport, nil, count)
 }
 
+// restore reads an import record. id is the rest of its key, which is empty for the record that counts the imports.
+func (i *backupImporter) restore(id, r *codec.Reader) {
+	if id.Remaining() > 0 {
+		i.pending = append(i.pending, pendingImport{number: id.Fixed64(), BackupEntry: ReadBackupEntry(r)})
+		return
+	}
+	i.inProgress, i.total = true, r.Uint()
+	i.snapshot = r.Remaining() > 0 && r.Bool()
+	if i.snapshot && r.Remaining() > 0 {
+		i.part = view.ReadBackupPart(r)
+	}
+}
+
 // importTiebreaker returns the store.Metadata.Joint for the import of value, which is empty for a deletion. Several
 // owners may import the same entry. If their replica ids broke the tie, a late copy would reset the counter or set that
 // is based on an earlier one. The result is zero for values that cannot become either.
@@ -167,139 +172,4 @@ func importTiebreaker(value []byte) uint64 {
 		return 0
 	}
 	return uint64(crc32.ChecksumIEEE(value)) + 1
-}
-
-// RestoringMember returns the address of a member that is known to be importing a backup, or "" if there is none.
-func (m *Machine) RestoringMember() string {
-	if m.configuration == nil {
-		return ""
-	}
-	for i := range m.peers {
-		if m.configuration.Members[i].Restoring || m.peers[i].restoring || i == m.self && m.imports.inProgress {
-			return m.addressOf(i)
-		}
-	}
-	return ""
-}
-
-// BackupEntry is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original
-// cluster, so any cluster can import it.
-type BackupEntry struct {
-	Key     string
-	Value   []byte // JSON text, unless IsIdempotencyRecord; nil if Deleted
-	Deleted bool
-	Time    hlc.Time // timestamp of the write; nonzero and less than 1<<63
-	TTL     uint32   // seconds after Time at which the key expires; 0 means never
-}
-
-// maxImportTime limits the timestamps of keys imported from a backup. It is in the year 6429. A later timestamp would
-// leave the hybrid clocks little room, and is treated as corruption.
-const maxImportTime hlc.Time = 1 << 63
-
-// AppendBackupEntry appends the canonical encoding of s.
-func AppendBackupEntry(buf []byte, s *BackupEntry) []byte {
-	buf = codec.AppendString(buf, s.Key)
-	buf = codec.AppendUint(buf, uint64(s.Time))
-	buf = store.AppendDeletedAndTTL(buf, s.Deleted, s.TTL)
-	if !s.Deleted {
-		buf = codec.AppendBytes(buf, s.Value)
-	}
-	return buf
-}
-
-// ReadBackupEntry decodes the output of AppendBackupEntry; the result shares no memory with the input.
-func ReadBackupEntry(r *codec.Reader) BackupEntry {
-	s := BackupEntry{Key: r.String(), Time: hlc.Time(r.Uint())}
-	s.Deleted, s.TTL = store.ReadDeletedAndTTL(r)
-	if !s.Deleted {
-		s.Value = bytes.Clone(r.Bytes())
-	}
-	if s.Time == 0 || s.Time >= maxImportTime {
-		r.Fail()
-	}
-	return s
-}
-
-// BackupEntryOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
-// importing may yield a key twice, and may yield idempotency records. Errors wrap ErrRecords.
-//
-// It ignores the unapplied entries of shard logs. Use a BackupScanner for a complete backup.
-func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
-	if len(record.Key) == 0 {
-		return BackupEntry{}, false, fmt.Errorf("%w: empty key", ErrRecords)
-	}
-	r := codec.NewReader(record.Value)
-	switch kind := record.Key[0]; {
-	case kind == recordVersion:
-		v := store.ReadVersion(&r)
-		if r.Err() == nil && shard.IsSystemKey(v.Key) {
-			return BackupEntry{}, false, nil
-		}
-		if r.Err() == nil {
-			s = backupEntryOfVersion(&v)
-		}
-	case kind == recordImport && len(record.Key) > 1:
-		s = ReadBackupEntry(&r)
-	default:
-		return BackupEntry{}, false, nil
-	}
-	if r.Close() != nil || s.Time == 0 {
-		return BackupEntry{}, false, malformedRecordError(record)
-	}
-	return s, true, nil
-}
-
-// ImportRecord returns the disk record that makes a node import the backup key s. n numbers the keys of the backup,
-// starting at 1.
-func ImportRecord(n uint64, s *BackupEntry) Record {
-	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendBackupEntry(nil, s)}
-}
-
-// EndOfImportRecords returns the records that must follow n records made by ImportRecord. Without them a node treats
-// the restore as incomplete, and does not start.
-func EndOfImportRecords(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
-
-// EndOfImportRecordsWithTTL is like EndOfImportRecords, for a backup in which some keys may have a TTL. Releases that
-// do not support TTLs reject these records.
-func EndOfImportRecordsWithTTL(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
-
-// EndOfSnapshotImportRecords is like EndOfImportRecordsWithTTL, for the backup of a whole cluster. A cluster that the node
-// bootstraps serves no keys until the imports are done. Only the last n imports count as keys in the progress.
-func EndOfSnapshotImportRecords(n uint64) []Record {
-	records := endOfBackupRecords(n, shardLogSchema)
-	records[1].Value = codec.AppendBool(records[1].Value, true)
-	return records
-}
-
-func endOfBackupRecords(n, schema uint64) []Record {
-	return []Record{
-		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
-		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},
-	}
-}
-
-// RedactValues returns a copy of r in which each client value is replaced by hide(value).
-func (r Record) RedactValues(hide func(value []byte) []byte) Record {
-	if len(r.Key) == 0 || len(r.Value) == 0 {
-		return r
-	}
-	reader := codec.NewReader(r.Value)
-	switch kind := r.Key[0]; {
-	case kind == recordVersion:
-		if v := store.ReadVersion(&reader); reader.Close() == nil {
-			v = hidden.Mask(hide).Version(v)
-			r.Value = store.AppendVersion(nil, &v)
-		}
-	case isLogEntryRecord(r.Key):
-		if e := wire.ReadLogEntry(&reader); reader.Close() == nil {
-			e.Versions = hidden.Mask(hide).Versions(e.Versions)
-			r.Value = wire.AppendLogEntry(nil, e)
-		}
-	case kind == recordImport && len(r.Key) > 1:
-		if s := ReadBackupEntry(&reader); reader.Close() == nil {
-			s.Value = hidden.Mask(hide).Version(store.Version{Key: s.Key, Value: s.Value}).Value
-			r.Value = AppendBackupEntry(nil, &s)
-		}
-	}
-	return r
 }

@@ -2,17 +2,12 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A snapshot reads the idempotency records in the same pass as the keys. A record is stored atomically with its write,
 // so the snapshot has both or neither, and a restored cluster applies a retried write once (§27).
-
-// IsIdempotencyRecord reports whether e holds an idempotency record instead of a client's key. Its value is then not
-// JSON text.
-func (e *BackupEntry) IsIdempotencyRecord() bool { return shard.IsSystemKey(e.Key) }
 
 // addRecords appends the idempotency records in v, the version of a system key, to the response to a query for
 // changes. It returns false if the response is full.

@@ -1,8 +1,6 @@
 package core
 
 import (
-	"fmt"
-
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -50,7 +48,7 @@ func (b *BackupScanner) Add(record Record) error {
 		return b.addKey(record)
 	}
 	if r.Close() != nil {
-		return malformedRecordError(record)
+		return malformedRecordError(ErrRecords, record)
 	}
 	return nil
 }
@@ -103,22 +101,4 @@ func (b *BackupScanner) Finish() error {
 		}
 	}
 	return nil
-}
-
-func backupEntryOfVersion(v *store.Version) BackupEntry {
-	return BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, Time: v.Clock(), TTL: v.TTL}
-}
-
-// isLogEntryRecord reports whether the record with the given key holds a shard log entry.
-func isLogEntryRecord(key []byte) bool {
-	if len(key) == 0 || key[0] != recordShardLog {
-		return false
-	}
-	id := codec.NewReader(key[1:])
-	id.Uint() // the log
-	return id.Remaining() > 0
-}
-
-func malformedRecordError(record Record) error {
-	return fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
 }

@@ -26,28 +26,3 @@ func (pl *placement) raiseBootNumber(used uint64) {
 	millis := uint64(min(max(pl.wall, 0), maxMillis))
 	pl.serial.Boot = max(millis, used>>randomBits+1)<<randomBits | pl.boot>>(64-randomBits)
 }
-
-// checkBootNumber reports whether a message with the serial s comes from the latest known boot of its sender. If not,
-// it sends that boot number to the sender, which may be a new process with a slow clock.
-func (m *Machine) checkBootNumber(from int, s wire.Serial) bool {
-	p := &m.peers[from]
-	if s.Boot > p.boot {
-		m.verifier.passes.RestartWith(from) // it may have come back with an older disk
-		if p.beginBoot(s.Boot); m.monitor != nil {
-			m.monitor.Restarted(m.mono, from)
-		}
-	} else if s.Boot < p.boot && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
-		m.sendNotice(from, 0, false)
-	}
-	return s.Boot == p.boot
-}
-
-// correctBootNumber raises this node's boot number if a peer has seen a higher one from an earlier process. The node
-// then repeats the messages that its peers have ignored.
-func (m *Machine) correctBootNumber(seen uint64) {
-	if seen > m.serial.Boot {
-		m.raiseBootNumber(seen)
-		m.nextHeartbeat, m.clocks.next = m.mono, m.mono
-		m.requestReportsFromReplicas()
-	}
-}

@@ -4,64 +4,113 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/forming"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
+// clusterSeeker looks for the cluster of a node that has none, and votes to bootstrap one. It returns the agreed
+// proposal to the machine, which adopts it.
+type clusterSeeker struct {
+	*nodeEnv
+	*journal
+	*placement
+	raft      *configLog
+	discovery *peerDiscovery
+	imports   *backupImporter
+
+	bootstrapper           *forming.Bootstrapper
+	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
+	helloRounds            int                    // calls of sendHellos
+	incarnationUnsaved     bool                   // the incarnation is not persisted yet
+	incarnationSavedAt     Position               // position of the incarnation's record
+	restoredVote           view.BootstrapProposal // bootstrap vote of an earlier boot
+	restored               *view.Configuration    // configuration of an earlier boot, until the first Step
+	deletion               *view.Configuration    // newest known configuration in which this node is deleted
+	loggedNotServingReason string                 // the last logged reason for not serving
+}
+
 // startSeekingCluster starts looking for a cluster to join or to bootstrap.
-func (m *Machine) startSeekingCluster(earlierVote view.BootstrapProposal) {
-	self := m.identity
-	self.Location, self.Restoring = m.config.Location, m.imports.inProgress && m.imports.snapshot
-	m.stage, m.bootstrapper = stageSeeking, forming.New(self, m.config.View, m.config.ShardCount, earlierVote)
+func (cs *clusterSeeker) startSeekingCluster(earlierVote view.BootstrapProposal) {
+	self := cs.identity
+	self.Location, self.Restoring = cs.config.Location, cs.imports.inProgress && cs.imports.snapshot
+	cs.stage, cs.bootstrapper = stageSeeking, forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
+}
+
+// stop ends the search, because this node has adopted a configuration.
+func (cs *clusterSeeker) stop() { cs.bootstrapper = nil }
+
+// markFormerMember records that an earlier incarnation in this process belonged to a cluster.
+func (cs *clusterSeeker) markFormerMember() { cs.wasMember = true }
+
+// markDeleted records that this node is not a member of c, and reports whether that is news.
+func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
+	again := cs.stage == stageDeleted
+	cs.stage, cs.deletion = stageDeleted, c
+	if again {
+		return false
+	}
+	cs.probe(ProbeExcluded)
+	cs.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", cs.identity.Address)
+	cs.log("%s", cs.refusal)
+	cs.loggedNotServingReason = cs.refusal
+	return true
+}
+
+// awaitInvitation makes a deleted node look for its cluster again.
+func (cs *clusterSeeker) awaitInvitation() {
+	cs.bootstrapper = forming.New(cs.identity, cs.config.View, cs.config.ShardCount, view.BootstrapProposal{})
 }
 
 // notServingStatus returns the status and reason with which this node rejects all requests, or zero if it is serving.
-func (m *Machine) notServingStatus() (Status, string) {
+func (cs *clusterSeeker) notServingStatus() (Status, string) {
 	switch {
-	case m.stage.hasEnded():
-		return wire.StatusRefused, m.refusal
-	case m.stopRequested:
+	case cs.stage.hasEnded():
+		return wire.StatusRefused, cs.refusal
+	case cs.stopRequested:
 		return wire.StatusForming, reasonStopping
-	case m.configuration != nil:
-		if elsewhere := m.discovery.wrongClusterMessage(); elsewhere != "" {
+	case cs.configuration != nil:
+		if elsewhere := cs.discovery.wrongClusterMessage(); elsewhere != "" {
 			return wire.StatusRefused, elsewhere
 		}
 		return 0, ""
-	case m.readOnly:
-		return wire.StatusForming, m.describeOutOfSpace(m.self) + ": it takes part when there is room"
-	case m.stage == stageStarting:
+	case cs.readOnly:
+		return wire.StatusForming, cs.describeOutOfSpace(cs.self) + ": it takes part when there is room"
+	case cs.stage == stageStarting:
 		return wire.StatusForming, "Cluster is forming: this node is starting"
 	}
-	if reason := m.bootstrapper.NotServingReason(); reason != "" {
+	if reason := cs.bootstrapper.NotServingReason(); reason != "" {
 		return wire.StatusForming, reason
 	}
-	return wire.StatusForming, m.bootstrapper.MissingVotesMessage()
+	return wire.StatusForming, cs.bootstrapper.MissingVotesMessage()
 }
 
-// sendHellos sends Hello to the other initial members, and repeats this node's bootstrap vote if it has cast one. It
-// logs the reason for not serving whenever that reason changes.
-func (m *Machine) sendHellos() {
-	m.helloRounds++
-	for i, address := range m.bootstrapper.Peers() {
-		if address != m.identity.Address && m.isInHelloRound(i) {
+// sendHellos sends Hello to the other initial members, and to the other nodes that may know its cluster.
+func (cs *clusterSeeker) sendHellos() {
+	cs.helloRounds++
+	for i, address := range cs.bootstrapper.Peers() {
+		if address != cs.identity.Address && cs.isInHelloRound(i) {
 			// The Hello is sent only once this node's incarnation id is on disk. Otherwise peers could vote for an id
 			// that a crash then erases.
-			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.RepeatHello(i, m.random.Uint64()|1))
+			cs.sendToAddress(address, 0, cs.incarnationSavedAt, cs.bootstrapper.RepeatHello(i, cs.random.Uint64()|1))
 		}
 	}
-	outside := append(slices.Clone(m.discovery.joinTargets), m.discovery.helloSenders...)
+	outside := append(slices.Clone(cs.discovery.joinTargets), cs.discovery.helloSenders...)
 	slices.Sort(outside)
 	for _, address := range slices.Compact(outside) {
-		if !slices.Contains(m.bootstrapper.Peers(), address) {
-			m.sendToAddress(address, 0, m.incarnationSavedAt, m.discovery.newHello())
+		if !slices.Contains(cs.bootstrapper.Peers(), address) {
+			cs.sendToAddress(address, 0, cs.incarnationSavedAt, cs.discovery.newHello())
 		}
 	}
-	m.castBootstrapVote(true)
-	if status, reason := m.notServingStatus(); reason != m.loggedNotServingReason {
-		m.loggedNotServingReason = reason
+}
+
+// logNotServingReason logs the reason for not serving, if it has changed.
+func (cs *clusterSeeker) logNotServingReason() {
+	if status, reason := cs.notServingStatus(); reason != cs.loggedNotServingReason {
+		cs.loggedNotServingReason = reason
 		if status != 0 {
-			m.log("%s", reason)
+			cs.log("%s", reason)
 		}
 	}
 }
@@ -69,119 +118,87 @@ func (m *Machine) sendHellos() {
 // isInHelloRound reports whether this node sends to the initial member with the given index during the current heartbeat
 // interval. In a large cluster the members take turns, so that slow responses do not cause ever more requests. A node
 // that knows of an existing cluster sends to all; see addJoinTargets.
-func (m *Machine) isInHelloRound(index int) bool {
-	if m.wasMember || m.stage == stageDeleted || len(m.discovery.joinTargets) > 0 {
+func (cs *clusterSeeker) isInHelloRound(index int) bool {
+	if cs.wasMember || cs.stage == stageDeleted || len(cs.discovery.joinTargets) > 0 {
 		return true
 	}
-	peers := m.bootstrapper.Peers()
-	self, _ := slices.BinarySearch(peers, m.identity.Address)
-	return m.isInRound(self+index+m.helloRounds, len(peers))
+	peers := cs.bootstrapper.Peers()
+	self, _ := slices.BinarySearch(peers, cs.identity.Address)
+	return cs.isInRound(self+index+cs.helloRounds, len(peers))
 }
 
-// castBootstrapVote chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes
-// agree. It sends an unchanged vote only if repeat is set.
-func (m *Machine) castBootstrapVote(repeat bool) {
-	if m.stage == stageDeleted {
-		return
+// castBootstrapVote chooses, persists and sends this node's bootstrap vote. It sends an unchanged vote only if repeat
+// is set. It returns the proposal on which all votes agree, if there is one.
+func (cs *clusterSeeker) castBootstrapVote(repeat bool) (formed view.BootstrapProposal, agreed bool) {
+	if cs.stage == stageDeleted {
+		return formed, false
 	}
-	proposal, fresh, replaced, ok := m.bootstrapper.VoteUpTo(m.config.MaxRelease)
+	proposal, fresh, replaced, ok := cs.bootstrapper.VoteUpTo(cs.config.MaxRelease)
 	if !ok {
-		return
+		return formed, false
 	}
 	if replaced {
-		m.probe(ProbeFormLifeChanged)
+		cs.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
-		m.requireSchema(shardLogSchema) // release 0.4.0 cannot decode the vote
-		m.addRecord(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
+		cs.requireSchema(shardLogSchema) // release 0.4.0 cannot decode the vote
+		cs.addRecord(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
 	}
 	body := &wire.BootstrapVote{Founding: proposal}
 	for i, f := range proposal.Founders {
-		if m.isInHelloRound(i) && f.Address != m.identity.Address && (fresh || repeat && m.bootstrapper.ShouldRepeatVote(i)) {
-			m.sendToAddress(f.Address, f.Life, m.latestPosition(), body)
+		if cs.isInHelloRound(i) && f.Address != cs.identity.Address && (fresh || repeat && cs.bootstrapper.ShouldRepeatVote(i)) {
+			cs.sendToAddress(f.Address, f.Life, cs.latestPosition(), body)
 		}
 	}
-	if formed, ok := m.bootstrapper.AgreedProposal(); ok {
-		m.bootstrapCluster(formed)
-	}
+	return cs.bootstrapper.AgreedProposal()
 }
 
 // respondToHello responds to a Hello with a Welcome, which includes the configuration if this node belongs to a
 // cluster.
-func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
-	w := forming.NewWelcome(hello, m.identity, m.config.View, m.config.ShardCount)
-	message := &wire.Message{From: m.identity.Life, To: from, Body: w}
-	if m.configuration != nil {
-		message.Cluster, message.Epoch = m.configuration.Cluster, m.configuration.Epoch
-		w.Formed, w.Store = true, m.encoded
-		if len(m.raft.Status().Voters) > 0 {
-			w.Decides, w.Missing = m.raft.majorityStatus()
+func (cs *clusterSeeker) respondToHello(from view.IncarnationID, hello *wire.Hello) {
+	w := forming.NewWelcome(hello, cs.identity, cs.config.View, cs.config.ShardCount)
+	message := &wire.Message{From: cs.identity.Life, To: from, Body: w}
+	if cs.configuration != nil {
+		message.Cluster, message.Epoch = cs.configuration.Cluster, cs.configuration.Epoch
+		w.Formed, w.Store = true, cs.encoded
+		if len(cs.raft.Status().Voters) > 0 {
+			w.Decides, w.Missing = cs.raft.majorityStatus()
 		}
-	} else if m.stage == stageSeeking {
-		m.bootstrapper.ExtendWelcome(w)
+	} else if cs.stage == stageSeeking {
+		cs.bootstrapper.ExtendWelcome(w)
 	}
-	m.out.Sends = append(m.out.Sends, OutgoingMessage{To: hello.Address, After: max(m.incarnationSavedAt, m.latestPosition()), Message: message})
-	m.discovery.addHelloSender(hello.Address)
+	cs.out.Sends = append(cs.out.Sends, OutgoingMessage{To: hello.Address, After: max(cs.incarnationSavedAt, cs.latestPosition()), Message: message})
+	cs.discovery.addHelloSender(hello.Address)
 }
 
-// receiveWelcome handles a Welcome, the response to a Hello of this node.
-func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
-	switch {
-	case message.To != m.identity.Life:
-	case !m.stage.isSeekingCluster():
-		m.receiveWelcomeAsMember(message, welcome)
-	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.helloSenders, welcome.Address):
-		m.receiveWelcomeFromHelloSender(message, welcome)
-	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, welcome.Address):
-		if welcome.Formed {
-			m.handleWelcomeConfiguration(message, welcome)
-		}
-	case !m.bootstrapper.ReceiveWelcome(message.From, welcome):
-	case welcome.Formed:
-		m.handleWelcomeConfiguration(message, welcome)
-	default:
-		m.castBootstrapVote(false)
+// receiveBootstrapVote records the vote of a peer, and returns the same as castBootstrapVote.
+func (cs *clusterSeeker) receiveBootstrapVote(message *wire.Message, vote *wire.BootstrapVote) (formed view.BootstrapProposal, agreed bool) {
+	if !cs.stage.isSeekingCluster() || message.To != cs.identity.Life {
+		return formed, false // already bootstrapped; the sender learns that from the response to its next Hello
 	}
+	cs.bootstrapper.ReceiveVote(message.From, vote.Founding)
+	return cs.bootstrapper.AgreedProposal()
 }
 
-func (m *Machine) receiveBootstrapVote(message *wire.Message, vote *wire.BootstrapVote) {
-	if !m.stage.isSeekingCluster() || message.To != m.identity.Life {
-		return // already bootstrapped; the sender learns that from the response to its next Hello
-	}
-	m.bootstrapper.ReceiveVote(message.From, vote.Founding)
-	if formed, ok := m.bootstrapper.AgreedProposal(); ok {
-		m.bootstrapCluster(formed)
-	}
-}
-
-// bootstrapFromForwardedRequest bootstraps the cluster named in a forwarded request, if this node has voted for that
-// cluster. The sender can know the cluster id only if it has the votes of all initial members. A process that restored
+// proposalOfForward returns the proposal of the cluster named in a forwarded request, if this node has voted
+// for it. The sender can know the cluster id only if it has the votes of all initial members. A process that restored
 // its vote from disk waits for a configuration instead, because it may already have been a member, and its disk may
 // have lost the record of that; see joinCluster.
-func (m *Machine) bootstrapFromForwardedRequest(message *wire.Message) {
-	proposal := m.bootstrapper.LastVote()
-	if m.readOnly || message.To != m.identity.Life || len(proposal.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
-		return
+func (cs *clusterSeeker) proposalOfForward(message *wire.Message) (formed view.BootstrapProposal, agreed bool) {
+	proposal := cs.bootstrapper.LastVote()
+	if cs.readOnly || message.To != cs.identity.Life || len(proposal.Founders) == 0 || len(cs.restoredVote.Founders) > 0 {
+		return formed, false
 	}
-	if view.InitialConfiguration(proposal).Cluster == message.Cluster {
-		m.bootstrapCluster(proposal)
-	}
+	return proposal, view.InitialConfiguration(proposal).Cluster == message.Cluster
 }
 
-// bootstrapCluster makes this node an initial member of the cluster.
-func (m *Machine) bootstrapCluster(proposal view.BootstrapProposal) {
-	m.adoptConfiguration(view.InitialConfiguration(proposal))
-	m.raft.openEmpty(proposal.Founders)
-	m.log("cluster %016x bootstrapped with %s and %s; this node serves shard %v",
-		uint64(m.configuration.Cluster), formatCount(len(m.configuration.Members), "node"), formatCount(len(m.configuration.Shards), "shard"), m.servedShard.ID)
-	m.nextHeartbeat = m.mono
-	m.sendHeartbeats()
-}
-
-// formatCount formats a count with a noun, such as "1 node" or "2 nodes".
-func formatCount(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
+// isKnownConfiguration reports whether encoded belongs to this cluster and is no newer than the current configuration,
+// or than the one that removed this node. That is true of most received configurations, which then need no decoding.
+func (cs *clusterSeeker) isKnownConfiguration(encoded []byte) bool {
+	r := codec.NewReader(encoded)
+	cluster, index := view.ReadClusterIDAndIndex(&r)
+	if cs.configuration == nil {
+		return cs.stage == stageDeleted && cluster == cs.deletion.Cluster && index <= cs.deletion.Index
 	}
-	return fmt.Sprintf("%d %s", n, noun)
+	return cluster == cs.configuration.Cluster && index <= cs.configuration.Index
 }

@@ -129,6 +129,9 @@ func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
 	return true, doubtful
 }
 
+// hastenReports makes the heartbeats and the reports of the clock due at once.
+func (c *clockTracker) hastenReports() { c.next, c.nextHeartbeat = c.mono, c.mono }
+
 // alarmIfLocalClockWrong raises an alarm, once, when the local clock is wrong.
 func (c *clockTracker) alarmIfLocalClockWrong() {
 	wasReported := c.reported

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -79,14 +78,6 @@ func (cmd *command) lookup(key string) *store.Version {
 	unapplied := cmd.batch.Unapplied(key)
 	cmd.readUnapplied = cmd.readUnapplied || unapplied != nil
 	return mergeOptional(v, unapplied)
-}
-
-// mergeOptional is like store.MergeVersions, but either version may be nil.
-func mergeOptional(here, v *store.Version) *store.Version {
-	if here == nil || v == nil {
-		return cmp.Or(here, v)
-	}
-	return store.MergeVersions(here, v)
 }
 
 // read returns the current version of a client's key, or nil, and makes the command depend on it.
@@ -200,36 +191,6 @@ func (cmd *command) applyChange() {
 	cmd.submit(r)
 }
 
-// replayReceipt responds to a command whose idempotency key has been used, and reports whether it has.
-func (cmd *command) replayReceipt() bool {
-	c := cmd.call
-	key := hidden.ReceiptKey(c.slot, recordID(c.step, cmd.lookup))
-	if d, _ := cmd.findDecision(hidden.KeyOfKind(store.KindDecision, key)); d.Verdict != hidden.Undecided {
-		cmd.submit(callResult{status: wire.StatusReused, reason: reused})
-		return true
-	}
-	r, found := cmd.resultFromReceipt(c, cmd.lookup(c.key), cmd.lookup)
-	if found {
-		cmd.needsEntry = r.dot.Replica != cmd.firstDot().Replica // a write with w=1 may be on this node alone
-		cmd.submit(r)
-	}
-	return found
-}
-
-// rejectIfOutdated rejects a command with an idempotency key if it was sent so long ago that the record of an earlier
-// execution may have expired, and reports whether it did. It also rejects a command whose coordinator did not know of
-// an upgrade yet, because it would miss a record that names the client or a stream. A coordinator that is still waiting
-// sends the command again, with the time from the response.
-func (cmd *command) rejectIfOutdated() bool {
-	step := cmd.call.step
-	isRecent := step.Attempt.Time == 0 || cmd.time.Millis()-step.Attempt.Time.Millis() <= cmd.recordWindow(step.Brief).Milliseconds()/2
-	if isRecent && step.Digest != (hidden.Digest{}) && !cmd.spansUpgrade(step) {
-		return false
-	}
-	cmd.reject(resultForOutdated(cmd.time))
-	return true
-}
-
 // firstDot returns the dot of the command's first write, which also identifies the command itself.
 func (cmd *command) firstDot() causal.Dot { return cmd.batch.NextDot() }
 
@@ -278,3 +239,22 @@ func (cmd *command) submit(r callResult) {
 
 // reject ends the command without an effect.
 func (cmd *command) reject(r callResult) { cmd.verdict, cmd.result = verdictReject, r }
+
+// isStillValid reports whether the second round of a read may return first, although plain writes have changed its
+// keys. No command has changed them, since this leader has held them in one term. The values of the other shards must
+// not depend on those plain writes. No context names a deletion whose tombstone is gone, so the watermark stands in for
+// these.
+func (cmd *command) isStillValid(first *heldReading) bool {
+	next := cmd.firstDot()
+	if first.Unsettled || first.log != next.Replica || first.Next/wire.IDsPerTerm != next.Seq/wire.IDsPerTerm ||
+		first.expires != 0 && first.expires <= max(cmd.time, cmd.context.Clock) {
+		return false
+	}
+	return !slices.ContainsFunc(cmd.call.step.Keys, func(key string) bool {
+		slot := shard.SlotOf(key)
+		had := first.applied.At(slot).Clone().Raise(next)
+		_, missing := cmd.configuration.Missing(slot, had, cmd.call.context.Vector)
+		_, collected := cmd.configuration.Missing(slot, had, cmd.collector.watermark.Vector)
+		return missing || collected
+	})
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -19,15 +20,15 @@ type Condition = wire.Condition
 // commandQueue holds the commands that wait at this node, and drives the shard logs for them.
 type commandQueue struct {
 	*replicaState
-	host interface {
-		routeCall(*call)
-		respond(*call, callResult)
-		respondWhenConfirmed(*call, callResult)
-		canAcceptWrites() bool
-		resumeAfterCommit(log causal.ReplicaID)
-	}
+	reroute   func(*call)                // routes a command that has to run elsewhere, or again
+	onCommit  func(log causal.ReplicaID) // resumes what waits for the entries of a log
+	waiting   *waitingCalls
+	catchUp   *catchUpTracker
+	responder *responder
+	obstacles *commandObstacles
+
 	logs      *shardlog.Logs
-	waiting   *callList // calls that wait for a leader, a barrier, a lock or a commit
+	queued    *callList // calls that wait for a leader, a barrier, a lock or a commit
 	clocks    *clockTracker
 	contests  *contests
 	leases    *leaseQueues
@@ -35,7 +36,6 @@ type commandQueue struct {
 	evaluator *changeEvaluator
 	transfers *transferManager
 	recoverer *recoverer
-	raft      *configLog
 
 	holds     readHolds
 	awaited   awaitedKeys
@@ -59,20 +59,6 @@ type commandState struct {
 	wasQueued   bool          // a call is queued at most once
 }
 
-// awaitsLeader reports whether c, an element of the list of waiting commands, has yet to be evaluated. c may be nil.
-func (c *call) awaitsLeader() bool {
-	return c != nil && c.state == callAwaitingVotes && c.isWaiting() && !c.decided && c.contest == nil
-}
-
-// isWritingCommand reports whether c is a command other than a read.
-func (c *call) isWritingCommand() bool { return c.condition.Asked && c.op.Writes() }
-
-// made reports whether the leader has put a write for the command c into its log. The entry may not be committed yet.
-func (c *call) made() bool { return c.decided && c.result.isWrite() }
-
-// discardResult forgets the evaluation of the command c.
-func (c *call) discardResult() { c.decided, c.result, c.log, c.entry = false, callResult{}, 0, 0 }
-
 // isLeading reports whether this node evaluates the commands of its shard.
 func (q *commandQueue) isLeading() bool {
 	return q.logs.Open() != nil && q.logs.Open().IsLeader() && !q.readOnly && !q.stopRequested
@@ -85,8 +71,8 @@ func (q *commandQueue) unblock() { q.unblocked = true }
 func (q *commandQueue) input() (in shardlog.Input) {
 	in.Now, in.Wall, in.Durable = q.mono, q.clocks.confirmedWallTime(), shardlog.Position(q.durable)
 	in.ReadOnly, in.Stopping = q.readOnly, q.stopRequested
-	in.Waiting, in.Commands = q.waiting.len() > 0, q.waiting.len()
-	for _, c := range slices.Backward(q.waiting.calls) {
+	in.Waiting, in.Commands = q.queued.len() > 0, q.queued.len()
+	for _, c := range slices.Backward(q.queued.calls) {
 		if !c.awaitsLeader() {
 			continue
 		}
@@ -101,7 +87,7 @@ func (q *commandQueue) input() (in shardlog.Input) {
 func (q *commandQueue) adopt() {
 	q.logs.Adopt(q.configuration, q.identity.Life)
 	q.unblock()
-	for _, c := range q.waiting.all() {
+	for _, c := range q.queued.all() {
 		if c.entry != 0 && q.logs.Find(c.log) == nil {
 			q.abandon(c)
 		}
@@ -125,9 +111,9 @@ func (q *commandQueue) advance() {
 		case q.ready.Evaluate:
 			q.evaluateWaiting()
 		case q.ready.Forward:
-			for _, c := range q.waiting.all() {
+			for _, c := range q.queued.all() {
 				if c.awaitsLeader() {
-					q.host.routeCall(c)
+					q.reroute(c)
 				}
 			}
 		}
@@ -153,7 +139,7 @@ func (q *commandQueue) settle() {
 	if len(r.Committed) == 0 && r.Skipped == 0 {
 		return
 	}
-	for _, c := range q.waiting.all() {
+	for _, c := range q.queued.all() {
 		if c.log != r.Log || c.entry == 0 || !c.isWaiting() {
 			continue
 		}
@@ -162,26 +148,20 @@ func (q *commandQueue) settle() {
 			q.finish(c, Position(r.After))
 		case shardlog.Replaced: // its result rests on an entry that was not committed
 			c.discardResult()
-			q.host.routeCall(c)
+			q.reroute(c)
 		case shardlog.Unknown:
 			q.abandon(c)
 		case shardlog.Undecided:
 		}
 	}
 	if len(r.Committed) > 0 {
-		q.host.resumeAfterCommit(r.Log)
+		q.onCommit(r.Log)
 	}
-}
-
-// resumeAfterCommit resumes the replicated writes and the requests that may have been waiting for an entry of a log.
-func (m *Machine) resumeAfterCommit(log causal.ReplicaID) {
-	m.applyBufferedBatches()
-	m.wakeCallsWaitingFor(log)
 }
 
 // evaluateWaiting runs the waiting commands whose barrier is complete, and appends their effects to the log.
 func (q *commandQueue) evaluateWaiting() {
-	for (q.unblocked || q.deferred) && q.host.canAcceptWrites() {
+	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() {
 		batch, ok := q.logs.Begin()
 		if !ok || !q.unblocked && batch.IsEarly() {
 			return
@@ -234,7 +214,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 	switch cmd.verdict {
 	case verdictLocked:
 		if reason := cmd.strandedLockReason(); reason != "" {
-			q.host.respond(c, c.rejection(wire.StatusNoMajority, reason))
+			q.responder.respond(c, c.rejection(wire.StatusNoMajority, reason))
 			return
 		}
 		if cmd.blocker != nil && c.blocksOthers() {
@@ -248,7 +228,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 	case verdictMissing:
 		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)
 	case verdictReject:
-		q.host.respond(c, cmd.result)
+		q.responder.respond(c, cmd.result)
 	case verdictResult:
 		q.awaitCommit(c, &cmd)
 	case verdictWait:
@@ -284,7 +264,7 @@ func (q *commandQueue) persistIfForwarded(c *call) {
 // finish responds to a command whose result is committed. The response waits until after is durable.
 func (q *commandQueue) finish(c *call, after Position) {
 	c.entry, c.result.after = 0, max(c.result.after, after)
-	q.host.respondWhenConfirmed(c, c.result)
+	q.contests.respondInTurn(c, c.result)
 }
 
 // abandon gives up a command whose entry may or may not be committed.
@@ -301,18 +281,66 @@ func (q *commandQueue) giveUp(c *call) {
 	switch {
 	case c.made() && c.contest != nil: // it is committed
 		c.contest = nil
-		q.host.respondWhenConfirmed(c, c.result)
+		q.contests.respondInTurn(c, c.result)
 	case c.made():
 		q.probe(ProbeConditionUnknown)
-		q.host.respond(c, callResult{status: wire.StatusUnknown})
+		q.responder.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
-		q.host.respond(c, c.rejection(wire.StatusBusy, keyLocked))
+		q.responder.respond(c, c.rejection(wire.StatusBusy, keyLocked))
 	default:
-		q.host.respond(c, c.rejection(wire.StatusNoMajority, q.describeDelay(c)))
+		q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.describeDelay(c)))
 	}
 }
 
 // hasUncommittedWrites reports whether a command that this node has logged is waiting for its commit.
 func (q *commandQueue) hasUncommittedWrites() bool {
-	return slices.ContainsFunc(q.waiting.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
+	return slices.ContainsFunc(q.queued.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
+}
+
+// inTurn returns the waiting commands in the order of their evaluation: that of their arrival, except that transactions
+// which have already waited in vain come first. They would otherwise lose their place with each attempt.
+func (q *commandQueue) inTurn() []*call {
+	isSenior := func(c *call) bool { return c.takesLocks() && c.step.Senior }
+	calls := q.queued.all()
+	if !slices.ContainsFunc(calls, isSenior) {
+		return calls
+	}
+	seniors := slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return !isSenior(c) })
+	return append(seniors, slices.DeleteFunc(calls, isSenior)...)
+}
+
+// submitCommand makes a command wait for the log, or rejects it if the log cannot commit.
+func (q *commandQueue) submitCommand(c *call) {
+	if reason := q.obstacles.obstacle(c); reason != "" {
+		q.responder.respond(c, c.rejection(wire.StatusNoMajority, reason))
+		return
+	}
+	if c.isQuorumRead() {
+		q.waiting.dropForwards(c)
+	}
+	if c.barrier == 0 && c.needsBarrier() {
+		c.barrier = q.logs.NextBarrier()
+	} else {
+		q.unblock()
+	}
+	if c.state == callAwaitingVotes {
+		return
+	}
+	q.out.Queued = q.isLeading()
+	wait := q.config.ForwardTimeout * 3 / 5 // less than the timeout of a node that has forwarded the command
+	if c = q.responder.suspendCall(c, callAwaitingVotes, wait, q.config.HeartbeatInterval/4); c != nil {
+		c.deadline = min(c.maxDeadline, q.mono+wait)
+		q.waiting.deciding.add(c)
+	}
+}
+
+// rejectIfNoQuorum rejects a command that has to wait for its dependencies if this node sees no quorum of its shard, and
+// reports whether it did. Those writes are probably out of reach too, and another node may serve the client at once.
+func (q *commandQueue) rejectIfNoQuorum(c *call) bool {
+	l := q.logs.Open()
+	if !c.condition.Asked || l == nil || !q.servesSlot(c.slot) || q.configuration.MinRelease < release.V060 || q.logs.IsQuorumAvailable(l.ShardLog) {
+		return false
+	}
+	q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.obstacle(c)))
+	return true
 }

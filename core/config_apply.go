@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -16,7 +17,7 @@ import (
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old := m.configuration
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
-	if next != m.restored {
+	if next != m.seeker.restored {
 		if next.MinRelease >= release.V060 {
 			m.requireSchema(namesSchema)
 		} else if next.HasShardLogs() {
@@ -27,7 +28,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 			m.counters.reserveBlock() // reserve request numbers now, in case the disk hangs later
 		}
 	}
-	m.restored = nil
+	m.seeker.forgetRestored()
 	if next.MemberOf(m.identity.Life) < 0 {
 		if next.MemberAt(m.identity.Address) >= 0 || next.WasEvicted(m.identity.Life) { // a new incarnation may join
 			m.restartAsNewIncarnation(next)
@@ -37,11 +38,12 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		return
 	}
 	if old != nil && !m.stage.hasEnded() && m.hasLostReportedState(old, next) {
-		m.abandonIdentityAfterDataLoss(causal.Dot{})
+		m.losses.abandonIdentityAfterDataLoss(causal.Dot{})
 		m.restartAsNewIncarnation(next)
 		return
 	}
-	m.configuration, m.encoded, m.bootstrapper = next, bytes.Clone(m.scratch), nil
+	m.configuration, m.encoded = next, bytes.Clone(m.scratch)
+	m.seeker.stop()
 	if m.stage.hasEnded() {
 		m.stage = stageEnding // a deleted incarnation never serves again
 	} else {
@@ -61,7 +63,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.updateReplicationPeers(m.store.Applied().Slots())
 	m.rebuildMonitor()
 	m.commands.adopt()
-	m.rebuildReplicationStreams()
+	m.replication.rebuildReplicationStreams()
 	if old == nil {
 		m.clocks.requireClockConfirmation()
 	}
@@ -69,8 +71,8 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		if m.transfers.abortAll() { // a state transfer is valid only within one epoch
 			m.probe(ProbeCopyVoided)
 		}
-		m.collector.next, m.collector.ready = causal.Context{}, false
-		m.raft.epochSince = m.mono
+		m.collector.beginEpoch()
+		m.raft.beginEpoch()
 	}
 	if old == nil || old.Epoch != next.Epoch || old.MinRelease != next.MinRelease {
 		m.verifier.beginEpoch(old)
@@ -78,14 +80,14 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.transfers.receiver.BeginReshard()
 	}
-	m.raft.reportAwaited, m.raft.nextReport = true, m.mono
+	m.raft.expectReport()
 	m.raft.markEndedIncarnationsDead()
-	m.dedup.windows = slices.DeleteFunc(m.dedup.windows, func(e *dedupWindow) bool { return next.HasEnded(e.life) })
-	if m.catchingUp && (old == nil || old.Epoch != next.Epoch) {
-		m.beginCatchUp(m.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
+	m.dedup.forgetEnded(next)
+	if m.catchUp.catchingUp && (old == nil || old.Epoch != next.Epoch) {
+		m.catchUp.beginCatchUp(m.catchUp.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
 	}
-	m.updateRestoreWait()
-	m.rerouteWaitingCalls()
+	m.imports.updateRestoreWait()
+	m.router.rerouteWaitingCalls()
 	m.transfers.fetchMissingData()
 }
 
@@ -173,84 +175,88 @@ func isTransferStillValid(old *view.Configuration, a *view.Assignment) bool {
 	return was != nil && was.Since == a.Since
 }
 
-// rebuildReplicationStreams rebuilds the list of replication streams, and keeps the buffered writes of those that
-// continue. It drops the streams from nodes that were removed or lost their data.
-func (m *Machine) rebuildReplicationStreams() {
-	before := m.streams
-	m.streams = make([]replicationStream, 0, len(m.configuration.Assignments))
-	held := m.store.Applied().Slots()
-	for i := range m.configuration.Assignments {
-		a := &m.configuration.Assignments[i]
-		if a.Life == m.identity.Life || a.Dead || !a.Slots.Intersects(&held) {
-			continue
-		}
-		s := replicationStream{replica: a.Replica, life: a.Life}
-		if j := slices.IndexFunc(before, func(s replicationStream) bool { return s.replica == a.Replica }); j >= 0 {
-			s = before[j]
-		}
-		m.streams = append(m.streams, s)
+// receiveRaft handles a Raft message.
+func (m *Machine) receiveRaft(from view.IncarnationID, r *wire.Raft) {
+	switch m.raft.Step(consensus.ID(from), r.Payload) {
+	case consensus.Rollback:
+		m.losses.abandonIdentityAfterDataLoss(causal.Dot{})
+	case consensus.Malformed, consensus.Misdirected:
+		m.probe(ProbeForeignMessage)
+	case consensus.Stepped, consensus.Ignored:
 	}
-	if len(m.streams) < len(before) {
-		m.probe(ProbeStreamEnded)
-	}
-	for i := range before {
-		if len(before[i].buffered) > 0 && m.replicationStreamOf(before[i].replica) == nil {
-			m.probe(ProbeHeldDropped)
-		}
-	}
-	m.applyBufferedBatches()
 }
 
-// rerouteWaitingCalls reconsiders every waiting call, for example after the configuration has changed. A call that is
-// waiting for a dependency may have to go to another node, or may run now because the missing write no longer counts. A
-// call that was forwarded to a node that has since been removed or lost its data will get no reply.
-func (m *Machine) rerouteWaitingCalls() {
-	m.updateForwardedCallShards()
-	for _, c := range m.waiting.all() {
-		if !c.isWaiting() {
-			continue // finished by an earlier iteration
+// processConfigLogOutput processes the output of the configuration log and applies committed entries. Raft messages are
+// sent only once all disk records of the step are durable; see package consensus.
+func (m *Machine) processConfigLogOutput() {
+	if m.raft.Log == nil || m.readOnly {
+		return
+	}
+	m.raft.compactIfDue()
+	for m.raft.HasReady() {
+		out := &m.raft.output
+		out.Reset()
+		m.raft.Ready(out)
+		if len(out.Records)+len(out.Messages)+len(out.Committed) == 0 && out.Installed.Index == 0 && !out.Compact {
+			return
 		}
-		if c.isForwardedByMember() && m.configuration.MemberOf(c.forwarder) < 0 {
-			m.removeWaitingCall(c) // the sender is gone, and the call has not run
-			continue
+		m.raft.persistRecords(out.Records)
+		for _, message := range out.Messages {
+			if to := m.configuration.MemberOf(view.IncarnationID(message.To)); to >= 0 && to != m.self {
+				m.sendToMember(to, m.latestPosition(), &wire.Raft{Payload: message.Payload})
+			}
 		}
-		switch c.state {
-		case callParked:
-			if m.admitResumedCall(c) {
-				m.waiting.removeFromStateIndex(c)
-				m.routeCall(c)
+		if out.Installed.Index > 0 {
+			m.raft.applySnapshot(out.Installed.Data)
+			if m.raft.committed != nil && m.raft.committed.Index > m.configuration.Index {
+				m.adoptReceivedConfiguration(m.raft.committed)
 			}
-		case callForwarded:
-			if life := c.lastForwardTarget(); m.configuration.MemberOf(life) < 0 {
-				m.failRequestsForwardedTo(life)
-			}
-		case callWatching:
-			if c.epoch != m.configuration.Epoch { // otherwise the owners are unchanged
-				m.respond(c, callResult{status: wire.StatusMoved})
-			}
-		case callAwaitingVotes:
-			if !c.decided && c.contest == nil { // a queued call continues when the leadership ends
-				m.routeCall(c)
-			}
-		case callRunning, callAwaitingReplicas:
+		}
+		m.applyConfigLogEntries(out.Committed)
+		if m.raft.Log == nil {
+			return // the incarnation has ended
+		}
+		m.raft.scheduleCompaction(out.Compact)
+		if m.raft.IsLeader() && len(out.Committed) > 0 {
+			m.raft.reconcileVoters()
 		}
 	}
-	m.confirmer.recheck = true // the set of replicas may have changed
-	m.waiting.pruneEmptyWaitLists()
 }
 
-// updateForwardedCallShards recomputes which shard each forwarded request belongs to after a configuration change. It
-// must finish before any request is forwarded again.
-func (m *Machine) updateForwardedCallShards() {
-	for _, c := range m.waiting.all() {
-		switch {
-		case c.state != callForwarded:
-		case c.op == wire.OpGet && m.servesSlot(c.slot):
-			m.routeCall(c) // this node is an owner now; the reply in flight may still win
-		case c.op.AppliesToKey():
-			c.shard = m.configuration.Layout.Owner(c.slot)
-		case m.configuration.Shard(c.shard) == nil:
-			m.respond(c, callResult{status: wire.StatusNoShard})
+// applyConfigLogEntries applies committed Raft entries to the cluster configuration. The node switches only to the
+// configuration after the last entry, and only if no peer has sent a newer one, so that it never serves or writes under
+// an outdated configuration.
+func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
+	if m.raft.committed == nil {
+		return
+	}
+	for i := range entries {
+		if m.raft.applyEntry(&entries[i]) && m.raft.committed.Index > m.configuration.Index {
+			m.administration.updateRequestProgress(m.raft.committed, false)
 		}
 	}
+	if m.raft.committed.Index > m.configuration.Index {
+		m.adoptConfiguration(m.raft.committed)
+	} else if n := len(entries); n > 0 && entries[n-1].Index > m.configuration.Index && m.raft.contradictsConfiguration() {
+		corrected := *m.raft.committed
+		corrected.Index = entries[n-1].Index // so that it replaces the other members' copies too
+		m.adoptReceivedConfiguration(&corrected)
+	}
+}
+
+// adoptEncodedConfiguration adopts a configuration received from a peer, if it is newer.
+func (m *Machine) adoptEncodedConfiguration(encoded []byte) {
+	if m.seeker.isKnownConfiguration(encoded) {
+		return
+	}
+	if next := m.decodeConfiguration(encoded); next != nil {
+		m.adoptReceivedConfiguration(next)
+	}
+}
+
+// adoptReceivedConfiguration switches to a newer cluster configuration that arrived as a complete copy, rather than as
+// Raft log entries.
+func (m *Machine) adoptReceivedConfiguration(next *view.Configuration) {
+	m.administration.updateRequestProgress(next, true)
+	m.adoptConfiguration(next)
 }

@@ -14,11 +14,6 @@ func (l *configLog) isUnfit(member int) bool {
 	return l.monitor != nil && l.monitor.IsWorseThanAny(member) && l.hasBetterQuorum(member)
 }
 
-// isUnfitToLead is isUnfit for this node. Each step calls it, so it avoids the indirections of configLog.
-func (m *Machine) isUnfitToLead() bool {
-	return m.monitor != nil && m.monitor.IsWorseThanAnyPeer() && m.raft.hasBetterQuorum(m.self)
-}
-
 func (l *configLog) hasBetterQuorum(member int) bool {
 	impairment, since := l.monitor.Impairment(member)
 	isBetter := func(id consensus.ID) bool {

@@ -36,6 +36,12 @@ func (n *requestNumberAllocator) allocate() (counter uint64, after Position) {
 // durable data may have lost the reservation of that number.
 func (n *requestNumberAllocator) skipPast(used uint64) { n.seen = max(n.seen, used) }
 
+// restore continues after the numbers that an earlier boot has reserved.
+func (n *requestNumberAllocator) restore(reserved uint64) {
+	n.reserved = reserved
+	n.last = reserved
+}
+
 // reserveBlock reserves the next block of request numbers on disk, so that they are not used again after a restart.
 func (n *requestNumberAllocator) reserveBlock() {
 	more := uint64(n.config.Limits.Counters)

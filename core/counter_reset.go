@@ -12,9 +12,10 @@ import (
 
 // promoteCounterReset turns c into a command if it is a plain PUT or DELETE of a counter with decided additions, or of
 // a key whose expiry time commands pass on, and reports whether it did. Such a value cannot be cut at a timestamp, so
-// only the log can order a reset with its updates. Without a quorum the call stays plain; see demoteCounterReset.
-func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
-	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || m.stopRequested {
+// only the log can order a reset with its updates. Without a quorum the call stays plain; see demoteCounterReset. The
+// router routes a promoted call again.
+func (px *plainExecutor) promoteCounterReset(c *call, current *store.Version) bool {
+	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || px.stopRequested {
 		return false
 	}
 	decided := current.Metadata().Expires != 0 && !current.Deleted
@@ -23,35 +24,34 @@ func (m *Machine) promoteCounterReset(c *call, current *store.Version) bool {
 		decided = state.Kind() == merge.Counter && state.DecidedAt() != 0
 	}
 	isSame := func(r returnedReset) bool {
-		return r.forwarder == c.forwarder && r.origin == c.origin && m.mono < r.until
+		return r.forwarder == c.forwarder && r.origin == c.origin && px.mono < r.until
 	}
-	if !decided || m.commands.obstacle(c) != "" || slices.ContainsFunc(m.returnedResets, isSame) {
+	if !decided || px.obstacles.obstacle(c) != "" || slices.ContainsFunc(px.responder.returnedResets, isSame) {
 		return false
 	}
 	c.reset, c.condition = resetPromoted, Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // no value has the zero tag
-	m.routeCall(c)
 	return true
 }
 
 // demoteCounterReset runs a promoted reset as a plain write if the log has rejected it, and reports whether it did. A
 // late one returns to its sender first, which may have retried it elsewhere.
-func (m *Machine) demoteCounterReset(c *call, status Status) bool {
+func (rp *responder) demoteCounterReset(c *call, status Status) bool {
 	if c.reset != resetPromoted || status != wire.StatusNoMajority && status != wire.StatusBusy {
 		return false
 	}
 	c.reset, c.condition = resetDemoted, Condition{}
 	c.discardResult()
-	if c != &m.current {
-		m.waiting.dropForwards(c)
+	if !rp.isNew(c) {
+		rp.waiting.dropForwards(c)
 	}
-	if c.sent == 0 || !m.wasInFlightTooLong(c.sent) {
-		m.routeCall(c)
+	if c.sent == 0 || !rp.wasInFlightTooLong(c.sent) {
+		rp.reroute(c)
 		return true
 	}
-	m.returnedResets = slices.DeleteFunc(m.returnedResets, func(r returnedReset) bool { return r.until <= m.mono })
-	m.returnedResets = append(m.returnedResets, returnedReset{c.forwarder, c.origin, m.mono + m.config.ForwardTimeout})
-	m.probe(ProbeForwardLate)
-	m.returnToForwarder(c)
+	rp.returnedResets = slices.DeleteFunc(rp.returnedResets, func(r returnedReset) bool { return r.until <= rp.mono })
+	rp.returnedResets = append(rp.returnedResets, returnedReset{c.forwarder, c.origin, rp.mono + rp.config.ForwardTimeout})
+	rp.probe(ProbeForwardLate)
+	rp.returnToForwarder(c)
 	return true
 }
 

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,88 +13,88 @@ import (
 // serveWhenDependenciesMet runs a call on a key of this shard if this node has all the writes that the call depends on,
 // and otherwise makes it wait for them. This check, made by each owner at the time of the request, is all that causal
 // consistency across shards requires.
-func (m *Machine) serveWhenDependenciesMet(c *call) {
+func (rt *callRouter) serveWhenDependenciesMet(c *call) {
 	if c.op == wire.OpList {
-		m.serveListing(c)
+		rt.serveListing(c)
 		return
 	}
-	if missing, waits := m.configuration.Missing(c.slot, m.store.Applied().At(c.slot), c.context.Vector); waits {
-		m.parkForDependency(c, missing)
+	if missing, waits := rt.configuration.Missing(c.slot, rt.store.Applied().At(c.slot), c.context.Vector); waits {
+		rt.parkForDependency(c, missing)
 		return
 	}
-	if !m.isHeld(c) {
-		m.executeCall(c)
+	if !rt.isHeld(c) {
+		rt.executeCall(c)
 	}
 }
 
 // parkForDependency suspends the request c until the missing write that it depends on has arrived, and starts fetching
 // that write. If missing is zero, c waits for a newer configuration instead. Another replica may serve a read in the
 // meantime.
-func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
-	if m.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
-		if c == &m.current { // a parked call has been rejected already
-			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
+func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
+	if rt.losses.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
+		if rt.responder.isNew(c) { // a parked call has been rejected already
+			rt.responder.respond(c, callResult{status: wire.StatusRefused, reason: rt.refusal})
 		}
 		return
 	}
 	if c.isProxiedRead() {
-		m.respond(c, callResult{status: wire.StatusUncovered})
+		rt.responder.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
-	if missing != (causal.Dot{}) && m.rejectIfNoQuorum(c) {
+	if missing != (causal.Dot{}) && rt.commands.rejectIfNoQuorum(c) {
 		return
 	}
-	again := c != &m.current
+	again := !rt.responder.isNew(c)
 	if again {
-		m.probe(ProbeParkedTwice)
+		rt.probe(ProbeParkedTwice)
 	}
-	if c = m.suspendCall(c, callParked, m.dependencyWaitOf(c), m.config.RetryInterval); c == nil {
+	if c = rt.responder.suspendCall(c, callParked, rt.dependencyWaitOf(c), rt.config.RetryInterval); c == nil {
 		return
 	}
-	m.waiting.indexByMissingWrite(c, missing)
+	rt.waiting.indexByMissingWrite(c, missing)
 	if missing == (causal.Dot{}) {
-		m.probe(ProbeTokenNewer)
-		m.requestConfiguration()
+		rt.probe(ProbeTokenNewer)
+		rt.configs.requestConfiguration()
 	} else {
-		m.transfers.repairForRequest(missing, c.slot)
+		rt.transfers.repairForRequest(missing, c.slot)
 	}
 	if again {
 		return
 	}
-	m.probe(ProbeParked)
+	rt.probe(ProbeParked)
 	if c.isForwardedByMember() {
-		m.probe(ProbeForwardWaiting)
-		m.sendWaitingReply(c)
+		rt.probe(ProbeForwardWaiting)
+		rt.sendWaitingReply(c)
 	}
 	if missing != (causal.Dot{}) {
-		m.proxyReadToOtherReplica(c)
+		rt.forwarding.proxyReadToOtherReplica(c)
 	}
 }
 
 // dependencyWaitOf returns how long c may wait for its dependencies. A transaction may have locked keys in other
 // shards, so it gives up soon, and its coordinator then waits without any lock.
-func (m *Machine) dependencyWaitOf(c *call) time.Duration {
-	if (c.takesLocks() || c.commitsAtHome()) && m.configuration.MinRelease >= release.V060 {
-		return min(m.config.HeartbeatInterval/2, m.config.DependencyWait)
+func (rt *callRouter) dependencyWaitOf(c *call) time.Duration {
+	if (c.takesLocks() || c.commitsAtHome()) && rt.configuration.MinRelease >= release.V060 {
+		return min(rt.config.HeartbeatInterval/2, rt.config.DependencyWait)
 	}
-	return m.config.DependencyWait
+	return rt.config.DependencyWait
 }
 
 // wakeCallsWaitingFor runs the requests that were waiting for writes made by the given replica, if these writes have
 // now arrived.
-func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
-	list := m.waiting.waitListFor(replica)
-	if len(m.store.Applied()) == 1 { // the common case: one vector for all slots, so heap order suffices
-		for len(list.calls.Items()) > 0 && m.store.Applied().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
+func (rt *callRouter) wakeCallsWaitingFor(replica causal.ReplicaID) {
+	list := rt.waiting.waitListFor(replica)
+	if len(rt.store.Applied()) == 1 { // the common case: one vector for all slots, so heap order suffices
+		for len(list.calls.Items()) > 0 && rt.store.Applied().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
 			c := list.calls.Items()[0]
 			list.calls.Remove(0)
-			m.resumeParkedCall(c)
+			rt.resumeParkedCall(c)
 		}
 		return
 	}
 	for _, c := range slices.Clone(list.calls.Items()) {
-		if c.waitIndex >= 0 && c.missing.Replica == replica && m.store.Applied().At(c.slot).Covers(c.missing) {
-			m.resumeParkedCall(c)
+		if c.waitIndex >= 0 && c.missing.Replica == replica && rt.store.Applied().At(c.slot).Covers(c.missing) {
+			rt.resumeParkedCall(c)
 		}
 	}
 }
@@ -101,13 +102,57 @@ func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
 // resumeParkedCall serves a request whose wait for a causal dependency has ended. It routes the request again instead
 // if the key has moved to another shard, since a new configuration may have ended the wait. It also does so just after
 // a pause of the process, when the client may have disconnected.
-func (m *Machine) resumeParkedCall(c *call) {
-	if !m.admitResumedCall(c) {
+func (rt *callRouter) resumeParkedCall(c *call) {
+	if !rt.admitResumedCall(c) {
 		return
 	}
-	if m.isWriteDelayAfterPauseOver() && m.servesSlot(c.slot) {
-		m.serveWhenDependenciesMet(c)
+	if rt.catchUp.isWriteDelayAfterPauseOver() && rt.servesSlot(c.slot) {
+		rt.serveWhenDependenciesMet(c)
 	} else {
-		m.routeCall(c)
+		rt.routeCall(c)
 	}
+}
+
+// postponeCall makes the request c wait until this node accepts writes again, or until its retry is due.
+func (rt *callRouter) postponeCall(c *call, retryAfter time.Duration) {
+	if c = rt.responder.suspendCall(c, callParked, rt.config.DependencyWait, retryAfter); c == nil {
+		return
+	}
+	rt.postponed = rt.postponed || !rt.catchUp.canAcceptWrites()
+	rt.waiting.indexByMissingWrite(c, causal.Dot{})
+	rt.sendWaitingReply(c)
+}
+
+// resumePostponedCalls continues the requests that postponeCall has delayed, once this node accepts writes again.
+func (rt *callRouter) resumePostponedCalls() {
+	if rt.postponed && rt.catchUp.canAcceptWrites() && rt.configuration != nil {
+		rt.postponed = false
+		rt.rerouteWaitingCalls()
+	}
+}
+
+// postponedTimer is due when the delay of the postponed calls ends.
+func (rt *callRouter) postponedTimer() timer {
+	if !rt.postponed || rt.catchUp.canAcceptWrites() {
+		return never
+	}
+	return timer(rt.catchUp.writesDelayedUntil())
+}
+
+// checkParkedCalls returns an error if a request is still waiting for its dependencies although it could proceed.
+func (rt *callRouter) checkParkedCalls() error {
+	for _, c := range rt.waiting.timers.Items() {
+		switch {
+		case c.state != callParked:
+		case rt.stopping && !c.isFromLocalRestore():
+			return fmt.Errorf("request for key %q is still waiting for its dependencies during shutdown", c.key)
+		case rt.waiting.ready.contains(c):
+		case c.waitIndex >= 0 && rt.store.Applied().At(c.slot).Covers(c.missing):
+			return fmt.Errorf("request for key %q is waiting for write %s, which is already applied", c.key, c.missing)
+		case c.waitIndex < 0 && (!rt.postponed || rt.catchUp.canAcceptWrites()) && c.hold == nil && max(c.epoch, c.context.Epoch) <= rt.configuration.Epoch:
+			return fmt.Errorf("request for key %q is waiting although this node has caught up: the request needs configuration epoch %d, and the current epoch is %d",
+				c.key, max(c.epoch, c.context.Epoch), rt.configuration.Epoch)
+		}
+	}
+	return nil
 }

@@ -98,20 +98,6 @@ func (d *peerDiscovery) forgetFormerMember(address string) {
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return f.address == address })
 }
 
-// sendConfigurationIfOutdated sends the configuration to a peer whose Welcome showed an older epoch of this cluster, or
-// no configuration (epoch 0) although the peer is a member.
-func (m *Machine) sendConfigurationIfOutdated(address string, incarnation view.IncarnationID, epoch uint64) {
-	member := m.configuration.MemberOf(incarnation)
-	switch {
-	case epoch >= m.configuration.Epoch || epoch == 0 && member < 0:
-		m.discovery.forgetFormerMember(address)
-	case member >= 0:
-		m.syncConfigurationWith(member, epoch)
-	default:
-		m.discovery.sendConfigurationToRemoved(address, incarnation)
-	}
-}
-
 // sendConfigurationToRemoved sends the current configuration to a node that is no longer a member, so that it learns of
 // its removal.
 func (d *peerDiscovery) sendConfigurationToRemoved(address string, incarnation view.IncarnationID) {
@@ -128,9 +114,17 @@ func (d *peerDiscovery) addHelloSender(address string) {
 	if !d.stage.isSeekingCluster() {
 		return
 	}
-	d.helloSenders = append(slices.DeleteFunc(d.helloSenders, func(a string) bool { return a == address }), address)
+	d.forgetHelloSender(address)
+	d.helloSenders = append(d.helloSenders, address)
 	d.helloSenders = slices.Delete(d.helloSenders, 0, max(0, len(d.helloSenders)-d.config.Limits.Callers))
 }
+
+func (d *peerDiscovery) forgetHelloSender(address string) {
+	d.helloSenders = slices.DeleteFunc(d.helloSenders, func(a string) bool { return a == address })
+}
+
+// markJoined ends the search for a cluster.
+func (d *peerDiscovery) markJoined() { d.reached, d.joinTargets, d.helloSenders = true, nil, nil }
 
 // scheduleRegularHeartbeatIfDue reports whether this heartbeat falls on the normal schedule, and if so schedules the
 // next such heartbeat. A node that is shutting down sends heartbeats more often, but only to hand over its writes:
@@ -142,6 +136,9 @@ func (d *peerDiscovery) scheduleRegularHeartbeatIfDue() bool {
 	d.nextRegular = d.mono + d.config.HeartbeatInterval*7/8
 	return true
 }
+
+// markAway makes the next heartbeat send Hello to all members, after a restart or a pause.
+func (d *peerDiscovery) markAway() { d.wasAway = true }
 
 // sendHelloToSilentMembers sends Hello to the members that are down. They may be ignoring this incarnation because it
 // was removed, and it has no other way to find out. A node that has heard from no member sends Hello to all of VIEW;
@@ -227,34 +224,6 @@ type foreignPeer struct {
 	listsOurAddress bool // that cluster has a member at this node's address
 }
 
-// receiveWelcomeAsMember handles the response to a Hello that this node sent while it belongs to a cluster.
-func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.Welcome) {
-	switch {
-	case welcome.Challenge != m.discovery.challenge || message.From == m.identity.Life:
-	case !welcome.Formed:
-		m.discovery.forgetForeignPeer(welcome.Address)
-		if m.configuration.HasEnded(message.From) && !slices.ContainsFunc(welcome.View, m.isMemberUpAt) {
-			m.discovery.sendConfigurationToRemoved(welcome.Address, message.From) // no node in its VIEW could inform it of its deletion
-			return
-		}
-		m.sendConfigurationIfOutdated(welcome.Address, message.From, 0)
-	case message.Cluster == m.configuration.Cluster:
-		m.discovery.markClusterReached(welcome.Address)
-		if i := m.configuration.MemberOf(message.From); i >= 0 && m.peers[i].unverified {
-			m.peers[i].stopping, m.peers[i].unverified = false, false
-		}
-		m.handleWelcomeConfiguration(message, welcome)
-		if m.configuration != nil {
-			m.sendConfigurationIfOutdated(welcome.Address, message.From, message.Epoch)
-		}
-	case m.discovery.reached && m.configuration.MemberAt(welcome.Address) < 0:
-		m.discovery.forgetFormerMember(welcome.Address) // a former member that has joined another cluster
-	case !m.discovery.reached && m.isMemberUpAt(welcome.Address): // the members of this cluster have not had time to respond yet
-	default:
-		m.handleWelcomeConfiguration(message, welcome)
-	}
-}
-
 // addForeignPeer records that the node at address belongs to another cluster, if that address is a member of this
 // cluster or is listed in the VIEW setting. It alerts the operator, whichever side is misconfigured.
 func (d *peerDiscovery) addForeignPeer(address string, c *view.Configuration) {
@@ -291,6 +260,8 @@ func (d *peerDiscovery) markClusterReached(address string) {
 func (d *peerDiscovery) forgetForeignPeer(address string) {
 	d.foreignPeers = slices.DeleteFunc(d.foreignPeers, func(s foreignPeer) bool { return s.address == address })
 }
+
+func (d *peerDiscovery) forgetForeignPeers() { d.foreignPeers = nil }
 
 // wrongClusterMessage returns a message if this node's records appear to belong to a different cluster than its peers,
 // and "" otherwise. It returns "" if the node has heard from its own cluster since this boot, or is its only member.

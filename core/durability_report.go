@@ -1,9 +1,10 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -81,53 +82,6 @@ func (c *tombstoneCollector) applyReportedWatermark(report *wire.DurabilityRepor
 	return c.raiseWatermark(report.Watermark)
 }
 
-// receiveDurabilityReport handles a member's durability report.
-func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.DurabilityReport) {
-	if !m.checkBootNumber(from, report.Serial) || epoch != m.configuration.Epoch {
-		return // a report is meaningful only within its epoch
-	}
-	m.peers[from].applyDurabilityReport(report, m.wasMadeAfterReturn(report))
-	if m.detectDataLoss(report.Have) || m.detectLostPromise(report.Watermark) {
-		return
-	}
-	m.confirmer.recheck = true
-	raised := m.collector.applyReportedWatermark(report)
-	if missing, ok := m.findLostDurableWrite(m.collector.watermark.Vector); ok {
-		m.abandonIdentityAfterDataLoss(missing)
-		return
-	}
-	if theirs := &report.Watermark; !raised && theirs.Clock == m.collector.watermark.Clock { // the same time may have a higher vector
-		if missing, ok := m.findLostDurableWrite(theirs.Vector); ok {
-			m.abandonIdentityAfterDataLoss(missing)
-			return
-		}
-	}
-	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark
-	if report.Asked {
-		m.collector.respondToReport(from, report)
-	}
-	if raised {
-		m.transfers.resendWithheldPulls()
-	}
-	m.collector.advanceWatermark()
-}
-
-// findLostDurableWrite returns a write in vector that this node must have reported as durable, but does not have. Such
-// a write proves that the disk lost durable data. If all owners of a slot lost their data, this node may have started
-// with less than they held. So a write whose author has lost its data proves nothing until the author's last surviving
-// write is known.
-func (m *Machine) findLostDurableWrite(vector causal.Vector) (missing causal.Dot, ok bool) {
-	complete := m.complete.Intersect(&m.active)
-	for i := range m.store.Applied() {
-		p := &m.store.Applied()[i]
-		common := p.Slots.Intersect(&complete)
-		if missing, ok = m.findMissingWriteInSlots(&common, p.Vector, vector, false); ok {
-			return missing, true
-		}
-	}
-	return causal.Dot{}, false
-}
-
 // withholdTransferIfBehind checks whether the node that requests a state transfer is behind the tombstone watermark,
 // the time up to which tombstones may have been dropped. If so, it sends the watermark instead of the data, and returns
 // true. A new replica must first know up to which time tombstones are omitted from the transfer. A replica that has
@@ -155,4 +109,41 @@ func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull)
 		c.sendDurabilityReport(from, true)
 	}
 	return true
+}
+
+// resultForLookup returns the result of a call that looked up the version v. v is nil if the key has neither a value
+// nor a tombstone. Its tombstone may then have been garbage collected, while a removed node that is unaware of its
+// removal still serves an older version. So the result's causal context gets the configuration epoch in which
+// tombstones were last collected. The removed node does not have that epoch, so it makes the client's next request wait
+// instead of serving the old version (§18).
+func (c *tombstoneCollector) resultForLookup(status Status, v *store.Version, after Position) callResult {
+	if v == nil {
+		return callResult{status: status, context: c.absence, after: after}
+	}
+	return resultForVersion(status, v, after)
+}
+
+// resultForLowMemory rejects a write because memory is short. If a member delays the removal of tombstones, the message
+// begins with it, because deleting keys would then free little memory. A low disk has the same effect.
+func (c *tombstoneCollector) resultForLowMemory() callResult {
+	if c.lowDisk {
+		return c.resultForLowDisk(c.self)
+	}
+	reason := c.describeOutOfSpace(c.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
+	if address, why := c.findDelayingMember(); address != "" {
+		reason = fmt.Sprintf("While %s %s, %s cannot remove %s. %s",
+			address, why, c.config.Address, formatCount(int(c.store.Tombstones()), "tombstone"), reason)
+	}
+	return callResult{status: wire.StatusFull, reason: reason}
+}
+
+// pollLaggingReplicas requests durability reports from the other replicas that may be missing some of this node's
+// writes. The heartbeats sent in the same step make them fetch those writes.
+func (c *tombstoneCollector) pollLaggingReplicas() {
+	alone, _ := c.unreplicatedSlots()
+	for i := range c.sources {
+		if s := &c.sources[i]; c.isPeerAvailable(s.member) && s.slots.Intersects(&alone) {
+			c.sendDurabilityReport(s.member, true)
+		}
+	}
 }

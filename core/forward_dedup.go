@@ -2,6 +2,7 @@ package core
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -51,6 +52,11 @@ func (d *forwardDeduplicator) windowFor(sender view.IncarnationID) *dedupWindow 
 	e := newDedupWindow(sender, d.config.Limits.Executed)
 	d.windows = append(d.windows, e)
 	return e
+}
+
+// forgetEnded removes the windows of the incarnations that have ended in c.
+func (d *forwardDeduplicator) forgetEnded(c *view.Configuration) {
+	d.windows = slices.DeleteFunc(d.windows, func(e *dedupWindow) bool { return c.HasEnded(e.life) })
 }
 
 // highestAccepted returns the highest counter of the sender's forwarded writes that this node has accepted, or zero.

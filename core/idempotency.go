@@ -18,14 +18,6 @@ import (
 // aloneWindow bounds how long the receipt of a write without a quorum is kept, because such writes are frequent.
 const aloneWindow = time.Minute
 
-// recordWindow returns how long to keep an idempotency record or a decision. brief is as in hidden.Step.
-func (e *nodeEnv) recordWindow(brief bool) time.Duration {
-	if brief {
-		return min(e.config.RepeatWindow, e.config.Limits.BriefWindow)
-	}
-	return e.config.RepeatWindow
-}
-
 // newReceipt returns the version that stores the effect of the call c, which was executed at the time t. It expires
 // after window, unless it is the record of a stream.
 func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {
@@ -39,10 +31,6 @@ func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window tim
 		return e.streamRecordVersion(call, c.slot, hidden.NewStreamReceipt(call.Number, receipt))
 	}
 	return store.Version{Key: hidden.ReceiptKey(c.slot, receipt.ID), Value: hidden.AppendReceipt(nil, &receipt), TTL: secondsOf(window)}
-}
-
-func secondsOf(d time.Duration) uint32 {
-	return uint32((d + time.Second - 1) / time.Second)
 }
 
 // findReceipt returns the receipt for the idempotency key of c, and the version that holds it, which is nil if there is

@@ -1,8 +1,6 @@
 package core
 
 import (
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -37,26 +35,4 @@ func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup fun
 	}
 	return callResult{status: wire.StatusFull, reason: coordinator.OverBudget + ev.config.Address +
 		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"}, true
-}
-
-// rejectIfOverBudget rejects the command if rejectionForBudget does, and reports whether it did.
-func (cmd *command) rejectIfOverBudget(mustGoOn bool) bool {
-	r, rejected := cmd.rejectionForBudget(cmd.call, mustGoOn, cmd.lookup)
-	if rejected {
-		cmd.reject(r)
-	}
-	return rejected
-}
-
-// changesKeys reports whether a transaction with the outcome o writes any key.
-func changesKeys(o *wire.Outcome) bool {
-	return slices.ContainsFunc(o.Effects, func(e wire.Effect) bool { return isWriteStatus(e.Status) })
-}
-
-// mustDecide reports whether the transaction of the proposal d goes on despite the budget. While memory is short, its
-// locks have shown that it adds no data.
-func (cmd *command) mustDecide(d *hidden.Decision) bool {
-	outcome, _ := wire.ReadOutcome(d.Outcome)
-	writesValue := func(e wire.Effect) bool { return e.Status == wire.StatusCreated || e.Status == wire.StatusReplaced }
-	return changesKeys(&outcome) && (cmd.memory != MemoryFree || !slices.ContainsFunc(outcome.Effects, writesValue))
 }

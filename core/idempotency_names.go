@@ -43,23 +43,6 @@ func recordID(step *hidden.Step, lookup func(key string) *store.Version) hidden.
 	return step.ID
 }
 
-// decisionKeyToReplay returns the key under which to look for an earlier verdict on the command's transaction, whose
-// own decision has the key own.
-func (cmd *command) decisionKeyToReplay(own string) string {
-	step := cmd.call.step
-	if step.Call.Exists() { // its first attempt may have come before the upgrade
-		key := hidden.KeyOfKind(store.KindDecision, hidden.ReceiptKey(cmd.call.slot, step.ID))
-		if d, _ := cmd.findDecision(key); d.Verdict != hidden.Undecided {
-			return key
-		}
-	}
-	sender := &step.Sender
-	if id, found := earlierID(sender, cmd.lookup); found {
-		return hidden.DecisionKey(sender.Home, id)
-	}
-	return own
-}
-
 // renewedNames returns a version that lists the sender's name for two windows from the time t, so that a busy client
 // needs one in each window. current is the existing version, or nil. needed reports whether current fails to list the
 // name for as long as a record from the time t is valid.
@@ -68,30 +51,4 @@ func renewedNames(s *hidden.Sender, current *store.Version, t hlc.Time, window t
 	length := hlc.At(int64(ttl) * 1000)
 	value := names.EncodeWith(hidden.Name{Name: s.Name, Until: t + 2*length}, t)
 	return store.Version{Key: s.NamesKey(), Value: value, TTL: 2 * ttl}, !names.Covers(s.Name, t+length)
-}
-
-// noteSender makes the command, which writes a record, list the name of its sender in the slot.
-func (cmd *command) noteSender() {
-	s := &cmd.call.step.Sender
-	if s.Credential == 0 {
-		return
-	}
-	current := cmd.lookup(s.NamesKey())
-	// The next leader may not have a version that a plain write has made.
-	if next, needed := renewedNames(s, current, cmd.time, cmd.config.RepeatWindow); needed || current.Dot.Replica != cmd.firstDot().Replica {
-		cmd.writes = append(cmd.writes, commandWrite{Version: next})
-	}
-}
-
-// appendSenderName is like noteSender, for the plain write c, which writes versions.
-func (m *Machine) appendSenderName(versions []store.Version, c *call) []store.Version {
-	s := &c.step.Sender
-	if s.Credential == 0 {
-		return versions
-	}
-	current, _ := m.store.Lookup(s.NamesKey())
-	if next, needed := renewedNames(s, current, m.minTimestamp(c), m.config.RepeatWindow); needed {
-		return append(versions, next)
-	}
-	return versions
 }

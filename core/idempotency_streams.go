@@ -70,10 +70,3 @@ func streamConflict(record hidden.StreamRecord, call hidden.StreamCall, isTransa
 	}
 	return ""
 }
-
-// transactionConflict is streamConflict for the transaction of the command.
-func (cmd *command) transactionConflict() string {
-	call := cmd.call.step.Call
-	record, _ := findStreamRecord(call, cmd.call.slot, cmd.lookup)
-	return streamConflict(record, call, true)
-}

@@ -52,6 +52,18 @@ func (tr *taskRunner) cancel(id RequestID) {
 	}
 }
 
+// watchClient makes cancel run onCancel for the client's request id, until unwatchClient is called.
+func (tr *taskRunner) watchClient(id RequestID, onCancel func()) { tr.onCancel[id] = onCancel }
+
+func (tr *taskRunner) unwatchClient(id RequestID) { delete(tr.onCancel, id) }
+
+// dropCallback ignores the result of an internal request. It returns false if the request has already completed.
+func (tr *taskRunner) dropCallback(id RequestID) bool {
+	isPending := tr.callbacks[id] != nil
+	delete(tr.callbacks, id)
+	return isPending
+}
+
 // enqueue arranges for callback to run later in this Step.
 func (tr *taskRunner) enqueue(callback func()) { tr.ready = append(tr.ready, callback) }
 
@@ -72,9 +84,10 @@ func (tr *taskRunner) unschedule(p *delayedFunc) {
 
 // runDueCallbacks runs all functions that are due, and reports whether there were any.
 func (tr *taskRunner) runDueCallbacks() (ranAny bool) {
-	for items := tr.delayed.Items(); len(items) > 0 && (items[0].due <= tr.mono || tr.abandoned); items = tr.delayed.Items() {
-		tr.enqueue(items[0].then)
-		tr.unschedule(items[0])
+	for tr.timer().isDue(tr.mono) || tr.abandoned && tr.timer() != never {
+		first := tr.delayed.Items()[0]
+		tr.enqueue(first.then)
+		tr.unschedule(first)
 	}
 	for i := 0; i < len(tr.ready); i++ { // the functions may append to ready
 		tr.ready[i]()
@@ -92,16 +105,16 @@ func (tr *taskRunner) abandonTasks() {
 	}
 }
 
-// nextRunTime returns the time at which the next callback is due, or latest if that is earlier.
-func (tr *taskRunner) nextRunTime(latest time.Duration) time.Duration {
-	if len(tr.ready) > 0 {
-		return tr.mono
-	}
+// timer is due when the first delayed function is.
+func (tr *taskRunner) timer() timer {
 	if items := tr.delayed.Items(); len(items) > 0 {
-		return min(latest, items[0].due)
+		return timer(items[0].due)
 	}
-	return latest
+	return never
 }
+
+// hasReady reports whether a callback was enqueued too late for this Step.
+func (tr *taskRunner) hasReady() bool { return len(tr.ready) > 0 }
 
 // deliverResult schedules the callback that is waiting for the internal request c, and passes it the result r.
 func (tr *taskRunner) deliverResult(c *call, r callResult) {
@@ -137,8 +150,9 @@ func (tr *taskRunner) send(q internalRequest, after Position, limit time.Duratio
 	tr.last++
 	c := call{
 		op: wire.OpGet, key: q.key, slot: shard.SlotOf(q.key), context: q.context.Clone(), step: q.step, copies: q.copies,
-		request: internalIDFlags | tr.last, after: after, maxDeadline: limit, timerIndex: -1, waitIndex: -1,
+		request: internalIDFlags | tr.last, after: after, waitState: notWaiting(),
 	}
+	c.maxDeadline = limit
 	if q.step != nil && q.step.Kind != hidden.Read {
 		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
@@ -174,27 +188,4 @@ func (e *internalTask) scheduleRetry(again func()) bool {
 	}
 	e.schedule(e.config.HeartbeatInterval/8, again)
 	return true
-}
-
-// submitInternalCall starts a request that this node issues itself, for example as part of a transaction. A member that
-// is shutting down still runs these requests, so that it leaves no keys locked.
-func (m *Machine) submitInternalCall(c call) {
-	m.current = c
-	if status, reason := m.notServingStatus(); status != 0 && !(m.stopRequested && m.stage == stageMember) {
-		m.respond(&m.current, callResult{status: status, reason: reason})
-		return
-	}
-	m.routeCall(&m.current)
-}
-
-// runInternalTasks runs the internal tasks and the shard logs at the end of a Step. It loops because tasks can unblock
-// other calls, whose results can in turn resume tasks.
-func (m *Machine) runInternalTasks() {
-	for more := true; more; {
-		m.commands.advance()
-		more = m.contests.advance()
-		m.lister.pollWatchesIfChanged()
-		more = m.releaseHeld() || more
-		more = m.tasks.runDueCallbacks() || more
-	}
 }

@@ -5,8 +5,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -25,14 +29,14 @@ func (m *Machine) Check() error {
 	if m.monitor != nil {
 		err = cmp.Or(err, m.monitor.Check(m.mono))
 	}
-	for i := range m.streams {
-		err = cmp.Or(err, m.streams[i].checkBuffer())
+	for i := range m.replication.streams {
+		err = cmp.Or(err, m.replication.streams[i].checkBuffer())
 	}
 	if err != nil || m.configuration == nil {
 		return err
 	}
 	return cmp.Or(
-		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.Check(), m.contests.check(),
+		m.checkPlacement(), m.replication.checkStreams(), m.router.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.Check(), m.contests.check(),
 		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
 		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkNoReuseAfterRestart(),
 		m.advertised.checkNotAheadOfAppliedWrites(m.store.Applied(), m.position, m.durable, m.isRetired),
@@ -41,9 +45,9 @@ func (m *Machine) Check() error {
 
 // checkLastWriteSeq returns an error if the cached sequence number of this node's last write differs from the one in
 // the version vector of applied writes.
-func (m *Machine) checkLastWriteSeq() error {
-	if last := m.lastOwnWriteSeq(); m.lastWriteSeq != last {
-		return fmt.Errorf("cached sequence number of the last local write is %d, want %d", m.lastWriteSeq, last)
+func (rs *replicaState) checkLastWriteSeq() error {
+	if last := rs.lastOwnWriteSeq(); rs.lastWriteSeq != last {
+		return fmt.Errorf("cached sequence number of the last local write is %d, want %d", rs.lastWriteSeq, last)
 	}
 	return nil
 }
@@ -104,7 +108,7 @@ func (m *Machine) checkRestoredPlacement(restarted *Machine) error {
 	if m.configuration == nil {
 		return nil
 	}
-	if restarted.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, restarted.restored)) {
+	if restarted.seeker.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, restarted.seeker.restored)) {
 		return errors.New("restart changes the cluster configuration")
 	}
 	return m.raft.CheckRestored(restarted.raft.Log)
@@ -133,4 +137,56 @@ func (m *Machine) checkRestoredImports(restarted *Machine) error {
 		return fmt.Errorf("restart changes the backup keys that remain to be imported (%d before, %d after)", here, there)
 	}
 	return nil
+}
+
+// checkPlacement returns an error if the state that this node caches about its membership and shards differs from what
+// the cluster configuration implies.
+func (rs *replicaState) checkPlacement() error {
+	has := rs.store.Applied().Slots()
+	again := placement{nodeEnv: rs.nodeEnv, configuration: rs.configuration, self: rs.configuration.MemberOf(rs.identity.Life)}
+	again.others, again.recipients, again.sources = make([]int, 0, len(rs.others)), make([]siblingReplica, 0, len(rs.recipients)), make([]siblingReplica, 0, len(rs.sources))
+	again.updateOwnAssignments()
+	again.updateReplicationPeers(has)
+	held, growing := shard.Set{}, again.unsealedLogSlots()
+	for _, a := range again.own {
+		held = held.Union(&a.Slots)
+		if a.Stage != view.Closed {
+			growing = growing.Union(&a.Slots)
+		}
+	}
+	switch {
+	case !bytes.Equal(rs.encoded, view.AppendConfiguration(make([]byte, 0, len(rs.encoded)), rs.configuration)):
+		return errors.New("cached encoding of the configuration is stale")
+	case rs.self != again.self || !slices.Equal(rs.others, again.others) || len(rs.peers) != len(rs.configuration.Members):
+		return fmt.Errorf("cached membership is stale: this node has index %d among %d members, want index %d among %d", rs.self, len(rs.peers), again.self, len(rs.configuration.Members))
+	case !slices.Equal(rs.own, again.own) || rs.serving != again.serving || rs.servedShard != again.servedShard || rs.replica != again.replica:
+		return fmt.Errorf("this node's cached shard assignments differ from the configuration: its replica id is %d, want %d", rs.replica, again.replica)
+	case has != held:
+		return fmt.Errorf("the slots in the local store differ from those assigned to this node (%d stored, %d assigned)", has.Len(), held.Len())
+	case rs.active != growing:
+		return fmt.Errorf("the cached set of slots that this node serves or copies differs from the configuration (%d slots, want %d)", rs.active.Len(), growing.Len())
+	case !has.Contains(&rs.complete):
+		return errors.New("some slots are marked as completely copied, but the local store does not hold them")
+	case !slices.Equal(rs.recipients, again.recipients):
+		return fmt.Errorf("replication recipients are %v, want %v", rs.recipients, again.recipients)
+	case !slices.Equal(rs.sources, again.sources):
+		return fmt.Errorf("state transfer sources are %v, want %v", rs.sources, again.sources)
+	}
+	return nil
+}
+
+// AppendState appends a canonical encoding of the externally visible state, for digests and for comparing machines.
+func (m *Machine) AppendState(buf []byte) []byte {
+	buf = codec.AppendFixed64(buf, uint64(m.identity.Life))
+	if m.configuration != nil {
+		buf = view.AppendConfiguration(buf, m.configuration)
+	}
+	buf = codec.AppendUint(buf, uint64(m.position))
+	buf = codec.AppendUint(buf, uint64(m.clock.Highest()))
+	buf = causal.AppendCoverage(buf, m.store.Applied())
+	versions := slices.SortedFunc(m.store.Versions, func(a, b *store.Version) int { return strings.Compare(a.Key, b.Key) })
+	for _, v := range versions {
+		buf = store.AppendVersion(buf, v)
+	}
+	return buf
 }

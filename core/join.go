@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/forming"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -15,8 +13,8 @@ import (
 // adopts the configuration. Otherwise it requests to join, replacing the incarnation that the cluster knows at its
 // address.
 func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wire.Welcome) {
-	if m.isKnownConfiguration(welcome.Store) {
-		if c := m.deletion; m.stage == stageDeleted && message.Epoch < c.Epoch && !welcome.Decides && welcome.Missing != "" {
+	if m.seeker.isKnownConfiguration(welcome.Store) {
+		if c := m.seeker.deletion; m.stage == stageDeleted && message.Epoch < c.Epoch && !welcome.Decides && welcome.Missing != "" {
 			// This node was deleted, but the responding member does not know that and is waiting for this node's vote.
 			// Send it the newer configuration, since all other nodes that knew of the deletion may have lost their
 			// disks.
@@ -39,7 +37,7 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 		if at := c.MemberAt(m.identity.Address); at >= 0 {
 			instead = c.Members[at].Life
 		}
-		m.sendWithClusterHeader(c, welcome.Address, message.From, m.incarnationSavedAt, &wire.Enter{Address: m.identity.Address, Instead: instead})
+		m.sendWithClusterHeader(c, welcome.Address, message.From, m.seeker.incarnationSavedAt, &wire.Enter{Address: m.identity.Address, Instead: instead})
 		m.discovery.addJoinTargets(c)
 	}
 }
@@ -62,14 +60,6 @@ func (m *Machine) adoptIfListedIn(c *view.Configuration) bool {
 	return true
 }
 
-func memberAddresses(c *view.Configuration) []string {
-	addresses := make([]string, len(c.Members))
-	for i := range c.Members {
-		addresses[i] = c.Members[i].Address
-	}
-	return addresses
-}
-
 // joinCluster makes this node a member of an existing cluster. If the node has no configuration although the cluster
 // has received a progress report from this incarnation, the disk has lost durable data. The node then restarts as a new
 // incarnation.
@@ -77,11 +67,11 @@ func (m *Machine) joinCluster(c *view.Configuration) {
 	joined := m.configuration == nil
 	if joined && c.HasReported(m.identity.Life) {
 		m.probe(ProbeRollback)
-		m.alarmOfDataLoss(m.describeLostConfigLog())
+		m.losses.alarmOfDataLoss(m.losses.describeLostConfigLog())
 		m.restartAsNewIncarnation(c)
 		return
 	}
-	m.discovery.reached, m.discovery.joinTargets, m.discovery.helloSenders = true, nil, nil
+	m.discovery.markJoined()
 	m.adoptReceivedConfiguration(c)
 	if !joined || m.configuration == nil {
 		return
@@ -110,41 +100,21 @@ func initialMembers(c *view.Configuration) (founders []view.InitialMember) {
 	return founders
 }
 
-// receiveJoinRequest proposes to admit the incarnation joiner to the cluster. The request proves that the previous
-// incarnation at the same address has lost its data, however old the message is, so the Raft log need not wait for that
-// incarnation's vote.
-func (m *Machine) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
-	if m.configuration.MemberOf(joiner) < 0 {
-		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.incarnationOf(at) == e.Instead {
-			m.raft.MarkDead(consensus.ID(e.Instead))
-		}
-		if slices.Contains(m.raft.Status().Voters, consensus.ID(e.Instead)) {
-			m.probe(ProbeAmnesiacVoter)
-		}
-		m.raft.proposeEntry(view.Enter{Address: e.Address, Life: joiner, Instead: e.Instead})
-	}
-}
-
 // handleOwnDeletion handles the removal of this node from the cluster. The node keeps sending Hello messages, so that
 // it notices if it is invited again.
 func (m *Machine) handleOwnDeletion(c *view.Configuration) {
-	again := m.stage == stageDeleted
-	m.stage, m.deletion = stageDeleted, c
-	if again {
+	if !m.seeker.markDeleted(c) {
 		return
 	}
-	m.probe(ProbeExcluded)
-	m.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", m.identity.Address)
-	m.log("%s", m.refusal)
-	m.loggedNotServingReason = m.refusal
 	m.abandonWaitingRequests()
 	if left := m.imports.remainingCount(); left > 0 {
 		m.log("restore incomplete: %d keys remain on this node's disk, and will be imported once it is added to the view again", left)
 	}
 	m.config.addToView(memberAddresses(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
-	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
-	m.configuration, m.monitor, m.discovery.foreignPeers = nil, nil, nil
-	m.raft.configLogState = configLogState{}
+	m.seeker.awaitInvitation()
+	m.configuration, m.monitor = nil, nil
+	m.discovery.forgetForeignPeers()
+	m.raft.close()
 	m.verifier.beginEpoch(nil)
 	m.transfers.abortAll()
 	m.nextHeartbeat = m.mono
@@ -155,18 +125,18 @@ func (m *Machine) abandonWaitingRequests() {
 	for _, c := range m.waiting.all() {
 		switch {
 		case c.isForwardedByMember():
-			m.removeWaitingCall(c) // the sender would drop a reply
+			m.responder.removeWaitingCall(c) // the sender would drop a reply
 		case c.state == callAwaitingReplicas:
 			r := c.result
 			m.confirmer.markUnconfirmed(c, &r)
 			if have, _ := m.confirmer.countReplicas(c, &r); have <= 1 && c.writer == m.identity.Life {
 				r.reason = reasonMayBeLost // no other node has the write, and this incarnation no longer replicates
 			}
-			m.respond(c, r)
+			m.responder.respond(c, r)
 		case c.made(), c.op.Writes() && len(c.attempts) > 0:
-			m.respond(c, callResult{status: wire.StatusUnknown})
+			m.responder.respond(c, callResult{status: wire.StatusUnknown})
 		default:
-			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
+			m.responder.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 		}
 	}
 	m.tasks.abandonTasks()
@@ -186,15 +156,15 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.reset(m.nodeEnv)
 	m.position, m.dirty, m.imports = position, dirty, imports
 	m.nextHeartbeat = m.mono
-	m.wasMember = true
+	m.seeker.markFormerMember()
 	m.generateIncarnation()
 	m.probe(ProbeStartedOver)
 	m.out.Forget = true
 	m.out.Records = m.out.Records[:0]
-	m.persistIncarnation()
-	m.persistMemberAddresses()
+	m.seeker.persistIncarnation()
+	m.seeker.persistMemberAddresses()
 	m.imports.persistUnfinishedImports()
-	m.startSeekingCluster(view.BootstrapProposal{})
+	m.seeker.startSeekingCluster(view.BootstrapProposal{})
 	m.log("%s started over and is rejoining as a new incarnation", m.identity.Address)
 }
 
@@ -203,7 +173,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 // contacted may be gone.
 func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
-	if !ok || message.To != m.identity.Life || m.isKnownConfiguration(handed.Encoded) {
+	if !ok || message.To != m.identity.Life || m.seeker.isKnownConfiguration(handed.Encoded) {
 		return
 	}
 	r := codec.NewReader(handed.Encoded)
@@ -218,9 +188,70 @@ func (m *Machine) receiveWelcomeFromHelloSender(message *wire.Message, welcome *
 	r := codec.NewReader(welcome.Store)
 	c := view.ReadConfiguration(&r)
 	if !welcome.Formed || r.Close() != nil || c == nil || c.MemberAt(m.identity.Address) < 0 {
-		m.discovery.helloSenders = slices.DeleteFunc(m.discovery.helloSenders, func(a string) bool { return a == welcome.Address })
+		m.discovery.forgetHelloSender(welcome.Address)
 		return
 	}
-	m.bootstrapper.ReceiveWelcomeFromUnlistedPeer(welcome)
+	m.seeker.bootstrapper.ReceiveWelcomeFromUnlistedPeer(welcome)
 	m.handleWelcomeConfiguration(message, welcome)
+}
+
+// receiveWelcome handles a Welcome, the response to a Hello of this node.
+func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
+	switch {
+	case message.To != m.identity.Life:
+	case !m.stage.isSeekingCluster():
+		m.receiveWelcomeAsMember(message, welcome)
+	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.helloSenders, welcome.Address):
+		m.receiveWelcomeFromHelloSender(message, welcome)
+	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, welcome.Address):
+		if welcome.Formed {
+			m.handleWelcomeConfiguration(message, welcome)
+		}
+	case !m.seeker.bootstrapper.ReceiveWelcome(message.From, welcome):
+	case welcome.Formed:
+		m.handleWelcomeConfiguration(message, welcome)
+	default:
+		m.bootstrapIfAgreed(m.seeker.castBootstrapVote(false))
+	}
+}
+
+// receiveWelcomeAsMember handles the response to a Hello that this node sent while it belongs to a cluster.
+func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.Welcome) {
+	switch {
+	case welcome.Challenge != m.discovery.challenge || message.From == m.identity.Life:
+	case !welcome.Formed:
+		m.discovery.forgetForeignPeer(welcome.Address)
+		if m.configuration.HasEnded(message.From) && !slices.ContainsFunc(welcome.View, m.isMemberUpAt) {
+			m.discovery.sendConfigurationToRemoved(welcome.Address, message.From) // no node in its VIEW could inform it of its deletion
+			return
+		}
+		m.configs.sendConfigurationIfOutdated(welcome.Address, message.From, 0)
+	case message.Cluster == m.configuration.Cluster:
+		m.discovery.markClusterReached(welcome.Address)
+		if i := m.configuration.MemberOf(message.From); i >= 0 && m.peers[i].unverified {
+			m.peers[i].stopping, m.peers[i].unverified = false, false
+		}
+		m.handleWelcomeConfiguration(message, welcome)
+		if m.configuration != nil {
+			m.configs.sendConfigurationIfOutdated(welcome.Address, message.From, message.Epoch)
+		}
+	case m.discovery.reached && m.configuration.MemberAt(welcome.Address) < 0:
+		m.discovery.forgetFormerMember(welcome.Address) // a former member that has joined another cluster
+	case !m.discovery.reached && m.isMemberUpAt(welcome.Address): // the members of this cluster have not had time to respond yet
+	default:
+		m.handleWelcomeConfiguration(message, welcome)
+	}
+}
+
+// bootstrapIfAgreed makes this node an initial member of the cluster, if all of them have voted for proposal.
+func (m *Machine) bootstrapIfAgreed(proposal view.BootstrapProposal, agreed bool) {
+	if !agreed {
+		return
+	}
+	m.adoptConfiguration(view.InitialConfiguration(proposal))
+	m.raft.openEmpty(proposal.Founders)
+	m.log("cluster %016x bootstrapped with %s and %s; this node serves shard %v",
+		uint64(m.configuration.Cluster), formatCount(len(m.configuration.Members), "node"), formatCount(len(m.configuration.Shards), "shard"), m.servedShard.ID)
+	m.nextHeartbeat = m.mono
+	m.sendHeartbeats()
 }

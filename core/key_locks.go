@@ -39,15 +39,6 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 	return locked
 }
 
-// takesLocks reports whether c is the request of a transaction to lock keys.
-func (c *call) takesLocks() bool { return c.step != nil && c.step.Kind == hidden.Lock }
-
-// blocksOthers reports whether c is a part of a transaction or read that may keep other keys locked or held while it
-// waits.
-func (c *call) blocksOthers() bool {
-	return c.step != nil && (c.step.Kind == hidden.Lock || c.step.Query.Hold != 0)
-}
-
 // waitsFor records that the command waits for an intent, and returns true.
 func (cmd *command) waitsFor(intent store.Version) bool {
 	cmd.blocker = &intent
@@ -77,18 +68,6 @@ func (cmd *command) blocksReaders(v *store.Version) bool {
 	}
 	current := cmd.lookup(intent.Next.Key)
 	return current != nil && v.Clock() < current.Expires() && (current.Deleted || current.Expires() <= cmd.time)
-}
-
-// inTurn returns the waiting commands in the order of their evaluation: that of their arrival, except that transactions
-// which have already waited in vain come first. They would otherwise lose their place with each attempt.
-func (q *commandQueue) inTurn() []*call {
-	isSenior := func(c *call) bool { return c.takesLocks() && c.step.Senior }
-	calls := q.waiting.all()
-	if !slices.ContainsFunc(calls, isSenior) {
-		return calls
-	}
-	seniors := slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return !isSenior(c) })
-	return append(seniors, slices.DeleteFunc(calls, isSenior)...)
 }
 
 // awaitedKeys holds the keys that the locked commands want to write, as far as the leader has come in its current pass

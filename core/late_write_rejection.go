@@ -21,27 +21,6 @@ func (e *nodeEnv) currentClockStamp() wire.Stamp {
 	return wire.StampAt(e.boot + uint64(e.mono.Milliseconds()))
 }
 
-// sendTimeForForwardedWrite returns the send time to put in the message that forwards c: the current time by the
-// receiving member's clock. It returns zero if the message should carry no time. It requests a clock that is unknown.
-func (m *Machine) sendTimeForForwardedWrite(c *call, member int) wire.Stamp {
-	if c.isForwardedByMember() && c.sent == 0 {
-		return 0 // the original sender, which counts the attempts, has omitted the time
-	}
-	if !c.op.Writes() || c.isImport() || c.tries > maxStampedForwards {
-		return 0
-	}
-	p := &m.peers[member]
-	if !p.clockKnown && !c.condition.Asked && (c.tries <= 1 || p.latest == 0) {
-		// This node's own stamp looks old to the member, which returns the write after it has reported its clock. If
-		// that report was too slow to be used, further attempts would not do better.
-		if p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
-			m.sendNotice(member, 0, true)
-		}
-		return m.currentClockStamp()
-	}
-	return p.estimatePeerClockAt(m.mono)
-}
-
 // whenLate returns the time after which a write that is now forwarded in f can no longer run as a plain write.
 func (e *nodeEnv) whenLate(f *wire.Forward) time.Duration {
 	switch {
@@ -73,27 +52,4 @@ func (e *nodeEnv) isTimestampFromThisProcess(sent wire.Stamp) bool {
 func (e *nodeEnv) isEchoedTimeAtOrAfter(sent wire.Stamp, moment time.Duration) bool {
 	age := e.currentClockStamp().Since(sent)
 	return sent != 0 && age >= -pauseThreshold.Milliseconds() && age <= e.mono.Milliseconds()-moment.Milliseconds()
-}
-
-// rejectIfLate returns a forwarded write to its sender if it was in flight or waiting for too long, and reports
-// whether it did.
-func (m *Machine) rejectIfLate(c *call) bool {
-	if c.sent == 0 || c.state == callAwaitingVotes || !m.wasInFlightTooLong(c.sent) { // a command that is waiting for the log has already passed this check
-		return false
-	}
-	m.probe(ProbeForwardLate)
-	m.returnToForwarder(c)
-	return true
-}
-
-// returnToForwarder returns a call to the member that forwarded it. That member routes it again if the client is still
-// waiting.
-func (m *Machine) returnToForwarder(c *call) {
-	if from := m.configuration.MemberOf(c.forwarder); from >= 0 {
-		// Send the forwarding member this node's time, so that it can correct its estimate of this node's clock. It
-		// does so only if the message echoes the member's own time, so request that time if it is unknown.
-		p := &m.peers[from]
-		m.sendNotice(from, p.estimatePeerClockAt(m.mono), !p.clockKnown && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval))
-	}
-	m.respond(c, callResult{status: wire.StatusMoved})
 }

@@ -17,12 +17,9 @@ import (
 // leaseQueues holds the queues of a leader.
 type leaseQueues struct {
 	*replicaState
-	host interface {
-		respond(*call, callResult)
-		removeWaitingCall(*call)
-	}
-	commands *commandQueue
-	tasks    *taskRunner
+	responder *responder
+	commands  *commandQueue
+	tasks     *taskRunner
 
 	byKey   map[string]*leaseQueue
 	waiters int // in all queues
@@ -64,14 +61,14 @@ func (l *leaseQueues) wait(c *call) {
 	case change.Action == wire.Leave:
 		q.respondTo(w)
 	case l.waiters >= l.config.MaxWaiting/2: // leave room for the holders' requests
-		l.host.respond(c, callResult{status: wire.StatusOverloaded})
+		l.responder.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	default:
-		l.host.removeWaitingCall(c) // the queue has its own timer
+		l.responder.removeWaitingCall(c) // the queue has its own timer
 		l.commands.persistIfForwarded(c)
 		at, _ := q.find(w.ticket)
 		q.waiters, q.last = slices.Insert(q.waiters, at, w), max(q.last, w.ticket)
-		l.waiters++
+		l.countWaiters(1)
 	}
 	if q.notifyFirst(); w.ticket != change.Ticket {
 		q.respondTo(w) // the client needs its ticket to leave, and after a failover
@@ -84,6 +81,10 @@ func (l *leaseQueues) noteWrite(key string) {
 		l.tasks.enqueue(q.notifyFirst)
 	}
 }
+
+func (l *leaseQueues) countWaiters(delta int) { l.waiters += delta }
+
+func (l *leaseQueues) removeQueue(key string) { delete(l.byKey, key) }
 
 func (q *leaseQueue) find(ticket uint64) (at int, found bool) {
 	return slices.BinarySearchFunc(q.waiters, ticket, func(w *leaseWaiter, t uint64) int { return cmp.Compare(w.ticket, t) })
@@ -115,7 +116,7 @@ func (q *leaseQueue) respondTo(w *leaseWaiter) {
 	if w.notified {
 		effect.Status = wire.StatusNotFound
 	}
-	q.node.host.respond(w.request, callResult{status: effect.Status, value: encodeSingleKeyOutcome(&effect, false)})
+	q.node.responder.respond(w.request, callResult{status: effect.Status, value: encodeSingleKeyOutcome(&effect, false)})
 	w.request, w.until = nil, q.node.mono+q.node.config.HeartbeatInterval
 }
 
@@ -126,7 +127,7 @@ func (q *leaseQueue) remove(drop func(*leaseWaiter) bool) {
 			return false
 		}
 		q.respondTo(w)
-		q.node.waiters--
+		q.node.countWaiters(-1)
 		return true
 	})
 }
@@ -143,7 +144,7 @@ func (q *leaseQueue) tick() {
 		}
 	}
 	if len(q.waiters) == 0 {
-		delete(q.node.byKey, q.key)
+		q.node.removeQueue(q.key)
 	} else {
 		q.node.tasks.schedule(q.node.config.HeartbeatInterval/4, q.tick)
 	}

@@ -2,12 +2,11 @@ package core
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/internal/transfer"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -20,13 +19,10 @@ import (
 // keyLister serves key listings and watch queries for this node's shard, one part (a page of one shard) at a time.
 type keyLister struct {
 	*replicaState
-	host interface {
-		suspendCall(c *call, state callState, wait, next time.Duration) *call
-		respond(*call, callResult)
-	}
 	waiting   *waitingCalls
 	collector *tombstoneCollector
 	clocks    *clockTracker
+	responder *responder
 
 	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
 	sorting      bool           // a listing is waiting for that index, so it is built in the background
@@ -74,88 +70,6 @@ func (l *keyLister) checkIdleIndexReleased() error {
 		return errors.New("the sorted key index was not freed although it has been unused for longer than Limits.OrderKept")
 	}
 	return nil
-}
-
-// routeListing routes a listing request to a node that can serve it.
-func (m *Machine) routeListing(c *call) {
-	switch {
-	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
-		m.parkForDependency(c, causal.Dot{})
-	case m.servedShard != nil && m.servedShard.ID == c.shard:
-		m.serveListing(c)
-	case c.isForwardedByMember():
-		m.respond(c, callResult{status: wire.StatusMoved})
-	case m.configuration.Shard(c.shard) == nil:
-		m.respond(c, callResult{status: wire.StatusNoShard})
-	default:
-		m.forwardToOwner(c)
-	}
-}
-
-// serveListing responds with one page of this shard's keys, once this node has all writes that the request depends on
-// in every slot of the shard. The query must have the current epoch, because pages from different configurations cannot
-// be merged.
-func (m *Machine) serveListing(c *call) {
-	q, err := wire.ReadListing(c.value)
-	if err != nil || m.servedShard == nil || m.servedShard.ID != c.shard || q.Epoch != m.configuration.Epoch {
-		m.respond(c, callResult{status: wire.StatusMoved})
-		return
-	}
-	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes of replica ids retired by then would look like changes
-		c.epoch = q.Since.Epoch
-		m.parkForDependency(c, causal.Dot{})
-		return
-	}
-	if !m.canAcceptWrites() { // even old keys may still be missing here
-		m.postponeCall(c, m.config.RetryInterval)
-		return
-	}
-	if m.lister.mayBeMissingKeys(c) {
-		m.forwardIncompleteListing(c)
-		return
-	}
-	if other := m.ownerWithoutBacklog(); other >= 0 {
-		if c.isForwardedByMember() { // the sender tries the next owner
-			m.respond(c, callResult{status: wire.StatusRefused, reason: m.addressOf(m.self) + " is catching up on the writes that it missed"})
-		} else {
-			m.forwardToMember(c, other, false)
-		}
-		return
-	}
-	if slot, missing, waits := m.findMissingDependency(&m.servedShard.Slots, c.context.Vector); waits {
-		c.slot = slot
-		m.parkForDependency(c, missing)
-		return
-	}
-	switch {
-	case q.Decisions:
-		if !m.isHeld(c) {
-			m.lister.decisions(c, &q)
-		}
-	case q.Since != nil:
-		m.lister.respondWithChanges(c, &q)
-	default:
-		m.lister.respondWithKeys(c, &q)
-	}
-}
-
-// ownerWithoutBacklog returns an owner that should serve listings in place of this node, or -1. While this node works
-// through a long backlog, its newer slots depend on writes that are missing in its older ones, and a page would be torn.
-func (m *Machine) ownerWithoutBacklog() int {
-	if m.servedShard == nil || m.transfers.receiver.TimeLeft(transfer.Backlog, m.mono) < m.config.HeartbeatInterval {
-		return -1
-	}
-	if pending := m.transfers.receiver.Pending(transfer.Backlog); !pending.Intersects(&m.servedShard.Slots) {
-		return -1 // it is for the slots of a reshard
-	}
-	best := -1
-	for _, member := range m.servedShard.Serving {
-		isFit := m.canPeerAcceptWrites(member) && !m.isWorseThan(member, m.self)
-		if isFit && m.peers[member].hasOneVectorIn(&m.servedShard.Slots) && (best < 0 || m.transfers.isBetterSource(member, best)) {
-			best = member
-		}
-	}
-	return best
 }
 
 // respondWithKeys responds with one part of the keys in this node's shard.
@@ -214,7 +128,7 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 	observed.Merge(c.context)
 	observed.Vector = l.configuration.RemoveRetiredReplicas(observed.Vector, observed.Epoch)
 	r.status, r.context, r.merged, r.have = wire.StatusAnswered, causal.Pack(observed), true, l.encodeShardVector()
-	l.host.respond(c, r)
+	l.responder.respond(c, r)
 	l.spare = observed.Vector
 }
 
@@ -253,21 +167,6 @@ func (l *keyLister) forEachKeyInRange(r store.Range, scale int, yield func(*stor
 	return *cursor, last
 }
 
-// rerouteListings routes the key listings that are waiting for missing writes again, if this node is out of disk space
-// or memory. Such a node drops replicated writes, so the wait would not end. It also does so during a long backlog.
-func (m *Machine) rerouteListings() {
-	if m.isOutOfSpace() {
-		m.lister.mayLackKeys = true
-	} else if m.ownerWithoutBacklog() < 0 {
-		return
-	}
-	for _, c := range m.waiting.all() {
-		if c.op == wire.OpList && c.state == callParked && c.isWaiting() {
-			m.routeCall(c)
-		}
-	}
-}
-
 // trackDroppedWrites records which replicated writes this node discarded with message for lack of disk space or memory,
 // so that it can detect when a key listing would be incomplete.
 func (l *keyLister) trackDroppedWrites(message *wire.Message) {
@@ -278,6 +177,9 @@ func (l *keyLister) trackDroppedWrites(message *wire.Message) {
 		l.missed.Vector = l.missed.Vector.Raise(causal.Dot{Replica: b.Replica, Seq: b.To})
 	}
 }
+
+// suspectMissingKeys makes the next listings check whether this node has dropped writes.
+func (l *keyLister) suspectMissingKeys() { l.mayLackKeys = true }
 
 // mayBeMissingKeys reports whether a listing could be incomplete because this node dropped writes while it was out of
 // space. While it is out of space it cannot catch up, so it needs every write that the client or another owner is known
@@ -346,17 +248,37 @@ func (l *keyLister) lacksWrites(slots *shard.Set, vector causal.Vector) bool {
 	return lacks
 }
 
-// forwardIncompleteListing forwards a listing that would be incomplete here to another owner. It rejects a listing that
-// was itself forwarded, so that the sender tries the next owner.
-func (m *Machine) forwardIncompleteListing(c *call) {
-	if target, _ := m.pickOwner(c, 0); target >= 0 && !c.isForwardedByMember() {
-		m.forwardToOwner(c)
-		return
+// appendPending appends to a part the intents on the keys that a query selects. It adds the current versions of these
+// keys to met.
+func (l *keyLister) appendPending(part []byte, asks func(key string) bool, met *causal.Context) ([]byte, bool) {
+	some := false
+	for _, v := range l.store.OpenTransactions(&l.servedShard.Slots) {
+		if key, ok := hidden.KeyOf(v.Key); ok && asks(key) && hidden.IntentOf(v).Writes {
+			p := hidden.Pending{Intent: *v}
+			if p.Current, _ = l.store.Lookup(key); p.Current != nil {
+				p.Current.Context.MergeInto(met)
+			}
+			part, some = wire.AppendIntent(part, p.Encode()), true
+		}
 	}
-	reason := m.addressOf(m.self) + " may lack keys that it had no room for"
-	if m.isOutOfSpace() {
-		reason = m.describeOutOfSpace(m.self)
+	return part, some
+}
+
+// decisions responds with the commits among the requested decisions. It extends the reader's token only if a decision
+// may be gone, so that the reader then fetches the resolved keys. The response's clock is the latest time of an intent
+// whose decision was made without a log, and may have expired and been collected.
+func (l *keyLister) decisions(c *call, q *wire.Listing) {
+	var part []byte
+	after, needs := Position(0), causal.Context{Vector: l.spare[:0]}
+	for _, key := range q.Keys {
+		d, v, position := l.decisionAt(key)
+		if after = max(after, position); v == nil {
+			needs.Merge(l.finishedIn(key))
+		} else if d.Final && d.Verdict == hidden.Committed {
+			commit := hidden.Decision{Verdict: d.Verdict, Attempt: d.Attempt, Context: d.Context}
+			part = wire.AppendEntry(part, key, hidden.AppendDecision(nil, &commit), 0)
+		}
 	}
-	m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
-		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
+	forgotten := hlc.At(max(0, l.collector.watermark.Clock.Millis()+1-l.recordWindow(true).Milliseconds()))
+	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, "", true), after: after, clock: forgotten}, needs, 0)
 }

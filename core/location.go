@@ -5,20 +5,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// reportLocation proposes this node's zone and region to the configuration log, if the configuration has others.
-func (l *configLog) reportLocation() {
-	if l.configuration.HasShardLogs() && l.configuration.Members[l.self].Location != l.config.Location {
-		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location})
-	}
-}
-
-// proposeAnywhere proposes entry, through a peer if this node knows no leader.
-func (l *configLog) proposeAnywhere(entry view.Entry) {
-	if !l.proposeEntry(entry) && !l.IsLeader() {
-		l.proposeViaPeer(entry)
-	}
-}
-
 // affinity returns the affinity between the locations of two members of the configuration log.
 func (pl *placement) affinity(a, b consensus.ID) int {
 	if !pl.configuration.HasLocations() { // as long as members may run 0.4.0, which rejects an extra voter

@@ -1,11 +1,8 @@
 package core
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -22,21 +19,6 @@ const (
 	DiskScarce              // has the effects of MemoryFull
 )
 
-// updateSpace records the state of the disk and the memory. Members of earlier releases avoid only a read-only node, so
-// a low disk counts as full until the cluster is upgraded.
-func (m *Machine) updateSpace(input *Input) {
-	if m.lowDisk != (input.Disk != DiskFree) {
-		m.confirmer.recheck = true // imports do not wait for a low disk
-	}
-	m.memory, m.lowDisk = max(input.Memory, MemoryPressure(input.Disk)), input.Disk != DiskFree
-	full := input.Full
-	if m.lowDisk && !full {
-		c := cmp.Or(m.configuration, m.restored)
-		full = c == nil || c.MinRelease < release.V060
-	}
-	m.updateReadOnlyState(full)
-}
-
 // hasLowDisk reports whether a member, which may be this node, rejects values because its disk is low on space.
 func (pl *placement) hasLowDisk(member int) bool {
 	if member == pl.self {
@@ -47,45 +29,6 @@ func (pl *placement) hasLowDisk(member int) bool {
 	}
 	report := pl.monitor.Report(member)
 	return report != nil && report.LowDisk
-}
-
-// siblingWithSpace returns the owner that takes over the write c because this owner's disk is low, or -1.
-func (pl *placement) siblingWithSpace(c *call) int {
-	if !pl.lowDisk {
-		return -1
-	}
-	owner, _ := pl.pickOwner(c, 0)
-	if owner < 0 || pl.hasLowDisk(owner) {
-		return -1
-	}
-	return owner
-}
-
-// forwardsToSiblingWithSpace forwards a local client's plain write if this owner's disk is low and another's is not, and
-// reports whether it did. That includes the later steps of a transaction, because this node may drop the intents and the
-// decision that they depend on. Only the decision is left to its arbiter.
-func (m *Machine) forwardsToSiblingWithSpace(c *call) bool {
-	if !m.lowDisk || !c.op.Writes() || c.condition.Asked || c.isForwardedByMember() || c.step != nil && c.step.Kind == hidden.Decide {
-		return false
-	}
-	target := m.siblingWithSpace(c)
-	if target < 0 || m.canDeleteLocally(c) {
-		return false
-	}
-	m.probe(ProbeFullAvoided)
-	m.forwardToMember(c, target, false)
-	return true
-}
-
-// canDeleteLocally reports whether c deletes one key, and needs no value that this node may have dropped. A local
-// deletion frees space at once, while a sibling's would wait behind the dropped values.
-func (m *Machine) canDeleteLocally(c *call) bool {
-	if c.op != wire.OpDelete && (c.step == nil || c.step.Kind != hidden.Apply || c.step.Change.Action != wire.Delete) {
-		return false
-	}
-	current, _ := m.store.Lookup(c.key)
-	_, waits := m.configuration.Missing(c.slot, m.store.Applied().At(c.slot), c.context.Vector)
-	return m.memory != MemoryFull || current != nil && !current.Deleted && !waits
 }
 
 // lowDiskInQuorum returns an owner of this node's shard whose disk is low, if no quorum can do without such an owner.

@@ -1,18 +1,15 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/forming"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Errors returned by New.
@@ -27,83 +24,61 @@ var (
 
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
-	// The state that all components of the machine share. These fields are the lower layer: their methods never call
-	// the components below.
+	// The state that the components share. Its methods never call a component.
 	nodeEnv
 	journal
 	placement
 	replicaState
 
-	// The components of the machine. Each has access to the shared state above, and to the other components that
-	// Machine.reset passes to it.
-	raft           configLog
-	administration adminHandler
-	replacer       memberReplacer
-	discovery      peerDiscovery
+	// The components, lowest first. Each assigns only its own fields, and none can reach the machine; see wiring.go.
+	disk            diskHangDetector
+	restoreEstimate restoreEstimator
+	waiting         waitingCalls
+	tasks           taskRunner
+	driver          taskDriver
+	logs            *shardlog.Logs
+
 	clocks         clockTracker
-	logs           *shardlog.Logs
-	commands       commandQueue
-	evaluator      changeEvaluator
-	contests       contests
-	leases         leaseQueues
-	confirmer      writeConcernTracker
-	lister         keyLister
-	transfers      transferManager
+	imports        backupImporter
 	collector      tombstoneCollector
 	expirer        keyExpirer
-	imports        backupImporter
-	tasks          taskRunner
-	driver         taskDriver
-	changer        writeCoordinator
-	recoverer      recoverer
+	evaluator      changeEvaluator
+	writer         versionWriter
+	raft           configLog
+	transfers      transferManager
+	lag            lagTracker
+	catchUp        catchUpTracker
+	replacer       memberReplacer
+	discovery      peerDiscovery
+	seeker         clusterSeeker
+	announcer      announcer
+	configs        configExchange
 	counters       requestNumberAllocator
 	dedup          forwardDeduplicator
-	problems       problemTracker
-	lag            lagTracker
-	verifier       replicaVerifier
+	administration adminHandler
+	obstacles      commandObstacles
+	notices        noticeExchange
+	readiness      readinessTracker
 
-	// State for finding or bootstrapping a cluster; see bootstrap.go and join.go.
-	bootstrapper           *forming.Bootstrapper
-	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
-	helloRounds            int                    // calls of sendHellos
-	incarnationUnsaved     bool                   // the incarnation is not persisted yet
-	incarnationSavedAt     Position               // position of the incarnation's record
-	restoredVote           view.BootstrapProposal // bootstrap vote of an earlier boot
-	restored               *view.Configuration    // configuration of an earlier boot, until the first Step
-	deletion               *view.Configuration    // newest known configuration in which this node is deleted
-	loggedNotServingReason string                 // the last logged reason for not serving
-	nextConfigRequest      time.Duration          // earliest time to request a newer configuration again
+	responder  responder
+	losses     lossDetector
+	confirmer  writeConcernTracker
+	lister     keyLister
+	forwarding callForwarder
+	executor   plainExecutor
+	contests   contests
+	leases     leaseQueues
+	commands   commandQueue
+	changer    writeCoordinator
+	recoverer  recoverer
+	router     callRouter
 
-	heartbeat            *wire.Heartbeat // the last heartbeat sent
-	announcedHealth      *wire.Health    // the report that the neighbors were last sent
-	nextHealthAt         time.Duration   // earliest time to announce a new report
-	distant              distantChecks
-	restoreEstimate      restoreEstimator
-	waiting              waitingCalls
-	streams              []replicationStream // incoming replication streams, by replica id
-	seenIntentChanges    uint64              // store.TransactionChangeCount when the calls blocked by intents were last checked
-	intentWaitProgressed bool                // one of those calls has made progress since
+	replication streamReceiver
+	failures    failureDetector
+	verifier    replicaVerifier
+	problems    problemTracker
 
-	// State for handling process pauses, restarts and shutdown; see pause_detection.go, catchup.go and shutdown.go.
-	disk            diskHangDetector
-	dueAt           time.Duration // the last Output.WakeAt; zero before the first step
-	pauseDelayUntil time.Duration // client writes wait until then after a pause
-	restoreWait     string        // the reason for rejecting requests for keys while the cluster is restored, or ""
-	catchingUp      bool          // this node was away, and may have missed writes
-	catchUpBy       time.Duration // writes wait for the catch-up until then
-	resumedAt       uint64        // serial.Counter at the end of the last long pause
-	postponed       bool          // some calls are waiting until this node accepts writes
-	resumedBytes    int           // cost of the parked calls that this step has resumed
-	returnedResets  []returnedReset
-	votingReady     bool          // this node has been able to vote on conditional writes during this boot
-	stoppedAt       time.Duration // when this node announced its shutdown
-
-	// Buffers that are reused between steps.
-	current                  call // the call being handled, unless it has been suspended
-	reply, newVersionContext causal.Context
-	spare, vector            causal.Vector
-	expired                  []int
-	batchedWrites            []store.Version // writes collected by writeInOneBatch; nil outside it
+	spare, vector causal.Vector // reused for the tokens of each request
 }
 
 // New creates a machine from the records that were durable at the end of the last boot, and their position. The
@@ -130,83 +105,27 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	if !m.promises.saved {
 		m.promises.upTo = m.clock.Highest()
 	}
-	if m.incarnationUnsaved {
+	if m.seeker.incarnationUnsaved {
 		m.generateIncarnation()
 	}
 	return m, nil
-}
-
-// reset clears all state of m, including its incarnation id, and connects its components. It works in place because the
-// components point to each other. It keeps the fields of e that describe the process rather than the incarnation.
-func (m *Machine) reset(e nodeEnv) {
-	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, stageStarting, ""
-	e.boot = e.random.Uint64() | 1
-	env, journal, placement, state := &m.nodeEnv, &m.journal, &m.placement, &m.replicaState
-	*m = Machine{
-		nodeEnv:        e,
-		raft:           configLog{replicaState: state, imports: &m.imports},
-		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
-		replacer:       memberReplacer{placement: placement, raft: &m.raft, lag: &m.lag},
-		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
-		clocks:         clockTracker{replicaState: state},
-		evaluator:      changeEvaluator{replicaState: state, collector: &m.collector, clocks: &m.clocks},
-		contests:       contests{nodeEnv: env, host: m, commands: &m.commands, waiting: &m.waiting, byKey: make(map[string]*contest)},
-		leases:         leaseQueues{replicaState: state, host: m, commands: &m.commands, tasks: &m.tasks, byKey: make(map[string]*leaseQueue)},
-		confirmer:      writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
-		lister:         keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
-		transfers:      transferManager{replicaState: state, host: m, collector: &m.collector, receiver: newTransferReceiver(&e)},
-		collector:      tombstoneCollector{replicaState: state, imports: &m.imports},
-		expirer:        keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
-		imports:        backupImporter{journal: journal, pacer: &m.pacer, submit: m.importKey},
-		tasks:          newTaskRunner(env, m.submitInternalCall),
-		driver:         newTaskDriver(state, &m.tasks, &e),
-		changer:        writeCoordinator{taskDriver: &m.driver, host: m, running: make(map[RequestID]*drivenTask)},
-		recoverer:      recoverer{replicaState: state, driver: &m.driver, open: make(map[string]openRecord), running: make(map[string]bool)},
-		counters:       requestNumberAllocator{journal: journal},
-		dedup:          forwardDeduplicator{journal: journal},
-		problems:       problemTracker{placement: placement, commands: &m.commands, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier},
-		lag:            lagTracker{replicaState: state},
-		verifier:       replicaVerifier{replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, passes: newVerifier(&e)},
-		waiting:        newWaitingCalls(),
-	}
-	journal.nodeEnv, placement.nodeEnv = env, env
-	state.nodeEnv, state.journal, state.placement, state.store = env, journal, placement, store.New()
-	state.pacer.journal = journal
-	m.logs = newShardLogs(&logReplica{replicaState: state, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks})
-	m.commands = commandQueue{
-		replicaState: state, host: m, logs: m.logs, waiting: &m.waiting.deciding, contests: &m.contests, leases: &m.leases,
-		dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers, raft: &m.raft, holds: readHolds{nodeEnv: env},
-		awaited: awaitedKeys{}, recoverer: &m.recoverer, clocks: &m.clocks,
-	}
-	m.collector.logs, m.collector.verifier = m.logs, m.verifier.passes
-	m.verifier.receiver = m.transfers.receiver
-	m.imports.flow = importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)}
-	m.store.SetLimits(m.config.Limits.storeLimits())
-}
-
-// generateIncarnation picks a new random identity for this node: its incarnation id, and its contribution to the
-// cluster secret.
-func (m *Machine) generateIncarnation() {
-	m.identity.Life = view.IncarnationID(m.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
-	for i := range m.identity.Key {
-		m.identity.Key[i] = byte(m.random.Uint64())
-	}
 }
 
 // Step processes one input, and stores the effects in output, which it resets first. From the input it retains only
 // parts of the message, and the request's strings and value.
 func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
-	m.out, m.resumedBytes = output, 0
-	m.mono, m.durable = input.Mono, input.Durable
-	m.records, m.collector.paused = input.Records, input.Snapshotting
-	m.detectPause(input.Wall)
+	m.out, m.mono, m.durable, m.records, m.snapshotting = output, input.Mono, input.Durable, input.Records, input.Snapshotting
+	m.router.beginStep()
+	m.resumeIfPaused(input.Wall)
 	m.clocks.updateWallTime(input.Wall)
 	m.updateSpace(&input)
-	if m.incarnationUnsaved && !m.readOnly {
-		m.persistIncarnation()
+	if m.seeker.incarnationUnsaved && !m.readOnly {
+		m.seeker.persistIncarnation()
 	}
-	m.confirmer.recheck = m.advertised.update(m.store.Applied(), m.position, m.durable) || m.confirmer.recheck
+	if m.advertised.update(m.store.Applied(), m.position, m.durable) {
+		m.confirmer.requestScan()
+	}
 	m.pacer.beginStep()
 	m.runDueTimers()
 	m.expirer.expireKeyBatch()
@@ -215,7 +134,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	case InputRequest:
 		m.handleClientRequest(&input.Request)
 	case InputCancel:
-		m.cancelRequest(input.Request.ID)
+		m.responder.cancelRequest(input.Request.ID)
 		m.changer.cancelWrite(input.Request.ID)
 		m.tasks.cancel(input.Request.ID)
 	case InputMessage:
@@ -235,23 +154,23 @@ func (m *Machine) Step(input Input, output *Output) {
 	if m.stage == stageEnding && !m.readOnly {
 		m.restartAsNewIncarnation(m.configuration)
 	}
-	m.endCatchUpIfComplete()
-	m.resumePostponedCalls()
-	m.resumeReadyCalls()
+	m.catchUp.endCatchUpIfComplete()
+	m.router.resumePostponedCalls()
+	m.router.resumeReadyCalls()
 	m.confirmer.respondToConfirmedWrites()
 	m.lister.pollWatchesIfChanged()
-	m.imports.startImportBatch()
+	m.router.startImportBatch()
 	m.imports.endRestoreIfComplete()
 	m.collector.dropTombstoneBatch()
 	m.verifier.sendRequests()
-	m.rescueInheritedReceipts()
+	m.executor.rescueInheritedReceipts()
 	m.processConfigLogOutput()
 	m.runInternalTasks()
 	m.recoverer.startOverdue()
 	m.deleteDroppedRecordBatch()
 	m.lister.sortKeyBatch()
 	m.pacer.endStep(m.hasBacklog)
-	m.updateVotingReadiness()
+	m.readiness.updateVotingReadiness()
 	if len(m.administration.requests) > 0 && m.CanExit() {
 		m.administration.respondAllBeforeExit()
 	}
@@ -262,6 +181,62 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.dirty = false
 	}
 	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
-	m.dueAt = max(m.nextWakeTime(), Immediately)
-	output.WakeAt = m.dueAt
+	output.WakeAt = max(m.nextWakeTime(), Immediately)
+	m.catchUp.expectStepAt(output.WakeAt)
+}
+
+// runInternalTasks runs the internal tasks and the shard logs at the end of a Step. It loops because tasks can unblock
+// other calls, whose results can in turn resume tasks.
+func (m *Machine) runInternalTasks() {
+	for more := true; more; {
+		m.commands.advance()
+		more = m.contests.advance()
+		m.lister.pollWatchesIfChanged()
+		more = m.router.releaseHeld() || more
+		more = m.tasks.runDueCallbacks() || more
+	}
+}
+
+// updateSpace records the state of the disk and the memory. Members of earlier releases avoid only a read-only node, so
+// a low disk counts as full until the cluster is upgraded.
+func (m *Machine) updateSpace(input *Input) {
+	if m.lowDisk != (input.Disk != DiskFree) {
+		m.confirmer.requestScan() // imports do not wait for a low disk
+	}
+	m.memory, m.lowDisk = max(input.Memory, MemoryPressure(input.Disk)), input.Disk != DiskFree
+	full := input.Full
+	if m.lowDisk && !full {
+		c := cmp.Or(m.configuration, m.seeker.restored)
+		full = c == nil || c.MinRelease < release.V060
+	}
+	m.updateReadOnlyState(full)
+}
+
+// updateReadOnlyState makes this node read-only while its disk is full or hangs. A change triggers a heartbeat at once.
+func (m *Machine) updateReadOnlyState(full bool) {
+	m.diskHangs = m.disk.detectHang(m.position, m.durable, m.mono, m.config.SuspectAfter)
+	if full = full || m.diskHangs; full == m.readOnly {
+		return
+	}
+	m.readOnly, m.nextHeartbeat = full, m.mono
+	m.confirmer.requestScan()
+	if m.diskHangs {
+		m.probe(ProbeDiskHangs)
+	}
+	if full {
+		m.probe(ProbeFull)
+		m.transfers.abortAll() // their data could not be persisted
+	}
+}
+
+// resumeIfPaused prepares the components for the first Step after a pause of the process.
+func (m *Machine) resumeIfPaused(wall int64) {
+	paused, wasAway := m.catchUp.detectPause(wall)
+	if paused {
+		m.disk.restartTimeout() // the disk may have caught up during the pause
+	}
+	if wasAway { // contact the other members at once
+		m.discovery.markAway()
+		m.nextHeartbeat = m.mono
+	}
 }

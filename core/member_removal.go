@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -14,30 +13,6 @@ import (
 // reasonLeaving is the message with which a member that is being removed rejects writes. It does not forward them,
 // because the reply might arrive after it has been removed.
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
-
-// hasUnfinishedWrites reports whether this node has writes in progress that would end with an unknown outcome if it
-// finished handing over its slots now. These are the writes that a leaving member has forwarded or logged.
-func (m *Machine) hasUnfinishedWrites() bool {
-	return m.configuration.Members[m.self].Leaving &&
-		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
-}
-
-// owesLeavingReport reports whether a member is leaving and has yet to report its progress in the current epoch. It
-// sends no report while it has unfinished writes, and it accepts no new ones, so a report proves that none are left.
-func (l *configLog) owesLeavingReport(member int) bool {
-	c := l.configuration
-	m := &c.Members[member]
-	return m.Leaving && !m.Unseated && c.LastReportEpoch(m.Life) < c.Epoch
-}
-
-// mayHaveUnfinishedWrites reports whether the removal of a leaving member must wait for its report. A member that is
-// down or whose disk is full cannot send one, and release 0.4.0 sends none unless it has a shard to hand over. The wait
-// lasts only as long as a forwarded write can, since the member may not be receiving any messages.
-func (l *configLog) mayHaveUnfinishedWrites(leaver view.IncarnationID) bool {
-	i := l.configuration.MemberOf(leaver)
-	return l.owesLeavingReport(i) && l.configuration.HasShardLogs() && l.detector.Up(i) && !l.peers[i].diskFull &&
-		l.mono-l.epochSince < l.config.DependencyWait+l.config.ForwardTimeout
-}
 
 // downMembersBlockingRemoval returns the members that must confirm that they have the data of leaver before it can be
 // removed, if all of them have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the

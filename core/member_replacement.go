@@ -234,21 +234,3 @@ func (r *memberReplacer) describeVacancy(place view.Vacancy) string {
 	}
 	return text + ", and no suitable spare is up; start a node without a shard, or reshard to accept the smaller cluster"
 }
-
-// findProblemsOfReplacements adds the replacements that the leader of the configuration log cannot complete.
-func (t *problemTracker) findProblemsOfReplacements() {
-	r, patience := t.replacer, t.config.SuspectAfter+t.config.HeartbeatInterval // longer than a poll
-	if !r.isInCharge() {
-		return
-	}
-	for _, life := range r.overdue() {
-		subject, text := problemSubject{what: "the replacement of ", member: t.addressOf(t.configuration.MemberOf(life))}, r.describeDelay(life)
-		t.add(subject, ProblemReplacementBlocked, patience, func() string { return text })
-	}
-	for i, place := range t.configuration.Vacancies {
-		if !slices.ContainsFunc(t.configuration.Vacancies[:i], func(v view.Vacancy) bool { return v.Shard == place.Shard }) {
-			text := r.describeVacancy(place)
-			t.add(problemSubject{what: "the missing replica of shard ", shard: place.Shard}, ProblemMissingReplica, patience, func() string { return text })
-		}
-	}
-}

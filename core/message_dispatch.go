@@ -1,10 +1,8 @@
 package core
 
 import (
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
-	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/internal/transfer"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -23,17 +21,17 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	}
 	switch body := message.Body.(type) {
 	case *wire.Hello:
-		m.respondToHello(message.From, body)
+		m.seeker.respondToHello(message.From, body)
 		return
 	case *wire.Welcome:
 		m.receiveWelcome(message, body)
 		return
 	case *wire.BootstrapVote:
-		m.receiveBootstrapVote(message, body)
+		m.bootstrapIfAgreed(m.seeker.receiveBootstrapVote(message, body))
 		return
 	}
 	if _, ok := message.Body.(*wire.Forward); ok && m.stage == stageSeeking {
-		m.bootstrapFromForwardedRequest(message)
+		m.bootstrapIfAgreed(m.seeker.proposalOfForward(message))
 	}
 	if m.configuration == nil {
 		m.receiveFirstConfiguration(message) // other messages come from a peer that bootstrapped a moment earlier
@@ -51,7 +49,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		m.adoptEncodedConfiguration(body.Encoded)
 		return
 	case *wire.Enter:
-		m.receiveJoinRequest(message.From, body)
+		m.raft.receiveJoinRequest(message.From, body)
 		return
 	}
 	from := m.configuration.MemberOf(message.From)
@@ -62,8 +60,8 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		}
 		return
 	}
-	m.markHeardFrom(from, message)
-	caughtUp := m.syncConfigurationWith(from, message.Epoch)
+	m.failures.markHeardFrom(from, message)
+	caughtUp := m.configs.syncConfigurationWith(from, message.Epoch)
 	m.dispatchMessage(from, message)
 	if caughtUp {
 		m.transfers.resendPulls(from)
@@ -76,33 +74,33 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Heartbeat:
 		m.receiveHeartbeat(from, body)
 	case *wire.HealthChange:
-		if m.checkBootNumber(from, body.Serial) {
-			m.receiveHealth(from, body.Serial, body.Health)
+		if m.notices.checkBootNumber(from, body.Serial) {
+			m.failures.receiveHealth(from, body.Serial, body.Health)
 		}
 	case *wire.Ping:
-		m.receivePing(from, body)
+		m.failures.receivePing(from, body)
 	case *wire.Batch:
-		m.receiveBatch(from, body)
+		m.replication.receiveBatch(from, body)
 	case *wire.Deferral:
-		m.receiveDeferral(from, body)
+		m.writer.receiveDeferral(from, body)
 	case *wire.Pull:
 		m.transfers.respondToPull(from, message.Epoch, body)
 	case *wire.State:
-		m.transfers.receivePart(from, message.Epoch, body)
+		m.installRange(m.transfers.receivePart(from, message.Epoch, body))
 	case *wire.Forward:
-		m.receiveForward(from, message.Epoch, body)
+		m.router.receiveForward(from, message.Epoch, body)
 	case *wire.DurabilityReport:
 		m.receiveDurabilityReport(from, message.Epoch, body)
 	case *wire.Reply:
-		m.receiveReply(from, message.Epoch, body)
+		m.router.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:
-		m.receiveNotice(from, body)
+		m.notices.receiveNotice(from, body)
 	case *wire.Release:
 		m.raft.receiveRelease(from, body)
 	case *wire.Absences:
 		m.replacer.receiveAbsences(from, message.Epoch, body)
 	case *wire.Checksums:
-		if !m.detectLostPromise(body.Watermark) {
+		if !m.losses.detectLostPromise(body.Watermark) {
 			m.verifier.respond(from, message.Epoch, body)
 		}
 	case *wire.Mismatches:
@@ -118,60 +116,87 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	}
 }
 
-// syncConfigurationWith sends the configuration to a member with an older epoch, and requests it if the member has a
-// newer one. It reports whether the member has just caught up with this node's epoch.
-func (m *Machine) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
-	p := &m.peers[from]
-	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
-	if epoch > p.epoch || epoch >= m.configuration.Epoch || m.durable < m.adoptedAt || p.diskFull || m.mono-p.nextConfigAt > m.config.SuspectAfter {
-		p.behindSince = m.mono
+// needsWritableDisk reports whether a message is useless to a read-only node, because it could only change durable
+// state. Such a message is dropped, as the network may drop any message.
+func (m *Machine) needsWritableDisk(body wire.Body) bool {
+	switch body.(type) {
+	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences:
+		return false
+	case *wire.Checksums: // the response changes nothing
+		return false
+	case *wire.Hello:
+		return m.seeker.incarnationUnsaved // the response would name an incarnation that is not persisted
+	default:
+		return true
 	}
-	p.epoch = max(p.epoch, epoch)
+}
+
+// handleDroppedMessage handles a message that this node drops for lack of disk space or memory. The message still shows
+// that its sender is up. A request for a durability report still gets a response, which needs no disk write.
+func (m *Machine) handleDroppedMessage(message *wire.Message) {
+	if m.configuration == nil || message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
+		return
+	}
+	if from := m.configuration.MemberOf(message.From); from >= 0 && from != m.self {
+		m.failures.markHeardFrom(from, message)
+		if report, ok := message.Body.(*wire.DurabilityReport); ok && report.Asked {
+			m.collector.respondToReport(from, report)
+		}
+	}
+}
+
+// receiveDurabilityReport handles a member's durability report.
+func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.DurabilityReport) {
+	if !m.notices.checkBootNumber(from, report.Serial) || epoch != m.configuration.Epoch {
+		return // a report is meaningful only within its epoch
+	}
+	m.peers[from].applyDurabilityReport(report, m.catchUp.wasMadeAfterReturn(report))
+	if m.losses.detectDataLoss(report.Have) || m.losses.detectLostPromise(report.Watermark) {
+		return
+	}
+	m.confirmer.requestScan()
+	raised := m.collector.applyReportedWatermark(report)
+	if missing, ok := m.losses.findLostDurableWrite(m.collector.watermark.Vector); ok {
+		m.losses.abandonIdentityAfterDataLoss(missing)
+		return
+	}
+	if theirs := &report.Watermark; !raised && theirs.Clock == m.collector.watermark.Clock { // the same time may have a higher vector
+		if missing, ok := m.losses.findLostDurableWrite(theirs.Vector); ok {
+			m.losses.abandonIdentityAfterDataLoss(missing)
+			return
+		}
+	}
+	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark
+	if report.Asked {
+		m.collector.respondToReport(from, report)
+	}
+	if raised {
+		m.transfers.resendWithheldPulls()
+	}
+	m.collector.advanceWatermark()
+}
+
+// installRange installs the slots that a state transfer has completed. r may be nil.
+func (m *Machine) installRange(r *transfer.Range) {
 	switch {
-	case epoch > m.configuration.Epoch:
-		m.requestConfiguration()
-	case epoch < m.configuration.Epoch && m.mono >= p.nextConfigAt:
-		p.nextConfigAt = m.mono + m.config.HeartbeatInterval/8
-		m.sendConfiguration(from)
-	}
-	return caughtUp
-}
-
-// requestConfiguration obtains a newer cluster configuration from the peers. It sends them a heartbeat with this node's
-// configuration epoch, and those with a later epoch respond with their configuration.
-func (m *Machine) requestConfiguration() {
-	if m.mono < m.nextConfigRequest || m.readOnly {
-		return
-	}
-	m.nextConfigRequest = m.mono + m.config.HeartbeatInterval/8
-	b := m.currentHeartbeat()
-	for _, i := range m.others {
-		if m.detector.Up(i) {
-			m.sendToMember(i, 0, b)
-		}
+	case r == nil || m.losses.detectDataLoss(r.Staged.TargetCoverage()):
+	case m.transfers.install(r):
+		m.resumeAfterTransfer(r.IsLast)
+		m.transfers.continueAfter(r)
+	case r.IsLast && r.Kind == transfer.Backlog: // its earlier ranges may have been new
+		m.resumeAfterTransfer(true)
 	}
 }
 
-// sendConfiguration sends the configuration to a member that has an older one.
-func (m *Machine) sendConfiguration(member int) {
-	m.probe(ProbeConfigurationHanded)
-	m.sendToMember(member, m.latestPosition(), &wire.Configuration{Encoded: m.encoded})
-}
-
-// shareFinalsOfLogs sends the configuration to the other members if it holds the final of a shard log, and the
-// configuration log has no quorum to deliver it. A final starts no epoch, so they would not notice that they have
-// missed it, and their commands would wait.
-func (m *Machine) shareFinalsOfLogs() {
-	if !slices.ContainsFunc(m.configuration.Logs, func(l view.ShardLog) bool { return l.Fixed }) {
-		return
+// resumeAfterTransfer resumes everything that may have been waiting for a range of a state transfer: buffered replicated
+// writes, client requests and, if the transfer has ended, this node's progress report to the Raft log.
+func (m *Machine) resumeAfterTransfer(hasEnded bool) {
+	if hasEnded {
+		m.raft.hastenReport()
 	}
-	if hasMajority, _ := m.raft.majorityStatus(); hasMajority {
-		return
-	}
-	for _, member := range m.others {
-		if p := &m.peers[member]; m.detector.Up(member) && m.mono >= p.nextFinalsAt {
-			p.nextFinalsAt = m.mono + m.config.SuspectAfter
-			m.sendConfiguration(member)
-		}
+	m.commands.unblock()
+	m.replication.applyBufferedBatches()
+	for _, list := range m.waiting.missing {
+		m.router.wakeCallsWaitingFor(list.replica)
 	}
 }

@@ -1,10 +1,12 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -24,15 +26,16 @@ type nodeEnv struct {
 	stage    lifecycleStage
 	refusal  string // message for clients while the stage rejects requests
 
-	wall      int64 // wall time for timestamps; see clockTracker
-	mono      time.Duration
-	durable   Position
-	readOnly  bool           // no records may be written: the disk is full (see Input.Full) or hangs
-	diskHangs bool           // the disk has made nothing durable for a while
-	lowDisk   bool           // see Input.Disk
-	memory    MemoryPressure // includes the effect of a low disk
-	records   RecordPressure
-	out       *Output
+	wall         int64 // wall time for timestamps; see clockTracker
+	mono         time.Duration
+	durable      Position
+	readOnly     bool           // no records may be written: the disk is full (see Input.Full) or hangs
+	diskHangs    bool           // the disk has made nothing durable for a while
+	lowDisk      bool           // see Input.Disk
+	memory       MemoryPressure // includes the effect of a low disk
+	records      RecordPressure
+	snapshotting bool // see Input.Snapshotting
+	out          *Output
 }
 
 // probe records that the rare code path p was reached, by adding p to the output of this Step. Like log, it has
@@ -73,6 +76,8 @@ func (e *nodeEnv) sendWithClusterHeader(c *view.Configuration, address string, r
 // isOutOfSpace reports whether this node has no disk space or memory for replicated writes.
 func (e *nodeEnv) isOutOfSpace() bool { return e.readOnly || e.memory == MemoryFull }
 
+func (e *nodeEnv) heartbeatTimer() timer { return timer(e.nextHeartbeat) }
+
 // lifecycleStage is the lifecycle stage of an incarnation. It determines how requests and messages are handled.
 //
 //	starting ─▶ seeking ─▶ member ─▶ ending ─▶ seeking, as a new incarnation
@@ -94,3 +99,41 @@ func (s lifecycleStage) hasEnded() bool { return s == stageEnding || s == stageD
 
 // isSeekingCluster reports whether the node is looking for a cluster.
 func (s lifecycleStage) isSeekingCluster() bool { return s == stageSeeking || s == stageDeleted }
+
+// formatCount formats a count with a noun, such as "1 node" or "2 nodes".
+func formatCount(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// reportAcceptedWrite adds the write that was made for the client request c to Output.Accepted.
+func (e *nodeEnv) reportAcceptedWrite(c *call, dot causal.Dot) {
+	accepted := AcceptedWrite{Dot: dot, Life: e.identity.Life, Request: c.request}
+	if c.isForwardedByMember() {
+		accepted.Life, accepted.Request = cmp.Or(c.client, c.forwarder), RequestID(c.origin)
+	}
+	e.out.Accepted = append(e.out.Accepted, accepted)
+}
+
+// recordWindow returns how long to keep an idempotency record or a decision. brief is as in hidden.Step.
+func (e *nodeEnv) recordWindow(brief bool) time.Duration {
+	if brief {
+		return min(e.config.RepeatWindow, e.config.Limits.BriefWindow)
+	}
+	return e.config.RepeatWindow
+}
+
+func secondsOf(d time.Duration) uint32 {
+	return uint32((d + time.Second - 1) / time.Second)
+}
+
+// generateIncarnation picks a new random identity for this node: its incarnation id, and its contribution to the
+// cluster secret.
+func (e *nodeEnv) generateIncarnation() {
+	e.identity.Life = view.IncarnationID(e.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
+	for i := range e.identity.Key {
+		e.identity.Key[i] = byte(e.random.Uint64())
+	}
+}

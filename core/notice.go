@@ -1,100 +1,192 @@
 package core
 
 import (
+	"slices"
+	"time"
+
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
+// noticeExchange sends and receives the notices with which members report their clocks, their boot numbers and their
+// shutdown.
+type noticeExchange struct {
+	*placement
+	passes    *antientropy.Verifier
+	raft      *configLog
+	clocks    *clockTracker
+	counters  *requestNumberAllocator
+	dedup     *forwardDeduplicator
+	waiting   *waitingCalls
+	catchUp   *catchUpTracker
+	obstacles *commandObstacles
+
+	stoppedAt time.Duration // when this node announced its shutdown
+}
+
 // sendNotices sends the periodic messages (wire.Notice) that report this node's clock and whether it is shutting down.
 // If the local clock may be wrong, they also request the members' time.
-func (m *Machine) sendNotices() {
-	due, doubtful := m.clocks.scheduleClockReports()
-	for _, i := range m.others {
-		p := &m.peers[i]
+func (nx *noticeExchange) sendNotices() {
+	due, doubtful := nx.clocks.scheduleClockReports()
+	for _, i := range nx.others {
+		p := &nx.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
 		// times of the writes that are forwarded to it are wrong or missing.
-		if due && (doubtful || m.stopping || !m.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && m.detector.Up(i) {
-			m.sendNotice(i, p.estimatePeerClockAt(m.mono), doubtful || m.stopping || !p.isCurrentClockKnown())
+		if due && (doubtful || nx.stopping || !nx.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i) {
+			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), doubtful || nx.stopping || !p.isCurrentClockKnown())
 		}
+	}
+}
+
+// announceShutdown sends the first notices of a shutdown.
+func (nx *noticeExchange) announceShutdown() {
+	nx.stoppedAt = nx.mono
+	if nx.configuration != nil {
+		nx.sendNotices() // at once: the process may exit after this step
 	}
 }
 
 // sendNotice reports this node's clock and shutdown state to a member. peerTime is the current time by that member's
 // clock. The notice carries the local wall clock uncorrected, since the receiver takes the median of all members' own
 // clocks.
-func (m *Machine) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
+func (nx *noticeExchange) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	notice := &wire.Notice{
-		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.currentClockStamp(), Sent: peerTime, Asked: wantReply, Stopping: m.stopping,
-		Parted: m.peers[member].stopping && !m.needsStoppingMember(member),
-		Serial: m.nextSerial(), SeenBoot: m.peers[member].boot,
+		Wall: uint64(max(0, nx.clocks.local+nx.mono.Milliseconds())), Stamp: nx.currentClockStamp(), Sent: peerTime, Asked: wantReply, Stopping: nx.stopping,
+		Parted: nx.peers[member].stopping && !nx.needsStoppingMember(member),
+		Serial: nx.nextSerial(), SeenBoot: nx.peers[member].boot,
 	}
-	if m.configuration.MinRelease >= release.V060 {
-		notice.SeenForward = m.dedup.highestAccepted(m.incarnationOf(member))
+	if nx.configuration.MinRelease >= release.V060 {
+		notice.SeenForward = nx.dedup.highestAccepted(nx.incarnationOf(member))
 	}
-	m.sendToMember(member, 0, notice)
+	nx.sendToMember(member, 0, notice)
 }
 
 // looksOutdated reports whether n, a notice without a serial, would wrongly begin or end a shutdown. That is assumed if
 // it comes from another process than the last notice, and was sent before the last such change. The send time is the
 // time of this node that n echoes or, if it echoes none, its wall clock.
-func (m *Machine) looksOutdated(p *peerState, n *wire.Notice) bool {
+func (nx *noticeExchange) looksOutdated(p *peerState, n *wire.Notice) bool {
 	switch {
 	case p.boot != 0 || n.Stopping == p.stopping || p.latest == 0 || !clocksDisagree(p.latest.Since(n.Stamp), 0):
 		return false
 	case n.Sent == 0:
 		return n.Wall < p.latestWall
 	default:
-		return !m.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
+		return !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
 	}
 }
 
 // receiveNotice handles the message in which a member reports its clock or announces its shutdown. The member's clock
 // is recorded only if the message arrived promptly enough.
-func (m *Machine) receiveNotice(from int, n *wire.Notice) {
-	p := &m.peers[from]
-	m.counters.skipPast(n.SeenForward)
-	m.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
-	if !m.checkBootNumber(from, n.Serial) {
+func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice) {
+	p := &nx.peers[from]
+	nx.counters.skipPast(n.SeenForward)
+	nx.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
+	if !nx.checkBootNumber(from, n.Serial) {
 		return
 	}
-	if m.looksOutdated(p, n) {
+	if nx.looksOutdated(p, n) {
 		// The message looks old, but perhaps only because the sender's estimate of this node's clock is wrong. Request
 		// its time: the response echoes this node's clock reading exactly.
-		if p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
-			m.sendNotice(from, n.Stamp, true)
+		if p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
+			nx.sendNotice(from, n.Stamp, true)
 		}
 		return
 	}
 	wasStopping := p.stopping
 	overtaken := !p.applyNotice(n)
 	if !overtaken {
-		p.ackedStop = n.Parted && (p.ackedStop || m.wasSentAfterShutdownBegan(n.Sent))
+		p.ackedStop = n.Parted && (p.ackedStop || nx.wasSentAfterShutdownBegan(n.Sent))
 	}
 	if p.stopping != wasStopping {
-		if p.stopsAt = m.mono; m.monitor != nil {
-			m.monitor.SetStopping(from, p.stopping)
+		if p.stopsAt = nx.mono; nx.monitor != nil {
+			nx.monitor.SetStopping(from, p.stopping)
 		}
 	}
 	if p.stopping && !wasStopping {
-		m.raft.ExpectShutdown(consensus.ID(m.incarnationOf(from)))
+		nx.raft.ExpectShutdown(consensus.ID(nx.incarnationOf(from)))
 	}
-	p.knowsUs = p.knowsUs || m.isTimestampFromThisProcess(n.Sent)
+	p.knowsUs = p.knowsUs || nx.isTimestampFromThisProcess(n.Sent)
 	if n.Asked {
-		m.sendNotice(from, n.Stamp, !p.isCurrentClockKnown() && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval))
+		nx.sendNotice(from, n.Stamp, !p.isCurrentClockKnown() && p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval))
 	}
-	if !overtaken && !n.Asked && n.Sent != 0 && m.wasInFlightTooLong(n.Sent) && p.allowClockResync(m.mono, m.config.HeartbeatInterval) {
-		m.sendNotice(from, n.Stamp, true)
+	if !overtaken && !n.Asked && n.Sent != 0 && nx.wasInFlightTooLong(n.Sent) && p.allowClockResync(nx.mono, nx.config.HeartbeatInterval) {
+		nx.sendNotice(from, n.Stamp, true)
 	}
 	switch {
 	case overtaken || n.Sent == 0:
 		return
-	case !m.wasInFlightTooLong(n.Sent):
-		p.updateClockOffsets(n, m.mono)
-	case !p.clockKnown && m.isEchoedTimeAtOrAfter(n.Sent, max(0, m.mono-maxClockSkew/2)):
-		p.updateWallOffset(n, m.mono) // too slow for the send times of writes, but precise enough to detect a wrong clock
+	case !nx.wasInFlightTooLong(n.Sent):
+		p.updateClockOffsets(n, nx.mono)
+	case !p.clockKnown && nx.isEchoedTimeAtOrAfter(n.Sent, max(0, nx.mono-maxClockSkew/2)):
+		p.updateWallOffset(n, nx.mono) // too slow for the send times of writes, but precise enough to detect a wrong clock
 	default:
 		return
 	}
-	m.clocks.agreeOnMedianTime()
+	nx.clocks.agreeOnMedianTime()
+}
+
+// checkBootNumber reports whether a message with the serial s comes from the latest known boot of its sender. If not,
+// it sends that boot number to the sender, which may be a new process with a slow clock.
+func (nx *noticeExchange) checkBootNumber(from int, s wire.Serial) bool {
+	p := &nx.peers[from]
+	if s.Boot > p.boot {
+		nx.passes.RestartWith(from) // it may have come back with an older disk
+		if p.beginBoot(s.Boot); nx.monitor != nil {
+			nx.monitor.Restarted(nx.mono, from)
+		}
+	} else if s.Boot < p.boot && p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
+		nx.sendNotice(from, 0, false)
+	}
+	return s.Boot == p.boot
+}
+
+// correctBootNumber raises this node's boot number if a peer has seen a higher one from an earlier process. The node
+// then repeats the messages that its peers have ignored.
+func (nx *noticeExchange) correctBootNumber(seen uint64) {
+	if seen > nx.serial.Boot {
+		nx.raiseBootNumber(seen)
+		nx.clocks.hastenReports()
+		nx.catchUp.requestReportsFromReplicas()
+	}
+}
+
+// wasSentAfterShutdownBegan reports whether sent, a reading of this node's clock that a peer has echoed, was taken
+// after this node announced its current shutdown. An acknowledgment of an earlier shutdown does not cover the requests
+// that the peer has forwarded since.
+func (nx *noticeExchange) wasSentAfterShutdownBegan(sent wire.Stamp) bool {
+	return nx.stopping && nx.isEchoedTimeAtOrAfter(sent, nx.stoppedAt)
+}
+
+// needsStoppingMember reports whether this node needs a member that is shutting down to keep running: to reply to a
+// forwarded call, to commit a command that was logged before the shutdown was announced, or to seal a log after a
+// change of owners.
+func (nx *noticeExchange) needsStoppingMember(member int) bool {
+	life, since := nx.incarnationOf(member), nx.peers[member].stopsAt
+	waits := func(c *call) bool {
+		return c.lastForwardTarget() == life || c.state == callAwaitingVotes && c.decided && c.since <= since
+	}
+	return slices.ContainsFunc(nx.waiting.timers.Items(), waits) || nx.mono-since < nx.config.ForwardTimeout && nx.obstacles.isHandoverInProgress()
+}
+
+// sendTimeForForwardedWrite returns the send time to put in the message that forwards c: the current time by the
+// receiving member's clock. It returns zero if the message should carry no time. It requests a clock that is unknown.
+func (nx *noticeExchange) sendTimeForForwardedWrite(c *call, member int) wire.Stamp {
+	if c.isForwardedByMember() && c.sent == 0 {
+		return 0 // the original sender, which counts the attempts, has omitted the time
+	}
+	if !c.op.Writes() || c.isImport() || c.tries > maxStampedForwards {
+		return 0
+	}
+	p := &nx.peers[member]
+	if !p.clockKnown && !c.condition.Asked && (c.tries <= 1 || p.latest == 0) {
+		// This node's own stamp looks old to the member, which returns the write after it has reported its clock. If
+		// that report was too slow to be used, further attempts would not do better.
+		if p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
+			nx.sendNotice(member, 0, true)
+		}
+		return nx.currentClockStamp()
+	}
+	return p.estimatePeerClockAt(nx.mono)
 }

@@ -1,37 +1,36 @@
 package core
 
-import (
-	"time"
-)
+import "time"
 
 // pauseThreshold is how late a wake-up may be before the node considers itself paused.
 const pauseThreshold = 250 * time.Millisecond
 
 // detectPause checks whether this node was paused: the wake-up is late, or the wall clock has advanced without the
 // monotonic clock, as after a suspend. After a pause, writes wait briefly so that the node can learn which clients
-// have left.
-func (m *Machine) detectPause(wall int64) {
-	gap := time.Duration(wall-m.mono.Milliseconds()-m.clocks.local) * time.Millisecond
-	late := m.mono - max(m.dueAt, m.lastStepAt) // the requested wake-up time may have been in the past
-	if m.dueAt == 0 || late <= pauseThreshold && gap <= time.Second {
-		return
+// have left. wasAway reports that the other members have treated this node as down.
+func (cu *catchUpTracker) detectPause(wall int64) (paused, wasAway bool) {
+	gap := time.Duration(wall-cu.mono.Milliseconds()-cu.clocks.local) * time.Millisecond
+	late := cu.mono - max(cu.dueAt, cu.lastStepAt) // the requested wake-up time may have been in the past
+	if cu.dueAt == 0 || late <= pauseThreshold && gap <= time.Second {
+		return false, false
 	}
-	m.pauseDelayUntil = m.mono + m.config.HeartbeatInterval/4
-	m.disk.since = 0 // the disk may have caught up during the pause
-	if m.monitor != nil {
-		m.monitor.Resume(m.mono)
+	cu.pauseDelayUntil = cu.mono + cu.config.HeartbeatInterval/4
+	if cu.monitor != nil {
+		cu.monitor.Resume(cu.mono)
 	}
-	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
-		// The pause was so long that the other members have treated this node as down, so contact them at once.
-		m.discovery.wasAway, m.nextHeartbeat = true, m.mono
-		m.resumedAt = m.serial.Counter
-		for i := range m.peers {
-			m.peers[i].fresh = false
+	if wasAway = max(late, gap) > cu.config.SuspectAfter && cu.configuration != nil; wasAway {
+		cu.resumedAt = cu.serial.Counter
+		for i := range cu.peers {
+			cu.peers[i].fresh = false
 		}
-		m.beginCatchUp(m.pauseDelayUntil)
+		cu.beginCatchUp(cu.pauseDelayUntil)
 	}
+	return true, wasAway
 }
 
 // isWriteDelayAfterPauseOver reports whether the short delay of client writes that follows a pause of the process has
 // ended.
-func (m *Machine) isWriteDelayAfterPauseOver() bool { return m.mono >= m.pauseDelayUntil }
+func (cu *catchUpTracker) isWriteDelayAfterPauseOver() bool { return cu.mono >= cu.pauseDelayUntil }
+
+// expectStepAt records the time at which the machine has requested its next Step.
+func (cu *catchUpTracker) expectStepAt(t time.Duration) { cu.dueAt = t }

@@ -1,13 +1,11 @@
 package core
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/internal/health"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -254,38 +252,27 @@ func (pl *placement) findMissingWriteInSlots(slots *shard.Set, have, need causal
 	return causal.Dot{}, false
 }
 
-// checkPlacement returns an error if the state that this node caches about its membership and shards differs from what
-// the cluster configuration implies.
-func (m *Machine) checkPlacement() error {
-	has := m.store.Applied().Slots()
-	again := placement{nodeEnv: &m.nodeEnv, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}
-	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]siblingReplica, 0, len(m.recipients)), make([]siblingReplica, 0, len(m.sources))
-	again.updateOwnAssignments()
-	again.updateReplicationPeers(has)
-	held, growing := shard.Set{}, again.unsealedLogSlots()
-	for _, a := range again.own {
-		held = held.Union(&a.Slots)
-		if a.Stage != view.Closed {
-			growing = growing.Union(&a.Slots)
-		}
+// isCopyingOwnShard reports whether this node is still fetching the data of the shard that it is assigned to. Slots
+// that it gains through a reshard do not count.
+func (pl *placement) isCopyingOwnShard() bool {
+	return slices.ContainsFunc(pl.own, func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
+}
+
+// decodeConfiguration decodes a configuration. It returns nil if the data is malformed or belongs to another cluster.
+func (pl *placement) decodeConfiguration(encoded []byte) *view.Configuration {
+	r := codec.NewReader(encoded)
+	c := view.ReadConfiguration(&r)
+	if r.Close() != nil || c.Cluster != pl.configuration.Cluster {
+		pl.probe(ProbeForeignMessage)
+		return nil
 	}
-	switch {
-	case !bytes.Equal(m.encoded, view.AppendConfiguration(make([]byte, 0, len(m.encoded)), m.configuration)):
-		return errors.New("cached encoding of the configuration is stale")
-	case m.self != again.self || !slices.Equal(m.others, again.others) || len(m.peers) != len(m.configuration.Members):
-		return fmt.Errorf("cached membership is stale: this node has index %d among %d members, want index %d among %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
-	case !slices.Equal(m.own, again.own) || m.serving != again.serving || m.servedShard != again.servedShard || m.replica != again.replica:
-		return fmt.Errorf("this node's cached shard assignments differ from the configuration: its replica id is %d, want %d", m.replica, again.replica)
-	case has != held:
-		return fmt.Errorf("the slots in the local store differ from those assigned to this node (%d stored, %d assigned)", has.Len(), held.Len())
-	case m.active != growing:
-		return fmt.Errorf("the cached set of slots that this node serves or copies differs from the configuration (%d slots, want %d)", m.active.Len(), growing.Len())
-	case !has.Contains(&m.complete):
-		return errors.New("some slots are marked as completely copied, but the local store does not hold them")
-	case !slices.Equal(m.recipients, again.recipients):
-		return fmt.Errorf("replication recipients are %v, want %v", m.recipients, again.recipients)
-	case !slices.Equal(m.sources, again.sources):
-		return fmt.Errorf("state transfer sources are %v, want %v", m.sources, again.sources)
+	return c
+}
+
+func memberAddresses(c *view.Configuration) []string {
+	addresses := make([]string, len(c.Members))
+	for i := range c.Members {
+		addresses[i] = c.Members[i].Address
 	}
-	return nil
+	return addresses
 }

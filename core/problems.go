@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -38,23 +39,13 @@ const (
 	ProblemMissingReplica     ProblemKind = "missing-replica"     // no spare has taken the place of an evicted member
 )
 
-// Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
-func (m *Machine) Problems() (problems []Problem) {
-	for i := range m.problems.open {
-		if p := &m.problems.open[i]; len(p.warned) > 0 && m.configuration != nil {
-			problems = append(problems, Problem{Kind: p.kind, Member: p.member, Shard: p.shard, Text: p.describe()})
-		}
-	}
-	return problems
-}
-
 // problemTracker finds problems, and warns once they have lasted for a while.
 type problemTracker struct {
 	*placement
-	commands *commandQueue
 	lag      *lagTracker
 	replacer *memberReplacer
 	verifier *replicaVerifier
+	logs     *shardlog.Logs
 
 	open    []openProblem
 	spare   []openProblem // reused by look
@@ -189,7 +180,7 @@ func describeRoute(c *view.Configuration, route *wire.Route) string {
 }
 
 func (t *problemTracker) findProblemsOfShards() {
-	if l := t.commands.logs.Open(); l != nil && !t.commands.logs.IsQuorumAvailable(l.ShardLog) {
+	if l := t.logs.Open(); l != nil && !t.logs.IsQuorumAvailable(l.ShardLog) {
 		id, unavailable := l.Shard, t.unavailableVoters(l.ShardLog)
 		t.add(problemSubject{what: "the quorum of shard ", shard: id}, ProblemNoQuorum, t.config.HeartbeatInterval, func() string {
 			return fmt.Sprintf("%s has no quorum of shard %s, and serves only plain requests for it; unavailable: %s", t.config.Address, id, unavailable)
@@ -203,4 +194,63 @@ func (t *problemTracker) findProblemsOfShards() {
 			})
 		}
 	}
+}
+
+// findIncompleteRestores adds ProblemRestoreIncomplete if the configuration has it.
+func (t *problemTracker) findIncompleteRestores() {
+	c := t.configuration
+	ids := c.IncompleteRestores()
+	if len(ids) == 0 {
+		return
+	}
+	format, patience := restoreIntoRunningCluster, time.Duration(0)
+	if c.AwaitsRestore() {
+		format, patience = restoreIntoNewCluster, t.config.SuspectAfter // the initial members report one after another
+	}
+	if c.HasLostImports() {
+		format = restoreWithLostImports
+	}
+	t.add(problemSubject{what: "the restore"}, ProblemRestoreIncomplete, patience, func() string {
+		return fmt.Sprintf(format, c.DescribeIncompleteRestores(), strings.Join(ids, ","))
+	})
+}
+
+const (
+	restoreIntoNewCluster = "the cluster serves no keys, because its restore is incomplete: %s. For one node at a time that has a wrong part " +
+		"or none: stop it, empty its data directory, run kvnode restore there with a missing part, and start it again. " +
+		"To serve the data as it is, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
+	restoreWithLostImports = "the cluster serves no keys, because its restore is incomplete: %s. Stop all nodes, empty their data " +
+		"directories, and restore again. To serve the data as it is, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
+	restoreIntoRunningCluster = "a restore is incomplete: %s. Run kvnode restore for each missing part, and let a new node join from that " +
+		"directory. To do without them, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
+)
+
+// findProblemsOfReplacements adds the replacements that the leader of the configuration log cannot complete.
+func (t *problemTracker) findProblemsOfReplacements() {
+	r, patience := t.replacer, t.config.SuspectAfter+t.config.HeartbeatInterval // longer than a poll
+	if !r.isInCharge() {
+		return
+	}
+	for _, life := range r.overdue() {
+		subject, text := problemSubject{what: "the replacement of ", member: t.addressOf(t.configuration.MemberOf(life))}, r.describeDelay(life)
+		t.add(subject, ProblemReplacementBlocked, patience, func() string { return text })
+	}
+	for i, place := range t.configuration.Vacancies {
+		if !slices.ContainsFunc(t.configuration.Vacancies[:i], func(v view.Vacancy) bool { return v.Shard == place.Shard }) {
+			text := r.describeVacancy(place)
+			t.add(problemSubject{what: "the missing replica of shard ", shard: place.Shard}, ProblemMissingReplica, patience, func() string { return text })
+		}
+	}
+}
+
+// findRepairs adds the problem of recent repairs.
+func (t *problemTracker) findRepairs() {
+	count := t.verifier.unreviewed
+	if count == 0 || t.mono-t.verifier.repairedAt >= repairReportedFor {
+		return
+	}
+	t.add(problemSubject{what: "the data of ", member: t.config.Address}, ProblemReplicasDiffered, 0, func() string {
+		return fmt.Sprintf("%s differed from another replica, and has repaired %s: a disk of its shard has lost data or was rolled back; run kvnode verify",
+			t.config.Address, formatCount(int(count), "key"))
+	})
 }

@@ -16,12 +16,6 @@ import (
 // A quorum read is a command that logs nothing: the leader evaluates it after a barrier. It waits for the transactions
 // that have locked its keys in order to write them, because these may have committed (§22).
 
-// isQuorumRead reports whether c is a read that the leader of its shard serves.
-func (c *call) isQuorumRead() bool { return c.condition.Asked && c.op == wire.OpGet }
-
-// isProxiedRead reports whether another replica has passed on the read c, and needs its result only if it has one now.
-func (c *call) isProxiedRead() bool { return c.noWait && !c.op.Writes() && !c.condition.Asked }
-
 // runRead evaluates a quorum read.
 func (cmd *command) runRead() {
 	switch c := cmd.call; {

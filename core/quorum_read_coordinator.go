@@ -21,33 +21,33 @@ import (
 const reasonReadsUpgrading = "Reads with a quorum begin when all members are up and run release 0.6.0 or later"
 
 // startQuorumRead starts a client's read with Request.Quorum.
-func (m *Machine) startQuorumRead(c *call) {
-	if m.configuration.MinRelease < release.V060 {
-		m.respond(c, callResult{status: wire.StatusTooOld, reason: reasonReadsUpgrading})
+func (rt *callRouter) startQuorumRead(c *call) {
+	if rt.configuration.MinRelease < release.V060 {
+		rt.responder.respond(c, callResult{status: wire.StatusTooOld, reason: reasonReadsUpgrading})
 		return
 	}
 	if c.op == wire.OpGet {
 		c.condition = Condition{Asked: true}
-		m.routeCall(c)
+		rt.routeCall(c)
 		return
 	}
 	q, err := wire.ReadListing(c.value)
 	if err != nil || !slices.IsSorted(q.Keys) || slices.ContainsFunc(q.Keys, shard.IsSystemKey[string]) {
-		m.respond(c, callResult{status: wire.StatusInvalid, reason: "The read is malformed"})
+		rt.responder.respond(c, callResult{status: wire.StatusInvalid, reason: "The read is malformed"})
 		return
 	}
 	id := c.request
-	r := &quorumRead{placement: &m.placement, keys: q.Keys, prefix: q.Prefix, bytes: max(q.Limit, 1)}
+	r := &quorumRead{placement: rt.placement, keys: q.Keys, prefix: q.Prefix, bytes: max(q.Limit, 1)}
 	r.task = internalTask{
-		taskRunner: &m.tasks, seen: c.context.Clone(),
-		until: m.mono + m.config.ForwardTimeout, limit: m.mono + m.config.DependencyWait + 2*m.config.ForwardTimeout,
+		taskRunner: rt.tasks, seen: c.context.Clone(),
+		until: rt.mono + rt.config.ForwardTimeout, limit: rt.mono + rt.config.DependencyWait + 2*rt.config.ForwardTimeout,
 	}
-	m.tasks.onCancel[id] = r.cancel
+	rt.tasks.watchClient(id, r.cancel)
 	r.respond = func(result callResult) {
-		delete(m.tasks.onCancel, id)
-		m.respond(&call{op: wire.OpList, request: id, timerIndex: -1, waitIndex: -1}, result)
+		rt.tasks.unwatchClient(id)
+		rt.responder.respond(&call{op: wire.OpList, request: id, waitState: notWaiting()}, result)
 	}
-	m.tasks.enqueue(r.attempt)
+	rt.tasks.enqueue(r.attempt)
 }
 
 // quorumRead coordinates a quorum read of several keys. Without keys, it collects the position of every shard's log.

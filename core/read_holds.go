@@ -7,8 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // readHolds lets a read of several keys finish although its keys keep changing: the leader briefly delays the
@@ -71,23 +69,4 @@ type heldReading struct {
 	log     causal.ReplicaID
 	applied causal.Coverage // the store's applied vectors
 	expires hlc.Time        // when the first of the values expires, or zero
-}
-
-// isStillValid reports whether the second round of a read may return first, although plain writes have changed its
-// keys. No command has changed them, since this leader has held them in one term. The values of the other shards must
-// not depend on those plain writes. No context names a deletion whose tombstone is gone, so the watermark stands in for
-// these.
-func (cmd *command) isStillValid(first *heldReading) bool {
-	next := cmd.firstDot()
-	if first.Unsettled || first.log != next.Replica || first.Next/wire.IDsPerTerm != next.Seq/wire.IDsPerTerm ||
-		first.expires != 0 && first.expires <= max(cmd.time, cmd.context.Clock) {
-		return false
-	}
-	return !slices.ContainsFunc(cmd.call.step.Keys, func(key string) bool {
-		slot := shard.SlotOf(key)
-		had := first.applied.At(slot).Clone().Raise(next)
-		_, missing := cmd.configuration.Missing(slot, had, cmd.call.context.Vector)
-		_, collected := cmd.configuration.Missing(slot, had, cmd.collector.watermark.Vector)
-		return missing || collected
-	})
 }

@@ -1,13 +1,33 @@
 package core
 
-import (
-	"slices"
-
-	"github.com/sequitur-kv/sequitur/core/view"
-)
-
 // A node is ready when a rolling restart may stop the next node: it has its data, and it takes part in all quorums
 // (§26).
+
+// readinessTracker finds out when this node can first vote on conditional writes.
+type readinessTracker struct {
+	*nodeEnv
+	*placement
+	clocks    *clockTracker
+	catchUp   *catchUpTracker
+	obstacles *commandObstacles
+
+	votingReady bool // this node has been able to vote during this boot
+}
+
+// updateVotingReadiness sets votingReady once this node can vote on conditional writes, so that its shard could decide
+// them without one of the other owners. That also requires that the members know that this node is back. It does not
+// wait for members that are down.
+func (rd *readinessTracker) updateVotingReadiness() {
+	if rd.votingReady || rd.configuration == nil || rd.catchUp.catchingUp || !rd.clocks.confirmed || rd.isCopyingOwnShard() {
+		return
+	}
+	for _, i := range rd.others {
+		if rd.isPeerAvailable(i) && !rd.peers[i].knowsUs && rd.mono-rd.clocks.unconfirmedAt < rd.config.SuspectAfter {
+			return
+		}
+	}
+	rd.votingReady = !rd.obstacles.isHandoverInProgress()
+}
 
 // NotReadyReason returns the reason why this node is not ready, or "" if it is ready.
 func (m *Machine) NotReadyReason() string {
@@ -15,41 +35,20 @@ func (m *Machine) NotReadyReason() string {
 		return reason
 	}
 	switch {
-	case m.restoreWait != "":
-		return m.restoreWait
+	case m.imports.restoreWait != "":
+		return m.imports.restoreWait
 	case m.isCopyingOwnShard():
 		return "This node is copying its shard from other nodes"
-	case m.diskHangs, m.readOnly && m.catchingUp: // it cannot catch up until it can write
+	case m.diskHangs, m.readOnly && m.catchUp.catchingUp: // it cannot catch up until it can write
 		return m.describeOutOfSpace(m.self)
 	case !m.clocks.confirmed:
 		return "This node is comparing its clock with the clocks of other nodes"
-	case m.catchingUp:
+	case m.catchUp.catchingUp:
 		return "This node is catching up on the writes that it missed"
 	case !m.raft.isVoterSetReady():
 		return "This node has no vote yet in the configuration log, which decides membership changes and reshards"
-	case !m.votingReady:
+	case !m.readiness.votingReady:
 		return "This node cannot vote on conditional writes yet"
 	}
 	return ""
-}
-
-// updateVotingReadiness sets votingReady once this node can vote on conditional writes, so that its shard could decide
-// them without one of the other owners. That also requires that the members know that this node is back. It does not
-// wait for members that are down.
-func (m *Machine) updateVotingReadiness() {
-	if m.votingReady || m.configuration == nil || m.catchingUp || !m.clocks.confirmed || m.isCopyingOwnShard() {
-		return
-	}
-	for _, i := range m.others {
-		if m.isPeerAvailable(i) && !m.peers[i].knowsUs && m.mono-m.clocks.unconfirmedAt < m.config.SuspectAfter {
-			return
-		}
-	}
-	m.votingReady = !m.commands.isHandoverInProgress()
-}
-
-// isCopyingOwnShard reports whether this node is still fetching the data of the shard that it is assigned to. Slots
-// that it gains through a reshard do not count.
-func (m *Machine) isCopyingOwnShard() bool {
-	return slices.ContainsFunc(m.own, func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
 }

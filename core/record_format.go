@@ -1,13 +1,9 @@
 package core
 
 import (
-	"slices"
-	"strings"
+	"fmt"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // The first byte of a disk record's key identifies the kind of record (SPEC §29).
@@ -41,28 +37,16 @@ const (
 	newestSchema    = namesSchema
 )
 
-func (m *Machine) persistIncarnation() {
-	m.incarnationUnsaved = false
-	m.requireSchema(firstSchema)
-	m.incarnationSavedAt = m.addRecord(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(m.identity.Life)), m.identity.Key[:]...))
+// isLogEntryRecord reports whether the record with the given key holds a shard log entry.
+func isLogEntryRecord(key []byte) bool {
+	if len(key) == 0 || key[0] != recordShardLog {
+		return false
+	}
+	id := codec.NewReader(key[1:])
+	id.Uint() // the log
+	return id.Remaining() > 0
 }
 
-func (m *Machine) persistMemberAddresses() {
-	m.addRecord(recordAddresses, nil, codec.AppendStrings(nil, m.config.View))
-}
-
-// AppendState appends a canonical encoding of the externally visible state, for digests and for comparing machines.
-func (m *Machine) AppendState(buf []byte) []byte {
-	buf = codec.AppendFixed64(buf, uint64(m.identity.Life))
-	if m.configuration != nil {
-		buf = view.AppendConfiguration(buf, m.configuration)
-	}
-	buf = codec.AppendUint(buf, uint64(m.position))
-	buf = codec.AppendUint(buf, uint64(m.clock.Highest()))
-	buf = causal.AppendCoverage(buf, m.store.Applied())
-	versions := slices.SortedFunc(m.store.Versions, func(a, b *store.Version) int { return strings.Compare(a.Key, b.Key) })
-	for _, v := range versions {
-		buf = store.AppendVersion(buf, v)
-	}
-	return buf
+func malformedRecordError(class error, record Record) error {
+	return fmt.Errorf("%w: malformed record of kind %q", class, record.Key[0])
 }

@@ -1,11 +1,13 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
@@ -167,4 +169,50 @@ func (av *advertisedVector) checkNotAheadOfAppliedWrites(have causal.Coverage, p
 		return fmt.Errorf("this node has applied the writes %v, but advertises more to its peers: %v", have, av.have)
 	}
 	return nil
+}
+
+// promiseBound limits the promises (§18) that this incarnation has made, unless its disk has lost data. At a restart
+// that is the hybrid clock. A node that was rolled back may advance its clock and restart again before it meets a peer,
+// so the bound has a record of its own until the next promise.
+type promiseBound struct {
+	upTo   hlc.Time
+	epoch  uint64 // of the configuration at that time
+	ownSeq uint64 // of this node's last write at that time
+	made   bool   // this process makes promises
+	saved  bool   // the record exists
+}
+
+// savePromiseBound must be called whenever the hybrid clock is persisted.
+func (rs *replicaState) savePromiseBound() {
+	if p := &rs.promises; !p.made && !p.saved && rs.configuration != nil && rs.configuration.MinRelease >= release.V060 {
+		p.saved = true
+		rs.addRecord(recordPromiseBound, nil, codec.AppendUint(codec.AppendUint(codec.AppendUint(nil, uint64(p.upTo)), p.epoch), p.ownSeq))
+	}
+}
+
+func (rs *replicaState) deletePromiseBound() {
+	rs.promises.made, rs.promises.saved = true, false
+	rs.addRecord(recordPromiseBound, nil, nil)
+}
+
+// mergeVersion merges v into the local store, and persists the key's version if it changed.
+func (rs *replicaState) mergeVersion(v *store.Version, position Position) {
+	switch rs.store.PutIfNewer(v, uint64(position)) {
+	case store.Stored:
+		rs.persistVersion(v)
+	case store.Joined:
+		joined, _ := rs.store.Lookup(v.Key)
+		rs.persistVersion(joined)
+	case store.Loser:
+		rs.probe(ProbeConcurrentResolved)
+	case store.Present:
+	}
+}
+
+// mergeOptional is like store.MergeVersions, but either version may be nil.
+func mergeOptional(here, v *store.Version) *store.Version {
+	if here == nil || v == nil {
+		return cmp.Or(here, v)
+	}
+	return store.MergeVersions(here, v)
 }

@@ -32,16 +32,16 @@ type deferral struct {
 
 // sendDeferrals renews this node's deferrals. It names only slots in which a writer's stream is stalled, so that a
 // transfer of other writes does not delay the stream.
-func (m *Machine) sendDeferrals() {
-	if m.configuration.MinRelease < release.V060 || m.transfers.receiver.IsIdle() {
+func (sr *streamReceiver) sendDeferrals() {
+	if sr.configuration.MinRelease < release.V060 || sr.transfers.receiver.IsIdle() {
 		return
 	}
-	later := m.transfers.receiver.NotDueWithin(deferralLead*m.config.HeartbeatInterval, m.mono, m.store.Applied())
-	for i := 0; i < len(m.streams) && !later.IsEmpty(); i++ {
-		s := &m.streams[i]
-		slots := later.Intersect(new(s.stalledSlots(m.store.Applied())))
-		if writer := m.configuration.MemberOf(s.life); writer >= 0 && m.detector.Up(writer) && !slots.IsEmpty() {
-			m.sendToMember(writer, 0, &wire.Deferral{Slots: slots})
+	later := sr.transfers.receiver.NotDueWithin(deferralLead*sr.config.HeartbeatInterval, sr.mono, sr.store.Applied())
+	for i := 0; i < len(sr.streams) && !later.IsEmpty(); i++ {
+		s := &sr.streams[i]
+		slots := later.Intersect(new(s.stalledSlots(sr.store.Applied())))
+		if writer := sr.configuration.MemberOf(s.life); writer >= 0 && sr.detector.Up(writer) && !slots.IsEmpty() {
+			sr.sendToMember(writer, 0, &wire.Deferral{Slots: slots})
 		}
 	}
 }
@@ -61,16 +61,4 @@ func (s *replicationStream) stalledSlots(applied causal.Coverage) (stalled shard
 		}
 	}
 	return stalled
-}
-
-func (m *Machine) receiveDeferral(from int, d *wire.Deferral) {
-	m.peers[from].deferred = deferral{slots: d.Slots, until: m.mono + deferralLifetime*m.config.HeartbeatInterval}
-}
-
-// slotsToReplicate returns the slots that a batch for the recipient to names.
-func (m *Machine) slotsToReplicate(to *siblingReplica) shard.Set {
-	if d := &m.peers[to.member].deferred; m.mono < d.until {
-		return to.slots.Minus(&d.slots)
-	}
-	return to.slots
 }

@@ -98,8 +98,3 @@ func (r *logReplica) Note(e shardlog.Event) {
 		shardlog.Transferred: ProbeLeadershipTransferred, shardlog.UnknownLog: ProbeMandateForeign, shardlog.UnknownVoter: ProbeForeignMessage,
 	}[e])
 }
-
-// isVoterAvailable reports whether a member can be expected to vote in a shard log, and to accept its entries.
-func (pl *placement) isVoterAvailable(member int) bool {
-	return member == pl.self || pl.canPeerAcceptWrites(member)
-}

@@ -9,8 +9,7 @@ import (
 
 // An echoed stamp counts for this process, or this shutdown, only if it falls within it.
 func TestEchoedStamps(t *testing.T) {
-	m := &Machine{}
-	m.mono, m.stopping, m.stoppedAt = time.Minute, true, time.Minute-time.Second
+	m := noticeExchange{placement: &placement{nodeEnv: &nodeEnv{mono: time.Minute, stopping: true}}, stoppedAt: time.Minute - time.Second}
 	for _, test := range []struct {
 		age            time.Duration
 		ofBoot, ofStop bool

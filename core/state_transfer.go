@@ -17,10 +17,6 @@ import (
 // their ranges, and responds to the pulls of other nodes. Package transfer schedules the pulls.
 type transferManager struct {
 	*replicaState
-	host interface {
-		detectDataLoss(causal.Coverage) bool
-		resumeAfterTransfer(hasEnded bool)
-	}
 	collector *tombstoneCollector
 	receiver  *transfer.Receiver
 	logged    string // the last alarm about ownerless slots
@@ -54,6 +50,9 @@ func (tm *transferManager) Progress() transfer.Progress { return tm.receiver.Pro
 
 // abortAll abandons all transfers, and reports whether any versions had arrived. The installed ranges stay.
 func (tm *transferManager) abortAll() (hadVersions bool) { return tm.receiver.Reset() }
+
+// timer is due when a pull must be repeated or given up.
+func (tm *transferManager) timer() timer { return timer(tm.receiver.NextWakeTime(never)) }
 
 // advance gives up the transfers whose sources do not respond, and sends the pulls that are due.
 func (tm *transferManager) advance() {
@@ -130,10 +129,10 @@ func (tm *transferManager) sendPull(p transfer.Pull) {
 	tm.sendToMember(p.Source, after, body)
 }
 
-// receivePart handles one part of an incoming transfer, and installs the slots that it completes.
-func (tm *transferManager) receivePart(from int, epoch uint64, s *wire.State) {
+// receivePart handles one part of an incoming transfer, and returns the range of slots that it completes, or nil.
+func (tm *transferManager) receivePart(from int, epoch uint64, s *wire.State) *transfer.Range {
 	if epoch != tm.configuration.Epoch {
-		return
+		return nil
 	}
 	result := tm.receiver.Receive(tm.mono, from, s, tm.isRetired)
 	switch {
@@ -147,34 +146,25 @@ func (tm *transferManager) receivePart(from int, epoch uint64, s *wire.State) {
 	tm.redirect(transfer.Backlog)
 	tm.redirect(transfer.Full)
 	tm.sendPulls() // first, since the installation may start a repair that holds back the long transfers
-	if r := result.Range; r != nil {
-		if r.Kind != transfer.Full {
-			tm.updateBackoff(r)
-		}
-		tm.install(r)
+	if r := result.Range; r != nil && r.Kind != transfer.Full {
+		tm.updateBackoff(r)
 	}
+	return result.Range
 }
 
-// install applies a range to the local store, and persists it atomically.
-func (tm *transferManager) install(r *transfer.Range) {
+// install applies a range to the local store, and persists it atomically. It reports whether anything was new.
+func (tm *transferManager) install(r *transfer.Range) bool {
 	to, full := r.Staged.TargetCoverage(), r.Kind == transfer.Full
-	if tm.host.detectDataLoss(to) {
-		return
-	}
 	had := tm.store.Applied().At(r.WantSlot).Covers(r.Want)
 	if tm.store.Applied().CoversAll(to) && r.Staged.Len() == 0 && !full {
-		if r.IsLast && r.Kind == transfer.Backlog { // its earlier ranges may have been new
-			tm.host.resumeAfterTransfer(true)
-		}
-		return
+		return false
 	}
 	position := tm.markDirty()
 	tm.unsynced = append(tm.unsynced, installedRange{position: position, slots: r.Slots, bytes: r.Staged.Bytes()})
 	tm.clock.Observe(r.Staged.Clock())
 	if full {
 		tm.complete, tm.voided = tm.complete.Union(&r.Whole), tm.voided.RemoveSlots(&r.Whole)
-		tm.collector.expiredUpTo = max(tm.collector.expiredUpTo, tm.collector.watermark.Clock) // the source may have dropped their tombstones
-		tm.collector.rescan = tm.collector.rescan || tm.collector.dropBelow != 0               // or it may have sent tombstones that can be dropped
+		tm.collector.noteFullTransfer()
 		gave := &tm.peers[r.Source].transferred
 		*gave = gave.Union(&r.Slots)
 	}
@@ -187,23 +177,14 @@ func (tm *transferManager) install(r *transfer.Range) {
 	if !full && !r.HasWant && !had && !isEntry && to.At(r.WantSlot).Covers(r.Want) {
 		tm.probe(ProbePullOverwritten)
 	}
-	tm.host.resumeAfterTransfer(r.IsLast)
+	return true
+}
+
+// continueAfter starts the transfers that the installation of r has made necessary.
+func (tm *transferManager) continueAfter(r *transfer.Range) {
 	tm.fetchMissingData()
 	if r.Kind != transfer.Repair && !r.IsLast {
 		tm.mergeInstalledRanges(r)
-	}
-}
-
-// resumeAfterTransfer resumes everything that may have been waiting for a range of a state transfer: buffered replicated
-// writes, client requests and, if the transfer has ended, this node's progress report to the Raft log.
-func (m *Machine) resumeAfterTransfer(hasEnded bool) {
-	if hasEnded {
-		m.raft.nextReport = m.mono
-	}
-	m.commands.unblock()
-	m.applyBufferedBatches()
-	for _, list := range m.waiting.missing {
-		m.wakeCallsWaitingFor(list.replica)
 	}
 }
 

@@ -228,3 +228,22 @@ func (tm *transferManager) updateBackoff(r *transfer.Range) {
 		tm.emptyRepairs, tm.backoffUntil = tm.emptyRepairs+1, tm.mono+tm.config.HeartbeatInterval/4
 	}
 }
+
+// ownerWithoutBacklog returns an owner that should serve listings in place of this node, or -1. While this node works
+// through a long backlog, its newer slots depend on writes that are missing in its older ones, and a page would be torn.
+func (tm *transferManager) ownerWithoutBacklog() int {
+	if tm.servedShard == nil || tm.receiver.TimeLeft(transfer.Backlog, tm.mono) < tm.config.HeartbeatInterval {
+		return -1
+	}
+	if pending := tm.receiver.Pending(transfer.Backlog); !pending.Intersects(&tm.servedShard.Slots) {
+		return -1 // it is for the slots of a reshard
+	}
+	best := -1
+	for _, member := range tm.servedShard.Serving {
+		isFit := tm.canPeerAcceptWrites(member) && !tm.isWorseThan(member, tm.self)
+		if isFit && tm.peers[member].hasOneVectorIn(&tm.servedShard.Slots) && (best < 0 || tm.isBetterSource(member, best)) {
+			best = member
+		}
+	}
+	return best
+}

@@ -1,8 +1,6 @@
 package core
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -119,7 +117,7 @@ func (m *Machine) WaitingRequestCount() int { return m.waiting.len() }
 // NotServingReason returns the reason why the node rejects requests with 503, temporarily or permanently. It returns ""
 // if the node is serving.
 func (m *Machine) NotServingReason() string {
-	_, reason := m.notServingStatus()
+	_, reason := m.seeker.notServingStatus()
 	return reason
 }
 
@@ -181,8 +179,8 @@ func (m *Machine) Stats() Stats {
 	for _, list := range m.waiting.missing {
 		f.Parked += len(list.calls.Items())
 	}
-	for i := range m.streams {
-		f.Held += m.streams[i].count
+	for i := range m.replication.streams {
+		f.Held += m.replication.streams[i].count
 	}
 	return f
 }
@@ -229,86 +227,6 @@ func (m *Machine) UnconfirmedWriteCount(member int) uint64 {
 	return 0
 }
 
-// WaitStatus describes what a request is waiting for, as of the last Step. The zero value means that it is not waiting.
-type WaitStatus struct {
-	Why   string     // a human-readable clause
-	Write causal.Dot // the missing write; zero if the request waits for something else
-}
-
-// WaitsFor returns what a local client's request is waiting for.
-func (m *Machine) WaitsFor(id RequestID) WaitStatus {
-	if c := m.waiting.byRequestID[id]; c != nil {
-		w := WaitStatus{Why: m.describeWait(c)}
-		if c.state == callParked {
-			w.Write = c.missing
-		}
-		return w
-	}
-	for _, p := range m.administration.requests {
-		switch {
-		case p.request != id:
-		case p.decided:
-			return WaitStatus{Why: "the membership change or reshard is committed and in progress"}
-		default:
-			return WaitStatus{Why: "the membership change or reshard is not committed yet"}
-		}
-	}
-	return WaitStatus{}
-}
-
-func (m *Machine) describeWait(c *call) string {
-	asked := m.describeForwardTargets(c)
-	switch {
-	case c.state == callAwaitingReplicas:
-		have, want := m.confirmer.countReplicas(c, &c.result)
-		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, formatCount(want, "replica"))
-	case c.contest != nil:
-		return "the key is contended, and the request is queued"
-	case c.made():
-		return "the write is logged, but a quorum has not committed it yet"
-	case c.state == callAwaitingVotes:
-		return "the request is waiting for the shard's log: for a leader, a quorum or a locked key"
-	case c.state == callForwarded:
-		return "the request was forwarded to " + asked
-	case m.waiting.ready.contains(c):
-		return "the request is queued behind others whose wait has ended"
-	case c.missing != causal.Dot{}:
-		text := m.describeWrite(c.missing) + " has not arrived"
-		if asked != "" {
-			text += "; the request was also forwarded to " + asked
-		}
-		return text
-	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
-		return fmt.Sprintf("the request needs epoch %d, but this node is at epoch %d", max(c.epoch, c.context.Epoch), m.configuration.Epoch)
-	default:
-		return "this node must first catch up on the writes that it missed"
-	}
-}
-
-// describeForwardTargets lists the members that c has been forwarded to.
-func (m *Machine) describeForwardTargets(c *call) string {
-	var addresses []string
-	for _, a := range c.attempts {
-		if i := m.configuration.MemberOf(a.target); i >= 0 {
-			addresses = append(addresses, m.addressOf(i))
-		}
-	}
-	return strings.Join(addresses, " or ")
-}
-
-// describeWrite describes a write, and its author if that is a shard's log or still a member.
-func (m *Machine) describeWrite(dot causal.Dot) string {
-	text := "write " + dot.String()
-	if l := m.configuration.Log(dot.Replica); l != nil {
-		text += " of the log of shard " + l.Shard.String()
-	} else if a := m.configuration.Assignment(dot.Replica); a != nil {
-		if i := m.configuration.MemberOf(a.Life); i >= 0 {
-			text += " of " + m.addressOf(i)
-		}
-	}
-	return text
-}
-
 // CollectionDelay returns the member that has been delaying tombstone collection, and the reason. Both are "" if there
 // is none.
 func (m *Machine) CollectionDelay() (address, reason string) { return m.collector.findDelayingMember() }
@@ -321,3 +239,45 @@ func (m *Machine) IsMemberDiskFull(member int) bool { return m.isDiskFull(member
 // Every later write gets a higher timestamp, so a clock that was once ahead affects the cluster until real time
 // catches up.
 func (m *Machine) ClockLead() time.Duration { return m.clocks.hybridClockLead() }
+
+// RestoringMember returns the address of a member that is known to be importing a backup, or "" if there is none.
+func (m *Machine) RestoringMember() string {
+	if m.configuration == nil {
+		return ""
+	}
+	for i := range m.peers {
+		if m.configuration.Members[i].Restoring || m.peers[i].restoring || i == m.self && m.imports.inProgress {
+			return m.addressOf(i)
+		}
+	}
+	return ""
+}
+
+// Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
+func (m *Machine) Problems() (problems []Problem) {
+	for i := range m.problems.open {
+		if p := &m.problems.open[i]; len(p.warned) > 0 && m.configuration != nil {
+			problems = append(problems, Problem{Kind: p.kind, Member: p.member, Shard: p.shard, Text: p.describe()})
+		}
+	}
+	return problems
+}
+
+// Verification returns the state of the comparison of replicas, in new slices.
+func (m *Machine) Verification() Verification { return m.verifier.status() }
+
+// ShardLeader returns the address of the member to which this node passes the commands of its shard, which is its own
+// if it leads the shard's log. It returns "" if the node serves no shard, or knows no available leader.
+func (m *Machine) ShardLeader() string {
+	l := m.logs.Open()
+	switch {
+	case l == nil:
+		return ""
+	case l.IsLeader():
+		return m.config.Address
+	}
+	if member := m.configuration.MemberOf(l.AvailableLeader()); member >= 0 {
+		return m.configuration.Members[member].Address
+	}
+	return ""
+}

@@ -60,7 +60,7 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 		return nil, nil
 	}
 	if r.Close() != nil {
-		return nil, fmt.Errorf("%w: malformed record of kind %q", ErrDamaged, record.Key[0])
+		return nil, malformedRecordError(ErrDamaged, record)
 	}
 	return v, nil
 }

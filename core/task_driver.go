@@ -3,10 +3,7 @@ package core
 import (
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
-	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // taskDriver connects the tasks of package coordinator to this node: it routes their requests, and runs their timers.
@@ -106,17 +103,4 @@ func (d *taskDriver) send(t *drivenTask, q *coordinator.Request) {
 	if q.IsWhole {
 		t.whole = sent
 	}
-}
-
-// arbiterOf picks a replica of a slot that can write. It returns zero if none is up.
-func (pl *placement) arbiterOf(slot shard.Slot) causal.ReplicaID {
-	c := &call{op: wire.OpStep, slot: slot, shard: pl.configuration.Layout.Owner(slot)}
-	owner, _ := pl.pickOwner(c, 0)
-	if pl.servesSlot(slot) && !pl.readOnly && pl.siblingWithSpace(c) < 0 {
-		owner = pl.self
-	}
-	if owner < 0 {
-		return 0
-	}
-	return pl.configuration.Members[owner].Replica
 }

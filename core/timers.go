@@ -1,19 +1,17 @@
 package core
 
-import (
-	"time"
-)
+import "time"
 
 // runDueTimers runs the timers that are due.
 func (m *Machine) runDueTimers() {
 	if m.stage == stageStarting {
 		m.nextHeartbeat = m.mono
-		if m.restored != nil {
-			m.discovery.wasAway = true
-			m.adoptConfiguration(m.restored)
-			m.beginCatchUp(m.mono + m.config.HeartbeatInterval)
+		if m.seeker.restored != nil {
+			m.discovery.markAway()
+			m.adoptConfiguration(m.seeker.restored)
+			m.catchUp.beginCatchUp(m.mono + m.config.HeartbeatInterval)
 		} else {
-			m.startSeekingCluster(m.restoredVote)
+			m.seeker.startSeekingCluster(m.seeker.restoredVote)
 		}
 	}
 	if m.configuration != nil {
@@ -24,69 +22,73 @@ func (m *Machine) runDueTimers() {
 		default:
 			m.raft.Tick(m.mono)
 		}
-		m.detectFailures()
-		m.measureHealth()
+		m.failures.detectFailures()
+		m.failures.measureHealth()
 	}
-	if m.mono >= m.nextHeartbeat {
+	if m.heartbeatTimer().isDue(m.mono) {
 		m.sendHeartbeats()
 	}
 	if m.configuration == nil {
 		return
 	}
 	m.transfers.advance()
-	m.handleDueCalls()
-	if m.raft.reportAwaited && m.mono >= m.raft.nextReport && !m.readOnly {
-		m.raft.proposeProgressReportIfNeeded(m.hasUnfinishedWrites())
+	m.router.handleDueCalls()
+	if m.raft.reportTimer().isDue(m.mono) {
+		m.raft.proposeProgressReportIfNeeded(m.router.hasUnfinishedWrites())
 	}
 	if len(m.administration.requests) > 0 {
 		m.administration.advanceRequests()
 	}
 }
 
-// nextWakeTime returns the time at which the machine next needs a Step.
+// nextWakeTime returns the time at which the machine next needs a Step. Any time in the past has the same effect, but
+// recordings hash the exact value, so the order of the assignments matters.
 func (m *Machine) nextWakeTime() time.Duration {
-	next := m.nextHeartbeat
-	if m.raft.Log != nil && !m.readOnly && !m.stopping {
-		if !m.isUnfitToLead() {
-			next = min(next, m.raft.NextTickTime())
-		}
-		if m.raft.reportAwaited {
-			next = min(next, m.raft.nextReport)
-		}
-		for _, p := range m.administration.requests {
-			if !p.decided {
-				next = min(next, p.due)
-				break // only the first undecided request is proposed
-			}
-		}
+	now, runsLog := timer(m.mono), m.raft.Log != nil && !m.readOnly
+	next := min(m.heartbeatTimer(), m.administration.deadlineTimer(), m.waiting.timer(), m.transfers.timer(), m.router.postponedTimer())
+	if runsLog && !m.stopping { // a node that is shutting down has frequent heartbeats
+		next = min(next, timerIf(!m.isUnfitToLead(), m.raft.NextTickTime()), m.raft.reportTimer(), m.administration.proposalTimer())
 	}
-	for _, p := range m.administration.requests {
-		next = min(next, max(p.deadline, m.mono+m.config.HeartbeatInterval/4))
+	if m.router.hasReadyCalls() {
+		next = now
 	}
-	if c := m.waiting.earliestDue(); c != nil {
-		next = min(next, c.due)
+	next = min(next, m.confirmer.scanTimer())
+	if runsLog && m.raft.HasReady() { // a shard log has proposed its seal
+		next = now
 	}
-	next = m.transfers.receiver.NextWakeTime(next)
-	if by := m.writesDelayedUntil(); by > m.mono && m.postponed {
-		next = min(next, by)
+	if m.monitor != nil && !m.diskHangs {
+		next = min(next, m.disk.hangTimer(m.config.SuspectAfter))
 	}
-	if m.hasReadyCalls() {
-		next = m.mono
+	next = min(next, m.announcer.healthTimer(), m.backgroundTimer(), m.tasks.timer())
+	if m.tasks.hasReady() {
+		return m.mono
 	}
-	if m.confirmer.recheck && len(m.waiting.confirming) > 0 {
-		next = min(next, m.confirmer.due)
-	}
-	if m.raft.Log != nil && !m.readOnly && m.raft.HasReady() { // a shard log has proposed its seal
-		next = m.mono
-	}
+	wake := time.Duration(next)
 	if m.monitor != nil {
-		if next = m.monitor.NextWakeTime(next); m.disk.since != 0 && !m.diskHangs {
-			next = min(next, m.disk.since+m.config.SuspectAfter)
-		}
+		wake = m.monitor.NextWakeTime(wake)
 	}
-	if m.hasUnannouncedHealth() {
-		next = min(next, m.nextHealthAt)
+	return m.verifier.passes.NextWakeTime(m.commands.nextWakeTime(wake))
+}
+
+// isUnfitToLead is isUnfit for this node. Each step calls it, so it avoids the indirections of configLog.
+func (m *Machine) isUnfitToLead() bool {
+	return m.monitor != nil && m.monitor.IsWorseThanAnyPeer() && m.raft.hasBetterQuorum(m.self)
+}
+
+// hasBacklog reports whether any task of the pacer has work left. Imports may have to wait for those in flight.
+func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasLocalBacklog() }
+
+func (m *Machine) hasLocalBacklog() bool {
+	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.lister.hasKeysToSort()
+}
+
+// backgroundTimer is the timer for the tasks of the pacer.
+func (m *Machine) backgroundTimer() timer {
+	ready := m.expirer.nextExpiryTime()
+	if m.hasLocalBacklog() {
+		ready = m.mono
+	} else if due, ok := m.imports.nextImportTime(); ok {
+		ready = min(ready, due)
 	}
-	next = m.verifier.passes.NextWakeTime(m.commands.nextWakeTime(next))
-	return m.tasks.nextRunTime(min(next, m.nextBackgroundTime()))
+	return timer(m.pacer.nextRoundTime(ready))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A tombstone must stay while older versions of its key may still be in flight. Once all such versions have reached
@@ -32,7 +31,6 @@ type tombstoneCollector struct {
 	absence          causal.Packed  // context for a read that finds nothing
 	next             causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
 	ready            bool           // no member imports writes with old timestamps any more
-	paused           bool           // see Input.Snapshotting
 	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
 	// A tombstone may be dropped when all members know that it is older than the garbage collection watermark, and this
@@ -70,7 +68,7 @@ func (c *tombstoneCollector) canPromiseTimestamp() bool {
 
 // wantsToPromise is like canPromiseTimestamp, but ignores the record of the promiseBound, which must be deleted first.
 func (c *tombstoneCollector) wantsToPromise() bool {
-	if c.paused {
+	if c.snapshotting {
 		return false
 	}
 	if c.awaitsComparison() {
@@ -206,6 +204,14 @@ func (c *tombstoneCollector) setWatermark(to causal.Context) {
 	c.store.SetWatermark(to.Epoch, to.Clock)
 }
 
+func (c *tombstoneCollector) restoreWatermark(to causal.Context) {
+	c.setWatermark(to)
+	c.expiredUpTo = to.Clock
+}
+
+// beginEpoch discards the candidate for the watermark, since reports are valid only within one epoch.
+func (c *tombstoneCollector) beginEpoch() { c.next, c.ready = causal.Context{}, false }
+
 // updateAgreedWatermark finds the latest time up to which all members have recorded on disk that tombstones may be
 // garbage collected. Older tombstones may be dropped, because a replica that still has one knows that it no longer wins
 // conflicts.
@@ -232,47 +238,6 @@ func (c *tombstoneCollector) updateAgreedWatermark() {
 			}
 		}
 		c.startDroppingIfCaughtUp()
-	}
-}
-
-// startDroppingIfCaughtUp starts dropping the tombstones below the agreed watermark, if this node has all the writes
-// that the members had when they reported that watermark.
-func (c *tombstoneCollector) startDroppingIfCaughtUp() {
-	if c.agreed.Clock != 0 && c.memberHasWrites(c.self, c.agreed.Vector) {
-		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
-		c.rescan, c.progressAt = true, c.mono // a scan in progress goes on, or it might never reach the last slots
-	}
-}
-
-// canDropTombstones reports whether there are tombstones that the next call to dropTombstoneBatch may drop.
-func (c *tombstoneCollector) canDropTombstones() bool {
-	return (c.dropping || c.rescan) && !c.readOnly && c.configuration != nil
-}
-
-// dropTombstoneBatch drops a bounded number of collectable tombstones.
-func (c *tombstoneCollector) dropTombstoneBatch() {
-	if !c.canDropTombstones() || !c.pacer.startBatch() {
-		return
-	}
-	if !c.dropping {
-		c.rescan, c.nextScanSlot = false, 0
-	}
-	before := len(c.out.Collected)
-	c.nextScanSlot, c.dropping = c.store.CollectTombstones(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
-	if len(c.out.Collected) > before {
-		c.probe(ProbeCollected)
-	}
-}
-
-func (c *tombstoneCollector) dropTombstone(v *store.Version) {
-	c.addRecord(recordVersion, []byte(v.Key), nil)
-	if shard.IsSystemKey(v.Key) {
-		return
-	}
-	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
-	c.out.Collected = append(c.out.Collected, CollectedTombstone{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
-	if len(v.Notes) > 0 {
-		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
 	}
 }
 
@@ -340,24 +305,4 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		return members[c.self].Address, "compares its keys with other replicas"
 	}
 	return "", ""
-}
-
-// mayMissDeletions reports whether a watcher that resumes from since could miss a deletion, because its tombstone may
-// have been garbage collected. If a replica id has retired since the watcher's configuration epoch, the collector no
-// longer tracks it, so its deletions count as possibly missed.
-func (c *tombstoneCollector) mayMissDeletions(since *wire.ChangesSince) bool {
-	w := &c.watermark
-	if w.Clock == 0 {
-		return false
-	}
-	if since.Expired < c.expiredUpTo {
-		return true
-	}
-	for _, r := range c.configuration.Retirements {
-		if r.Epoch > since.Epoch && (r.Epoch <= w.Epoch || !since.Vector.Covers(causal.Dot{Replica: r.Replica, Seq: w.Vector.Get(r.Replica)})) {
-			return true
-		}
-	}
-	_, lacks := c.findMissingWriteInSlots(&c.servedShard.Slots, since.Vector, w.Vector, true)
-	return lacks
 }

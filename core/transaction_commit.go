@@ -9,9 +9,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// commitsAtHome reports whether c is the command that evaluates the home shard's part of a transaction, and decides it.
-func (c *call) commitsAtHome() bool { return c.step != nil && c.step.Kind == hidden.Commit }
-
 // commit evaluates the home shard's changes of an attempt that has locked its other keys, and commits the attempt if
 // they succeed (§24). A coordinator sends it only once, so any other result means that the attempt never commits.
 func (cmd *command) commit() {

@@ -117,14 +117,6 @@ func (cmd *command) awaitsDependencies(key string) bool {
 	return waits
 }
 
-// withTransactionID returns v, marked as a write of the attempt with the given nonce.
-func withTransactionID(v store.Version, nonce uint64) store.Version {
-	notes := v.Metadata()
-	notes.Joint = nonce
-	v.Notes = notes.Encode()
-	return v
-}
-
 // transact runs a whole transaction whose keys are in this shard.
 func (cmd *command) transact() {
 	step := cmd.call.step

@@ -50,7 +50,7 @@ func (e *keyExpirer) expireKeyBatch() {
 	last := hlc.Time(0)
 	e.store.Expire(e.clocks.timeForExpiry(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
 		last = max(last, v.ObservedTime())
-		e.collector.rescan = e.collector.rescan || v.ObservedTime() <= e.collector.dropBelow
+		e.collector.noteTombstone(v)
 		if kept, _ := e.store.Lookup(v.Key); kept != nil {
 			e.persistVersion(v)
 		} else { // an idempotency record, which leaves no tombstone

@@ -1,13 +1,8 @@
 package core
 
 import (
-	"slices"
-
-	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
-	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -62,66 +57,4 @@ func (l *configLog) proposeUpgradeIfReady() {
 		entry.Time = hlc.At(l.wall)
 	}
 	l.proposeEntry(entry)
-}
-
-// isKnownToAllOwners reports whether v, the local version of a key, is also the version that every other owner had at
-// its last heartbeat. A decision of release 0.4.0 then stands, since every later leaseholder starts from it.
-func (m *Machine) isKnownToAllOwners(v *store.Version) bool {
-	slot := shard.SlotOf(v.Key)
-	return m.servesSlot(slot) && m.configuration.AllReplicasServing() && !slices.ContainsFunc(m.servedShard.Serving, func(i int) bool {
-		have := m.peers[i].have.At(slot)
-		_, missing := m.configuration.Missing(slot, m.store.Applied().At(slot), have)
-		return i != m.self && (missing || !have.Covers(v.Dot))
-	})
-}
-
-// confirmVerdictsBeforeUpgrade makes those unconfirmed verdicts of release 0.4.0 final that all owners have. Its
-// leaseholder leaves them when it loses its quorum to upgraded nodes, and they would block reads until the upgrade.
-// An abort is not rewritten, since that could overwrite the commit of a later attempt; see isInDoubt.
-func (m *Machine) confirmVerdictsBeforeUpgrade() {
-	if m.configuration.HasShardLogs() || m.serving == nil || m.stopping || !m.canAcceptWrites() {
-		return
-	}
-	for _, v := range m.store.OpenTransactions(&m.serving.Slots) {
-		if store.SystemKeyKind(v.Key) != store.KindDecision {
-			continue
-		}
-		if d := hidden.DecisionOf(v.Value); !d.Final && d.Verdict != hidden.Undecided && m.isKnownToAllOwners(v) {
-			d.Final = true
-			m.createAndReportVersion(&call{context: v.Context.Unpack()}, decisionVersion(v.Key, &d, false, m.config.RepeatWindow))
-		}
-	}
-}
-
-// confirmInheritedDecision makes the verdict or abort under key final, if release 0.4.0 has left it unconfirmed. The
-// first entry of the log has collected these from all voters, so none can be superseded any more.
-func (cmd *command) confirmInheritedDecision(key string) {
-	v := cmd.lookup(key)
-	if v == nil {
-		return
-	}
-	d := hidden.DecisionOf(v.Value)
-	if d.Final {
-		return
-	}
-	v.Context.MergeInto(&cmd.context) // for a decision that has expired, this includes the removal of its intents
-	if d.Final = true; !v.Deleted {
-		cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, false, cmd.config.RepeatWindow)})
-	}
-}
-
-// rescueInheritedReceipts gives the receipts in the metadata of dropped tombstones their own keys. All replicas had
-// these tombstones, so the writes that the receipts describe have taken effect.
-func (m *Machine) rescueInheritedReceipts() {
-	for _, v := range m.collector.droppedWithMetadata {
-		slot := shard.SlotOf(v.Key)
-		for id, receipt, rest := hidden.Next(m.evaluator.inheritedReceipts(v)); len(receipt) > 0 && m.servesSlot(slot); id, receipt, rest = hidden.Next(rest) {
-			key := hidden.ReceiptKey(slot, id)
-			if kept, _ := m.store.Lookup(key); kept != nil && !kept.Deleted && new(hidden.ReadReceipt(kept.Value)).Wrote() {
-				continue
-			}
-			m.createAndReportVersion(&call{context: v.Context.Unpack()}, store.Version{Key: key, Value: receipt, TTL: secondsOf(m.config.RepeatWindow)})
-		}
-	}
-	m.collector.droppedWithMetadata = nil
 }

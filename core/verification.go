@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -31,9 +30,6 @@ type SiblingVerification struct {
 	Slots   int // slots in common
 	Left    int // those that remain to be compared since the last InputVerify, restart or loss of a member
 }
-
-// Verification returns the state of the comparison of replicas, in new slices.
-func (m *Machine) Verification() Verification { return m.verifier.status() }
 
 const (
 	rememberedRepairs = 100
@@ -142,24 +138,14 @@ func (v *replicaVerifier) repair(version *store.Version) {
 	v.store.Overwrite(version, uint64(v.markDirty()))
 	stored, _ := v.store.Lookup(version.Key)
 	v.persistVersion(stored)
-	v.collector.rescan = v.collector.rescan || version.Deleted && version.ObservedTime() <= v.collector.dropBelow
+	if version.Deleted {
+		v.collector.noteTombstone(version)
+	}
 	name := version.Key
 	if shard.IsSystemKey(name) {
 		name = ""
 	}
 	v.keys, v.repaired, v.unreviewed, v.repairedAt = append(v.keys, name), v.repaired+1, v.unreviewed+1, v.mono
-}
-
-// findRepairs adds the problem of recent repairs.
-func (t *problemTracker) findRepairs() {
-	count := t.verifier.unreviewed
-	if count == 0 || t.mono-t.verifier.repairedAt >= repairReportedFor {
-		return
-	}
-	t.add(problemSubject{what: "the data of ", member: t.config.Address}, ProblemReplicasDiffered, 0, func() string {
-		return fmt.Sprintf("%s differed from another replica, and has repaired %s: a disk of its shard has lost data or was rolled back; run kvnode verify",
-			t.config.Address, formatCount(int(count), "key"))
-	})
 }
 
 func (v *replicaVerifier) status() Verification {

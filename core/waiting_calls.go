@@ -19,7 +19,6 @@ type waitingCalls struct {
 	missing     []*replicaWaitList  // calls waiting for a write, by its replica id
 	ahead       callList            // calls waiting for a newer configuration, or postponed
 	ready       callList            // parked calls whose wait has ended; see resume_queue.go
-	confirming  []*call             // writes waiting for their write concern; may include finished calls
 	deciding    callList            // commands waiting for their shard's log
 	watching    callList            // watch queries waiting for a change
 	parked      waitingCallTotals   // load of the calls waiting for dependencies
@@ -103,13 +102,16 @@ func (w *waitingCalls) reschedule(c *call, due time.Duration) {
 	w.timers.Fix(c.timerIndex)
 }
 
-// earliestDue returns the waiting request whose retry or timeout comes first, or nil.
-func (w *waitingCalls) earliestDue() *call {
-	if items := w.timers.Items(); len(items) > 0 {
-		return items[0]
+// timer is due at the first retry or timeout of any call.
+func (w *waitingCalls) timer() timer {
+	if w.len() == 0 {
+		return never
 	}
-	return nil
+	return timer(w.earliest().due)
 }
+
+// earliest returns the call whose retry or timeout comes first. There must be one.
+func (w *waitingCalls) earliest() *call { return w.timers.Items()[0] }
 
 // indexByMissingWrite indexes c by the write that it is waiting for. If missing is zero, it adds c to the calls that
 // wait for a newer configuration or are postponed.
@@ -236,8 +238,6 @@ func (w *waitingCalls) checkIndexes() error {
 			return fmt.Errorf("waiting request %d is not indexed by its id", c.request)
 		case slices.ContainsFunc(c.attempts, func(a forwardAttempt) bool { return w.forwarded[a.counter] != c }):
 			return fmt.Errorf("forwarded request for key %q is missing from the index of requests that await a reply", c.key)
-		case c.state == callAwaitingReplicas && !slices.Contains(w.confirming, c):
-			return fmt.Errorf("write of %q is waiting for replicas, but is missing from the list of such writes", c.key)
 		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:
@@ -282,22 +282,4 @@ func (w *waitingCalls) checkIndexes() error {
 		return fmt.Errorf("cached count and size of the imports in flight are %v, want %v", w.imports, loads[&w.imports])
 	}
 	return w.timers.Check()
-}
-
-// checkParkedCalls returns an error if a request is still waiting for its dependencies although it could proceed.
-func (m *Machine) checkParkedCalls() error {
-	for _, c := range m.waiting.timers.Items() {
-		switch {
-		case c.state != callParked:
-		case m.stopping && !c.isFromLocalRestore():
-			return fmt.Errorf("request for key %q is still waiting for its dependencies during shutdown", c.key)
-		case m.waiting.ready.contains(c):
-		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
-			return fmt.Errorf("request for key %q is waiting for write %s, which is already applied", c.key, c.missing)
-		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
-			return fmt.Errorf("request for key %q is waiting although this node has caught up: the request needs configuration epoch %d, and the current epoch is %d",
-				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
-		}
-	}
-	return nil
 }

@@ -22,11 +22,11 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
 	cursor, cursorValid := l.decodeChangesCursor(q.After)
 	if since.Epoch != 0 && l.mayMissRepairs(since) {
-		l.host.respond(c, callResult{status: wire.StatusUncovered})
+		l.responder.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
 	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
-		l.host.respond(c, callResult{status: wire.StatusUncovered})
+		l.responder.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
 	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
@@ -215,7 +215,7 @@ func (l *keyLister) suspendUntilChange(c *call) bool {
 		return l.mono < c.deadline
 	}
 	wait := l.config.DependencyWait / 2
-	if c = l.host.suspendCall(c, callWatching, wait, wait); c == nil {
+	if c = l.responder.suspendCall(c, callWatching, wait, wait); c == nil {
 		return true // rejected by suspendCall
 	}
 	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
@@ -226,15 +226,6 @@ func (l *keyLister) suspendUntilChange(c *call) bool {
 	l.waiting.watching.add(c)
 	l.sendWaitingReply(c)
 	return true
-}
-
-// isBlockingWatch reports whether c is a query that waits for the next change.
-func (c *call) isBlockingWatch() bool {
-	if c.op != wire.OpList {
-		return false
-	}
-	q, err := wire.ReadListing(c.value)
-	return err == nil && q.Since != nil && q.Since.Wait
 }
 
 // pollWatchesIfChanged reevaluates the waiting watch queries if the local store has changed.

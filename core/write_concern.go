@@ -31,16 +31,21 @@ const (
 // writeConcernTracker holds responses until their write concern is met.
 type writeConcernTracker struct {
 	*replicaState
-	host interface {
-		hasRoomToWait(*call, callState) bool
-		suspendCall(c *call, state callState, wait, next time.Duration) *call
-		respond(*call, callResult)
-	}
 	waiting   *waitingCalls
 	collector *tombstoneCollector
+	responder *responder
 
-	recheck bool          // more writes may have become durable since the last scan
-	due     time.Duration // earliest time of the next scan
+	confirming []*call       // writes waiting for their write concern; may include finished calls
+	recheck    bool          // more writes may have become durable since the last scan
+	due        time.Duration // earliest time of the next scan
+}
+
+// respondWhenConfirmed responds to a request that has been executed, once as many replicas have its write as the client
+// requested.
+func (cf *writeConcernTracker) respondWhenConfirmed(c *call, r callResult) {
+	if !cf.holdResponseIfUnconfirmed(c, &r) {
+		cf.responder.respond(c, r)
+	}
 }
 
 // holdResponseIfUnconfirmed takes the result of a completed write, and holds the response if too few replicas have the
@@ -57,7 +62,7 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if have, want := cf.countReplicas(c, r); have >= want {
 		return false
 	}
-	if !cf.host.hasRoomToWait(c, callAwaitingReplicas) {
+	if !cf.responder.hasRoomToWait(c, callAwaitingReplicas) {
 		cf.markUnconfirmed(c, r)
 		return false
 	}
@@ -67,9 +72,9 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if c.isImport() {
 		pollAfter = min(pollAfter, cf.importPollInterval())
 	}
-	c = cf.host.suspendCall(c, callAwaitingReplicas, cf.config.ForwardTimeout, pollAfter)
+	c = cf.responder.suspendCall(c, callAwaitingReplicas, cf.config.ForwardTimeout, pollAfter)
 	c.deadline = cf.mono + cf.config.ForwardTimeout // the full timeout, even if the call has already waited for its owner
-	cf.waiting.confirming = append(cf.waiting.confirming, c)
+	cf.confirming = append(cf.confirming, c)
 	cf.probe(ProbeConfirming)
 	cf.pollReplicas(c)
 	return true
@@ -176,33 +181,47 @@ func (cf *writeConcernTracker) pollReplicas(c *call) {
 // window stops growing.
 func (cf *writeConcernTracker) importPollInterval() time.Duration { return cf.config.CopyPause / 4 }
 
+// requestScan must be called when more writes may have become durable, or the replicas that count have changed.
+func (cf *writeConcernTracker) requestScan() { cf.recheck = true }
+
+// scanTimer is the timer of respondToConfirmedWrites.
+func (cf *writeConcernTracker) scanTimer() timer {
+	return timerIf(cf.recheck && len(cf.confirming) > 0, cf.due)
+}
+
 // respondToConfirmedWrites responds to the writes whose write concern is met, and keeps polling for the others.
 func (cf *writeConcernTracker) respondToConfirmedWrites() {
-	if !cf.recheck || len(cf.waiting.confirming) == 0 || cf.mono < cf.due {
+	if !cf.scanTimer().isDue(cf.mono) {
 		return
 	}
 	cf.recheck = false
-	waiting := cf.waiting.confirming
-	cf.waiting.confirming = nil
+	waiting := cf.confirming
+	cf.confirming = nil
 	for _, c := range waiting {
 		if c.state != callAwaitingReplicas || !c.isWaiting() {
 			continue // already finished or canceled
 		}
 		if have, want := cf.countReplicas(c, &c.result); have >= want {
-			cf.host.respond(c, c.result)
+			cf.responder.respond(c, c.result)
 			continue
 		}
-		cf.waiting.confirming = append(cf.waiting.confirming, c)
+		cf.confirming = append(cf.confirming, c)
 		cf.pollReplicas(c)
 	}
-	if n := len(cf.waiting.confirming); n > cf.config.Limits.Confirming {
+	if n := len(cf.confirming); n > cf.config.Limits.Confirming {
 		cf.due = cf.mono + time.Duration(n)*time.Microsecond
 	}
 }
 
-// checkWaitingWrites returns an error if a write is waiting although its write concern is met.
+// checkWaitingWrites returns an error if a write is waiting although its write concern is met, or would not be
+// scanned.
 func (cf *writeConcernTracker) checkWaitingWrites() error {
-	for _, c := range cf.waiting.confirming {
+	for _, c := range cf.waiting.timers.Items() {
+		if c.state == callAwaitingReplicas && !slices.Contains(cf.confirming, c) {
+			return fmt.Errorf("write of %q is waiting for replicas, but is missing from the list of such writes", c.key)
+		}
+	}
+	for _, c := range cf.confirming {
 		if c.state != callAwaitingReplicas || !c.isWaiting() || cf.recheck {
 			continue
 		}
@@ -235,7 +254,7 @@ func (cf *writeConcernTracker) respondAfterDeadline(c *call) {
 	if have, want := cf.countReplicas(c, &r); have < want {
 		cf.markUnconfirmed(c, &r)
 	}
-	cf.host.respond(c, r)
+	cf.responder.respond(c, r)
 }
 
 func formatReplicaCountWithVerb(n int) string {
@@ -243,4 +262,18 @@ func formatReplicaCountWithVerb(n int) string {
 		return "1 replica has"
 	}
 	return fmt.Sprintf("%d replicas have", n)
+}
+
+// setPeerDiskFull records whether a member's disk is full.
+func (cf *writeConcernTracker) setPeerDiskFull(from int, full bool) {
+	p := &cf.peers[from]
+	if full == p.diskFull {
+		return
+	}
+	p.diskFull, cf.recheck = full, true
+	if full {
+		cf.log("%s; sending writes to other replicas until it recovers", cf.describeOutOfSpace(from))
+	} else {
+		cf.log("%s has free disk space again", cf.addressOf(from))
+	}
 }

@@ -14,10 +14,7 @@ import (
 // Package coordinator runs them.
 type writeCoordinator struct {
 	*taskDriver
-	host interface {
-		respond(*call, callResult)
-		cancelRequest(RequestID)
-	}
+	responder *responder
 
 	running  map[RequestID]*drivenTask
 	answered call // reused for each response
@@ -28,16 +25,16 @@ type writeCoordinator struct {
 func (ch *writeCoordinator) startWrite(c *call) {
 	write, err := wire.ReadWrite(c.value)
 	if problem := invalidWriteReason(&write, err); problem != "" {
-		ch.host.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
+		ch.responder.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
 	if ch.configuration.MinRelease < release.V060 && slices.ContainsFunc(write.Changes, func(c wire.Change) bool { return c.KeepsValueOrExpiry() }) {
-		ch.host.respond(c, callResult{status: wire.StatusTooOld, reason: "touch and keep-ttl require that all members run release 0.6.0 or later" + nothingWritten})
+		ch.responder.respond(c, callResult{status: wire.StatusTooOld, reason: "touch and keep-ttl require that all members run release 0.6.0 or later" + nothingWritten})
 		return
 	}
 	if len(ch.running) >= ch.config.MaxWaiting {
 		ch.probe(ProbeOverloaded)
-		ch.host.respond(c, callResult{status: wire.StatusOverloaded})
+		ch.responder.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	}
 	request, t := c.request, &drivenTask{
@@ -79,11 +76,11 @@ const reservedKey = "The key begins with a prefix that is reserved for system ke
 func (ch *writeCoordinator) endWrite(request RequestID, changes []wire.Change, r callResult) {
 	delete(ch.running, request)
 	c := &ch.answered
-	*c = call{op: wire.OpChange, request: request, timerIndex: -1, waitIndex: -1}
+	*c = call{op: wire.OpChange, request: request, waitState: notWaiting()}
 	if len(changes) == 1 && ch.configuration != nil {
 		c.shard = ch.configuration.Layout.Owner(shard.SlotOf(changes[0].Key))
 	}
-	ch.host.respond(c, r)
+	ch.responder.respond(c, r)
 }
 
 // cancelWrite records that the client of a write has disconnected. The write is abandoned unless it is already being
@@ -96,8 +93,7 @@ func (ch *writeCoordinator) cancelWrite(id RequestID) {
 	if t.Cancel(); t.whole == 0 {
 		return
 	}
-	if ch.host.cancelRequest(t.whole); ch.tasks.callbacks[t.whole] != nil { // otherwise the request has already completed
-		delete(ch.tasks.callbacks, t.whole)
+	if ch.responder.cancelRequest(t.whole); ch.tasks.dropCallback(t.whole) {
 		delete(ch.running, id)
 	}
 }

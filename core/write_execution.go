@@ -1,75 +1,117 @@
 package core
 
 import (
-	"bytes"
-	"strconv"
-
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The coordinator of a write sends requests (hidden.Step) to a replica of each key. This file evaluates their changes,
-// and executes the requests that need no quorum. Those that do are commands; see command.go.
+// The coordinator of a write sends requests (hidden.Step) to a replica of each key. This file executes those that need
+// no quorum. The others are commands; see command.go.
+
+// plainExecutor reads and writes the keys of this replica, for the calls that need no quorum.
+type plainExecutor struct {
+	*nodeEnv
+	*placement
+	*replicaState
+	evaluator *changeEvaluator
+	confirmer *writeConcernTracker
+	collector *tombstoneCollector
+	expirer   *keyExpirer
+	writer    *versionWriter
+	catchUp   *catchUpTracker
+	responder *responder
+	obstacles *commandObstacles
+}
+
+// executePlainCall executes a call that is not a command, and responds. If it turns c into a command instead, the
+// caller must route c again.
+func (px *plainExecutor) executePlainCall(c *call) {
+	if c.step != nil {
+		px.executeWritePhase(c)
+		return
+	}
+	if store.SystemKeyKind(c.key) == store.KindDecision {
+		px.readDecision(c)
+		return
+	}
+	current, after := px.expirer.lookupWithExpiry(c)
+	switch {
+	case c.op != wire.OpGet && current != nil && len(current.Notes) > 0 && px.promoteCounterReset(c, new(*current)):
+	case c.isImport() && current != nil && current.Clock() >= c.importTime:
+		px.probe(ProbeImportSuperseded)
+		px.confirmer.respondWhenConfirmed(c, resultForVersion(wire.StatusAnswered, current, after))
+	case c.op == wire.OpPut && px.memory != MemoryFree:
+		px.responder.respond(c, px.collector.resultForLowMemory())
+	case c.op == wire.OpPut:
+		px.executeWrite(c, current)
+	case !c.isImport() && (current == nil || current.Deleted): // an import writes its tombstone regardless, since an older value may still arrive
+		px.confirmer.respondWhenConfirmed(c, px.collector.resultForLookup(wire.StatusNotFound, current, after))
+	case c.op == wire.OpDelete:
+		px.executeWrite(c, current)
+	default:
+		px.confirmer.respondWhenConfirmed(c, resultForVersion(wire.StatusFound, current, after))
+	}
+}
 
 // executeWritePhase executes one phase of a coordinated write without a quorum. This node must have the request's
 // dependencies.
-func (m *Machine) executeWritePhase(c *call) {
+func (px *plainExecutor) executeWritePhase(c *call) {
 	switch c.step.Kind {
 	case hidden.Apply, hidden.Prepare:
-		m.applyOrPrepareChange(c)
+		px.applyOrPrepareChange(c)
 	case hidden.Decide:
-		m.decide(c)
+		px.decide(c)
 	case hidden.Settle:
-		m.settle(c)
+		px.settle(c)
 	case hidden.Finish:
-		m.finish(c)
+		px.finish(c)
 	default:
-		m.respond(c, callResult{status: wire.StatusInvalid, reason: malformedStep})
+		px.responder.respond(c, callResult{status: wire.StatusInvalid, reason: malformedStep})
 	}
 }
 
 const malformedStep = "The step is malformed"
 
 // applyOrPrepareChange writes the next version of the request's key, or stores it in a transaction's intent.
-func (m *Machine) applyOrPrepareChange(c *call) {
+func (px *plainExecutor) applyOrPrepareChange(c *call) {
 	change, hasID := &c.step.Change, c.step.ID != hidden.ID{}
-	current, after := m.expirer.lookupWithExpiry(c)
-	lookup := func(key string) *store.Version { v, _ := m.store.Lookup(key); return v }
+	current, after := px.expirer.lookupWithExpiry(c)
+	lookup := func(key string) *store.Version { v, _ := px.store.Lookup(key); return v }
 	if hasID {
-		if r, found := m.evaluator.resultFromReceipt(c, current, lookup); found {
-			r.after = m.latestPosition()
-			m.respondWhenConfirmed(c, r)
+		if r, found := px.evaluator.resultFromReceipt(c, current, lookup); found {
+			r.after = px.latestPosition()
+			px.confirmer.respondWhenConfirmed(c, r)
 			return
 		}
-		if m.spansUpgrade(c.step) {
-			m.respond(c, resultForOutdated(m.minTimestamp(c)))
+		if px.spansUpgrade(c.step) {
+			px.responder.respond(c, resultForOutdated(px.minTimestamp(c)))
 			return
 		}
 	}
 	merges := change.IsUpdate()
-	if c.step.Kind == hidden.Apply && !merges && m.promoteCounterReset(c, current) {
+	if c.step.Kind == hidden.Apply && !merges && px.promoteCounterReset(c, current) {
 		return
 	}
-	next, effect := m.evaluator.evaluateChange(change, current, merge.Mark{Author: m.replica, Seq: m.lastWriteSeq + 1, Time: m.minTimestamp(c)})
+	next, effect := px.evaluator.evaluateChange(change, current, merge.Mark{Author: px.replica, Seq: px.lastWriteSeq + 1, Time: px.minTimestamp(c)})
 	writes := isWriteStatus(effect.Status)
-	if m.lacksMemoryFor(c, change, current, &effect) {
-		m.respond(c, m.collector.resultForLowMemory())
+	if px.lacksMemoryFor(c, change, current, &effect) {
+		px.responder.respond(c, px.collector.resultForLowMemory())
 		return
 	}
 	if hasID {
-		if r, rejected := m.evaluator.rejectionForBudget(c, writes && !addsData(change, current, &effect), lookup); rejected {
-			m.respond(c, r)
+		if r, rejected := px.evaluator.rejectionForBudget(c, writes && !addsData(change, current, &effect), lookup); rejected {
+			px.responder.respond(c, r)
 			return
 		}
 	}
 	if current != nil && (merges || !writes && c.step.Kind == hidden.Apply) {
 		c.addDependencies(current.Context)
 	}
-	r := m.collector.resultForLookup(statusOfEffect(&effect), current, after)
+	r := px.collector.resultForLookup(statusOfEffect(&effect), current, after)
 	var versions []store.Version
 	if c.step.Kind == hidden.Prepare && !effect.Failed() {
 		intent := hidden.Intent{Attempt: c.step.Attempt, Writes: true, Next: withTransactionID(next, c.step.Attempt.Nonce)}
@@ -78,204 +120,60 @@ func (m *Machine) applyOrPrepareChange(c *call) {
 		versions = append(versions, next)
 	}
 	if hasID {
-		versions = append(versions, m.newReceipt(c, m.minTimestamp(c), effect, min(m.config.RepeatWindow, aloneWindow)))
-		versions = m.appendSenderName(versions, c)
+		versions = append(versions, px.newReceipt(c, px.minTimestamp(c), effect, min(px.config.RepeatWindow, aloneWindow)))
+		versions = px.appendSenderName(versions, c)
 	}
 	if len(versions) > 0 {
-		m.writeInOneBatch(func() {
+		px.writer.writeInOneBatch(func() {
 			for i := range versions {
-				versions[i], after = m.createAndReportVersion(c, versions[i])
+				versions[i], after = px.writer.createAndReportVersion(c, versions[i])
 			}
 		})
 		r = resultForVersion(r.status, &versions[0], after)
 	}
 	r.value, r.expires = encodeSingleKeyOutcome(&effect, false), 0
-	m.respondWhenConfirmed(c, r)
+	px.confirmer.respondWhenConfirmed(c, r)
 }
 
-// lacksMemoryFor reports whether memory is short, and the change of c would add data.
-func (e *nodeEnv) lacksMemoryFor(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
-	isDropped := e.memory == MemoryFull && !c.condition.Asked && effect.Status == wire.StatusReplaced // by full replicas
-	return e.memory != MemoryFree && (isDropped || addsData(change, current, effect))
+// executeWrite creates a new version of the call's key, and responds. The version's timestamp exceeds all that this
+// node has seen and all that c depends on. A backup import instead has no dependencies, and keeps its original
+// timestamp.
+func (px *plainExecutor) executeWrite(c *call, current *store.Version) {
+	status := wire.StatusReplaced
+	if c.op == wire.OpDelete {
+		status = wire.StatusDeleted
+	} else if current == nil || current.Deleted {
+		status = wire.StatusCreated
+	}
+	notes := store.Metadata{Receipts: px.evaluator.inheritedReceipts(current)}
+	if c.isImport() && px.configuration.HasShardLogs() && !shard.IsSystemKey(c.key) {
+		notes.Joint = importTiebreaker(c.value)
+	}
+	v, position := px.writer.createVersion(c, store.Version{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: notes.Encode()})
+	px.reportAcceptedWrite(c, v.Dot)
+	px.confirmer.respondWhenConfirmed(c, resultForVersion(status, &v, position))
 }
 
-// addsData reports whether a change with the given effect needs more memory. Deletions, removals from a set, renewals of
-// a lease and changes of a time to live do not.
-func addsData(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
-	if effect.Status != wire.StatusReplaced {
-		return effect.Status == wire.StatusCreated
+// appendSenderName is like noteSender, for the plain write c, which writes versions.
+func (px *plainExecutor) appendSenderName(versions []store.Version, c *call) []store.Version {
+	s := &c.step.Sender
+	if s.Credential == 0 {
+		return versions
 	}
-	removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
-	renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
-	return !removes && !renews && change.Action != wire.Touch
+	current, _ := px.store.Lookup(s.NamesKey())
+	if next, needed := renewedNames(s, current, px.minTimestamp(c), px.config.RepeatWindow); needed {
+		return append(versions, next)
+	}
+	return versions
 }
 
-// addDependencies adds the writes in context to the causal dependencies of the request c.
-func (c *call) addDependencies(context causal.Packed) {
-	c.context = c.context.Clone() // do not modify the message that carried the context
-	context.MergeInto(&c.context)
-}
-
-// changeEvaluator computes the effect of a change, for plain writes and for commands. It changes no state.
-type changeEvaluator struct {
-	*replicaState
-	collector *tombstoneCollector
-	clocks    *clockTracker
-}
-
-// evaluateChange returns the version that a change writes if its key has the version current, and the effect to report
-// to the client. mark identifies the change, and holds its timestamp.
-func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Version, mark merge.Mark) (next store.Version, effect wire.Effect) {
-	exists, failure := current != nil && !current.Deleted, wire.Effect{Status: wire.StatusUnmet}
-	next, effect.Status = store.Version{Key: change.Key, Value: change.Value, TTL: change.TTL}, wire.StatusCreated
-	if exists {
-		effect.Status, failure.Value, failure.Expires = wire.StatusReplaced, current.Value, current.Expires()
+// readDecision responds to the read of a decision's key.
+func (px *plainExecutor) readDecision(c *call) {
+	_, v, after := px.decisionAt(c.key)
+	if v == nil {
+		finished := px.finishedIn(c.key)
+		px.responder.respond(c, callResult{status: wire.StatusNotFound, context: causal.Pack(finished), joined: true, clock: finished.Clock, after: after})
+		return
 	}
-	if !change.ConditionsHold(exists, failure.Value) {
-		return next, failure
-	}
-	if change.TTL != 0 {
-		effect.Expires = mark.Time + hlc.At(int64(change.TTL)*1000)
-	}
-	switch change.Action {
-	case wire.Check, wire.Delete:
-		next.Deleted, effect.Status = true, wire.StatusNotFound
-		if exists && change.Action == wire.Delete {
-			effect.Status = wire.StatusDeleted
-		} else if exists {
-			effect.Status, effect.Expires = wire.StatusFound, current.Expires()
-		}
-	case wire.Acquire:
-		next.Value = wire.LeaseValue(uint64(mark.Time>>leaseBits), change.Value)
-		effect.Value = next.Value
-	case wire.Add, wire.Amend:
-		if failure.Expires != 0 && !change.Refresh {
-			effect.Expires = failure.Expires
-		}
-		if failure.Status = ev.applyCounterOrSetChange(change, current, &next, mark, &effect); failure.Status != 0 {
-			return next, failure
-		}
-		if change.Action == wire.Add {
-			effect.Value = next.Value
-		}
-	case wire.Touch:
-		if !exists {
-			return next, wire.Effect{Status: wire.StatusNotFound}
-		}
-		next.Value = current.Value // a counter or set that expires has no state
-	case wire.Put:
-		if change.KeepTTL && failure.Expires != 0 {
-			effect.Expires = failure.Expires
-		}
-	default:
-		return next, failure
-	}
-	if change.KeepsValueOrExpiry() && effect.Expires != 0 { // a relative time would move with the commit of a transaction
-		next.SetExpiry(mark.Time, effect.Expires)
-	}
-	if receipts := ev.inheritedReceipts(current); receipts != nil {
-		notes := next.Metadata()
-		notes.Receipts = receipts
-		next.Notes = notes.Encode()
-	}
-	return next, effect
-}
-
-// writesKey reports whether a successful change of a transaction writes its key. Deleting a missing key does.
-func writesKey(change *wire.Change, effect *wire.Effect) bool {
-	return change.Action != wire.Check && (change.Action != wire.Touch || effect.Status != wire.StatusNotFound)
-}
-
-// statusOfEffect returns the status with which a replica reports the effect of a change to the coordinator.
-func statusOfEffect(effect *wire.Effect) Status {
-	if effect.Failed() {
-		return wire.StatusUnmet
-	}
-	return effect.Status
-}
-
-// applyCounterOrSetChange stores in next the counter or set that results from applying change to current. It
-// returns the status of a failure, or zero on success.
-//
-// If effect.Expires is not zero, next expires at that time, and has no state. Replicas reach an expiry at different
-// moments, so they could not agree on which concurrent updates it has removed. Instead, only commands update such a key,
-// and each replaces the whole value.
-func (ev *changeEvaluator) applyCounterOrSetChange(change *wire.Change, current, next *store.Version, mark merge.Mark, effect *wire.Effect) Status {
-	expires := effect.Expires
-	if expires != 0 && mark.Author != merge.Decided {
-		return wire.StatusUnfit // the coordinator sends it again as a command
-	}
-	now := mark.Time
-	if change.Action == wire.Add || !ev.configuration.HasShardLogs() {
-		mark.Time = 0
-	}
-	state, ok := ev.crdtStateOf(current, change.Action)
-	kind := state.Kind()
-	if change.Action == wire.Amend {
-		if !ok || kind == merge.Counter {
-			return wire.StatusUnfit
-		}
-		if len(change.Remove) > 0 && ev.configuration.HasShardLogs() { // release 0.4.0 would return it as the key's value
-			effect.Value = strconv.AppendInt(nil, int64(state.Count(change.Remove)), 10)
-		}
-		state.Amend(mark, change.Insert, change.Remove)
-	} else {
-		before := state.Sum() // merged increments can leave the valid range, and later ones may return to it
-		sum := before + change.Amount
-		if !ok || kind == merge.Set || sum > max(before, wire.MaxCount) || sum < min(before, -wire.MaxCount) || !isUsableAsCounter(before, current) {
-			return wire.StatusUnfit
-		}
-		if b := change.Bounds; b != nil && (sum < b.Min || sum > b.Max) {
-			return wire.StatusUnmet
-		}
-		state.Add(mark, change.Amount)
-	}
-	if expires == 0 {
-		next.SetState(&state, nil)
-	} else {
-		next.Value = state.Value()
-		next.SetExpiry(now, expires)
-	}
-	if len(change.Insert) > 0 && len(next.Value) > ev.config.MaxSetBytes {
-		return wire.StatusUnfit
-	}
-	return 0
-}
-
-// isUsableAsCounter reports whether the version v, whose numeric value is sum, can be incremented: it is a counter or
-// set already, or sum is within ±wire.MaxCount.
-func isUsableAsCounter(sum int64, v *store.Version) bool {
-	return v != nil && v.IsCounterOrSet() || -wire.MaxCount <= sum && sum <= wire.MaxCount
-}
-
-// crdtStateOf returns the version v as the state of a counter or set. ok is false if its value cannot be used as
-// either.
-func (ev *changeEvaluator) crdtStateOf(v *store.Version, action wire.Action) (state merge.State, ok bool) {
-	switch {
-	case v == nil:
-		return merge.State{Since: ev.collector.watermark.Clock}, true
-	case v.IsCounterOrSet() && !(v.Deleted && v.TTL != 0 && action == wire.Add): // a counter can replace an expired set
-		if state = v.State(); v.Deleted {
-			state.Elements = nil
-		}
-		state.Writes = state.Writes.Raise(v.Dot)
-		return state, true
-	case v.Deleted:
-		return merge.State{Floor: v.Rank()}, true
-	case len(v.Value) > ev.config.MaxSetBytes:
-		return state, false
-	default:
-		return merge.Found(v.Rank(), v.Value)
-	}
-}
-
-func encodeSingleKeyOutcome(effect *wire.Effect, repeated bool) []byte {
-	return wire.AppendOutcome(nil, &wire.Outcome{Repeated: repeated, Effects: []wire.Effect{*effect}})
-}
-
-// createAndReportVersion is like createVersion, and also reports the new version in Output.Accepted.
-func (m *Machine) createAndReportVersion(c *call, v store.Version) (store.Version, Position) {
-	v, position := m.createVersion(c, v)
-	m.out.Accepted = append(m.out.Accepted, AcceptedWrite{Dot: v.Dot, Life: m.identity.Life, Made: &v})
-	return v, position
+	px.responder.respond(c, resultForVersion(wire.StatusFound, v, after))
 }

@@ -1,0 +1,153 @@
+package core
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// BackupEntry is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original
+// cluster, so any cluster can import it.
+type BackupEntry struct {
+	Key     string
+	Value   []byte // JSON text, unless IsIdempotencyRecord; nil if Deleted
+	Deleted bool
+	Time    hlc.Time // timestamp of the write; nonzero and less than 1<<63
+	TTL     uint32   // seconds after Time at which the key expires; 0 means never
+}
+
+// maxImportTime limits the timestamps of keys imported from a backup. It is in the year 6429. A later timestamp would
+// leave the hybrid clocks little room, and is treated as corruption.
+const maxImportTime hlc.Time = 1 << 63
+
+// IsIdempotencyRecord reports whether e holds an idempotency record instead of a client's key. Its value is then not
+// JSON text.
+func (e *BackupEntry) IsIdempotencyRecord() bool { return shard.IsSystemKey(e.Key) }
+
+// AppendBackupEntry appends the canonical encoding of s.
+func AppendBackupEntry(buf []byte, s *BackupEntry) []byte {
+	buf = codec.AppendString(buf, s.Key)
+	buf = codec.AppendUint(buf, uint64(s.Time))
+	buf = store.AppendDeletedAndTTL(buf, s.Deleted, s.TTL)
+	if !s.Deleted {
+		buf = codec.AppendBytes(buf, s.Value)
+	}
+	return buf
+}
+
+// ReadBackupEntry decodes the output of AppendBackupEntry; the result shares no memory with the input.
+func ReadBackupEntry(r *codec.Reader) BackupEntry {
+	s := BackupEntry{Key: r.String(), Time: hlc.Time(r.Uint())}
+	s.Deleted, s.TTL = store.ReadDeletedAndTTL(r)
+	if !s.Deleted {
+		s.Value = bytes.Clone(r.Bytes())
+	}
+	if s.Time == 0 || s.Time >= maxImportTime {
+		r.Fail()
+	}
+	return s
+}
+
+// BackupEntryOf extracts the backup entry from a node's record. ok is false if the record has none. A node that is
+// importing may yield a key twice, and may yield idempotency records. Errors wrap ErrRecords.
+//
+// It ignores the unapplied entries of shard logs. Use a BackupScanner for a complete backup.
+func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
+	if len(record.Key) == 0 {
+		return BackupEntry{}, false, fmt.Errorf("%w: empty key", ErrRecords)
+	}
+	r := codec.NewReader(record.Value)
+	switch kind := record.Key[0]; {
+	case kind == recordVersion:
+		v := store.ReadVersion(&r)
+		if r.Err() == nil && shard.IsSystemKey(v.Key) {
+			return BackupEntry{}, false, nil
+		}
+		if r.Err() == nil {
+			s = backupEntryOfVersion(&v)
+		}
+	case kind == recordImport && len(record.Key) > 1:
+		s = ReadBackupEntry(&r)
+	default:
+		return BackupEntry{}, false, nil
+	}
+	if r.Close() != nil || s.Time == 0 {
+		return BackupEntry{}, false, malformedRecordError(ErrRecords, record)
+	}
+	return s, true, nil
+}
+
+// ImportRecord returns the disk record that makes a node import the backup key s. n numbers the keys of the backup,
+// starting at 1.
+func ImportRecord(n uint64, s *BackupEntry) Record {
+	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendBackupEntry(nil, s)}
+}
+
+// EndOfImportRecords returns the records that must follow n records made by ImportRecord. Without them a node treats
+// the restore as incomplete, and does not start.
+func EndOfImportRecords(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
+
+// EndOfImportRecordsWithTTL is like EndOfImportRecords, for a backup in which some keys may have a TTL. Releases that
+// do not support TTLs reject these records.
+func EndOfImportRecordsWithTTL(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
+
+// EndOfSnapshotImportRecords is like EndOfImportRecordsWithTTL, for the backup of a whole cluster. A cluster that the node
+// bootstraps serves no keys until the imports are done. Only the last n imports count as keys in the progress.
+func EndOfSnapshotImportRecords(n uint64) []Record {
+	records := endOfBackupRecords(n, shardLogSchema)
+	records[1].Value = codec.AppendBool(records[1].Value, true)
+	return records
+}
+
+// EndOfPartImportRecords is like EndOfSnapshotImportRecords, and identifies the imports as a part of a backup. A cluster
+// that the node bootstraps imports and serves nothing until its members have all parts. Releases before 0.6.0 reject
+// these records.
+func EndOfPartImportRecords(n uint64, part view.BackupPart) []Record {
+	records := endOfBackupRecords(n, namesSchema)
+	records[1].Value = view.AppendBackupPart(codec.AppendBool(records[1].Value, true), part)
+	return records
+}
+
+func endOfBackupRecords(n, schema uint64) []Record {
+	return []Record{
+		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
+		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},
+	}
+}
+
+// RedactValues returns a copy of r in which each client value is replaced by hide(value).
+func (r Record) RedactValues(hide func(value []byte) []byte) Record {
+	if len(r.Key) == 0 || len(r.Value) == 0 {
+		return r
+	}
+	reader := codec.NewReader(r.Value)
+	switch kind := r.Key[0]; {
+	case kind == recordVersion:
+		if v := store.ReadVersion(&reader); reader.Close() == nil {
+			v = hidden.Mask(hide).Version(v)
+			r.Value = store.AppendVersion(nil, &v)
+		}
+	case isLogEntryRecord(r.Key):
+		if e := wire.ReadLogEntry(&reader); reader.Close() == nil {
+			e.Versions = hidden.Mask(hide).Versions(e.Versions)
+			r.Value = wire.AppendLogEntry(nil, e)
+		}
+	case kind == recordImport && len(r.Key) > 1:
+		if s := ReadBackupEntry(&reader); reader.Close() == nil {
+			s.Value = hidden.Mask(hide).Version(store.Version{Key: s.Key, Value: s.Value}).Value
+			r.Value = AppendBackupEntry(nil, &s)
+		}
+	}
+	return r
+}
+
+func backupEntryOfVersion(v *store.Version) BackupEntry {
+	return BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, Time: v.Clock(), TTL: v.TTL}
+}

@@ -1,0 +1,86 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// startDroppingIfCaughtUp starts dropping the tombstones below the agreed watermark, if this node has all the writes
+// that the members had when they reported that watermark.
+func (c *tombstoneCollector) startDroppingIfCaughtUp() {
+	if c.agreed.Clock != 0 && c.memberHasWrites(c.self, c.agreed.Vector) {
+		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
+		c.rescan, c.progressAt = true, c.mono // a scan in progress goes on, or it might never reach the last slots
+	}
+}
+
+// canDropTombstones reports whether there are tombstones that the next call to dropTombstoneBatch may drop.
+func (c *tombstoneCollector) canDropTombstones() bool {
+	return (c.dropping || c.rescan) && !c.readOnly && c.configuration != nil
+}
+
+// dropTombstoneBatch drops a bounded number of collectable tombstones.
+func (c *tombstoneCollector) dropTombstoneBatch() {
+	if !c.canDropTombstones() || !c.pacer.startBatch() {
+		return
+	}
+	if !c.dropping {
+		c.rescan, c.nextScanSlot = false, 0
+	}
+	before := len(c.out.Collected)
+	c.nextScanSlot, c.dropping = c.store.CollectTombstones(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
+	if len(c.out.Collected) > before {
+		c.probe(ProbeCollected)
+	}
+}
+
+func (c *tombstoneCollector) dropTombstone(v *store.Version) {
+	c.addRecord(recordVersion, []byte(v.Key), nil)
+	if shard.IsSystemKey(v.Key) {
+		return
+	}
+	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
+	c.out.Collected = append(c.out.Collected, CollectedTombstone{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
+	if len(v.Notes) > 0 {
+		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
+	}
+}
+
+// mayMissDeletions reports whether a watcher that resumes from since could miss a deletion, because its tombstone may
+// have been garbage collected. If a replica id has retired since the watcher's configuration epoch, the collector no
+// longer tracks it, so its deletions count as possibly missed.
+func (c *tombstoneCollector) mayMissDeletions(since *wire.ChangesSince) bool {
+	w := &c.watermark
+	if w.Clock == 0 {
+		return false
+	}
+	if since.Expired < c.expiredUpTo {
+		return true
+	}
+	for _, r := range c.configuration.Retirements {
+		if r.Epoch > since.Epoch && (r.Epoch <= w.Epoch || !since.Vector.Covers(causal.Dot{Replica: r.Replica, Seq: w.Vector.Get(r.Replica)})) {
+			return true
+		}
+	}
+	_, lacks := c.findMissingWriteInSlots(&c.servedShard.Slots, since.Vector, w.Vector, true)
+	return lacks
+}
+
+// takeDroppedWithMetadata returns the tombstones with metadata that were dropped since the last call.
+func (c *tombstoneCollector) takeDroppedWithMetadata() (dropped []*store.Version) {
+	dropped, c.droppedWithMetadata = c.droppedWithMetadata, nil
+	return dropped
+}
+
+// noteTombstone must be called for a new tombstone whose time may be old enough for it to be dropped.
+func (c *tombstoneCollector) noteTombstone(v *store.Version) {
+	c.rescan = c.rescan || v.ObservedTime() <= c.dropBelow
+}
+
+// noteFullTransfer must be called when a full transfer has brought new slots.
+func (c *tombstoneCollector) noteFullTransfer() {
+	c.expiredUpTo = max(c.expiredUpTo, c.watermark.Clock) // the source may have dropped their tombstones
+	c.rescan = c.rescan || c.dropBelow != 0               // or it may have sent tombstones that can be dropped
+}
