@@ -1,0 +1,3 @@
+package ownership
+
+func use(any) {}
