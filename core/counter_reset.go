@@ -36,7 +36,7 @@ func (px *plainExecutor) promoteCounterReset(c *call, current *store.Version) bo
 // demoteCounterReset runs a promoted reset as a plain write if the log has rejected it, and reports whether it did. A
 // late one returns to its sender first, which may have retried it elsewhere.
 func (rp *responder) demoteCounterReset(c *call, status Status) bool {
-	if c.reset != resetPromoted || status != wire.StatusNoMajority && status != wire.StatusBusy {
+	if status != wire.StatusNoMajority && status != wire.StatusBusy {
 		return false
 	}
 	c.reset, c.condition = resetDemoted, Condition{}

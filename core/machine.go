@@ -149,31 +149,12 @@ func (m *Machine) Step(input Input, output *Output) {
 	if m.stopRequested {
 		m.commands.advance() // the shutdown may be waiting for a commit
 		m.contests.advance()
+		m.beginShutdownIfRequested()
 	}
-	m.beginShutdownIfRequested()
 	if m.stage == stageEnding && !m.readOnly {
 		m.restartAsNewIncarnation(m.configuration)
 	}
-	m.catchUp.endCatchUpIfComplete()
-	m.router.resumePostponedCalls()
-	m.router.resumeReadyCalls()
-	m.confirmer.respondToConfirmedWrites()
-	m.lister.pollWatchesIfChanged()
-	m.router.startImportBatch()
-	m.imports.endRestoreIfComplete()
-	m.collector.dropTombstoneBatch()
-	m.verifier.sendRequests()
-	m.executor.rescueInheritedReceipts()
-	m.processConfigLogOutput()
-	m.runInternalTasks()
-	m.recoverer.startOverdue()
-	m.deleteDroppedRecordBatch()
-	m.lister.sortKeyBatch()
-	m.pacer.endStep(m.hasBacklog)
-	m.readiness.updateVotingReadiness()
-	if len(m.administration.requests) > 0 && m.CanExit() {
-		m.administration.respondAllBeforeExit()
-	}
+	m.runPendingWork()
 	m.timeWrites()
 	m.lastStepAt = m.mono
 	if m.dirty {
@@ -183,6 +164,53 @@ func (m *Machine) Step(input Input, output *Output) {
 	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
 	output.WakeAt = max(m.nextWakeTime(), Immediately)
 	m.catchUp.expectStepAt(output.WakeAt)
+}
+
+// runPendingWork lets each component continue after the input of a Step. The conditions only save calls: most Steps
+// serve a request, and leave nothing to do.
+func (m *Machine) runPendingWork() {
+	if m.catchUp.catchingUp {
+		m.catchUp.endCatchUpIfComplete()
+	}
+	if m.router.postponed {
+		m.router.resumePostponedCalls()
+	}
+	if m.waiting.len() > 0 {
+		m.router.resumeReadyCalls()
+	}
+	if len(m.confirmer.confirming) > 0 {
+		m.confirmer.respondToConfirmedWrites()
+	}
+	if m.waiting.len() > 0 {
+		m.lister.pollWatchesIfChanged()
+	}
+	if m.imports.inProgress {
+		m.router.startImportBatch()
+		m.imports.endRestoreIfComplete()
+	}
+	if m.collector.canDropTombstones() {
+		m.collector.dropTombstoneBatch()
+	}
+	m.verifier.sendRequests()
+	if len(m.collector.droppedWithMetadata) > 0 {
+		m.executor.rescueInheritedReceipts()
+	}
+	m.processConfigLogOutput()
+	m.runInternalTasks()
+	if len(m.recoverer.overdue) > 0 {
+		m.recoverer.startOverdue()
+	}
+	if m.hasDroppedRecords() || m.lister.hasKeysToSort() {
+		m.deleteDroppedRecordBatch()
+		m.lister.sortKeyBatch()
+	}
+	m.pacer.endStep(m.hasBacklog)
+	if !m.readiness.votingReady {
+		m.readiness.updateVotingReadiness()
+	}
+	if len(m.administration.requests) > 0 && m.CanExit() {
+		m.administration.respondAllBeforeExit()
+	}
 }
 
 // runInternalTasks runs the internal tasks and the shard logs at the end of a Step. It loops because tasks can unblock

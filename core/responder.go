@@ -94,7 +94,7 @@ func (rp *responder) cancelRequest(id RequestID) {
 
 // respond finishes c without further waiting, and delivers r to the client, member or internal task that made it.
 func (rp *responder) respond(c *call, r callResult) {
-	if rp.demoteCounterReset(c, r.status) {
+	if c.reset == resetPromoted && rp.demoteCounterReset(c, r.status) {
 		return
 	}
 	if rp.removeWaitingCall(c); c.condition.Asked && c.shard != 0 {

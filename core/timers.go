@@ -32,7 +32,9 @@ func (m *Machine) runDueTimers() {
 		return
 	}
 	m.transfers.advance()
-	m.router.handleDueCalls()
+	if m.waiting.timer().isDue(m.mono) {
+		m.router.handleDueCalls()
+	}
 	if m.raft.reportTimer().isDue(m.mono) {
 		m.raft.proposeProgressReportIfNeeded(m.router.hasUnfinishedWrites())
 	}
