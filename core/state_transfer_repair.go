@@ -143,8 +143,8 @@ func (tm *transferManager) isBetterSource(member, other int) bool {
 	return tm.isWorseThan(other, member) || tm.affinityTo(member) > tm.affinityTo(other) && !tm.isWorseThan(member, other)
 }
 
-// redirect makes the transfer k continue at a better source. For a backlog, that source must have most of the missing
-// writes that the present one has. A backlog also moves to any source that has far more of them.
+// redirect makes the transfer k continue at a better source. For a backlog, it also matters which of the missing writes
+// the sources have.
 func (tm *transferManager) redirect(k transfer.Kind) {
 	t := tm.receiver.Running(k)
 	if t == nil {
@@ -158,24 +158,15 @@ func (tm *transferManager) redirect(k transfer.Kind) {
 		}
 		isBetter := tm.isBetterSource(s.member, t.Source)
 		if k == transfer.Backlog {
-			offered, present := tm.writesOnlyAt(s.member, &pending), tm.writesOnlyAt(t.Source, &pending)
-			isBetter = offered > 2*present || isBetter && offered >= present-present/4
+			gap := transfer.Gap{Slots: pending, Applied: tm.store.Applied(), RequiredSeq: tm.configuration.RequiredSeq}
+			isBetter = gap.ShouldMove(tm.peers[t.Source].have, transfer.Candidate{
+				Applied: tm.peers[s.member].have, IsBetter: isBetter, IsWorse: tm.isWorseThan(s.member, t.Source),
+			})
 		}
 		if isBetter {
 			tm.receiver.Redirect(k, s.member)
 		}
 	}
-}
-
-// writesOnlyAt estimates from its last heartbeat how many writes a member has in all of slots that are missing here.
-func (tm *transferManager) writesOnlyAt(member int, slots *shard.Set) (count uint64) {
-	have := tm.store.Applied().MinVector(slots)
-	slot, _ := slots.First()
-	for _, dot := range tm.peers[member].have.MinVector(slots) {
-		dot.Seq = tm.configuration.RequiredSeq(slot, dot) // the writes of an ended incarnation may not all count
-		count += dot.Seq - min(dot.Seq, have.Get(dot.Replica))
-	}
-	return count
 }
 
 // replaceFailedRepair starts the transfer k again, from another source if possible, when its source no longer responds.

@@ -13,5 +13,6 @@
 //	pull.go      choosing the next ranges; repeating pulls
 //	estimates.go how many slots fit into a part, and how large it will be
 //	part.go      handling the responses
+//	source.go    when a backlog moves to another source
 //	window.go    flow control, which the import of a backup also uses
 package transfer
