@@ -73,7 +73,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 		if _, known := primaryFields[v.Type().Name()]; known {
 			found(v)
 		}
-		if name := v.Type().Name(); name == "Machine" || name == "Store" || name == "replicaState" || name == "transferManager" {
+		if name := v.Type().Name(); name == "Machine" || name == "Store" || name == "replicaState" || name == "transferManager" || name == "streamReceiver" {
 			for i := range v.NumField() {
 				partsOf(v.Field(i), found)
 			}
