@@ -18,7 +18,13 @@ func HasPlaceholder(text string) bool { return placeholder.MatchString(text) }
 // loading it, because a node does not know its peers' files.
 func (g *Guard) logMistakes(now time.Time) {
 	s, previous := g.current.Load(), g.checked
+	own := s.peers.credential(certificateProtocol)
 	if s == previous {
+		// A certificate whose issuer's clock is ahead becomes valid without a change of the files.
+		if g.isRejected.Load() && own.checkCertificateOf(own, now) == nil {
+			g.isRejected.Store(false)
+			g.logger.Info("this node's certificate has become valid", "certificate", g.config.CertFile)
+		}
 		return
 	}
 	g.checked = s
@@ -28,7 +34,6 @@ func (g *Guard) logMistakes(now time.Time) {
 	if s.clientsErr != nil {
 		g.logger.Error("the clients file is valid only if its CR characters do not end lines, so clients may be missing; correct the file", "error", s.clientsErr)
 	}
-	own := s.peers.credential(certificateProtocol)
 	if own == nil {
 		g.isRejected.Store(false)
 		return

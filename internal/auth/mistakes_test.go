@@ -124,6 +124,12 @@ func TestCertificateThatPeersReject(t *testing.T) {
 			if g.logMistakes(time.Now().Add(-day)); !strings.Contains(logged.String(), "not yet valid") {
 				t.Errorf("with a certificate from the future, the log has %q", logged)
 			}
+			if g.logMistakes(time.Now().Add(-day)); g.Fault() == "" {
+				t.Error("a certificate from the future is not a fault")
+			}
+			if g.reload(); g.Fault() != "" {
+				t.Errorf("after the certificate has become valid, the fault is %q", g.Fault())
+			}
 		}
 	}
 }
