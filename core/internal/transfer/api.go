@@ -79,7 +79,7 @@ type Range struct {
 type Result struct {
 	Range *Range // nil if the part has completed no slot
 
-	Malformed bool // the part does not match the slots that were requested, and was dropped
+	Malformed bool // the part does not match its pull, and was dropped
 	Split     bool // the part has left some of the requested slots to later pulls
 	Extended  bool // a staged slot has versions beyond its vector, so its transfer continues
 }

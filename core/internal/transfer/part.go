@@ -17,6 +17,9 @@ func (r *Receiver) Receive(now time.Duration, source int, s *wire.State, isRetir
 	if f == nil || f.link.source != source || f.cursor != s.Asked || f.attempts == 0 || !s.First && s.Boot != f.boot {
 		return Result{} // late or duplicate
 	}
+	if !s.First && f.staged == nil {
+		return Result{Malformed: true} // it continues no earlier part
+	}
 	covered, end := s.To.Slots(), store.CursorSlot(s.Cursor)
 	if s.First && (!covered.Contains(&f.slots) || !s.Last && (end >= shard.Slots || !f.slots.Has(end))) {
 		return Result{Malformed: true} // omitted slots must not count as transferred

@@ -316,3 +316,17 @@ func TestFragmentedTransferFinishes(t *testing.T) {
 		}
 	}
 }
+
+// A source that omits the flag First and its boot id must not crash the node, or end the transfer.
+func TestFurtherPartWithoutFirstIsMalformed(t *testing.T) {
+	p := newPair(transfer.Config{ChunkBytes: 1000, PartBytes: 1000, WindowBytes: 20_000, Pulls: 8})
+	p.write(keyIn(0, 0), 100)
+	p.advance()
+	s := &wire.State{Transfer: p.pulls[0].Transfer, Last: true, Versions: p.writes}
+	if got := p.receiver.Receive(p.now, 0, s, noneRetired); got != (transfer.Result{Malformed: true}) {
+		t.Errorf("got %+v, want a malformed part", got)
+	}
+	if p.roundTrip(); !p.hasCaughtUp() {
+		t.Error("the correct response to the same pull was not installed")
+	}
+}
