@@ -255,21 +255,14 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 		}
 	}
 	if k >= kindEnd && r.Err() == nil {
-		return 0, nil, unknownKindError(k)
+		return 0, nil, fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
 	}
 	return k, r.Raw(r.Remaining()), r.Err()
-}
-
-func unknownKindError(k kind) error {
-	return fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
 }
 
 // readBody decodes a body. It reuses the caller's reader, because a local one would be allocated on each call.
 func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
-	if body == nil && k > kindAbsences { // a number that is not assigned
-		return nil, unknownKindError(k)
-	}
 	if body == nil {
 		return readLegacyBody(k, encoded)
 	}
