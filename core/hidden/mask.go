@@ -2,6 +2,7 @@ package hidden
 
 import (
 	"bytes"
+	"math"
 	"math/bits"
 
 	"github.com/sequitur-kv/sequitur/core/merge"
@@ -39,9 +40,10 @@ func (m Mask) Version(v store.Version) store.Version {
 		v.Value = m(v.Value)
 	}
 	notes := v.Metadata()
+	notes.Joint = blurredJoint(notes.Joint)
 	if notes.Receipts = m.receipts(notes.Receipts); notes.State != nil {
 		state := v.State()
-		state.Base, state.Elements = 0, nil
+		state.Base, state.Absorbed, state.Elements, state.Floor.Joint = 0, 0, nil, blurredJoint(state.Floor.Joint)
 		for i := range state.Shares {
 			state.Shares[i].Amount = 0
 		}
@@ -168,6 +170,15 @@ func (m Mask) outcome(encoded []byte) []byte {
 
 // blurred keeps of a fingerprint the length of its encoding. The rest would let a short value be guessed.
 func blurred(fingerprint uint32) uint32 { return uint32(uint64(1) << bits.Len32(fingerprint) >> 1) }
+
+// blurredJoint blurs the store.Metadata.Joint of an import, which is a 32-bit checksum of its value plus one. It keeps
+// the random 64-bit nonce of a transaction.
+func blurredJoint(joint uint64) uint64 {
+	if joint > 1<<32 {
+		return joint
+	}
+	return uint64(blurred(uint32(min(joint, math.MaxUint32))))
+}
 
 // blurred keeps of a digest only whether it is zero.
 func (d Digest) blurred() Digest {
