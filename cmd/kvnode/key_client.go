@@ -97,7 +97,12 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 	switch k.consistency = client.Consistency(text); k.consistency {
 	case "", client.Strong, client.Default, client.Available:
 	default:
-		return "", usagef("%s must be strong, default or available, got %.100q", name, text)
+		if settings.hasFlagValue(consistencyFlag) {
+			return "", usagef("%s must be strong, default or available, got %.100q", name, text)
+		}
+		// Release 0.5.0 ignores the variable, and other programs use the same name.
+		fmt.Fprintf(k.env.stderr, "warning: ignoring %s, because %.100q is not strong, default or available\n", name, text)
+		k.consistency = ""
 	}
 	nc, urls, err := endpointURLs(settings)
 	if err != nil {

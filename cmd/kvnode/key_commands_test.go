@@ -130,6 +130,15 @@ func TestExpiryFlags(t *testing.T) {
 	}
 }
 
+func TestConsistencyVariableOfAnotherProgram(t *testing.T) {
+	t.Parallel()
+	variables := []string{"ENDPOINTS=" + newCluster(t, 1).url(0), "CONSISTENCY=LOCAL_QUORUM"}
+	code, stdout, stderr := execute(t.Context(), variables, "put", "k", "1", "--no-session")
+	if code != exitOK || stdout != "OK\n" || !strings.Contains(stderr, "warning: ignoring CONSISTENCY") {
+		t.Errorf("got %d %q %q, want success with a warning", code, stdout, stderr)
+	}
+}
+
 // TestConsistencyFlag isolates a node. Commands can first reach the quorum too, and then only that node.
 func TestConsistencyFlag(t *testing.T) {
 	skipIfShort(t)
