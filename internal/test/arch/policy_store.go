@@ -1,0 +1,95 @@
+//go:build !js && !wasip1
+
+package arch
+
+// storePolicies covers the store: the machine, its production shell, the client and their commands.
+var storePolicies = []packagePolicy{
+	{
+		packages: "./core", pure: true,
+		allow: []string{"./core/...", xxhash, siphash}, testAllow: []string{"./internal/base/outbox"},
+		never: portable,
+	},
+	{
+		// This package wraps the Raft library to make it deterministic; see its package comment.
+		packages: "./core/consensus", pure: true,
+		allow: []string{"./core/codec", raft, protobuf},
+		never: portable,
+	},
+	{
+		// The shard log knows nothing of requests. Its tests use the simulator's public API.
+		packages: "./core/internal/shardlog", pure: true,
+		allow:     []string{"./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/store", "./core/view", "./core/wire"},
+		testAllow: []string{"./netsim/..."},
+		never:     portable,
+	},
+	{
+		// The coordinator knows nothing of calls, peers or logs.
+		packages: "./core/internal/coordinator", pure: true,
+		allow: []string{
+			"./core/causal", "./core/codec", "./core/hidden", "./core/hlc", "./core/release", "./core/shard", "./core/store", "./core/view", "./core/wire",
+		},
+		never: portable,
+	},
+	{
+		// State transfer knows nothing of requests or configurations.
+		packages: "./core/internal/transfer", pure: true,
+		allow:     []string{"./core/causal", "./core/shard", "./core/store", "./core/wire"},
+		testAllow: []string{"./core/hlc"},
+		never:     portable,
+	},
+	{
+		// These packages may import net/netip because they only compare addresses and never resolve them.
+		packages: "./core/...", pure: true, std: []string{"net/netip"},
+		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},
+		never: portable,
+	},
+	{packages: "./httpnode/internal/budget"},
+	{packages: "./httpnode/internal/fastpath"},
+	{packages: "./httpnode/internal/fetch", allow: []string{"./core", "./core/page", "./core/wire"}},
+	{
+		// Watches reach the node and their clients only through interfaces.
+		packages: "./httpnode/internal/watch",
+		allow:    []string{"./core/...", "./httpnode/internal/budget", "./httpnode/internal/fetch"},
+		never:    []string{"./httpnode", "net/http"},
+	},
+	{packages: "./httpnode/internal/socket", allow: []string{"golang.org/x/sys/unix"}},
+	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./internal/base/errno", "./httpnode/internal/socket"}},
+	{
+		packages: "./httpnode",
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics, expfmt},
+		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
+		// of nodes.
+		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
+	},
+	{
+		packages:  "./httpnode/backup",
+		allow:     []string{"./core", "./core/codec", xxhash},
+		testAllow: []string{"./core/hlc"},
+	},
+	{
+		packages:  "./httpnode/disk",
+		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
+		testAllow: []string{"./core/..."},
+	},
+	{
+		packages:  "./client",
+		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
+		testAllow: []string{"./client/storetest", "./core/hlc", "./core/token"},
+	},
+	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
+	{
+		packages: "./cmd/kvnode/...",
+		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		// Its tests read the alert rules, and simulate a slow disk.
+		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
+		// These packages add too much to the container image.
+		never: []string{"github.com/prometheus/client_golang/prometheus/promhttp", "github.com/vbauerster/mpb/v8/...", "html/template"},
+	},
+	{packages: "./internal/auth"},
+	{
+		packages: "./internal/recording",
+		allow:    []string{"./core/...", s2},
+		never:    portable,
+	},
+	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/words"}, never: portable},
+}
