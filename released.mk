@@ -32,12 +32,13 @@ test-versions:
 archtest:
 	go test ./internal/test/arch
 
-vet: PORTABLE := ./core/... ./netsim/... ./checker/... ./internal/kvsim/...
+# netsim/serve needs a real disk, and does not compile for WebAssembly.
+vet: PORTABLE = $(filter-out %/netsim/serve,$(shell GOOS=$(1) GOARCH=wasm go list -e -find ./core/... ./netsim/... ./checker/... ./internal/kvsim/...))
 vet:
 	go vet ./...
 	GOARCH=386 go vet ./...
-	GOOS=js GOARCH=wasm go vet $(PORTABLE)
-	GOOS=wasip1 GOARCH=wasm go vet $(PORTABLE)
+	GOOS=js GOARCH=wasm go vet $(call PORTABLE,js)
+	GOOS=wasip1 GOARCH=wasm go vet $(call PORTABLE,wasip1)
 
 judge-binaries:
 	./scripts/judge-binaries $(WHAT)
