@@ -30,7 +30,7 @@ type Machine struct {
 	placement
 	replicaState
 
-	// The components, lowest first. Each assigns only its own fields, and none can reach the machine; see wiring.go.
+	// The components. Each assigns only its own fields, and none can reach the machine; see wiring.go.
 	disk            diskHangDetector
 	restoreEstimate restoreEstimator
 	waiting         waitingCalls

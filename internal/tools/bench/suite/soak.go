@@ -69,7 +69,8 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 		err = operator.upgrade(o.baseKvnode, o.period)
 	}
 	if err == nil {
-		err = operator.injectFaults(faults, record.begin.Add(o.period))
+		// The upgrade can outlast a short test, which must still inject faults.
+		err = operator.injectFaults(faults, time.Now().Add(max(o.period-time.Since(record.begin), o.period/2)))
 	}
 	stopLoad()
 	stopSampling()
@@ -79,12 +80,16 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 	}
 	load.stopWatches()
 
-	if drawn := record.writeCharts(o.picture); drawn != nil {
-		err = errors.Join(err, drawn)
-	} else {
-		fmt.Fprintf(w, "\ncharts written to %s\n", o.picture)
+	verdict := record.reportVerdict(err)
+	failure := verdict
+	if errors.Is(verdict, errTargetMissed) {
+		failure = nil
 	}
-	return record.reportVerdict(err)
+	if err := record.writeCharts(o.picture, failure); err != nil {
+		return errors.Join(failure, err)
+	}
+	fmt.Fprintf(w, "charts written to %s\n", o.picture)
+	return verdict
 }
 
 // repeatEvery calls fn after each interval, until ctx is done.

@@ -49,8 +49,8 @@ type faultChartRegion struct {
 	Problem  string
 }
 
-// writeCharts writes an HTML page with the metrics and the injected faults.
-func (s *soakRecord) writeCharts(path string) error {
+// writeCharts writes an HTML page with the metrics and the injected faults. failure is nil if the test has passed.
+func (s *soakRecord) writeCharts(path string, failure error) error {
 	measured := s.measured[:max(0, len(s.measured)-1)]
 	if len(measured) == 0 {
 		return fmt.Errorf("cannot draw charts: the soak test must run for at least %v", samplingInterval)
@@ -90,7 +90,7 @@ func (s *soakRecord) writeCharts(path string) error {
 	var b strings.Builder
 	err = page.Execute(&b, map[string]any{
 		"Nodes": soakNodes, "Took": time.Duration(whole).Round(time.Second), "Charts": charts, "Bands": bands, "Ticks": ticks,
-		"Violations": slices.Concat(s.violations, s.failures), "Width": chartWidth, "Height": chartHeight,
+		"Failure": failure, "Violations": slices.Concat(s.violations, s.failures), "Width": chartWidth, "Height": chartHeight,
 	})
 	if err != nil {
 		return err
