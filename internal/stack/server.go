@@ -78,6 +78,7 @@ func (r *run) bootServer(b netsim.Boot[message]) *server {
 	}
 	s.configure()
 	s.Node = s.process.Boot(b)
+	s.SetCopyOnWrite(s.id%2 == 0) // elsewhere, few writes fail on a full disk, because the log is allocated in advance
 	return s
 }
 

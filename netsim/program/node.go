@@ -32,6 +32,7 @@ type Node struct {
 	faultRand        netsim.Stream // randomness for a full or failing disk
 	diskFullReported bool          // the disk is full and has returned a short write, so further growth fails
 	spareBytes       int           // see SetSpareBytes
+	copyOnWrite      bool          // see SetCopyOnWrite
 
 	logged         netsim.Position  // the last record in the log
 	durable        netsim.Position  // the last durable record

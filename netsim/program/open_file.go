@@ -120,15 +120,21 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 // SetSpareBytes sets by how many bytes files can still grow while a netsim.FillDisk fault is active. The default is zero.
 func (n *Node) SetSpareBytes(bytes int) { n.spareBytes = bytes }
 
-// writableBytes returns how many of the length bytes of a write at the offset at fit on the disk. Existing data can
-// always be overwritten. As on Linux, the first write that does not fit is short, and the caller gets the error when it
-// writes the rest.
+// SetCopyOnWrite sets whether overwriting data takes as much space on a full disk as appending it, as on Btrfs and ZFS.
+// By default it takes none.
+func (n *Node) SetCopyOnWrite(on bool) { n.copyOnWrite = on }
+
+// writableBytes returns how many of the length bytes of a write at the offset at fit on the disk. As on Linux, the
+// first write that does not fit is short, and the caller gets the error when it writes the rest.
 func (n *Node) writableBytes(i *inode, at, length int) int {
 	if !n.out.DiskFull() {
 		n.diskFullReported = false
 		return length
 	}
 	there := max(0, min(length, len(i.data)-at))
+	if n.copyOnWrite {
+		there = 0
+	}
 	if growth := length - there; growth <= n.spareBytes {
 		n.spareBytes -= growth
 		return length
