@@ -238,9 +238,14 @@ func (l *Log) receive(from view.IncarnationID, epoch uint64, m Message) {
 			l.receiveAppend(from, m)
 		}
 	case *wire.LogAck:
-		if l.role != leader {
+		switch {
+		case l.role != leader:
 			l.receiveLeaderHint(from, m.Leader)
-		} else if m.Barrier == 0 || !isFromLaterEpoch {
+		case termOf(m.Match) == l.term && m.Match >= l.nextSeq:
+			// This node has made no such entry, so a disk has forgotten a vote, and the term has a second leader.
+			// The acknowledgment would commit this node's next entries without any copy.
+			l.stepDown()
+		case m.Barrier == 0 || !isFromLaterEpoch:
 			l.voters[voter].record(m)
 		}
 	}
