@@ -31,6 +31,7 @@ var fixedNumbers = []struct {
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
+		"hidden/mask.go blurredJoint *",
 	}},
 	{"the hash of the comparison of replicas, the ratios of its pace, its times that never come, and how long its repairs are reported", []string{
 		"internal/antientropy/checksum.go *", "store/verification.go bytesPerScannedKey", "internal/antientropy/verifier.go routineSlowdown",
