@@ -238,6 +238,9 @@ func (g *Knowledge) ServerOf(incarnation view.IncarnationID) int {
 
 // observeBootstrap reports whether c is the bootstrap of a new cluster, and if so resets the harness's state for it.
 func (g *Knowledge) observeBootstrap(server int, c *view.Configuration) bool {
+	if server != g.founder && c.Cluster == g.Cluster {
+		g.Founded = true // a delayed message can revive a cluster that all nodes had forgotten
+	}
 	if g.Founded && (server != g.founder || g.Witnessed || c.Cluster == g.Cluster) {
 		return false
 	}
