@@ -153,7 +153,11 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	}
 	m.transfers.rememberVoidedCopies(old, new(stale.Minus(&ready)), &kept)
 	m.addSlots(&held)
-	if old == nil || len(old.Retirements) != len(m.configuration.Retirements) {
+	isForked := old != nil && revivesReplica(old, m.configuration)
+	if isForked {
+		m.store.RebuildTransferIndex()
+	}
+	if old == nil || isForked || len(old.Retirements) != len(m.configuration.Retirements) {
 		m.store.RemoveReplicas(m.isRetired) // also after a restart, since their writes are still on disk
 	}
 	if old != nil && len(old.Retirements) != len(m.configuration.Retirements) {
@@ -166,6 +170,17 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	if !had.Contains(&held) || m.complete != complete || m.dirty {
 		m.persistReplicaState()
 	}
+}
+
+// revivesReplica reports whether next has a replica id that was retired in old. That happens only if a disk has lost
+// synced entries of the configuration log, and its voters have decided them again.
+func revivesReplica(old, next *view.Configuration) bool {
+	for a := range next.Writers {
+		if a.Replica < old.NextReplica && old.Assignment(a.Replica) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // isTransferStillValid reports whether a full state transfer that was made under the configuration old is still usable

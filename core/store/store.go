@@ -145,9 +145,15 @@ func (s *Store) Restore(r *codec.Reader, position uint64) {
 // of arrival, and the vector need not name every replica id.
 func (s *Store) FinishRestore(have causal.Coverage) {
 	s.applied, s.expected = have, 0
+	s.RebuildTransferIndex()
+}
+
+// RebuildTransferIndex makes state transfers find every version, also of the replica ids that RemoveReplicas has
+// removed. It scans the whole store.
+func (s *Store) RebuildTransferIndex() {
 	var newest causal.Vector
-	for i := range have { // a full transfer can bring back a tombstone that was dropped here, without raising the vector
-		newest = newest.RaiseAll(have[i].Vector)
+	for i := range s.applied { // a full transfer can bring back a tombstone that was dropped here, without raising the vector
+		newest = newest.RaiseAll(s.applied[i].Vector)
 	}
 	for _, st := range s.tables.all {
 		for e := range st.all {
@@ -158,6 +164,7 @@ func (s *Store) FinishRestore(have causal.Coverage) {
 			}
 		}
 	}
+	s.growth = s.growth[:0]
 	for _, dot := range newest {
 		s.growth = append(s.growth, arrivalCheckpoint{dot: dot, number: 1})
 	}
