@@ -151,7 +151,8 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.contests.advance()
 		m.beginShutdownIfRequested()
 	}
-	if m.stage == stageEnding && !m.readOnly {
+	// Starting over discards the step's records. A write that the step has made must first reach the old disk.
+	if m.stage == stageEnding && !m.readOnly && len(output.Accepted) == 0 {
 		m.restartAsNewIncarnation(m.configuration)
 	}
 	m.runPendingWork()
