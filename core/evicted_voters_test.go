@@ -147,3 +147,23 @@ func TestEvictionWaitsForALaggingReplica(t *testing.T) {
 	c.advance(replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n4:1")
 }
+
+// The only other replica with the write is down now and then, which ends the lag that n2 reports.
+func TestEvictionWaitsForALaggingReplicaAcrossOutages(t *testing.T) {
+	c := newReplacingCluster(t, 3, 1, nil)
+	c.relays, c.cut["*->n2 batch"], c.cut["*->n2 state"] = false, true, true
+	c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), Copies: core.CopiesMajority})
+	c.advance(time.Second)
+	c.crash("n3")
+	c.advance(2 * replaceAfter)
+	for range 5 {
+		c.cut["n1->n2"] = true
+		c.advance(3 * time.Second)
+		delete(c.cut, "n1->n2")
+		c.advance(replaceAfter)
+		c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:0")
+	}
+	clear(c.cut)
+	c.advance(replaceAfter)
+	c.wantMembers("n1", "n1:1 n2:1 n4:1")
+}

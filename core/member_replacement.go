@@ -18,6 +18,7 @@ type memberReplacer struct {
 	lag  *lagTracker
 
 	absences   []absence
+	missed     []peerReport // each sibling's oldest report of a write that is still missing here
 	measuredAt time.Duration
 	poll       absencePoll
 	loggedIn   uint64 // the epoch of the last proposal that was logged
@@ -52,6 +53,7 @@ func (r *memberReplacer) measureAbsences() {
 	if r.config.ReplaceAfter <= 0 {
 		return
 	}
+	r.trackMissedWrites()
 	down, elapsed := r.downIncarnations(), min(r.mono-r.measuredAt, r.config.HeartbeatInterval)
 	if r.measuredAt = r.mono; !r.isMajority(len(r.others) + 1 - len(down)) {
 		elapsed = 0
@@ -64,6 +66,24 @@ func (r *memberReplacer) measureAbsences() {
 			a.length = before[at].length + elapsed
 		}
 		r.absences = append(r.absences, a)
+	}
+}
+
+// trackMissedWrites updates missed. Unlike the lag, a report there outlasts an outage of its sender, since one bad link
+// can cause both. It is dropped once the sender cannot be expected to deliver the writes.
+func (r *memberReplacer) trackMissedWrites() {
+	r.missed = slices.DeleteFunc(r.missed, func(report peerReport) bool {
+		sender := r.configuration.MemberOf(report.from)
+		if sender < 0 || slices.Contains(r.overdue(), report.from) || !r.lag.isMissingWriteOf(report.have) {
+			return true
+		}
+		latest := r.peers[sender].have
+		return latest != nil && !r.lag.isMissingWriteOf(latest)
+	})
+	for _, report := range r.lag.reports {
+		if !slices.ContainsFunc(r.missed, func(older peerReport) bool { return older.from == report.from }) {
+			r.missed = append(r.missed, report)
+		}
 	}
 }
 
@@ -90,8 +110,9 @@ func (r *memberReplacer) evictable() []view.IncarnationID {
 // space does not object, since it may need the eviction to drop its tombstones.
 func (r *memberReplacer) mayLackWritesOf(life view.IncarnationID) bool {
 	members := r.configuration.Members
+	isOld := func(report peerReport) bool { return r.mono-report.at >= r.config.ReplaceAfter/2 }
 	return members[r.configuration.MemberOf(life)].Shard == members[r.self].Shard && !r.readOnly && r.memory != MemoryFull &&
-		!r.lag.copying && r.lag.lag >= r.config.ReplaceAfter/2
+		!r.lag.copying && slices.ContainsFunc(r.missed, isOld)
 }
 
 // wasImporting reports whether a member had keys of a backup left in its last heartbeat. The configuration does not know
