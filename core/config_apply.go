@@ -15,7 +15,12 @@ import (
 // adoptConfiguration makes next the current configuration. It recomputes all derived state in the same step, so that no
 // component ever acts on an older configuration.
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
-	old := m.configuration
+	old, isMember := m.configuration, next.MemberOf(m.identity.Life) >= 0
+	if isMember && old != nil && !m.stage.hasEnded() && m.hasLostReportedState(old, next) {
+		m.losses.abandonIdentityAfterDataLoss(causal.Dot{})
+		m.restartAsNewIncarnation(next)
+		return // without persisting next, which would hide the loss after a crash
+	}
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.seeker.restored {
 		if next.MinRelease >= release.V060 {
@@ -29,17 +34,12 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		}
 	}
 	m.seeker.forgetRestored()
-	if next.MemberOf(m.identity.Life) < 0 {
+	if !isMember {
 		if next.MemberAt(m.identity.Address) >= 0 || next.WasEvicted(m.identity.Life) { // a new incarnation may join
 			m.restartAsNewIncarnation(next)
 		} else {
 			m.handleOwnDeletion(next)
 		}
-		return
-	}
-	if old != nil && !m.stage.hasEnded() && m.hasLostReportedState(old, next) {
-		m.losses.abandonIdentityAfterDataLoss(causal.Dot{})
-		m.restartAsNewIncarnation(next)
 		return
 	}
 	m.configuration, m.encoded = next, bytes.Clone(m.scratch)
@@ -228,7 +228,7 @@ func (m *Machine) processConfigLogOutput() {
 			}
 		}
 		m.applyConfigLogEntries(out.Committed)
-		if m.raft.Log == nil {
+		if m.raft.Log == nil || m.mustStartOver() {
 			return // the incarnation has ended
 		}
 		m.raft.scheduleCompaction(out.Compact)
@@ -242,7 +242,7 @@ func (m *Machine) processConfigLogOutput() {
 // configuration after the last entry, and only if no peer has sent a newer one, so that it never serves or writes under
 // an outdated configuration.
 func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
-	if m.raft.committed == nil {
+	if m.raft.committed == nil || m.mustStartOver() {
 		return
 	}
 	for i := range entries {

@@ -152,6 +152,10 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	}
 	m.abandonWaitingRequests()
 	m.config.addToView(memberAddresses(c))
+	if len(m.out.Accepted) > 0 { // these writes belong to the data that is set aside, so the next step starts over
+		m.stage = stageEnding
+		return
+	}
 	position, dirty, imports := m.position, m.dirty, m.imports
 	m.reset(m.nodeEnv)
 	m.position, m.dirty, m.imports = position, dirty, imports

@@ -120,6 +120,9 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.resumeIfPaused(input.Wall)
 	m.clocks.updateWallTime(input.Wall)
 	m.updateSpace(&input)
+	if m.mustStartOver() {
+		m.restartAsNewIncarnation(m.configuration)
+	}
 	if m.seeker.incarnationUnsaved && !m.readOnly {
 		m.seeker.persistIncarnation()
 	}
@@ -151,11 +154,12 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.contests.advance()
 		m.beginShutdownIfRequested()
 	}
-	// Starting over discards the step's records. A write that the step has made must first reach the old disk.
-	if m.stage == stageEnding && !m.readOnly && len(output.Accepted) == 0 {
+	if m.mustStartOver() {
 		m.restartAsNewIncarnation(m.configuration)
 	}
-	m.runPendingWork()
+	if !m.mustStartOver() {
+		m.runPendingWork()
+	}
 	m.timeWrites()
 	m.lastStepAt = m.mono
 	if m.dirty {
@@ -197,6 +201,9 @@ func (m *Machine) runPendingWork() {
 		m.executor.rescueInheritedReceipts()
 	}
 	m.processConfigLogOutput()
+	if m.mustStartOver() {
+		return
+	}
 	m.runInternalTasks()
 	if len(m.recoverer.overdue) > 0 {
 		m.recoverer.startOverdue()

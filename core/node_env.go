@@ -97,6 +97,9 @@ const (
 // requests. nodeEnv.refusal holds the reason.
 func (s lifecycleStage) hasEnded() bool { return s == stageEnding || s == stageDeleted }
 
+// mustStartOver reports whether the incarnation has ended, and a new one can be persisted.
+func (e *nodeEnv) mustStartOver() bool { return e.stage == stageEnding && !e.readOnly }
+
 // isSeekingCluster reports whether the node is looking for a cluster.
 func (s lifecycleStage) isSeekingCluster() bool { return s == stageSeeking || s == stageDeleted }
 

@@ -62,7 +62,7 @@ func (m *Machine) nextWakeTime() time.Duration {
 		next = min(next, m.disk.hangTimer(m.config.SuspectAfter))
 	}
 	next = min(next, m.announcer.healthTimer(), m.backgroundTimer(), m.tasks.timer())
-	if m.tasks.hasReady() {
+	if m.tasks.hasReady() || m.mustStartOver() {
 		return m.mono
 	}
 	wake := time.Duration(next)
