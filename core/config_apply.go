@@ -16,6 +16,10 @@ import (
 // component ever acts on an older configuration.
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old, isMember := m.configuration, next.MemberOf(m.identity.Life) >= 0
+	if !isMember && (next.MemberAt(m.identity.Address) >= 0 || next.WasEvicted(m.identity.Life)) { // a new incarnation may join
+		m.restartAsNewIncarnation(next)
+		return
+	}
 	if isMember && old != nil && !m.stage.hasEnded() && m.hasLostReportedState(old, next) {
 		m.losses.abandonIdentityAfterDataLoss(causal.Dot{})
 		m.restartAsNewIncarnation(next)
@@ -35,11 +39,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	}
 	m.seeker.forgetRestored()
 	if !isMember {
-		if next.MemberAt(m.identity.Address) >= 0 || next.WasEvicted(m.identity.Life) { // a new incarnation may join
-			m.restartAsNewIncarnation(next)
-		} else {
-			m.handleOwnDeletion(next)
-		}
+		m.handleOwnDeletion(next)
 		return
 	}
 	m.configuration, m.encoded = next, bytes.Clone(m.scratch)

@@ -167,3 +167,14 @@ func TestEvictionWaitsForALaggingReplicaAcrossOutages(t *testing.T) {
 	c.advance(replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n4:1")
 }
+
+// Only n4 has a write, and it is deaf: it is never overdue, and nobody can fetch that write.
+func TestDeafSiblingDoesNotPreventAnEviction(t *testing.T) {
+	c := newReplacingCluster(t, 5, 1, nil)
+	c.relays, c.cut["*->n4"], c.cut["n4->* batch"] = false, true, true
+	c.put("n4", "k", "1", "")
+	c.advance(time.Second)
+	c.crash("n5")
+	c.advance(3 * replaceAfter)
+	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:1 n6:1")
+}

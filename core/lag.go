@@ -41,11 +41,7 @@ func (t *lagTracker) measure(copying bool) {
 	}
 	t.copying = copying
 	t.forgetReports()
-	for i := range t.sources {
-		if member := t.sources[i].member; t.isAhead(member) {
-			t.addReport(peerReport{from: t.incarnationOf(member), have: t.peers[member].have, at: t.mono})
-		}
-	}
+	t.reports = t.addCurrentReports(t.reports)
 	switch t.lag = 0; {
 	case copying:
 		t.lag = t.mono - t.copyBegan
@@ -64,22 +60,32 @@ func (t *lagTracker) forgetReports() {
 	})
 }
 
+// addCurrentReports appends a report for each replica that is ahead.
+func (t *lagTracker) addCurrentReports(reports []peerReport) []peerReport {
+	for i := range t.sources {
+		if member := t.sources[i].member; t.isAhead(member) {
+			reports = addReport(reports, peerReport{from: t.incarnationOf(member), have: t.peers[member].have, at: t.mono})
+		}
+	}
+	return reports
+}
+
 // addReport appends a report, and thins out the earlier ones of its replica. Their number then grows only with the
 // logarithm of the lag. Removing a report can make the lag seem shorter, but never longer.
-func (t *lagTracker) addReport(report peerReport) {
-	t.reports = append(t.reports, report)
+func addReport(reports []peerReport, report peerReport) []peerReport {
+	reports = append(reports, report)
 	kept, candidate := -1, -1
-	for i := range t.reports {
-		r := &t.reports[i]
+	for i := range reports {
+		r := &reports[i]
 		switch {
 		case r.from != report.from:
-		case kept >= 0 && r.at-t.reports[kept].at <= (t.mono-r.at)/lagResolution:
-			t.reports = slices.Delete(t.reports, candidate, candidate+1)
-			return
+		case kept >= 0 && r.at-reports[kept].at <= (report.at-r.at)/lagResolution:
+			return slices.Delete(reports, candidate, candidate+1)
 		default:
 			kept, candidate = candidate, i
 		}
 	}
+	return reports
 }
 
 // isAhead reports whether a member is up, and its last heartbeat shows a write that is missing here.

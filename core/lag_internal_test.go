@@ -10,18 +10,19 @@ import (
 // TestLagReportsAreThinnedOut adds the reports of two replicas for a day.
 func TestLagReportsAreThinnedOut(t *testing.T) {
 	const interval = 5 * time.Second
-	tracker := lagTracker{replicaState: &replicaState{nodeEnv: new(nodeEnv)}}
-	for ; tracker.mono < 24*time.Hour; tracker.mono += interval {
+	var reports []peerReport
+	var now time.Duration
+	for ; now < 24*time.Hour; now += interval {
 		for from := range view.IncarnationID(2) {
-			tracker.addReport(peerReport{from: from, at: tracker.mono})
+			reports = addReport(reports, peerReport{from: from, at: now})
 		}
 	}
-	if len(tracker.reports) > 2*150 {
-		t.Errorf("%d reports are kept", len(tracker.reports))
+	if len(reports) > 2*150 {
+		t.Errorf("%d reports are kept", len(reports))
 	}
 	var previous [2]time.Duration
-	for _, r := range tracker.reports {
-		if gap, age := r.at-previous[r.from], tracker.mono-r.at; gap > max(interval, age/lagResolution) {
+	for _, r := range reports {
+		if gap, age := r.at-previous[r.from], now-r.at; gap > max(interval, age/lagResolution) {
 			t.Fatalf("a report of age %v follows a gap of %v", age, gap)
 		}
 		previous[r.from] = r.at

@@ -18,7 +18,7 @@ type memberReplacer struct {
 	lag  *lagTracker
 
 	absences   []absence
-	missed     []peerReport // each sibling's oldest report of a write that is still missing here
+	missed     []peerReport // reports of writes that are still missing here, oldest first
 	measuredAt time.Duration
 	poll       absencePoll
 	loggedIn   uint64 // the epoch of the last proposal that was logged
@@ -69,22 +69,19 @@ func (r *memberReplacer) measureAbsences() {
 	}
 }
 
-// trackMissedWrites updates missed. Unlike the lag, a report there outlasts an outage of its sender, since one bad link
-// can cause both. It is dropped once the sender cannot be expected to deliver the writes.
+// trackMissedWrites updates missed. Unlike the reports of the lag, these outlast an outage of their sender, since one bad
+// link can cause both. They expire Config.ReplaceAfter after the sender was last up and ahead.
 func (r *memberReplacer) trackMissedWrites() {
-	r.missed = slices.DeleteFunc(r.missed, func(report peerReport) bool {
-		sender := r.configuration.MemberOf(report.from)
-		if sender < 0 || slices.Contains(r.overdue(), report.from) || !r.lag.isMissingWriteOf(report.have) {
-			return true
-		}
-		latest := r.peers[sender].have
-		return latest != nil && !r.lag.isMissingWriteOf(latest)
-	})
-	for _, report := range r.lag.reports {
-		if !slices.ContainsFunc(r.missed, func(older peerReport) bool { return older.from == report.from }) {
-			r.missed = append(r.missed, report)
+	var senders []view.IncarnationID
+	r.missed = r.lag.addCurrentReports(r.missed)
+	for _, report := range r.missed {
+		if r.mono-report.at < r.config.ReplaceAfter && r.configuration.MemberOf(report.from) >= 0 {
+			senders = append(senders, report.from)
 		}
 	}
+	r.missed = slices.DeleteFunc(r.missed, func(report peerReport) bool {
+		return !slices.Contains(senders, report.from) || !r.lag.isMissingWriteOf(report.have)
+	})
 }
 
 // isMajority reports whether count is more than half of the members that have joined.
@@ -110,9 +107,8 @@ func (r *memberReplacer) evictable() []view.IncarnationID {
 // space does not object, since it may need the eviction to drop its tombstones.
 func (r *memberReplacer) mayLackWritesOf(life view.IncarnationID) bool {
 	members := r.configuration.Members
-	isOld := func(report peerReport) bool { return r.mono-report.at >= r.config.ReplaceAfter/2 }
 	return members[r.configuration.MemberOf(life)].Shard == members[r.self].Shard && !r.readOnly && r.memory != MemoryFull &&
-		!r.lag.copying && slices.ContainsFunc(r.missed, isOld)
+		!r.lag.copying && len(r.missed) > 0 && r.mono-r.missed[0].at >= r.config.ReplaceAfter/2
 }
 
 // wasImporting reports whether a member had keys of a backup left in its last heartbeat. The configuration does not know
