@@ -169,8 +169,7 @@ type Response struct {
 	Outcome  view.Outcome    // for an administrative request with StatusAnswered or StatusDeclined
 	Progress ReshardProgress // OpProgress
 
-	// NoQuorum reports for a plain read that this node sees no quorum of the shard, so that the result may be old. It is
-	// never set for a shard whose replicas are in several regions.
+	// NoQuorum reports for a plain read that this node sees no quorum of the shard, so that the result may be old.
 	NoQuorum bool
 }
 

@@ -200,3 +200,17 @@ func TestZoneChangesDuringBootstrap(t *testing.T) {
 		t.Errorf("n1 is in zone %v in epoch %d", got.Members[0].Location, got.Epoch)
 	}
 }
+
+// Clients that only read and make plain writes have no other way to learn that their nearest node is isolated.
+func TestReadReportsMissingQuorumAcrossRegions(t *testing.T) {
+	c := newCluster(t, 3, 1, func(config *core.Config) { config.Location.Region = config.Address })
+	c.advance(time.Second)
+	c.cut["n1->*"], c.cut["*->n1"] = true, true
+	c.advance(5 * time.Second)
+	for name, want := range map[string]bool{"n1": true, "n2": false} {
+		id := c.get(name, "k", "")
+		if r, ok := c.replies[id]; !ok || r.NoQuorum != want {
+			t.Errorf("a read at %s is %q with NoQuorum %t, want %t", name, c.answer(id), r.NoQuorum, want)
+		}
+	}
+}

@@ -39,12 +39,10 @@ func (pl *placement) availableVoters(s *view.Shard) (available int) {
 	return available
 }
 
-// lacksQuorumNearby reports whether this node sees no quorum of a shard whose owners are all in one region. A client
-// should then prefer other nodes.
-func (pl *placement) lacksQuorumNearby(id shard.ID) bool {
-	s, members := pl.configuration.Shard(id), pl.configuration.Members
-	return s != nil && !pl.seesQuorumOf(s) &&
-		!slices.ContainsFunc(s.Serving, func(i int) bool { return members[i].Location.Region != members[s.Serving[0]].Location.Region })
+// lacksQuorum reports whether a shard exists, and this node sees no quorum of it.
+func (pl *placement) lacksQuorum(id shard.ID) bool {
+	s := pl.configuration.Shard(id)
+	return s != nil && !pl.seesQuorumOf(s)
 }
 
 // stalledVoterInQuorum returns the address of a voter of l that is missing writes for which it has no room, if no quorum

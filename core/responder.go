@@ -119,7 +119,7 @@ func (rp *responder) respond(c *call, r callResult) {
 	response.Clock, response.Expires, response.Have = r.clock, r.expires, r.have
 	if r.status.RevealsState() {
 		response.Token = rp.responseToken(c, &r)
-		response.NoQuorum = !c.op.Writes() && !c.condition.Asked && rp.lacksQuorumNearby(c.shard)
+		response.NoQuorum = !c.op.Writes() && !c.condition.Asked && rp.lacksQuorum(c.shard)
 	}
 }
 
