@@ -16,7 +16,7 @@ import (
 // component ever acts on an older configuration.
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old, isMember := m.configuration, next.MemberOf(m.identity.Life) >= 0
-	if !isMember && (next.MemberAt(m.identity.Address) >= 0 || next.WasEvicted(m.identity.Life)) { // a new incarnation may join
+	if !isMember && m.mayRejoin(next) {
 		m.restartAsNewIncarnation(next)
 		return
 	}
@@ -89,6 +89,12 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.imports.updateRestoreWait()
 	m.router.rerouteWaitingCalls()
 	m.transfers.fetchMissingData()
+}
+
+// mayRejoin reports whether this node, whose incarnation has ended in c, may join as a new one. After an eviction during
+// its restore it needs an invitation, because its imports can bring back keys whose tombstones are gone by now.
+func (m *Machine) mayRejoin(c *view.Configuration) bool {
+	return c.MemberAt(m.identity.Address) >= 0 || c.WasEvicted(m.identity.Life) && !m.imports.inProgress
 }
 
 func (e *nodeEnv) logConfigurationChanges(old, next *view.Configuration) {

@@ -152,6 +152,38 @@ func TestImportingMemberIsKept(t *testing.T) {
 	c.wantMembers("n1", "n1:1 n2:1 n3:1 n5:0")
 }
 
+// The others restart, and so forget that n4 has imports. Once it is evicted, they drop their tombstones.
+func TestEvictedMemberResumesItsRestoreOnlyIfInvited(t *testing.T) {
+	c := newReplacingCluster(t, 3, 0, nil)
+	c.nodes["n4"] = &node{name: "n4", config: core.Config{Address: "n4", View: slices.Clone(c.names), ReplaceAfter: replaceAfter, HoldImports: true}}
+	c.names = append(c.names, "n4")
+	entry := core.BackupEntry{Key: "saved", Value: []byte("1"), Time: hlc.At(epochMillis)}
+	c.boot("n4", [][]core.Record{{core.ImportRecord(1, &entry)}, core.EndOfImportRecords(1)}, 2)
+	c.advance(5 * time.Second)
+	c.put("n1", "saved", "2", "")
+	c.do("n1", core.Request{Op: wire.OpDelete, Key: "saved"})
+	c.crash("n4")
+	for _, name := range c.names[:3] {
+		c.restart(name)
+	}
+	c.advance(3 * replaceAfter)
+
+	c.nodes["n4"].config.HoldImports = false
+	for range 2 {
+		c.restart("n4")
+		c.advance(replaceAfter)
+		if v := c.nodes["n1"].machine.Lookup("saved"); v != nil {
+			t.Fatalf("the deleted key has the value %q", v.Value)
+		}
+		c.wantMembers("n1", "n1:1 n2:1 n3:1")
+	}
+	c.do("n1", core.Request{Op: wire.OpInvite, Member: "n4"})
+	c.advance(replaceAfter)
+	if c.nodes["n1"].machine.Lookup("saved") == nil {
+		t.Error("n4 has not imported its backup after an invitation")
+	}
+}
+
 // In a large cluster, most members get no heartbeats from the one that fails. Here n5 gets none from n3.
 func TestReplacementWithSparseHeartbeats(t *testing.T) {
 	c := newReplacingCluster(t, 3, 4, func(config *core.Config) { config.Limits.FullMesh = 2 })

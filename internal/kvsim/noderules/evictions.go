@@ -143,15 +143,15 @@ var _ = define(harness.MembersRules, harness.Rule{
 // cluster can spare.
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "settled.evicted_are_replaced", Spec: 12, Scenario: evictionScenario, At: harness.AtSettled, Only: replacesMembers,
-	Description: "An evicted node that runs has started over, and no place stays vacant while there is a spare in its " +
-		"location.",
+	Description: "An evicted node that runs has started over, unless it has a backup to import. No place stays vacant " +
+		"while there is a spare in its location.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		c := r.Known.Newest
 		if c == nil || r.HasLostQuorum() {
 			return nil
 		}
 		for _, s := range r.Servers {
-			if !r.IsDead(s.Index) && c.WasEvicted(s.Life) {
+			if !r.IsDead(s.Index) && c.WasEvicted(s.Life) && s.Machine.Stats().ToRestore == 0 {
 				return fmt.Errorf("%s was evicted and runs again, but has not started over as a spare", r.Names[s.Index])
 			}
 		}
