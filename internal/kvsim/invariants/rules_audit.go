@@ -110,6 +110,8 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 		return false
 	case r.Servers[r.opStates[opIndex].Target].Reborn && (status == wire.StatusForming || status == wire.StatusRefused):
 		return true // the audit itself made the node discover its data loss
+	case status == 0 && slices.ContainsFunc(r.opStates[opIndex].Need.Vector, r.isLossRevealedByAudit):
+		return true
 	case status == wire.StatusOverloaded && r.HasLostQuorum():
 		return true // requests that wait in vain cannot be detected, and fill the queue
 	case plan.Op == wire.OpKeyCount:
@@ -129,9 +131,26 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	if !r.HasLostQuorum() {
 		return false
 	}
+	if r.isEpochLost(r.opStates[opIndex].Need.Epoch) {
+		return true
+	}
 	// A node that returned without its data cannot rejoin.
 	return status == wire.StatusForming || slices.ContainsFunc(r.opStates[opIndex].Need.Vector, func(dot causal.Dot) bool {
 		return r.Known.IsWriteLost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
+	})
+}
+
+// isLossRevealedByAudit reports whether a write is lost, and its writer has learned that only during the audit. Requests
+// that depend on it then wait until the cluster has replaced the writer (SPEC §13), which can take an election.
+func (r *run) isLossRevealedByAudit(dot causal.Dot) bool {
+	a := r.Known.Newest.Assignment(dot.Replica)
+	return a != nil && a.Life != 0 && r.Known.IsWriteLost(dot) && r.Servers[r.Known.ServerOf(a.Life)].Reborn
+}
+
+// isEpochLost reports whether a disk has lied, and no server has a configuration of the given epoch or a later one.
+func (r *run) isEpochLost(epoch uint64) bool {
+	return r.Impact.DiskLied && !slices.ContainsFunc(r.Servers, func(s *harness.Server) bool {
+		return s != nil && s.Adopted != nil && s.Adopted.Epoch >= epoch
 	})
 }
 
