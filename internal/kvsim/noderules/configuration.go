@@ -137,12 +137,13 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, now, kept := o.Server, &o.Server.Log, harness.ProcessState[PreviousLogStatus](o.Server)
 		before := *kept
-		*kept = PreviousLogStatus{len(now.Voters) > 0, s.HasFullDisk(), now.Applied, now.Snapshot}
+		full := s.HasFullDisk() || s.Adopted != nil && s.Machine.IsMemberDiskFull(s.Adopted.MemberOf(s.Life)) // or it hangs (§3)
+		*kept = PreviousLogStatus{len(now.Voters) > 0, full, now.Applied, now.Snapshot}
 		limit := uint64(cmp.Or(s.Settings.Limits.Entries, 1024))
 		if now.Applied-now.Snapshot >= limit {
 			s.WatchNextStep()
 		}
-		if s.HasFullDisk() || s.Adopted == nil || !before.Open || now.Snapshot != before.Snapshot {
+		if full || s.Adopted == nil || !before.Open || now.Snapshot != before.Snapshot {
 			return nil
 		}
 		if length := before.Applied - before.Snapshot; length >= limit {
