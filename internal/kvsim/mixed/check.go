@@ -177,6 +177,7 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 	if known := r.voters[s.Index]; len(s.Log.Voters) > 0 && (len(known) == 0 || !slices.Equal(known[len(known)-1].ids, s.Log.Voters)) {
 		r.voters[s.Index] = append(known, timedVoters{ids: slices.Clone(s.Log.Voters), since: now, applied: s.Log.Applied})
 	}
+	r.recordHeartbeat(s)
 	if r.Backups != nil {
 		r.restores.update(s, now)
 	}

@@ -34,6 +34,7 @@ type run struct {
 	disksAtCall  [][]causal.Coverage  // by call and node: the writes on disk when an atomic call or a token was sent
 	systemWrites []harness.Write      // in time order, committed or not
 	restores     restoreTimes
+	streaks      heartbeatStreaks
 }
 
 // Replay implements lab.Runner.

@@ -14,6 +14,7 @@
 //	durability.go    which writes the guarantees allow to be lost
 //	quorum.go        whether the nodes that were up formed quorums
 //	liveness.go      which operations had to succeed
+//	lucky_links.go   lossy links that happened to lose no heartbeats
 //	dependencies.go  which operations needed writes that only broken nodes had
 //	fallback.go      which default calls had to use a quorum
 package mixed
