@@ -2,6 +2,7 @@ package mixed
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode"
@@ -86,15 +87,15 @@ func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 	return &named
 }
 
-// consultOracle gives the history to the oracle, with the imports, and up to the crash that exposed a false sync.
+// consultOracle gives the history to the oracle, with the imports, and up to the end of the guarantees.
 func (r *run) consultOracle() *oracle.Violation {
-	imports := r.importCalls()
+	imports, end := r.importCalls(), r.endOfGuarantees()
 	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
 	for _, call := range r.log.Calls {
-		if r.isAfterFalseSync(call.Invoked) {
+		if call.Invoked >= end {
 			break
 		}
-		if r.isAfterFalseSync(call.Returned) {
+		if call.Returned >= end {
 			call.Status, call.Results, call.Listed = oracle.Unknown, nil, nil
 		}
 		h.Calls = append(h.Calls, call)
@@ -104,6 +105,21 @@ func (r *run) consultOracle() *oracle.Violation {
 		v.Call = max(-1, v.Call-len(imports))
 	}
 	return v
+}
+
+// endOfGuarantees returns when the faults first broke an assumption of the guarantees: a crash exposed a false sync, or
+// a retry came after a wrong clock had expired its idempotency record.
+func (r *run) endOfGuarantees() oracle.Time {
+	end := oracle.Time(math.MaxInt64)
+	if r.Impact.DiskLied {
+		end = r.Impact.DiskLiedAt.Duration()
+	}
+	for call := range harness.PointersTo(r.log.Calls) {
+		if r.mayHaveOutlivedRecord(call) {
+			end = min(end, call.Invoked)
+		}
+	}
+	return end
 }
 
 // isAfterFalseSync reports whether the guarantees had ended by a time, because a disk had lost synced records.
@@ -178,13 +194,15 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 		r.voters[s.Index] = append(known, timedVoters{ids: slices.Clone(s.Log.Voters), since: now, applied: s.Log.Applied})
 	}
 	r.recordHeartbeat(s)
+	r.observeWallClock(s)
 	if r.Backups != nil {
 		r.restores.update(s, now)
 	}
 }
 
-// afterWrite records the writes of system keys, which include those of idempotency records.
+// afterWrite records leaps of the timestamps, and the writes of system keys, which include idempotency records.
 func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
+	r.observeTimestamp(o.NewWrite)
 	if shard.IsSystemKey(o.NewWrite.Key) {
 		r.systemWrites = append(r.systemWrites, *o.NewWrite)
 	}

@@ -35,6 +35,7 @@ type run struct {
 	systemWrites []harness.Write      // in time order, committed or not
 	restores     restoreTimes
 	streaks      heartbeatStreaks
+	leaps        clockLeaps
 }
 
 // Replay implements lab.Runner.

@@ -15,6 +15,7 @@
 //	quorum.go        whether the nodes that were up formed quorums
 //	liveness.go      which operations had to succeed
 //	lucky_links.go   lossy links that happened to lose no heartbeats
+//	clock_leaps.go   wrong clocks that expire idempotency records
 //	dependencies.go  which operations needed writes that only broken nodes had
 //	fallback.go      which default calls had to use a quorum
 package mixed

@@ -1,0 +1,48 @@
+package mixed
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// clockLeaps records when a fast clock may have expired the idempotency records early. Only a node that has received no
+// other clock since its start may follow such a clock (§17). Its hybrid time then spreads to the others.
+type clockLeaps struct {
+	unchecked time.Duration // the largest lead of the wall clock of such a node
+	written   time.Duration // the largest lead of a write
+	times     []oracle.Time // when written grew by more than the time that clients leave for their retries
+}
+
+// leadOf returns how far a clock reading, in Unix milliseconds, is ahead of the true time.
+func (r *run) leadOf(millis int64) time.Duration {
+	return time.Duration(millis)*time.Millisecond - time.Duration(netsim.DefaultEpoch) - r.World.Now().Duration()
+}
+
+// observeWallClock records the lead of a member that has waited in vain for another clock.
+func (r *run) observeWallClock(s *harness.Server) {
+	if lead := r.leadOf(s.Input.Wall); lead > r.leaps.unchecked && s.Adopted != nil &&
+		r.World.Now()-s.Times.Entered >= netsim.Time(s.Settings.HeartbeatInterval) && !harness.ProcessState[noderules.PeerClock](s).Received {
+		r.leaps.unchecked = lead
+	}
+}
+
+// observeTimestamp records a leap if w is far ahead of the earlier writes, and an unchecked clock explains that.
+func (r *run) observeTimestamp(w *harness.Write) {
+	l, lead := &r.leaps, min(r.leadOf(w.Order.Clock.Millis()), r.leaps.unchecked)
+	if lead > l.written+r.log.BriefWindow.Duration()/2 {
+		l.written, l.times = lead, append(l.times, r.World.Now().Duration())
+	}
+}
+
+// mayHaveOutlivedRecord reports whether call is a retry that may have run again, because of a leap since its first attempt.
+func (r *run) mayHaveOutlivedRecord(call *oracle.Call) bool {
+	return !call.Replayed && call.Status != oracle.Rejected && slices.ContainsFunc(r.leaps.times, func(leap oracle.Time) bool {
+		first := r.log.FirstAttempt(call).Invoked
+		return first < call.Invoked && first < leap && leap <= call.Returned
+	})
+}
