@@ -308,6 +308,12 @@ func (s *Server) ID() netsim.NodeID { return netsim.NodeID(s.Index) }
 // IsWiped reports whether the disk was lost since the process last ran.
 func (s *Server) IsWiped() bool { return s.Durable > 0 && s.Run.World.Appended(s.ID()) == 0 }
 
+// HasLostSyncedRecords is like IsWiped, but includes a crash after a false sync. Impact.DiskLied reports that only from
+// the next start on.
+func (s *Server) HasLostSyncedRecords() bool {
+	return core.Position(s.Run.World.Appended(s.ID())) < s.Durable
+}
+
 // AppendState implements netsim.StateEncoder.
 func (s *Server) AppendState(buf []byte) []byte { return s.Machine.AppendState(buf) }
 

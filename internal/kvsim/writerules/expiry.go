@@ -19,7 +19,7 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 				continue
 			}
 			s := r.Servers[r.Known.ServerOf(a.Life)]
-			if s == nil || s.Life != a.Life || s.IsWiped() || r.IsDead(s.Index) || r.Known.Newest.HasEnded(a.Life) || !r.WillKeepSlot(s, gone.Slot) {
+			if s == nil || s.Life != a.Life || s.HasLostSyncedRecords() || r.IsDead(s.Index) || r.Known.Newest.HasEnded(a.Life) || !r.WillKeepSlot(s, gone.Slot) {
 				continue
 			}
 			durable := s.Ledger.DurableVectorAt(core.Position(r.World.Durable(s.ID()))) // a paused process may not know it yet

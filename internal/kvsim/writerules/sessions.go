@@ -96,7 +96,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 			switch own := r.Known.Replica(response.Dot.Replica); {
 			case s == o.Server: // the response waits for this node's sync
 				have++
-			case s == nil || s.Life != life || s.IsWiped():
+			case s == nil || s.Life != life || s.HasLostSyncedRecords():
 				have++ // it may have had the write before it lost its data
 			case own.Life == life, isWriteOnDisk(s, w.Slot, response.Dot), c.Assignment(response.Dot.Replica) == nil:
 				have++
