@@ -64,7 +64,11 @@ func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.Stat
 	if f.attempts == 1 {
 		used := min(f.charge, max(bytes, f.size/partsPerWindow)) // bytes that were only expected do not test the link
 		f.link.Remove(f.charge - used)
+		isNew := f.link.BaseRoundTrip() == 0
 		f.link.Acknowledge(used, now-f.sentAt)
+		if isNew {
+			r.inheritWindow(f.link, now)
+		}
 	} else { // it is unknown which attempt has got the response
 		f.link.Remove(f.charge)
 	}

@@ -174,11 +174,26 @@ func (r *Receiver) linkTo(source int, now time.Duration) *link {
 		at, r.links = len(r.links), append(r.links, &link{source: source})
 	}
 	l := r.links[at]
-	if l.InFlight() == 0 && (l.Size() == 0 || now-l.usedAt > 2*r.config.RetryInterval) {
+	if !r.isInUse(l, now) {
 		l.Window = NewWindow(2*r.config.ChunkBytes, r.config.WindowBytes, r.config.Queue)
 	}
 	l.usedAt = now
 	return l
+}
+
+// isInUse reports whether the window of l rests on recent measurements.
+func (r *Receiver) isInUse(l *link, now time.Duration) bool {
+	return l.InFlight() > 0 || l.Size() > 0 && now-l.usedAt <= 2*r.config.RetryInterval
+}
+
+// inheritWindow lets l, which has had its first response, start from the windows of the other links. A catch-up changes
+// its source often, and would otherwise lose several round trips each time, while new writes add to its lag.
+func (r *Receiver) inheritWindow(l *link, now time.Duration) {
+	for _, other := range r.links {
+		if r.isInUse(other, now) {
+			l.Inherit(&other.Window)
+		}
+	}
 }
 
 // stagedBytes returns the size of the slots that wait for further parts.

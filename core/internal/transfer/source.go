@@ -21,7 +21,8 @@ type Candidate struct {
 }
 
 // ShouldMove reports whether a backlog should leave its source, which has the applied vector present, for c. It moves to
-// a better source that has most of the missing writes, and to an equal one that has far more of them.
+// a better source that has most of the missing writes, and to an equal one that has half as many again. That includes
+// the common case in which the present source has itself missed the writes of one of two writers.
 //
 // It never moves to a worse source, which would delay the writes that the present one has. The node would also replace it
 // with a new repair from the present source, over and over. A later repair fetches what only the worse source has.
@@ -30,7 +31,7 @@ func (g *Gap) ShouldMove(present causal.Coverage, c Candidate) bool {
 		return false
 	}
 	offered, kept := g.writesAt(c.Applied), g.writesAt(present)
-	return offered > 2*kept || c.IsBetter && offered >= kept-kept/4
+	return offered > kept+kept/2 || c.IsBetter && offered >= kept-kept/4
 }
 
 // writesAt returns the number of missing writes that source has, summed over the slots. A source may be ahead in only

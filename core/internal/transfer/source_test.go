@@ -34,6 +34,8 @@ func TestBacklogChoosesItsSource(t *testing.T) {
 		{"better, and ahead in no slot", applied(5, 6), transfer.Candidate{Applied: applied(5, 5), IsBetter: true}, false},
 		{"equal, and far ahead in some slots", applied(6, 6), transfer.Candidate{Applied: applied(5, 50)}, true},
 		{"equal, and far ahead", applied(6, 6), transfer.Candidate{Applied: applied(50, 50)}, true},
+		{"equal, and with twice the writes", applied(25, 25), transfer.Candidate{Applied: applied(45, 45)}, true},
+		{"equal, and ahead in the larger group", applied(5, 45), transfer.Candidate{Applied: applied(60, 5)}, true},
 		{"equal, and a little ahead", applied(40, 40), transfer.Candidate{Applied: applied(50, 50)}, false},
 		{"better, and a little behind", applied(50, 50), transfer.Candidate{Applied: applied(45, 45), IsBetter: true}, true},
 		{"ahead by writes that do not count", applied(90, 90), transfer.Candidate{Applied: applied(900, 900)}, false},

@@ -68,6 +68,14 @@ func (w *Window) measure(roundTrip time.Duration, bytes int) {
 	}
 }
 
+// Inherit raises the size to half that of other, if their round trips differ by at most a factor of two. A window for a
+// much nearer or farther peer says nothing about the capacity.
+func (w *Window) Inherit(other *Window) {
+	if w.base <= 2*other.base && other.base <= 2*w.base {
+		w.resize(max(w.size, other.size/2))
+	}
+}
+
 // ForgetRoundTrips discards the measurements so far, and leaves the size as it is.
 func (w *Window) ForgetRoundTrips() { w.smoothed, w.base = 0, 0 }
 

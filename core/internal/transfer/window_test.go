@@ -87,3 +87,20 @@ func TestWindowDoublesAgainAfterAnOutage(t *testing.T) {
 		t.Errorf("used %.2f of the link in the first two seconds, want at least 0.7", share)
 	}
 }
+
+func TestWindowInheritsOnlyAtASimilarDistance(t *testing.T) {
+	const least, most = 1 << 10, 1 << 20
+	grown := NewWindow(least, most, time.Millisecond)
+	for range 10 {
+		grown.Add(grown.Size())
+		grown.Acknowledge(grown.Size(), 80*time.Millisecond)
+	}
+	for roundTrip, want := range map[time.Duration]int{time.Millisecond: least, 60 * time.Millisecond: most / 2, time.Second: least} {
+		w := NewWindow(least, most, time.Millisecond)
+		w.Add(1)
+		w.Acknowledge(1, roundTrip)
+		if w.Inherit(&grown); w.Size() != want {
+			t.Errorf("with a round trip of %v, the size is %d, want %d", roundTrip, w.Size(), want)
+		}
+	}
+}
