@@ -156,10 +156,10 @@ func TestEvictionWaitsForALaggingReplicaAcrossOutages(t *testing.T) {
 	c.advance(time.Second)
 	c.crash("n3")
 	c.advance(2 * replaceAfter)
-	for range 5 {
-		c.cut["n1->n2"] = true
-		c.advance(3 * time.Second)
-		delete(c.cut, "n1->n2")
+	for _, outage := range []time.Duration{3 * time.Second, 3 * time.Second, 2 * replaceAfter, 2 * replaceAfter} {
+		c.cut["n1->*"] = true
+		c.advance(outage)
+		delete(c.cut, "n1->*")
 		c.advance(replaceAfter)
 		c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:0")
 	}

@@ -70,17 +70,22 @@ func (r *memberReplacer) measureAbsences() {
 }
 
 // trackMissedWrites updates missed. Unlike the reports of the lag, these outlast an outage of their sender, since one bad
-// link can cause both. They expire Config.ReplaceAfter after the sender was last up and ahead.
+// link can cause both.
 func (r *memberReplacer) trackMissedWrites() {
-	var senders []view.IncarnationID
-	r.missed = r.lag.addCurrentReports(r.missed)
-	for _, report := range r.missed {
-		if r.mono-report.at < r.config.ReplaceAfter && r.configuration.MemberOf(report.from) >= 0 {
-			senders = append(senders, report.from)
-		}
+	r.missed = slices.DeleteFunc(r.lag.addCurrentReports(r.missed), func(report peerReport) bool {
+		return r.configuration.MemberOf(report.from) < 0 || !r.lag.isMissingWriteOf(report.have)
+	})
+}
+
+// isLongMissed reports whether a report is half as old as Config.ReplaceAfter, and its writes may still arrive: its sender
+// has been up and ahead within Config.ReplaceAfter.
+func (r *memberReplacer) isLongMissed(report peerReport) bool {
+	sender := r.configuration.MemberOf(report.from)
+	if sender < 0 || r.mono-report.at < r.config.ReplaceAfter/2 {
+		return false
 	}
-	r.missed = slices.DeleteFunc(r.missed, func(report peerReport) bool {
-		return !slices.Contains(senders, report.from) || !r.lag.isMissingWriteOf(report.have)
+	return r.lag.isAhead(sender) || slices.ContainsFunc(r.missed, func(later peerReport) bool {
+		return later.from == report.from && r.mono-later.at < r.config.ReplaceAfter
 	})
 }
 
@@ -108,7 +113,7 @@ func (r *memberReplacer) evictable() []view.IncarnationID {
 func (r *memberReplacer) mayLackWritesOf(life view.IncarnationID) bool {
 	members := r.configuration.Members
 	return members[r.configuration.MemberOf(life)].Shard == members[r.self].Shard && !r.readOnly && r.memory != MemoryFull &&
-		!r.lag.copying && len(r.missed) > 0 && r.mono-r.missed[0].at >= r.config.ReplaceAfter/2
+		!r.lag.copying && slices.ContainsFunc(r.missed, r.isLongMissed)
 }
 
 // wasImporting reports whether a member had keys of a backup left in its last heartbeat. The configuration does not know
