@@ -202,7 +202,7 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 
 // afterWrite records leaps of the timestamps, and the writes of system keys, which include idempotency records.
 func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
-	r.observeTimestamp(o.NewWrite)
+	r.observeTimestamp(o.Server, o.NewWrite)
 	if shard.IsSystemKey(o.NewWrite.Key) {
 		r.systemWrites = append(r.systemWrites, *o.NewWrite)
 	}

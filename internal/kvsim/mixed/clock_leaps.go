@@ -13,9 +13,9 @@ import (
 // clockLeaps records when a fast clock may have expired the idempotency records early. Only a node that has received no
 // other clock since its start may follow such a clock (§17). Its hybrid time then spreads to the others.
 type clockLeaps struct {
-	unchecked time.Duration // the largest lead of the wall clock of such a node
-	written   time.Duration // the largest lead of a write
-	times     []oracle.Time // when written grew by more than the time that clients leave for their retries
+	unchecked time.Duration         // the largest lead of the wall clock of such a node
+	written   map[int]time.Duration // by server, the largest lead of its writes
+	times     []oracle.Time         // when one of these grew by more than the time that clients leave for their retries
 }
 
 // leadOf returns how far a clock reading, in Unix milliseconds, is ahead of the true time.
@@ -31,11 +31,12 @@ func (r *run) observeWallClock(s *harness.Server) {
 	}
 }
 
-// observeTimestamp records a leap if w is far ahead of the earlier writes, and an unchecked clock explains that.
-func (r *run) observeTimestamp(w *harness.Write) {
+// observeTimestamp records a leap if w is far ahead of the earlier writes of s, and an unchecked clock explains that.
+func (r *run) observeTimestamp(s *harness.Server, w *harness.Write) {
 	l, lead := &r.leaps, min(r.leadOf(w.Order.Clock.Millis()), r.leaps.unchecked)
-	if lead > l.written+r.log.BriefWindow.Duration()/2 {
-		l.written, l.times = lead, append(l.times, r.World.Now().Duration())
+	if lead > l.written[s.Index]+r.log.BriefWindow.Duration()/2 {
+		harness.SetMapEntry(&l.written, s.Index, lead)
+		l.times = append(l.times, r.World.Now().Duration())
 	}
 }
 

@@ -113,7 +113,7 @@ func (r *run) mustSucceed(calls []int) bool {
 	}
 	damage := impact.DamageDuring(r.faults, r.Nodes, from, to)
 	damage.Surprising = damage.Surprising || r.hasUnmeasuredLoss(first.Node, from, to)
-	if damage.RandomUntil > first.At || !r.canRetry(last) && (damage.Surprising || r.hasLuckyLink(from, to)) {
+	if damage.RandomUntil > first.At || !r.canRetry(last) && (damage.Surprising || r.hasLuckyLink(r.neededKeys(last), from, to)) {
 		return false
 	}
 	timeout, suspectAfter := r.plan[first.Operation].Timeout, netsim.Time(r.Cluster.Core.SuspectAfter)

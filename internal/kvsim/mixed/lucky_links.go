@@ -3,6 +3,7 @@ package mixed
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -34,9 +35,9 @@ func (r *run) recordHeartbeat(s *harness.Server) {
 	}
 }
 
-// hasLuckyLink reports whether random loss on a link within a shard has spared so many heartbeats in a row that, at
-// some time between from and to, no failure detector could have told it from a good link.
-func (r *run) hasLuckyLink(from, to netsim.Time) bool {
+// hasLuckyLink reports whether random loss on a link within the shard of one of keys has spared so many heartbeats in a
+// row that, at some time between from and to, no failure detector could have told it from a good link.
+func (r *run) hasLuckyLink(keys []string, from, to netsim.Time) bool {
 	c := r.layoutAt(to)
 	for i := range r.faults {
 		f := &r.faults[i]
@@ -49,7 +50,8 @@ func (r *run) hasLuckyLink(from, to netsim.Time) bool {
 				!f.Effect.Nodes.Has(r.hostOf(link[0])) || !f.Effect.Peers.Has(r.hostOf(link[1])) {
 				continue
 			}
-			if slices.ContainsFunc(all, func(s streak) bool {
+			isInShard := func(key string) bool { return c.Layout.Owner(shard.SlotOf(key)) == c.Members[sender].Shard }
+			if slices.ContainsFunc(keys, isInShard) && slices.ContainsFunc(all, func(s streak) bool {
 				ended := min(s.ended, f.Ended, to)
 				return ended > from && ended-max(s.began, f.Began) >= luckyIntervals*netsim.Time(r.Servers[link[1]].Settings.HeartbeatInterval)
 			}) {
