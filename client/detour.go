@@ -39,7 +39,11 @@ func (c *callState) takeDetour(ctx context.Context, from *node) bool {
 	if to == nil || c.detour != nil || !c.mayTakeDetour() || c.session.isStranded() {
 		return false
 	}
-	limited, cancel := context.WithTimeout(ctx, detourReadTimeout)
+	timeout := detourReadTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/2) // the rest is for the nearest node
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if o := c.store.readAtNode(limited, to, newSingleKeyRequest(http.MethodGet, c.request.key), c.roundTokens); o.err != nil || o.response.noQuorum {
 		c.session.markStranded()

@@ -250,7 +250,7 @@ func (c *readCall) markNodesSlow(nodes []*node) {
 // handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
 func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
 	i := slices.Index(c.inFlight, o.node)
-	if o.err == nil && !o.response.noQuorum {
+	if o.err == nil && (!o.response.noQuorum || c.staysInRegion()) {
 		c.markNodesSlow(c.inFlight[:i])
 	}
 	c.inFlight = slices.Delete(c.inFlight, i, i+1)

@@ -167,7 +167,7 @@ class Call:
         if not target or self._detour or self._session.only_source or not self._may_take_detour():
             return None
         tokens = [t for t in self._seen if t.startswith(self._nodes.cluster_prefix)]
-        if can_serve(self._nodes, target, self._request.key, tokens, self._remaining()):
+        if can_serve(self._nodes, target, self._request.key, tokens, self._remaining() / 2):
             self._detour = target
         else:
             self._session.record_only_source(start.base)

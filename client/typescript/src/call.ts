@@ -135,7 +135,8 @@ class Call {
   /** Prefers the alternative to a node if there is one that can serve the call, and reports whether it did. */
   async #takeDetour(from?: Node): Promise<boolean> {
     if (this.#detour || !this.#mayTakeDetour()) return false;
-    this.#detour = await from?.detour?.targetFor(this.session, this.request.key, this.signal);
+    const timeout = (this.deadline - now()) / 2; // the rest is for the nearest node
+    this.#detour = await from?.detour?.targetFor(this.session, this.request.key, this.signal, timeout);
     return this.#detour !== undefined;
   }
 

@@ -37,20 +37,20 @@ export class Detour {
     scope.end();
   }
 
-  /** Returns the node with a quorum, if one is known and can serve the session on a key. */
-  async targetFor(session: Session, key: string, signal: AbortSignal): Promise<Node | undefined> {
+  /** Returns the node with a quorum, if one is known and shows within `timeout` ms that it can serve the session. */
+  async targetFor(session: Session, key: string, signal: AbortSignal, timeout: number): Promise<Node | undefined> {
     if (now() - this.#checkedAt >= CHECK_INTERVAL) void this.#recheck();
     const to = this.#to;
     if (!to || now() - (this.#strandedAt.get(session) ?? -Infinity) < STRANDED_TIME) return undefined;
-    if (await this.#canServe(to, session, key, signal)) return to;
+    if (await this.#canServe(to, session, key, signal, timeout)) return to;
     this.#strandedAt.set(session, now());
     return undefined;
   }
 
-  async #canServe(node: Node, session: Session, key: string, signal: AbortSignal): Promise<boolean> {
+  async #canServe(node: Node, session: Session, key: string, signal: AbortSignal, timeout: number): Promise<boolean> {
     const tokens = session.texts().filter((text) => text.startsWith(this.nodes.clusterPrefix));
     const headers: Record<string, string> = tokens.length > 0 ? { [TOKEN_HEADER]: tokens.join(",") } : {};
-    const scope = new Scope(signal, READ_TIMEOUT);
+    const scope = new Scope(signal, Math.min(timeout, READ_TIMEOUT));
     try {
       const response = await this.nodes.send(node, pathOf(key), { headers, signal: scope.signal });
       const reply = await abortable(readReply(response, false), scope.signal);

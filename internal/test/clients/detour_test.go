@@ -17,6 +17,7 @@ func testDetour(t *testing.T, d *driver) {
 	for _, c := range append([]remote{reader, stranded}, adders...) {
 		c.do("put", "login", "ada", object{"replicas": "all"}).succeeds()
 	}
+	hasty := d.open("hasty", object{"discover": false, "zone": "near-true", "timeout": 1}, cluster.urls...)
 	cluster.isolateNear(t)
 	stranded.do("put", "own", 1).succeeds()
 	bank.do("delete", "login", strong).succeeds()
@@ -42,6 +43,15 @@ func testDetour(t *testing.T, d *driver) {
 	}
 	adders[moved].do("put", "after", 1).succeeds() // the isolated node does not have the addition
 	await(t, "the session stays with the quorum", func() bool { return bank.do("get", "after").is(1) })
+
+	await(t, "a futile detour leaves time for the isolated node", func() bool {
+		tries++
+		key := fmt.Sprint("hasty", tries)
+		s := hasty.session(key, "")
+		s.do("put", key, 1, available)
+		hasDetour := bank.do("get", key).is("absent") && string(hasty.session(key+"-other", "").do("get", key).Result) == `"absent"`
+		return hasDetour && string(s.do("get", key).Result) == "1"
+	})
 
 	stranded.do("add", "n", 1).returns(1)
 	stranded.do("put", "own", 2).succeeds()
