@@ -23,7 +23,7 @@ func TestEveryProbeIsDocumented(t *testing.T) {
 			declared[found[1]] = true
 		}
 	}
-	_, section, _ := strings.Cut(read(t, "../../../docs/simulator/reference.md"), "\n| situation | what happens |\n")
+	_, section, _ := strings.Cut(read(t, "../../../docs/simulator/reference.md"), "\n| probe | what happens |\n")
 	table, _, _ := strings.Cut(section, "\n\n")
 	listed := map[string]bool{}
 	for row := range strings.Lines(table) {

@@ -31,3 +31,20 @@ func TestFiguresAgree(t *testing.T) {
 		}
 	}
 }
+
+// TestTablesAreRectangular checks that each row has as many cells as its header. Markdown silently drops further ones.
+func TestTablesAreRectangular(t *testing.T) {
+	for _, page := range allPages() {
+		columns := 0
+		for line := range strings.Lines(prose(t, page)) {
+			switch cells := strings.Count(line, "|") - strings.Count(line, `\|`) - 1; {
+			case !strings.HasPrefix(line, "|"):
+				columns = 0
+			case columns == 0:
+				columns = cells
+			case cells != columns:
+				t.Errorf("%s: a row has %d cells, but its table has %d columns: %s", page, cells, columns, line)
+			}
+		}
+	}
+}

@@ -27,13 +27,18 @@ func prose(t *testing.T, file string) string {
 	return fenced.ReplaceAllString(string(text), "")
 }
 
-// TestLinks checks that every relative link in the documentation points to an existing file and heading.
-func TestLinks(t *testing.T) {
+// allPages returns the files of the documentation.
+func allPages() []string {
 	top, _ := filepath.Glob("../../../*.md")
 	docs, _ := filepath.Glob("../../../docs/*.md")
 	manuals, _ := filepath.Glob("../../../docs/*/*.md")
+	return slices.Concat(top, docs, manuals)
+}
+
+// TestLinks checks that every relative link in the documentation points to an existing file and heading.
+func TestLinks(t *testing.T) {
 	count := 0
-	for _, page := range slices.Concat(top, docs, manuals) {
+	for _, page := range allPages() {
 		for _, found := range link.FindAllStringSubmatch(span.ReplaceAllString(prose(t, page), ""), -1) {
 			if strings.Contains(found[1], "://") {
 				continue
