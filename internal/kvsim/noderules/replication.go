@@ -168,8 +168,8 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "copy.mends_what_is_complete", Spec: 8, At: harness.AtSendTransfer, NeedsHonestDisk: true,
 	Description: "A node requests missing writes only for slots of which it has completed a full state transfer.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		if o.Server.Adopted != o.Server.Former {
-			return nil // it may have sent the request before the new configuration invalidated its transfer
+		if o.Server.Adopted != o.Server.Former || r.Output.Forget {
+			return nil // it may have sent the request before a new configuration or incarnation invalidated its transfer
 		}
 		complete := o.Server.Machine.FullyCopiedSlots()
 		for _, pull := range harness.SentBodies[*wire.Pull](r) {
