@@ -84,7 +84,7 @@ func (r *run) checkLiveness() *oracle.Violation {
 func (r *run) isBeyondRepair() bool {
 	endedEarly := r.World.Now() < r.Cluster.Settled // a destroyed disk is in r.Losses only once its node has restarted
 	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != "" ||
-		r.IsRestoreStuck() && r.hasRemovedMember()
+		r.IsRestoreStuck() && (r.hasRemovedMember() || len(r.Losses) > 1)
 }
 
 // hasRemovedMember reports whether the removal of a member has begun. That takes away a vote, and perhaps a part of a
