@@ -168,7 +168,7 @@ func TestEvictionWaitsForALaggingReplicaAcrossOutages(t *testing.T) {
 	c.wantMembers("n1", "n1:1 n2:1 n4:1")
 }
 
-// Only n4 has a write, and it is deaf: it is never overdue, and nobody can fetch that write.
+// Only n4 has a write, and it is deaf: it is never overdue, and no replica can fetch that write.
 func TestDeafSiblingDoesNotPreventAnEviction(t *testing.T) {
 	c := newReplacingCluster(t, 5, 1, nil)
 	c.relays, c.cut["*->n4"], c.cut["n4->* batch"] = false, true, true

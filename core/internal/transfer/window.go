@@ -69,7 +69,7 @@ func (w *Window) measure(roundTrip time.Duration, bytes int) {
 }
 
 // Inherit raises the size to half that of other, if their round trips differ by at most a factor of two. A window for a
-// much nearer or farther peer says nothing about the capacity.
+// much nearer or farther peer is no estimate of the capacity.
 func (w *Window) Inherit(other *Window) {
 	if w.base <= 2*other.base && other.base <= 2*w.base {
 		w.resize(max(w.size, other.size/2))

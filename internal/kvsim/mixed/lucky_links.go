@@ -36,7 +36,7 @@ func (r *run) recordHeartbeat(s *harness.Server) {
 }
 
 // hasLuckyLink reports whether random loss on a link within the shard of one of keys has spared so many heartbeats in a
-// row that, at some time between from and to, no failure detector could have told it from a good link.
+// row that, at some time between from and to, no failure detector could distinguish it from a good link.
 func (r *run) hasLuckyLink(keys []string, from, to netsim.Time) bool {
 	c := r.layoutAt(to)
 	for i := range r.faults {

@@ -165,7 +165,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 		before := *kept
 		*kept = nil
 		for i := range c.Members {
-			// A restoring member has writes that the others lack, and each of its imports needs all replicas (§27).
+			// A restoring member has unreplicated keys, and each of its imports needs all replicas (§27).
 			if m := &c.Members[i]; m.Leaving && !m.Restoring {
 				harness.SetMapEntry(kept, m.Address, cmp.Or(before[m.Address], r.World.Now()))
 			}
