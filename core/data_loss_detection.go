@@ -44,7 +44,7 @@ func (ld *lossDetector) detectLostOwnWrite(known causal.Dot) bool {
 // The node keeps its data if it has no sibling to copy from. It also does if the watermark has none of its own later
 // writes and the epoch is unchanged, because the vectors then reveal any lost deletion.
 func (ld *lossDetector) detectLostPromise(watermark causal.Context) bool {
-	if watermark.Clock <= max(ld.promises.upTo, ld.collector.watermark.Clock) || ld.serving == nil || ld.serving.Born > watermark.Epoch ||
+	if watermark.Clock <= max(ld.promises.upTo, ld.collector.watermark.Clock) || ld.promises.epoch > watermark.Epoch ||
 		ld.configuration.MinRelease < release.V060 {
 		return false
 	}
