@@ -92,10 +92,18 @@ func (tm *transferManager) holdThreshold() int { return tm.mergeThreshold() + tm
 // mergeInstalledRanges starts a repair of the ranges that a long transfer has installed, if they have many different
 // applied vectors. Each has the source's vector of another moment, unless the replication streams have evened them out.
 func (tm *transferManager) mergeInstalledRanges(last *transfer.Range) {
-	if len(tm.store.Applied()) > tm.mergeThreshold() {
-		slot, _ := last.Slots.First()
-		tm.startRepair(causal.Dot{}, slot, last.Source)
+	applied := tm.store.Applied()
+	if len(applied) <= tm.mergeThreshold() {
+		return
 	}
+	slot, _ := last.Slots.First()
+	slots := tm.slotsToRepair(causal.Dot{}, slot, true)
+	for i := range applied {
+		if applied[i].Slots.Contains(&slots) {
+			return // the other vectors are of slots that it cannot include, so the repair would only hold the transfer back
+		}
+	}
+	tm.startRepair(causal.Dot{}, slot, last.Source)
 }
 
 // shouldReplaceRepair reports whether the transfer k is waiting for an impaired source, while a clearly better one has
