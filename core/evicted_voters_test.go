@@ -133,13 +133,20 @@ func TestMemberIsNotPromotedBehindItsEviction(t *testing.T) {
 	c.wantVote("n4")
 }
 
-// Only n1 and n3 have a write. If n3 were evicted, the loss of one disk would lose it.
-func TestEvictionWaitsForALaggingReplica(t *testing.T) {
+// newLaggingCluster returns three replicas and a spare. Only n1 and n3 have a write, n2 cannot get it, and n3 is down.
+func newLaggingCluster(t *testing.T) *cluster {
+	t.Helper()
 	c := newReplacingCluster(t, 3, 1, nil)
 	c.relays, c.cut["*->n2 batch"], c.cut["*->n2 state"] = false, true, true
 	c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), Copies: core.CopiesMajority})
 	c.advance(time.Second)
 	c.crash("n3")
+	return c
+}
+
+// If n3 were evicted, the loss of one disk would lose the write.
+func TestEvictionWaitsForALaggingReplica(t *testing.T) {
+	c := newLaggingCluster(t)
 	c.advance(3 * replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:0")
 	c.wantProblem("is behind its shard")
@@ -150,11 +157,7 @@ func TestEvictionWaitsForALaggingReplica(t *testing.T) {
 
 // The only other replica with the write is down now and then, which ends the lag that n2 reports.
 func TestEvictionWaitsForALaggingReplicaAcrossOutages(t *testing.T) {
-	c := newReplacingCluster(t, 3, 1, nil)
-	c.relays, c.cut["*->n2 batch"], c.cut["*->n2 state"] = false, true, true
-	c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), Copies: core.CopiesMajority})
-	c.advance(time.Second)
-	c.crash("n3")
+	c := newLaggingCluster(t)
 	c.advance(2 * replaceAfter)
 	for _, outage := range []time.Duration{3 * time.Second, 3 * time.Second, 2 * replaceAfter, 2 * replaceAfter} {
 		c.cut["n1->*"] = true

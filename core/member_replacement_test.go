@@ -130,14 +130,21 @@ func TestSpareReportsItsZoneFirst(t *testing.T) {
 	c.wantMembers("n1", "n1:1 n2:1 n4:0")
 }
 
-// The configuration does not know the imports of an undivided backup of a node.
-func TestImportingMemberIsKept(t *testing.T) {
+// newImportingCluster returns three replicas and the spare n4, which has yet to import the key "saved".
+func newImportingCluster(t *testing.T) *cluster {
+	t.Helper()
 	c := newReplacingCluster(t, 3, 0, nil)
 	c.nodes["n4"] = &node{name: "n4", config: core.Config{Address: "n4", View: slices.Clone(c.names), ReplaceAfter: replaceAfter, HoldImports: true}}
 	c.names = append(c.names, "n4")
 	entry := core.BackupEntry{Key: "saved", Value: []byte("1"), Time: hlc.At(epochMillis)}
 	c.boot("n4", [][]core.Record{{core.ImportRecord(1, &entry)}, core.EndOfImportRecords(1)}, 2)
 	c.advance(5 * time.Second)
+	return c
+}
+
+// The configuration does not know the imports of an undivided backup of a node.
+func TestImportingMemberIsKept(t *testing.T) {
+	c := newImportingCluster(t)
 	c.crash("n4")
 	c.do("n1", core.Request{Op: wire.OpInvite, Member: "n5"}) // a new configuration must keep the state of the last heartbeat
 	c.advance(3 * replaceAfter)
@@ -154,12 +161,7 @@ func TestImportingMemberIsKept(t *testing.T) {
 
 // The others restart, and so forget that n4 has imports. Once it is evicted, they drop their tombstones.
 func TestEvictedMemberResumesItsRestoreOnlyIfInvited(t *testing.T) {
-	c := newReplacingCluster(t, 3, 0, nil)
-	c.nodes["n4"] = &node{name: "n4", config: core.Config{Address: "n4", View: slices.Clone(c.names), ReplaceAfter: replaceAfter, HoldImports: true}}
-	c.names = append(c.names, "n4")
-	entry := core.BackupEntry{Key: "saved", Value: []byte("1"), Time: hlc.At(epochMillis)}
-	c.boot("n4", [][]core.Record{{core.ImportRecord(1, &entry)}, core.EndOfImportRecords(1)}, 2)
-	c.advance(5 * time.Second)
+	c := newImportingCluster(t)
 	c.put("n1", "saved", "2", "")
 	c.do("n1", core.Request{Op: wire.OpDelete, Key: "saved"})
 	c.crash("n4")
