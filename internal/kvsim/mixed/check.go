@@ -195,6 +195,7 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 	}
 	r.recordHeartbeat(s)
 	r.observeWallClock(s)
+	r.observeHybridClock(s)
 	if r.Backups != nil {
 		r.restores.update(s, now)
 	}
@@ -202,7 +203,7 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 
 // afterWrite records leaps of the timestamps, and the writes of system keys, which include idempotency records.
 func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
-	r.observeTimestamp(o.Server, o.NewWrite)
+	r.observeTimestamp(o.Server, o.NewWrite.Order.Clock.Millis())
 	if shard.IsSystemKey(o.NewWrite.Key) {
 		r.systemWrites = append(r.systemWrites, *o.NewWrite)
 	}

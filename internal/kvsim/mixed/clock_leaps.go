@@ -14,7 +14,7 @@ import (
 // other clock since its start may follow such a clock (§17). Its hybrid time then spreads to the others.
 type clockLeaps struct {
 	unchecked time.Duration         // the largest lead of the wall clock of such a node
-	written   map[int]time.Duration // by server, the largest lead of its writes
+	hybrid    map[int]time.Duration // by server, the largest lead of its hybrid clock
 	times     []oracle.Time         // when one of these grew by more than the time that clients leave for their retries
 }
 
@@ -31,11 +31,19 @@ func (r *run) observeWallClock(s *harness.Server) {
 	}
 }
 
-// observeTimestamp records a leap if w is far ahead of the earlier writes of s, and an unchecked clock explains that.
-func (r *run) observeTimestamp(s *harness.Server, w *harness.Write) {
-	l, lead := &r.leaps, min(r.leadOf(w.Order.Clock.Millis()), r.leaps.unchecked)
-	if lead > l.written[s.Index]+r.log.BriefWindow.Duration()/2 {
-		harness.SetMapEntry(&l.written, s.Index, lead)
+// observeHybridClock records a leap when it reaches s, which may be long before s writes.
+func (r *run) observeHybridClock(s *harness.Server) {
+	if lead := s.Machine.ClockLead(); lead > 0 {
+		r.observeTimestamp(s, s.Machine.WallTimeMillis()+lead.Milliseconds())
+	}
+}
+
+// observeTimestamp records a leap if a timestamp, in Unix milliseconds, is far ahead of the earlier ones of s, and an
+// unchecked clock explains that.
+func (r *run) observeTimestamp(s *harness.Server, millis int64) {
+	l, lead := &r.leaps, min(r.leadOf(millis), r.leaps.unchecked)
+	if lead > l.hybrid[s.Index]+r.log.BriefWindow.Duration()/2 {
+		harness.SetMapEntry(&l.hybrid, s.Index, lead)
 		l.times = append(l.times, r.World.Now().Duration())
 	}
 }
