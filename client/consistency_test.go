@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 	"slices"
@@ -51,8 +52,10 @@ func TestReportsPlainWrites(t *testing.T) {
 
 // isolatedTransport simulates a node a without a quorum. The field others determines the other nodes' behavior.
 type isolatedTransport struct {
-	others string // "quorum", "isolated" or "waiting"
-	reads  atomic.Int64
+	others  string // "quorum", "isolated" or "waiting"
+	status  string // the body of responses to discovery, if it is not empty
+	hanging string // a node that does not respond to reads
+	reads   atomic.Int64
 }
 
 func (i *isolatedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -61,13 +64,13 @@ func (i *isolatedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if r.URL.Host != "a" {
 			time.Sleep(10 * time.Millisecond) // so that the client prefers a
 		}
-		body = "{}"
-	} else if i.reads.Add(1); r.URL.Host == "a" || i.others == "isolated" {
-		header.Set("Sequitur-Quorum", "none")
-		body = strings.ReplaceAll(body, "current", "stale")
-	} else if i.others == "waiting" {
+		body = cmp.Or(i.status, "{}")
+	} else if i.reads.Add(1); r.URL.Host == i.hanging || r.URL.Host != "a" && i.others == "waiting" {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
+	} else if r.URL.Host == "a" || i.others == "isolated" {
+		header.Set("Sequitur-Quorum", "none")
+		body = strings.ReplaceAll(body, "current", "stale")
 	}
 	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
@@ -126,6 +129,27 @@ func TestStrandedSessionAffectsNoOther(t *testing.T) {
 		var value string
 		if wantErr(t, errOf(store.Get(client.WithSession(t.Context()), "x", &value)), nil); value != "current" {
 			t.Errorf("a new session has read %q, want the current value", value)
+		}
+	})
+}
+
+// TestHangingNodeInIsolatedRegion checks that only one read waits for a hanging node, although the node that responds
+// in its place has no quorum.
+func TestHangingNodeInIsolatedRegion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := &isolatedTransport{others: "isolated", status: strings.TrimPrefix(regionsApart, "200 ")}
+		store := open(t, client.Config{Nodes: []string{"a", "b"}, Transport: nodes})
+		wantErr(t, errOf(store.Get(t.Context(), "discover", nil)), nil)
+		time.Sleep(time.Second)
+		synctest.Wait()
+
+		nodes.hanging = "a"
+		for i := range 3 {
+			begin := time.Now()
+			wantErr(t, errOf(store.Get(t.Context(), "x", nil)), nil)
+			if took := time.Since(begin); (took > 0) != (i == 0) {
+				t.Errorf("read %d took %v, want a delay only for read 0", i, took)
+			}
 		}
 	})
 }
