@@ -58,7 +58,7 @@ type Server struct {
 	Durable     core.Position // durable log position, as reported to the machine
 	restored    []byte        // see restoreAgainIfNeeded
 	Ledger      DiskRecordTracker
-	OnDisk      causal.Coverage     // the part of the applied vector known to be on disk
+	OnDisk      causal.Coverage     // the applied vector when all records were last synced
 	syncedUnder *view.Configuration // configuration at that time
 }
 
@@ -300,6 +300,18 @@ func (s *Server) AllRecords() []core.Record {
 // markAllSynced records that the machine's entire state is on disk.
 func (s *Server) markAllSynced() {
 	s.OnDisk, s.syncedUnder = s.Machine.Applied().CopyInto(s.OnDisk), s.Machine.Configuration()
+}
+
+// DurablyApplied returns the part of the applied vector that is on disk. Unlike OnDisk, it also advances on a disk that
+// is so slow that a sync is always pending.
+func (s *Server) DurablyApplied() (durable causal.Coverage) {
+	for _, applied := range s.Have {
+		for _, part := range s.Ledger.Have.RestrictToSlots(&applied.Slots) {
+			part.Vector = part.Vector.Intersect(applied.Vector) // the node may have lost and regained these slots
+			durable = durable.Join(causal.Coverage{part})
+		}
+	}
+	return durable
 }
 
 // ID returns the server's ID in the simulation.

@@ -17,7 +17,7 @@ func (r *run) noteDisksAtCalls() {
 			disks = make([]causal.Coverage, r.Nodes)
 			for node, s := range r.Servers {
 				if s != nil && !s.IsWiped() {
-					disks[node] = s.OnDisk.Clone()
+					disks[node] = s.DurablyApplied()
 				}
 			}
 		}
