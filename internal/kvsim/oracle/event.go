@@ -32,6 +32,9 @@ type event struct {
 	// there is no such time.
 	durableAt Time
 	lostAt    Time // see Call.LostAt; never if it cannot be lost
+	// mayRunAgain is true if only an earlier attempt can be lost, not the acknowledged one. The idempotency record is
+	// lost with it, so the command may take effect, vanish at lostAt, and take effect again by knownAt.
+	mayRunAgain bool
 	// actsAsCommand is true for a PUT or DELETE of a counter that needs no quorum, but that concurrent additions still
 	// may not override.
 	actsAsCommand bool
@@ -130,9 +133,7 @@ func (a *historyChecker) initEvent(e *event) {
 	if c.Commit == Committed && len(c.Changes) == 1 && c.Changes[0].isUpdate() { // the store found that the key expires
 		e.command = true
 	}
-	if c.LostAt != 0 {
-		e.lostAt = c.LostAt
-	}
+	a.initLoss(e)
 	if e.status.Definite() {
 		e.knownAt = c.Returned
 		if e.command || c.Majority && e.status == OK {
@@ -164,6 +165,22 @@ func (a *historyChecker) initEvent(e *event) {
 			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
 		}
 	}
+}
+
+// initLoss records whether e may be lost, given those of its attempts that may have taken effect.
+func (a *historyChecker) initLoss(e *event) {
+	result := &a.Calls[e.result]
+	for _, i := range e.calls {
+		if c := &a.Calls[i]; c.LostAt != 0 && (c == result || c.Status == Unknown && c.LostAt < result.Returned) {
+			e.lostAt = min(e.lostAt, c.LostAt)
+		}
+	}
+	e.mayRunAgain = e.lostAt != never && result.LostAt == 0 && e.status.Definite()
+}
+
+// mayBeLostFor reports whether reader may have missed e because disks were destroyed.
+func (a *historyChecker) mayBeLostFor(e, reader *event) bool {
+	return e.lostAt < a.Calls[reader.result].Returned && (!e.mayRunAgain || reader.invoked <= e.knownAt)
 }
 
 func identifyingLabel(c *Change) string {
@@ -201,6 +218,9 @@ func (e *event) mustObserve(other *event) bool {
 func (a *historyChecker) isOlder(first, second *write) bool {
 	if first == nil || second == nil {
 		return first == nil && second != nil
+	}
+	if first.mayRunAgain && second.invoked <= first.knownAt {
+		return false
 	}
 	// A transaction that observed a write on one key need not have seen that write on its other keys.
 	saw := len(a.Calls[second.result].Changes) == 1 && second.past.has(first.index)

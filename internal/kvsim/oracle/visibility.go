@@ -218,7 +218,7 @@ func (r *valueCheck) addWriteAndDependencies(w *write, events bitset) {
 
 // markApplied records that w has taken effect, because a response contains its value.
 func (r *valueCheck) markApplied(w *write) {
-	if w == nil {
+	if w == nil || w.mayRunAgain {
 		return
 	}
 	if w.knownAt = min(w.knownAt, r.call.Returned); w.command {
