@@ -11,6 +11,8 @@ func (s bitset) has(i int) bool { return s[i/64]>>(i%64)&1 != 0 }
 
 func (s bitset) add(i int) { s[i/64] |= 1 << (i % 64) }
 
+func (s bitset) remove(i int) { s[i/64] &^= 1 << (i % 64) }
+
 // with returns a copy of s that also contains i.
 func (s bitset) with(i int) bitset {
 	s = slices.Clone(s)
@@ -21,7 +23,7 @@ func (s bitset) with(i int) bitset {
 // without returns a copy of s that does not contain i.
 func (s bitset) without(i int) bitset {
 	s = slices.Clone(s)
-	s[i/64] &^= 1 << (i % 64)
+	s.remove(i)
 	return s
 }
 

@@ -32,7 +32,7 @@ func Rules() []Rule {
 // DestroyedDisks is the exemption that allows a write to be lost when the disks that held it are destroyed. It applies
 // to the writes that have Call.LostAt set.
 var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged plain write may be lost once every disk that held it is destroyed, if its write concern " +
-	"required no more disks; an unacknowledged one once a disk of its shard is; a command once more than half of its shard's disks are"}
+	"required no more disks; an unacknowledged one once a disk of its shard is; a command once more than half of its shard's disks are, and its retry then runs again"}
 
 // Exemptions returns the exceptions to the store's guarantees. Each one exempts individual writes or responses from a
 // check, never a whole simulated run.

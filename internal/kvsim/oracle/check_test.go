@@ -126,14 +126,6 @@ func history(calls ...call) *History {
 	return h
 }
 
-// retry is a successful attempt of the command of afterLostCommand.
-var retry = send(0, put("k", put1)).creates().id("x")
-
-// afterLostCommand returns a history in which calls follow the loss of an unacknowledged command that session 1 has seen.
-func afterLostCommand(calls ...call) *History {
-	return history(append([]call{retry.ends(Unknown).with(lost), read(1, "k", put1).at(1, 2)}, calls...)...)
-}
-
 func withClockError(h *History) *History {
 	h.ClockErrors = []ClockError{{From: 0, To: 3 * time.Second, Amount: 2 * time.Second}}
 	return h
@@ -170,11 +162,6 @@ func durabilityCases() []testCase {
 	expiring := Change{Key: "k", Action: Put, Value: fmt.Sprint(int64(put1)), TTL: 2 * time.Second}
 	return []testCase{
 		{name: "a lost write", history: history(send(0, put("k", put1)), read(1, "k", "").with(final)), rule: ruleStale},
-		{name: "a lost command is retried in vain", history: afterLostCommand(retry.ends(Unknown), read(1, "k", "").with(final))},
-		{name: "a lost command runs again", history: afterLostCommand(read(1, "k", "").with(barrier), retry, read(1, "k", put1).with(final))},
-		{name: "it replaces a write that followed its first run",
-			history: afterLostCommand(send(1, put("k", put2)).creates(), send(0, put("k", put1)).id("x"), read(1, "k", put1).with(final))},
-		{name: "its second run is lost", history: afterLostCommand(retry, read(1, "k", "").with(final)), rule: ruleStale},
 		{name: "a write on a destroyed disk", history: history(send(0, put("k", put1)).with(lost), read(0, "k", "").with(final))},
 		{name: "that does not excuse another write", rule: ruleStale,
 			history: history(send(0, put("a", put1)).with(lost), send(0, put("b", put1)), read(1, "a", "", "b", "").with(final))},

@@ -38,6 +38,7 @@
 //	visibility.go  the causal past of each request, and the writes that it must see
 //	explain.go     whether a value is consistent with those writes
 //	expiry.go      when values expire, and updates of counters and sets that do
+//	loss.go        commands that are retried after they were lost with their disks
 //	serial.go      strict serializability of commands and strong reads, with package linearize
 //	exact.go       its model of a key that only commands write
 //	causal.go      one order of resets for all sessions, with package checker

@@ -12,11 +12,11 @@ import (
 const never = Time(math.MaxInt64 / 2)
 
 // event is a unit of the history that takes effect at most once: a read, one attempt of a plain write (which needs no
-// quorum), or all attempts of a command (which needs one).
+// quorum), or all attempts of a command (which needs one). For an exception, see loss.go.
 type event struct {
 	index    int
 	calls    []int // indexes into History.Calls
-	result   int   // the first call with a definite response, or else the first call
+	result   int   // the first call with a definite response, or else the last with an unknown outcome, or else the first
 	name     string
 	command  bool
 	barrier  bool // a read that must see what a command would
@@ -32,8 +32,7 @@ type event struct {
 	// there is no such time.
 	durableAt Time
 	lostAt    Time // see Call.LostAt; never if it cannot be lost
-	// mayRunAgain is true if only an earlier attempt can be lost, not the acknowledged one. The idempotency record is
-	// lost with it, so the command may take effect, vanish at lostAt, and take effect again by knownAt.
+	// mayRunAgain is set when the replay of the history passes lostAt, if a later attempt cannot be lost.
 	mayRunAgain bool
 	// actsAsCommand is true for a PUT or DELETE of a counter that needs no quorum, but that concurrent additions still
 	// may not override.
@@ -96,7 +95,7 @@ func (a *historyChecker) groupCallsIntoEvents() {
 			identity = c.ID + "\n" + canonicalChanges(c.Changes)
 		}
 		e := commands[identity]
-		if e == nil {
+		if e == nil || a.failsAfterLoss(e, c) {
 			e = &event{index: len(a.events), result: i, name: c.Name, command: c.IsCommand(), barrier: c.Barrier || c.Strong, status: Rejected, invoked: c.Invoked}
 			a.events = append(a.events, e)
 		}
@@ -126,20 +125,14 @@ func canonicalChanges(changes []Change) string {
 // initEvent fills in the times, the writes and the observed values of e from its request and response.
 func (a *historyChecker) initEvent(e *event) {
 	c := &a.Calls[e.result]
-	e.knownAt, e.durableAt, e.lostAt, e.prior, e.past = never, never, never, newBitset(len(a.events)), newBitset(len(a.events))
+	e.lostAt, e.prior, e.past = a.earliestLoss(e, c), newBitset(len(a.events)), newBitset(len(a.events))
 	if first := a.FirstAttempt(c); c.Replayed && (first.NoQuorum || c.NoQuorum) { // one of the attempts has w=1
 		e.command, e.invoked = false, first.Invoked
 	}
 	if c.Commit == Committed && len(c.Changes) == 1 && c.Changes[0].isUpdate() { // the store found that the key expires
 		e.command = true
 	}
-	a.initLoss(e)
-	if e.status.Definite() {
-		e.knownAt = c.Returned
-		if e.command || c.Majority && e.status == OK {
-			e.durableAt = c.Returned
-		}
-	}
+	e.setTimesFromResponse(c)
 	if c.Changes == nil || e.status == Failed {
 		for _, r := range c.Results {
 			e.observed = append(e.observed, observedValue{key: r.Key, decodedValue: decodeValue(r.Value)})
@@ -167,20 +160,15 @@ func (a *historyChecker) initEvent(e *event) {
 	}
 }
 
-// initLoss records whether e may be lost, given those of its attempts that may have taken effect.
-func (a *historyChecker) initLoss(e *event) {
-	result := &a.Calls[e.result]
-	for _, i := range e.calls {
-		if c := &a.Calls[i]; c.LostAt != 0 && (c == result || c.Status == Unknown && c.LostAt < result.Returned) {
-			e.lostAt = min(e.lostAt, c.LostAt)
+// setTimesFromResponse sets knownAt and durableAt as if no other request had seen e.
+func (e *event) setTimesFromResponse(result *Call) {
+	e.knownAt, e.durableAt = never, never
+	if e.status.Definite() {
+		e.knownAt = result.Returned
+		if e.command || result.Majority && e.status == OK {
+			e.durableAt = result.Returned
 		}
 	}
-	e.mayRunAgain = e.lostAt != never && result.LostAt == 0 && e.status.Definite()
-}
-
-// mayBeLostFor reports whether reader may have missed e because disks were destroyed.
-func (a *historyChecker) mayBeLostFor(e, reader *event) bool {
-	return e.lostAt < a.Calls[reader.result].Returned && (!e.mayRunAgain || reader.invoked <= e.knownAt)
 }
 
 func identifyingLabel(c *Change) string {

@@ -127,7 +127,7 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 		// A write whose effect appears in no response can be left out, unless it can make a key absent, renew a
 		// lease, or change an exact key.
 		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 || m.exact[w.Key] }
-		if (e.command || a.Calls[e.result].Strong) && e.status != Rejected && (e.knownAt != never || slices.ContainsFunc(e.writes, leavesNoTrace)) {
+		if (e.command || a.Calls[e.result].Strong) && e.status != Rejected && (e.knownAt != never || e.mayRunAgain || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
 			if !a.mayFollowLostQuorumWrite(e) {
 				o.found = m.toSerialObservedValues(e.observed)

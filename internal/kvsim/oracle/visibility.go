@@ -21,6 +21,7 @@ func (a *historyChecker) checkVisibility() *Violation {
 		for ; invoked < len(a.Calls) && a.Calls[invoked].Invoked < c.Returned; invoked++ {
 			a.recordInvocation(invoked, sessions)
 		}
+		a.forgetLostAttempts(c.Returned, sessions)
 		if i == e.result {
 			if v := a.checkObservedValues(e); v != nil {
 				return v
@@ -218,7 +219,7 @@ func (r *valueCheck) addWriteAndDependencies(w *write, events bitset) {
 
 // markApplied records that w has taken effect, because a response contains its value.
 func (r *valueCheck) markApplied(w *write) {
-	if w == nil || w.mayRunAgain {
+	if w == nil || w.mayRunAgain { // the value may be from the run that is lost
 		return
 	}
 	if w.knownAt = min(w.knownAt, r.call.Returned); w.command {

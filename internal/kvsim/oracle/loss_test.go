@@ -1,0 +1,44 @@
+package oracle
+
+import (
+	"testing"
+	"time"
+)
+
+// TestLostCommand checks what may follow an unacknowledged command that session 1 has seen, and that may be lost after
+// 10 seconds.
+func TestLostCommand(t *testing.T) {
+	create := put("k", put1)
+	create.If = IfAbsent
+	unconditional, conditional := send(0, put("k", put1)).id("x"), send(0, create).id("x")
+	retry, overwrite := send(0, put("k", put1)).id("x").creates().at(20, 21), send(1, put("k", put2)).creates().at(11, 12)
+	for _, test := range []struct {
+		name    string
+		command call
+		then    []call
+		rule    Rule
+	}{
+		{"the retry times out", unconditional, []call{retry.ends(Unknown), read(1, "k", "").with(final)}, Rule{}},
+		{"it runs again", unconditional, []call{read(1, "k", "").with(barrier).at(11, 12), retry, read(1, "k", put1).with(final)}, Rule{}},
+		{"it replaces a later write", unconditional, []call{overwrite, unconditional, read(1, "k", put1).with(final)}, Rule{}},
+		{"likewise, without a response", unconditional, []call{overwrite, unconditional.ends(Unknown), read(1, "k", put1).with(final)}, Rule{}},
+		{"a replica lags behind the second run", unconditional, []call{retry, read(1, "k", "")}, Rule{}},
+		{"the second run fails", conditional, []call{overwrite, conditional.failsOn(put2)}, Rule{}},
+		{"the second run is lost", unconditional, []call{retry, read(2, "k", "").with(final)}, ruleStale},
+		{"it is missing before the loss", unconditional, []call{read(2, "k", "").with(barrier), retry}, ruleStale},
+		{"it returns before the loss", unconditional, []call{send(1, put("k", put2)), read(1, "k", put1), unconditional.at(20, 21)}, ruleStale},
+		{"it is missing although it has survived", unconditional, []call{read(1, "k", "").at(11, 12), retry.with(replayed)}, ruleStale},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			first := test.command.ends(Unknown)
+			first.LostAt = 10 * time.Second
+			var got Violation
+			if v := Check(history(append([]call{first, read(1, "k", put1)}, test.then...)...)); v != nil {
+				got = *v
+			}
+			if got.Rule != test.rule.Name {
+				t.Errorf("got %q (%s), want %q", got.Rule, got.Explanation, test.rule.Name)
+			}
+		})
+	}
+}
