@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -15,7 +16,13 @@ import (
 type clockLeaps struct {
 	unchecked time.Duration         // the largest lead of the wall clock of such a node
 	hybrid    map[int]time.Duration // by server, the largest lead of its hybrid clock
-	times     []oracle.Time         // when one of these grew by more than the time that clients leave for their retries
+	arrivals  []clockLeap           // when one of these grew by more than the time that clients leave for their retries
+}
+
+// clockLeap is the arrival of a leap at one server.
+type clockLeap struct {
+	at    oracle.Time
+	slots shard.Set // those that the server held
 }
 
 // leadOf returns how far a clock reading, in Unix milliseconds, is ahead of the true time.
@@ -44,14 +51,15 @@ func (r *run) observeTimestamp(s *harness.Server, millis int64) {
 	l, lead := &r.leaps, min(r.leadOf(millis), r.leaps.unchecked)
 	if lead > l.hybrid[s.Index]+r.log.BriefWindow.Duration()/2 {
 		harness.SetMapEntry(&l.hybrid, s.Index, lead)
-		l.times = append(l.times, r.World.Now().Duration())
+		l.arrivals = append(l.arrivals, clockLeap{r.World.Now().Duration(), s.Machine.Applied().Slots()})
 	}
 }
 
-// mayHaveOutlivedRecord reports whether call is a retry that may have run again, because of a leap since its first attempt.
+// mayHaveOutlivedRecord reports whether call is a retry that may have run again, because a leap has reached a
+// replica of one of its keys since its first attempt.
 func (r *run) mayHaveOutlivedRecord(call *oracle.Call) bool {
-	return !call.Replayed && call.Status != oracle.Rejected && slices.ContainsFunc(r.leaps.times, func(leap oracle.Time) bool {
+	return !call.Replayed && call.Status != oracle.Rejected && slices.ContainsFunc(r.leaps.arrivals, func(leap clockLeap) bool {
 		first := r.log.FirstAttempt(call).Invoked
-		return first < call.Invoked && first < leap && leap <= call.Returned
+		return first < call.Invoked && first < leap.at && leap.at <= call.Returned && writesToSlots(call, &leap.slots)
 	})
 }
