@@ -21,6 +21,9 @@ func (r *Run) observeCauses(s *Server) {
 	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
 		r.Impact.HadSoleOwner = true
 	}
+	if w, ok := ReceivedBody[*wire.Welcome](r); ok && w.Formed && !slices.Contains(s.Settings.View, w.Address) {
+		s.metOutsider = true
+	}
 	if r.Cluster.VariesSettings && s.Leads {
 		var buf [2 * consensus.MaxVoters]consensus.ID
 		if voters := append(append(append(buf[:0], s.Log.Voters...), 0), s.Log.Learners...); !slices.Equal(voters, r.Impact.voters) {

@@ -53,6 +53,8 @@ type Server struct {
 	Sent       []Transmission // the frames that the step has handed to the network
 	Reborn     bool           // learned of a false sync only after the cluster had settled
 
+	metOutsider bool // a member outside its VIEW has responded to a Hello of this process
+
 	// The state of the disk.
 	Position    core.Position
 	Durable     core.Position // durable log position, as reported to the machine

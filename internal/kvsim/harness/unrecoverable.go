@@ -67,15 +67,20 @@ func (r *Run) IsMemberLost(m *view.Member) bool {
 	return m.Life != 0 && (r.IsDead(server) || s.Life != m.Life || s.IsWiped())
 }
 
-// CannotBootstrap reports whether an initial member died before any remaining node knew of the cluster. Bootstrap
-// needs all initial members.
+// CannotBootstrap reports whether no remaining node has a cluster, and an initial member cannot vote for one. That
+// member is dead, or is waiting for a cluster whose disks are all lost (§4, rule 2).
 func (r *Run) CannotBootstrap() bool {
-	if r.World.Killed()&netsim.FirstNodes(r.Cluster.NumInitialMembers()) == 0 {
+	isWaiting := func(s *Server) bool { return s != nil && s.metOutsider }
+	if !r.hasDeadInitialMember() && !slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], isWaiting) {
 		return false
 	}
 	return !slices.ContainsFunc(r.Servers, func(s *Server) bool {
 		return s != nil && !r.IsDead(s.Index) && s.Machine.Configuration() != nil
 	}) && r.Exempt(beyondRepair, 0)
+}
+
+func (r *Run) hasDeadInitialMember() bool {
+	return r.World.Killed()&netsim.FirstNodes(r.Cluster.NumInitialMembers()) != 0
 }
 
 // HasLostQuorum reports whether too few voters are left to commit log entries, so that membership and ownership can no
@@ -198,6 +203,8 @@ func (r *Run) DescribeUnrecoverableDamage() string {
 			FormatSeconds(r.World.Now()))
 	case !r.Impact.Destructive:
 		return ""
+	case r.CannotBootstrap() && !r.hasDeadInitialMember():
+		return "an initial member is waiting to rejoin a cluster that has lost all its disks: the cluster is not required to serve"
 	case r.CannotBootstrap():
 		return "an initial member died before bootstrap, which needs all of them: the cluster is not required to serve"
 	case c == nil:

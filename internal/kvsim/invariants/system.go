@@ -43,7 +43,7 @@ func (s scenarioSystem) String() string {
 func (s scenarioSystem) Cast() lab.Cast {
 	c := lab.Cast{
 		Names: s.nodeNames(), Nodes: s.Servers, Sometimes: harness.ProbeNames(s.RequiredProbes...),
-		Again: `run it with "simulate replay FILE", or minimize it with "simulate shrink FILE"`,
+		Again: `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
 	}
 	for i := range s.Workload.Clients + s.Administration.Clients {
 		c.Clients = append(c.Clients, clientName(i))
