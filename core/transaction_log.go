@@ -87,6 +87,9 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 		current := cmd.read(step.Changes[i].Key)
 		v, effect := cmd.evaluate(&step.Changes[i], current)
 		if effect.Failed() {
+			if cmd.awaitsDependencies(step.Changes[i].Key) { // the failure may be due to an outdated value
+				return nil, outcome, false
+			}
 			cmd.probe(ProbeConditionUnmet)
 			return nil, wire.Outcome{Failed: i, Effects: []wire.Effect{effect}}, true
 		}
@@ -106,8 +109,8 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 	return next, outcome, true
 }
 
-// awaitsDependencies makes the command wait if the slot of key lacks a write on which the versions that it has read
-// depend, and reports whether it did. That can happen after a reshard.
+// awaitsDependencies makes the command wait if the slot of key lacks a dependency of the request or of the versions
+// that it has read, and reports whether it did. That can happen after a reshard or a partial state transfer.
 func (cmd *command) awaitsDependencies(key string) bool {
 	slot := shard.SlotOf(key)
 	missing, waits := cmd.configuration.Missing(slot, cmd.store.Applied().At(slot).Clone().Raise(cmd.firstDot()), cmd.context.Vector)
