@@ -164,7 +164,7 @@ func joinOptionalVersions(here, v *store.Version) *store.Version {
 // addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
-	if v.ExpiredBy(p.sourceOf(v.Key).expiryTime) {
+	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, v.Clock())) { // the commit may be later than the shard's response
 		e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
 	}
 	if !e.Deleted {
