@@ -164,6 +164,7 @@ func (cf *writeConcernTracker) coversWrite(have causal.Coverage, c *call, dot ca
 //
 // Imports do not wait for the pending request, since their window would take that wait for congestion.
 func (cf *writeConcernTracker) pollReplicas(c *call) {
+	lostAfter := min(cf.config.RetryInterval, cf.config.ForwardTimeout/2) // distant members send no regular heartbeats
 	for _, i := range cf.countedReplicas(c) {
 		p := &cf.peers[i]
 		if i == cf.self || cf.isWriteDurableAt(i, c, c.result.dot) {
@@ -171,7 +172,7 @@ func (cf *writeConcernTracker) pollReplicas(c *call) {
 		}
 		again := cf.mono - p.reportRequestedAt
 		overtakes := c.isImport() && c.since > p.reportRequestedAt && again >= cf.importPollInterval()
-		if overtakes || again >= cf.config.RetryInterval || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
+		if overtakes || again >= lostAfter || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
 			cf.collector.requestDurabilityReport(i)
 		}
 	}
