@@ -44,5 +44,5 @@ func (c *entryCopies) recordBoot(r *Run, s *Server) {
 // once its disk is durable up to a position. The leader's response need not wait for more than that.
 func (s *Server) IsEntryDurableAt(after core.Position, write causal.Dot) bool {
 	at, ok := s.Run.entries[entryCopy{write, s.Life}]
-	return ok && at <= max(after, s.Durable)
+	return ok && at <= max(after, s.Durable, core.Position(s.Run.World.Durable(s.ID()))) // an acknowledgment can overtake the report of a sync
 }
