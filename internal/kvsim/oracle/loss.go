@@ -28,7 +28,7 @@ func (a *historyChecker) failsAfterLoss(e *event, retry *Call) bool {
 	return e.status == Unknown && retry.Status == Failed && !retry.Replayed && a.earliestLoss(e, retry) < retry.Returned
 }
 
-// forgetLostAttempts discards what the responses have shown of the commands that may be lost by now, and are retried.
+// forgetLostAttempts discards the observations of the commands that may be lost by now, and are retried.
 // A session that has seen the first run need not see the second.
 func (a *historyChecker) forgetLostAttempts(now Time, sessions map[int]bitset) {
 	for _, e := range a.events {

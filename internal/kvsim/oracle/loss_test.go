@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestLostCommand checks what may follow an unacknowledged command that session 1 has seen, and that may be lost after
+// TestLostCommand checks histories with an unacknowledged command that session 1 has seen, and that may be lost after
 // 10 seconds.
 func TestLostCommand(t *testing.T) {
 	create := put("k", put1)
