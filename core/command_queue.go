@@ -51,6 +51,7 @@ type commandState struct {
 	log       causal.ReplicaID // the log in which it was evaluated
 	entry     uint64           // the result is valid once this sequence number of the log is committed; zero if it is already
 	locked    bool             // an intent blocked its last evaluation
+	lagging   bool             // a slot was missing a dependency at its last evaluation
 	wasLocked bool             // an intent has blocked it at some time
 	arrival   causal.Dot       // readPosition: the next write of the log at its first evaluation
 
@@ -197,7 +198,7 @@ func (q *commandQueue) fill(batch shardlog.Batch) {
 
 // evaluate runs the command c, and acts on its verdict.
 func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
-	if c.locked = false; c.step != nil && c.step.Change.IsQueueing() {
+	if c.locked, c.lagging = false, false; c.step != nil && c.step.Change.IsQueueing() {
 		q.leases.wait(c)
 		return
 	}
@@ -227,6 +228,9 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		}
 	case verdictMissing:
 		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)
+		if c.lagging = true; c.leavesWaitToCoordinator(q.configuration) {
+			q.giveUp(c)
+		}
 	case verdictReject:
 		q.responder.respond(c, cmd.result)
 	case verdictResult:
@@ -287,6 +291,8 @@ func (q *commandQueue) giveUp(c *call) {
 		q.responder.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
 		q.responder.respond(c, c.rejection(wire.StatusBusy, keyLocked))
+	case c.lagging:
+		q.responder.respond(c, callResult{status: wire.StatusUnsatisfied})
 	default:
 		q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.describeDelay(c)))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -71,10 +72,15 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 	}
 }
 
-// dependencyWaitOf returns how long c may wait for its dependencies. A transaction may have locked keys in other
-// shards, so it gives up soon, and its coordinator then waits without any lock.
+// leavesWaitToCoordinator reports whether c is part of a transaction that may have locked keys in other shards. Such a
+// call does not wait long for a dependency, and its coordinator then waits without any lock.
+func (c *call) leavesWaitToCoordinator(in *view.Configuration) bool {
+	return (c.takesLocks() || c.commitsAtHome()) && in.MinRelease >= release.V060
+}
+
+// dependencyWaitOf returns how long c may wait for its dependencies.
 func (rt *callRouter) dependencyWaitOf(c *call) time.Duration {
-	if (c.takesLocks() || c.commitsAtHome()) && rt.configuration.MinRelease >= release.V060 {
+	if c.leavesWaitToCoordinator(rt.configuration) {
 		return min(rt.config.HeartbeatInterval/2, rt.config.DependencyWait)
 	}
 	return rt.config.DependencyWait

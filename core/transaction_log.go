@@ -82,12 +82,13 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(&c) }) {
 		return nil, outcome, false
 	}
+	awaitsDependencies := func(c wire.Change) bool { return cmd.awaitsDependencies(c.Key) }
 	cmd.advanceForLeases(step.Changes...)
 	for i := range step.Changes {
 		current := cmd.read(step.Changes[i].Key)
 		v, effect := cmd.evaluate(&step.Changes[i], current)
 		if effect.Failed() {
-			if cmd.awaitsDependencies(step.Changes[i].Key) { // the failure may be due to an outdated value
+			if slices.ContainsFunc(step.Changes[:i+1], awaitsDependencies) { // these results may rest on outdated values
 				return nil, outcome, false
 			}
 			cmd.probe(ProbeConditionUnmet)
@@ -103,7 +104,7 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 			"The transaction would write %d bytes to one shard; the limit is %d%s", size, cmd.config.Limits.CommandBytes, nothingWritten)})
 		return nil, outcome, false
 	}
-	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.awaitsDependencies(c.Key) }) {
+	if slices.ContainsFunc(step.Changes, awaitsDependencies) {
 		return nil, outcome, false
 	}
 	return next, outcome, true
