@@ -146,7 +146,7 @@ func (r *Run) IsWriteSafeOn(s *Server, w *Write, dot causal.Dot) bool {
 	if s == nil || r.IsDead(s.Index) || r.Known.Newest == nil || r.Known.Newest.HasEnded(s.Life) || !r.WillKeepSlot(s, w.Slot) {
 		return false
 	}
-	if s.OnDisk.At(w.Slot).Covers(dot) {
+	if s.HasDurablyApplied(w.Slot, dot) {
 		return true
 	}
 	if of := r.Known.Replica(dot.Replica); of != nil && of.isWritableBy(s.Life) && r.World.Up(s.ID()) && s.Machine.Applied().At(w.Slot).Covers(dot) {

@@ -229,7 +229,7 @@ func (r *Run) observeAdoptedConfig(s *Server, outbox *shell.Outbox) {
 		s.Waits.First, s.Times.Entered = s.Input.Mono, r.World.Now()
 	}
 	if left := s.SlotsGivenUp(); !left.IsEmpty() {
-		s.Have, s.OnDisk = s.Have.RemoveSlots(&left), s.OnDisk.RemoveSlots(&left)
+		s.Have = s.Have.RemoveSlots(&left)
 	}
 	if g.observeBootstrap(s.Index, c) {
 		r.Decisions = nil

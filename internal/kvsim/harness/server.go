@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
@@ -53,15 +54,15 @@ type Server struct {
 	Sent       []Transmission // the frames that the step has handed to the network
 	Reborn     bool           // learned of a false sync only after the cluster had settled
 
-	metOutsider bool // a member outside its VIEW has responded to a Hello of this process
+	outsiders   []string // the addresses outside its VIEW that have sent this process a Hello
+	metOutsider bool     // one of them has responded to a Hello as a member of a cluster
 
 	// The state of the disk.
 	Position    core.Position
 	Durable     core.Position // durable log position, as reported to the machine
 	restored    []byte        // see restoreAgainIfNeeded
 	Ledger      DiskRecordTracker
-	OnDisk      causal.Coverage     // the applied vector when all records were last synced
-	syncedUnder *view.Configuration // configuration at that time
+	syncedUnder *view.Configuration // the configuration when all records were last synced
 }
 
 // processTimes records when events last happened to a process.
@@ -300,12 +301,14 @@ func (s *Server) AllRecords() []core.Record {
 }
 
 // markAllSynced records that the machine's entire state is on disk.
-func (s *Server) markAllSynced() {
-	s.OnDisk, s.syncedUnder = s.Machine.Applied().CopyInto(s.OnDisk), s.Machine.Configuration()
+func (s *Server) markAllSynced() { s.syncedUnder = s.Machine.Configuration() }
+
+// HasDurablyApplied reports whether DurablyApplied covers a write in a slot.
+func (s *Server) HasDurablyApplied(slot shard.Slot, write causal.Dot) bool {
+	return s.Have.At(slot).Covers(write) && s.Ledger.Have.At(slot).Covers(write)
 }
 
-// DurablyApplied returns the part of the applied vector that is on disk. Unlike OnDisk, it also advances on a disk that
-// is so slow that a sync is always pending.
+// DurablyApplied returns the part of the applied vector that is on disk.
 func (s *Server) DurablyApplied() (durable causal.Coverage) {
 	for _, applied := range s.Have {
 		for _, part := range s.Ledger.Have.RestrictToSlots(&applied.Slots) {

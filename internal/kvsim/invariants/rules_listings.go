@@ -144,7 +144,7 @@ func (r *run) lowerBoundsOf(number int32) func(key int) *harness.Write {
 // durableVersionOf returns the order of a server's newest write of a key, or zero if it has none or has not synced it.
 func (r *run) durableVersionOf(s *harness.Server, key string) harness.WriteOrder {
 	if v := s.Machine.Lookup(key); v != nil {
-		if s.OnDisk.At(shard.SlotOf(key)).Covers(v.Dot) {
+		if s.HasDurablyApplied(shard.SlotOf(key), v.Dot) {
 			return harness.OrderOf(v)
 		}
 		return harness.WriteOrder{}

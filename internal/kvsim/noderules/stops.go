@@ -187,7 +187,7 @@ func startCatchUp(r *harness.Run, o *harness.Observation) {
 	}
 	for _, other := range r.Servers {
 		if other != nil && other != o.Server && other.Stepped && r.World.Up(other.ID()) {
-			state.Missed = append(state.Missed, PeerSnapshot{Peer: other, Have: other.OnDisk.Clone()})
+			state.Missed = append(state.Missed, PeerSnapshot{Peer: other, Have: other.DurablyApplied()})
 		}
 	}
 }
