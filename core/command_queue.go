@@ -291,7 +291,7 @@ func (q *commandQueue) giveUp(c *call) {
 		q.responder.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
 		q.responder.respond(c, c.rejection(wire.StatusBusy, keyLocked))
-	case c.lagging:
+	case c.lagging && q.configuration.MinRelease >= release.V060: // an earlier coordinator would not retry
 		q.responder.respond(c, callResult{status: wire.StatusUnsatisfied})
 	default:
 		q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.describeDelay(c)))

@@ -47,18 +47,39 @@ func (t *transaction) hasStoppedWaiting() bool {
 	return !t.Alone && t.in.isAtLeast(release.V060) && slices.ContainsFunc(t.groups, isUnsatisfied)
 }
 
+// slotsToAwait returns the slots in which to wait for the transaction's dependencies. That is one in each shard, unless
+// a reshard has left it with slots that need the writes of different former owners.
+func (t *transaction) slotsToAwait() (slots []shard.Slot) {
+	for _, g := range t.groups {
+		first := len(slots)
+		for _, i := range g.indexes {
+			slot := shard.SlotOf(t.Changes[i].Key)
+			if !slices.ContainsFunc(slots[first:], func(other shard.Slot) bool { return t.needSameWrites(slot, other) }) {
+				slots = append(slots, slot)
+			}
+		}
+	}
+	return slots
+}
+
+// needSameWrites reports whether the transaction depends on the same writes in two slots.
+func (t *transaction) needSameWrites(a, b shard.Slot) bool {
+	c := t.in.Configuration
+	return c == nil || !slices.ContainsFunc(t.follows.Vector, func(dot causal.Dot) bool { return c.RequiredSeq(a, dot) != c.RequiredSeq(b, dot) })
+}
+
 // awaitDependencies releases the locks of the current attempt, and makes another one when a replica of each shard has
 // all writes that the transaction depends on.
 func (t *transaction) awaitDependencies() {
-	groups := t.groups
+	slots := t.slotsToAwait()
 	t.undo()
 	if t.gone {
 		t.giveWay(Result{Status: wire.StatusUnsatisfied})
 		return
 	}
-	left, failure := len(groups), Result{}
-	for _, g := range groups {
-		key := hidden.ReceiptKey(shard.SlotOf(t.Changes[g.indexes[0]].Key), hidden.ID{}) // it never has a value
+	left, failure := len(slots), Result{}
+	for _, slot := range slots {
+		key := hidden.ReceiptKey(slot, hidden.ID{}) // it never has a value
 		t.send(Request{Key: key, Context: t.follows, IsAside: true}, func(r Result) {
 			if r.Status == wire.StatusNoAnswer {
 				failure = Result{Status: wire.StatusBusy, Reason: reasonNoResponse}
