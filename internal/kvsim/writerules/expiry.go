@@ -27,7 +27,7 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 				if c.Assignment(dot.Replica) == nil {
 					continue // the replica id has retired, which retired.is_inherited checks
 				}
-				if w := r.Known.LookupWrite(dot); w.Order.Compare(gone.Order) <= 0 && !r.Known.IsWriteLost(dot) &&
+				if w := r.Known.LookupWrite(dot); gone.Supersedes(w) && !r.Known.IsWriteLost(dot) &&
 					!durable.At(w.Slot).Covers(dot) && !r.IsWriteSafeOn(s, w, dot) {
 					return fmt.Errorf("%s collected the tombstone %s of %s, although %s may lack %s",
 						r.Names[o.Server.Index], gone.Order.Dot, gone.Key, r.Names[s.Index], dot)
