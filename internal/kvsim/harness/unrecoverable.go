@@ -95,6 +95,19 @@ func (r *Run) HasLostQuorum() bool {
 	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.Exempt(beyondRepair, 0)
 }
 
+// HasLostVoterDuringRemoval reports whether an operator's request has left two voters, of which one lost its disk after
+// that request, and before the change of voters was complete. The other one has no quorum (§28, rule 5).
+func (r *Run) HasLostVoterDuringRemoval() bool {
+	if len(r.Losses) == 0 || r.Known.Newest == nil {
+		return false
+	}
+	lost, voters, _, open := r.countVoters()
+	return lost == 1 && voters == 2 && open && slices.ContainsFunc(r.Known.Newest.Members, func(m view.Member) bool {
+		requested := r.removalRequestedAt(m.Address)
+		return m.Leaving && requested != 0 && requested < r.Losses[0].At
+	}) && r.HasLostQuorum()
+}
+
 // countVoters counts the log's voters according to the most up-to-date remaining node. lost counts those that are dead
 // or whose incarnation has ended.
 func (r *Run) countVoters() (lost, voters, dead int, open bool) {

@@ -80,11 +80,12 @@ func (r *run) checkLiveness() *oracle.Violation {
 	return nil
 }
 
-// isBeyondRepair reports whether the cluster need not serve the final reads. It must survive any one destroyed disk.
+// isBeyondRepair reports whether the cluster need not serve the final reads. It must survive any one destroyed disk,
+// unless an operator has also taken away a member.
 func (r *run) isBeyondRepair() bool {
 	endedEarly := r.World.Now() < r.Cluster.Settled // a destroyed disk is in r.Losses only once its node has restarted
 	return (len(r.Losses) > 1 || r.World.Killed() != 0 || r.Impact.DiskLied || endedEarly) && r.DescribeUnrecoverableDamage() != "" ||
-		r.IsRestoreStuck() && (r.hasRemovedMember() || len(r.Losses) > 1)
+		r.IsRestoreStuck() && (r.hasRemovedMember() || len(r.Losses) > 1) || r.HasLostVoterDuringRemoval()
 }
 
 // hasRemovedMember reports whether the removal of a member has begun. That takes away a vote, and perhaps a part of a
