@@ -27,6 +27,9 @@ func (r *Run) observeCauses(s *Server) {
 	if w, ok := ReceivedBody[*wire.Welcome](r); ok && w.Formed && slices.Contains(s.outsiders, w.Address) {
 		s.metOutsider = true
 	}
+	if s.elected && r.Impact.DiskLied {
+		r.recordUndoneEntries(s)
+	}
 	if r.Cluster.VariesSettings && s.Leads {
 		var buf [2 * consensus.MaxVoters]consensus.ID
 		if voters := append(append(append(buf[:0], s.Log.Voters...), 0), s.Log.Learners...); !slices.Equal(voters, r.Impact.voters) {

@@ -39,6 +39,7 @@ type faultImpact struct {
 	DiskLied      bool
 	DiskLiedAt    netsim.Time
 	duplicateDots []duplicateDot // since DiskLiedAt
+	undoneEntries []uint64       // see WasEntryUndone
 }
 
 func newFaultImpact(schedule netsim.Schedule) faultImpact {

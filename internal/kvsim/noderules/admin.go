@@ -82,6 +82,7 @@ var _ = define(harness.AdminRules, harness.Rule{
 		var open []*harness.Call // the requests whose outcome is unknown
 		for _, f := range r.AdminCalls {
 			switch {
+			case r.WasEntryUndone(f.Index):
 			case f.Index != 0:
 				if why := contradictionOf(f, log.DecisionAt(f.Index), reported[f.Index]); why != "" {
 					return adminFailure(f.Operation, r.DescribeAdminCall(r.NameOf(f), f)+", but "+why)
@@ -92,7 +93,7 @@ var _ = define(harness.AdminRules, harness.Rule{
 			}
 		}
 		for d := range harness.PointersTo(log) {
-			if reported[d.Index] {
+			if reported[d.Index] || r.WasEntryUndone(d.Index) {
 				continue
 			}
 			at := slices.IndexFunc(open, func(f *harness.Call) bool { return isDecidedBy(f, d) })
