@@ -20,6 +20,13 @@ type MemberSearch struct {
 	timeout netsim.Time // the time within which it must contact them
 }
 
+// removeContacted removes the members to which the current step sends a Hello.
+func (q *MemberSearch) removeContacted(r *harness.Run) {
+	for send := range harness.SentBodies[*wire.Hello](r) {
+		q.Pending = slices.DeleteFunc(q.Pending, func(address string) bool { return address == send.To })
+	}
+}
+
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "search.asks_all_members", Spec: 12, At: harness.AtUnready,
 	Description: "A node that learns that it is not a member contacts all members, regardless of its VIEW setting.",
@@ -32,9 +39,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 			return nil
 		}
 		q := harness.ProcessState[MemberSearch](s)
-		for send := range harness.SentBodies[*wire.Hello](r) {
-			q.Pending = slices.DeleteFunc(q.Pending, func(address string) bool { return address == send.To })
-		}
+		q.removeContacted(r)
 		heartbeat := netsim.Time(s.Settings.HeartbeatInterval)
 		if o.Server.HasFullDisk() || s.Times.Gap > 2*heartbeat {
 			q.Since = now
@@ -51,6 +56,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 					q.Pending = append(q.Pending, c.Members[i].Address)
 				}
 			}
+			q.removeContacted(r)
 			q.Since, q.timeout = now, 3*heartbeat
 			if slices.Contains(r.Output.Probes, core.ProbeStartedOver) { // it must contact them at once, before it learns more from any peer
 				q.timeout = heartbeat / 2
