@@ -18,6 +18,10 @@ type MemberSearch struct {
 	Pending []string    // the members that it has not contacted yet
 	Since   netsim.Time // when it learned of them
 	timeout netsim.Time // the time within which it must contact them
+
+	// endedIn is the configuration in which the server has detected a loss of data, if it has yet to start over. It then
+	// does so before it reads the next message.
+	endedIn *view.Configuration
 }
 
 // removeContacted removes the members to which the current step sends a Hello.
@@ -30,9 +34,16 @@ func (q *MemberSearch) removeContacted(r *harness.Run) {
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "search.asks_all_members", Spec: 12, At: harness.AtUnready,
 	Description: "A node that learns that it is not a member contacts all members, regardless of its VIEW setting.",
-	Updates: harness.StateUpdates{harness.AtAdopt: func(_ *harness.Run, o *harness.Observation) {
-		*harness.ProcessState[MemberSearch](o.Server) = MemberSearch{}
-	}},
+	Updates: harness.StateUpdates{
+		harness.AtAdopt: func(_ *harness.Run, o *harness.Observation) {
+			*harness.ProcessState[MemberSearch](o.Server) = MemberSearch{}
+		},
+		harness.AtProbe: func(r *harness.Run, o *harness.Observation) {
+			if slices.Contains(r.Output.Probes, core.ProbeRollback) {
+				harness.ProcessState[MemberSearch](o.Server).endedIn = o.Server.Adopted
+			}
+		},
+	},
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, now := o.Server, r.World.Now()
 		if s.Adopted != nil {
@@ -50,14 +61,14 @@ var _ = define(harness.MembersRules, harness.Rule{
 			}
 			return nil
 		}
-		if c := excludingConfig(r); c != nil {
+		if c := cmp.Or(q.endedIn, excludingConfig(r)); c != nil {
 			for i := range c.Members {
 				if c.Members[i].Address != r.Names[s.Index] {
 					q.Pending = append(q.Pending, c.Members[i].Address)
 				}
 			}
 			q.removeContacted(r)
-			q.Since, q.timeout = now, 3*heartbeat
+			q.Since, q.timeout, q.endedIn = now, 3*heartbeat, nil
 			if slices.Contains(r.Output.Probes, core.ProbeStartedOver) { // it must contact them at once, before it learns more from any peer
 				q.timeout = heartbeat / 2
 			}
