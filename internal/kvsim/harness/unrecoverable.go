@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -199,6 +200,15 @@ func (r *Run) isHeldByUndeletableNode(slots *shard.Set) bool {
 		return member >= 0 && a.Slots.Intersects(slots) && r.IsDead(r.Known.ServerOf(a.Life)) &&
 			slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return slices.Equal(s.Serving, []int{member}) })
 	})
+}
+
+// IsLossUndecidable reports whether a write that a slot needs is lost, but the cluster cannot establish that, because
+// the round of its replica id waits for a dead node that cannot be deleted (SPEC §13).
+func (r *Run) IsLossUndecidable(slot shard.Slot, write causal.Dot) bool {
+	a := r.Known.Newest.Assignment(write.Replica)
+	return a != nil && a.Dead && !a.Fixed && a.Slots.Has(slot) && r.isHeldByUndeletableNode(&a.Slots) &&
+		!slices.ContainsFunc(r.Servers, func(s *Server) bool { return s != nil && r.IsMember(s.Index) && s.Have.At(slot).Covers(write) }) &&
+		r.Exempt(beyondRepair, 0)
 }
 
 // DescribeUnrecoverableDamage describes the damage in this run that exceeds the store's guarantees, or returns "" if

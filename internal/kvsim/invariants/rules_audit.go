@@ -128,6 +128,10 @@ func (r *run) needsLostState(opIndex int32, status wire.Status) bool {
 	if status == wire.StatusForming && plan.Op.Writes() && r.cannotFinishLeaving(r.Servers[r.opStates[opIndex].Target]) {
 		return true
 	}
+	isUndecidable := func(dot causal.Dot) bool { return r.IsLossUndecidable(shard.SlotOf(plan.Key), dot) }
+	if (status == 0 || status == wire.StatusUnsatisfied) && slices.ContainsFunc(r.opStates[opIndex].Need.Vector, isUndecidable) {
+		return true
+	}
 	if !r.HasLostQuorum() {
 		return false
 	}
