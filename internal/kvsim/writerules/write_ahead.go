@@ -266,12 +266,23 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		if isExpiryRecord(r, p) {
 			return false
 		}
-		if p.At > s.Ledger.Before && (w == nil || w.Deleted || shown[key] != w.Value || !observed.Covers(p.DecodeDot())) {
+		if p.At > s.Ledger.Before && (w == nil || w.Deleted || !showsRecord(shown[key], observed, p)) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return question.PartCovers(key, told.Up, told.Last) &&
 			harness.HoldsSlotAtStage(s.Machine.Configuration(), s.Life, shard.SlotOf(key), view.Serving)
 	})
+}
+
+// showsRecord reports whether a value that was read with the given dependencies is the version in a record. The dot does
+// not identify a counter or a set, because a merge can keep it.
+func showsRecord(value string, observed causal.Vector, p *harness.UnsyncedRecord) bool {
+	reader := codec.NewReader(p.Value)
+	v := store.ReadVersion(&reader)
+	if v.IsCounterOrSet() && !observed.CoversAll(v.Context.Unpack().Vector) {
+		return false
+	}
+	return value == string(v.Value) && observed.Covers(v.Dot)
 }
 
 // isWriteOnDisk reports whether a write is durable on a server's disk, in its store or in a log entry, whether or not
