@@ -37,7 +37,7 @@ type Write struct {
 	At            core.Position  // disk position of the step that created it
 	Made          netsim.Time    // creation time
 	collectedAt   netsim.Time    // when a server last collected its tombstone
-	outlives      []causal.Dot   // for an import: the deletions of its key that some server had collected before
+	outlives      []causal.Dot   // for an import: the deletions of its key from earlier epochs that were already collected
 	Told          bool           // revealed to a client
 	destroyed     bool           // faults or removals destroyed every durable copy
 	WasDestroyed  bool           // like destroyed, but stays set if a message in flight brings the write back
@@ -45,7 +45,7 @@ type Write struct {
 }
 
 // Supersedes reports whether w is other, or wins against it. A tombstone that some owner has collected loses against
-// later imports, whatever their timestamps (§18, rule 7).
+// imports of later epochs, whatever their timestamps (§18, rule 7).
 func (w *Write) Supersedes(other *Write) bool {
 	return other.Order.Compare(w.Order) <= 0 && !slices.Contains(other.outlives, w.Order.Dot)
 }

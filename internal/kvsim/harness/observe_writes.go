@@ -39,7 +39,10 @@ func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
 	w.WasDestroyed = r.Known.Newest.HasEnded(s.Life) // a removed node that is cut off keeps accepting writes
 	if w.Imported != nil {
 		w.Order.Clock, when = w.Imported.Time, AtImport
-		w.outlives = slices.Clone(r.Known.Collected[r.KeyIndex(w.Key)])
+		w.outlives = slices.DeleteFunc(slices.Clone(r.Known.Collected[r.KeyIndex(w.Key)]), func(dot causal.Dot) bool {
+			gone := r.Known.LookupWrite(dot)
+			return gone == nil || gone.Context.Epoch >= r.Known.Newest.Epoch
+		})
 		r.Known.Clock = max(r.Known.Clock, w.Order.Clock.Millis()) // a clock of the earlier cluster has shown this time
 		if r.resurrectsKey(s, w) && r.Known.Revived[w.Key] == 0 {
 			SetMapEntry(&r.Known.Revived, w.Key, r.World.Now())

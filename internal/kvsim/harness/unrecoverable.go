@@ -96,14 +96,15 @@ func (r *Run) HasLostQuorum() bool {
 	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.Exempt(beyondRepair, 0)
 }
 
-// HasLostVoterDuringRemoval reports whether an operator's request has left two voters, of which one lost its disk after
+// HasLostVoterDuringRemoval reports whether an operator's request has left two members, of which one lost its disk after
 // that request, and before the change of voters was complete. The other one has no quorum (§28, rule 5).
 func (r *Run) HasLostVoterDuringRemoval() bool {
 	if len(r.Losses) == 0 || r.Known.Newest == nil {
 		return false
 	}
 	lost, voters, _, open := r.countVoters()
-	return lost == 1 && voters == 2 && open && slices.ContainsFunc(r.Known.Newest.Members, func(m view.Member) bool {
+	staying := slices.DeleteFunc(slices.Clone(r.Known.Newest.Members), func(m view.Member) bool { return m.Life == 0 || m.Leaving })
+	return lost == 1 && voters == 2 && len(staying) == 2 && open && slices.ContainsFunc(r.Known.Newest.Members, func(m view.Member) bool {
 		requested := r.removalRequestedAt(m.Address)
 		return m.Leaving && requested != 0 && requested < r.Losses[0].At
 	}) && r.HasLostQuorum()

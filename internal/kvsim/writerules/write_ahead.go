@@ -254,7 +254,7 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		return err
 	}
 	r := s.Run
-	shown, observed := make(map[string]string), reply.Context.Unpack().Vector
+	shown, observed := make(map[string]string), reply.Context.Unpack()
 	for e, ok := told.Next(); ok; e, ok = told.Next() {
 		shown[string(e.Key)] = string(e.Value)
 	}
@@ -266,7 +266,7 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		if isExpiryRecord(r, p) {
 			return false
 		}
-		if p.At > s.Ledger.Before && (w == nil || w.Deleted || !showsRecord(shown[key], observed, p)) {
+		if p.At > s.Ledger.Before && (w == nil || w.Deleted || !showsRecord(s, shown[key], observed, p)) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return question.PartCovers(key, told.Up, told.Last) &&
@@ -276,13 +276,13 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 
 // showsRecord reports whether a value that was read with the given dependencies is the version in a record. The dot does
 // not identify a counter or a set, because a merge can keep it.
-func showsRecord(value string, observed causal.Vector, p *harness.UnsyncedRecord) bool {
+func showsRecord(s *harness.Server, value string, observed causal.Context, p *harness.UnsyncedRecord) bool {
 	reader := codec.NewReader(p.Value)
 	v := store.ReadVersion(&reader)
-	if v.IsCounterOrSet() && !observed.CoversAll(v.Context.Unpack().Vector) {
+	if v.IsCounterOrSet() && s.Adopted != nil && !observed.Vector.CoversAll(s.Adopted.RemoveRetiredReplicas(v.Context.Unpack().Vector, observed.Epoch)) {
 		return false
 	}
-	return value == string(v.Value) && observed.Covers(v.Dot)
+	return value == string(v.Value) && observed.Vector.Covers(v.Dot)
 }
 
 // isWriteOnDisk reports whether a write is durable on a server's disk, in its store or in a log entry, whether or not
