@@ -152,6 +152,34 @@ func (r *Run) IsConfigChangeStuck() bool {
 	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.HasLostQuorumOrShard()
 }
 
+// HasStrandedEntry reports whether a member has a committed entry of a shard log on disk, but can never apply it. Half of
+// that log's voters are lost, and the configuration log has no quorum to record that. Only a recovery (§27) finds the
+// entry.
+func (r *Run) HasStrandedEntry() bool {
+	if r.Known.Newest == nil || !r.Impact.Stuck {
+		return false
+	}
+	isLost := func(life view.IncarnationID) bool {
+		return slices.ContainsFunc(r.Losses, func(l Loss) bool { return l.Life == life })
+	}
+	for log := range PointersTo(r.Known.Newest.Logs) {
+		survivors := slices.DeleteFunc(slices.Clone(log.Voters), isLost)
+		if 2*len(survivors) != len(log.Voters) || int(log.Replica) >= len(r.Known.Writes) {
+			continue
+		}
+		for _, life := range survivors {
+			s := r.Servers[r.Known.ServerOf(life)]
+			isStranded := func(w Write) bool {
+				return s.IsEntryDurableAt(0, w.Order.Dot) && !s.Have.At(w.Slot).Covers(w.Order.Dot)
+			}
+			if slices.ContainsFunc(r.Known.Writes[log.Replica], isStranded) {
+				return r.Exempt(beyondRepair, 0)
+			}
+		}
+	}
+	return false
+}
+
 // IsRestoreStuck reports whether a cluster has lost most of its voters, or all owners of a shard, before it had imported
 // its snapshot. The imports wait for all replicas, and the lost ones can be neither replaced nor removed. The same
 // holds if a part of the snapshot is lost.

@@ -89,7 +89,7 @@ func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 
 // consultOracle gives the history to the oracle, with the imports, and up to the end of the guarantees.
 func (r *run) consultOracle() *oracle.Violation {
-	imports, end := r.importCalls(), r.endOfGuarantees()
+	imports, end, settles := r.importCalls(), r.endOfGuarantees(), !r.HasStrandedEntry()
 	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
 	for _, call := range r.log.Calls {
 		if call.Invoked >= end {
@@ -98,6 +98,7 @@ func (r *run) consultOracle() *oracle.Violation {
 		if call.Returned >= end {
 			call.Status, call.Results, call.Listed = oracle.Unknown, nil, nil
 		}
+		call.Final = call.Final && settles
 		h.Calls = append(h.Calls, call)
 	}
 	v := oracle.Check(&h)
