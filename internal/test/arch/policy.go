@@ -80,6 +80,8 @@ var (
 	testLibraries = []string{
 		"pgregory.net/rapid",
 		"./internal/test/seeded",
+		"./internal/test/poll",
+		"./internal/test/tier",
 		"github.com/cockroachdb/datadriven",
 		"github.com/google/go-cmp/cmp/...",
 		porcupine,

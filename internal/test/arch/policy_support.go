@@ -66,4 +66,6 @@ var supportPolicies = []packagePolicy{
 	},
 	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
+	{packages: "./internal/test/poll"},
+	{packages: "./internal/test/tier"},
 }
