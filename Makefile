@@ -52,15 +52,15 @@ help: ## list the targets
 demo: ## start a local cluster, tour its API, then run the simulator
 	SEEDS=$(SEEDS) ./scripts/demo
 
-test: ## run the quick tests
-	./scripts/test quick $(TESTFLAGS)
+test: ## run the quick tests; TIER=slow or TIER=long adds the more expensive ones
+	go test -vet=off -p 4 $(TESTFLAGS) ./...
 
-test-all: ## run the quick, slow and long tests, with many more random runs
-	go test $(if $(FRESH),-count=1) -timeout 30m -vet=off ./...
-	$(IN_PEERS) go test $(if $(FRESH),-count=1) -vet=off
+test-all: ## run the tests of all tiers, with many more random runs
+	TIER=full go test $(if $(FRESH),-count=1) -timeout 30m -vet=off ./...
+	$(IN_PEERS) TIER=full go test $(if $(FRESH),-count=1) -vet=off
 
-check: lint test ## run the linter and the quick and slow tests; do this before a commit
-	./scripts/test slow
+check: lint ## run the linter and the quick and slow tests; do this before a commit
+	TIER=slow $(MAKE) test
 
 fmt: $(GOLANGCI) ## format all Go files
 	$(GOLANGCI) fmt
@@ -73,7 +73,7 @@ lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code 
 	./scripts/lint-clients
 
 test-peers: ## run the benchmarks briefly with etcd and NATS, which it compiles
-	$(IN_PEERS) go test -short -vet=off
+	$(IN_PEERS) go test -vet=off
 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes, alerts or histories
 	./scripts/test-with $(WHAT)

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/checker/internal/oracle"
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func mustJudge(t *testing.T, h checker.History, limits checker.Limits, levels ...checker.Level) checker.Report {
@@ -21,6 +22,7 @@ func mustJudge(t *testing.T, h checker.History, limits checker.Limits, levels ..
 
 // In each of these histories, matching every read to the latest preceding write violates the level.
 func TestLegalHistoriesWithChoicesHold(t *testing.T) {
+	tier.Slow(t)
 	const n, percent = 10_000, sample.Percent
 	deletions := sample.Options{Operations: n, Deletions: 30 * percent}
 	hot := sample.Options{Operations: n, Deletions: 30 * percent, Keys: 10, Seed: 1}
@@ -52,6 +54,7 @@ func TestLegalHistoriesWithChoicesHold(t *testing.T) {
 
 // No guess satisfies causal memory here until it is repaired.
 func TestViewsOfHistoriesWithChoices(t *testing.T) {
+	tier.Slow(t)
 	h := sample.History(sample.Options{Operations: 10_000, Deletions: 30 * sample.Percent, Keys: 10, Seed: 1})
 	if v := mustJudge(t, h, checker.Limits{}, checker.CausalMemory).Verdict(checker.CausalMemory); !v.OK() {
 		t.Errorf("%v: %s", v.Status, v.Reason)

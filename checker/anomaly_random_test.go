@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // anomalyRandom returns a few transactions on lists. Each key has an order of appends and each read
@@ -85,6 +87,7 @@ func anomalyRuns(usual int) int {
 }
 
 func TestAnomaliesAgainstAllExecutions(t *testing.T) {
+	tier.Slow(t)
 	rng := rand.New(rand.NewPCG(1, 49))
 	hits := make(map[string]int)
 	for range anomalyRuns(8_000) {
@@ -124,6 +127,7 @@ func TestAnomaliesAgainstAllExecutions(t *testing.T) {
 
 // TestAnomaliesOfAmbiguousHistories repeats elements and turns lists into registers.
 func TestAnomaliesOfAmbiguousHistories(t *testing.T) {
+	tier.Slow(t)
 	rng := rand.New(rand.NewPCG(2, 49))
 	violated := 0
 	for range anomalyRuns(4_000) {

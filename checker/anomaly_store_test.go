@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // anomalyStore is a store of lists with one of three levels. At commit, Serializable validates all keys that the
@@ -116,6 +118,7 @@ func (s *anomalyStore) commit(c *anomalyClient) Outcome {
 }
 
 func TestStoresShowOnlyWhatTheirLevelAllows(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		store   Level
 		holds   []Level

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestZeroValuesAreNoPass(t *testing.T) {
@@ -80,6 +82,7 @@ func TestLimits(t *testing.T) {
 
 // TestLongChains would exhaust any stack that grew with the history.
 func TestLongChains(t *testing.T) {
+	tier.Slow(t)
 	const length = 100_000
 	var h History
 	for i := range length { // A and B read each other's writes

@@ -12,10 +12,12 @@ import (
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/checker/internal/oracle"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestJudgeAgainstExhaustiveSearch shows the first failure of each kind, shrunk, in the format of oracle.Parse.
 func TestJudgeAgainstExhaustiveSearch(t *testing.T) {
+	tier.Slow(t)
 	count := exhaustiveHistories(t)
 	rng := rand.New(rand.NewPCG(49, 2019))
 	seen := newCensus()
@@ -52,10 +54,10 @@ func exhaustiveHistories(t *testing.T) int {
 		}
 		return n
 	}
-	if testing.Short() || runtime.GOARCH == "wasm" {
+	if runtime.GOARCH == "wasm" {
 		return 5_000
 	}
-	return 30_000
+	return tier.Size(5_000, 30_000)
 }
 
 // disagreement is something wrong with the verdicts on a history. Shrinking keeps its kind.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // randomHistory returns a history of at most 12 operations. In some, reads return only earlier writes, so that each
@@ -83,10 +85,10 @@ func histories(t *testing.T, count int) int {
 		}
 		return n
 	}
-	if slow || testing.Short() {
+	if slow {
 		return count / 10
 	}
-	return count
+	return tier.Size(count/10, count)
 }
 
 func TestRandomHistoriesAgainstClosure(t *testing.T) {

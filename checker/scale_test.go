@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // bySession lists one session after the other, as the files of other checkers do.
@@ -32,6 +33,7 @@ func allocated(t *testing.T, h checker.History) int {
 
 // TestMemoryDependsOnActiveSessions would take gigabytes if each of the 2,000 sessions had a place in each clock.
 func TestMemoryDependsOnActiveSessions(t *testing.T) {
+	tier.Slow(t)
 	h := sample.History(sample.Options{Operations: 200_000, Sessions: 20, Timeouts: sample.Percent})
 	if bytes := allocated(t, h); bytes > 40<<20 {
 		t.Errorf("in the order of time: %d MiB", bytes>>20)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func closed(t *testing.T, bytes int64, operations []checker.Operation) checker.Verdict {
@@ -45,6 +46,7 @@ func oneShot(writes, lag int) (ops []checker.Operation) {
 }
 
 func TestStreamTakesSmallerStepsIfTheCheckIsTooLarge(t *testing.T) {
+	tier.Slow(t)
 	const bytes = 64 << 20
 	ops := oneShot(30_000, 3500)
 	if v, _ := checker.CheckCausalWithin(checker.History{Operations: ops}, checker.Limits{Bytes: bytes}); v.OK() {

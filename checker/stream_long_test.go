@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/checker/internal/sample"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func liveHeap() int64 {
@@ -22,6 +23,7 @@ func liveHeap() int64 {
 // TestStreamOfLongHistories checks a history of each kind with a small stream. STREAM_OPERATIONS sets their length,
 // and switches to the default limits.
 func TestStreamOfLongHistories(t *testing.T) {
+	tier.Slow(t)
 	length, bytes, scale := 100_000, int64(16<<20), 16
 	if text := os.Getenv("STREAM_OPERATIONS"); text != "" {
 		var err error

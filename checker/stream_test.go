@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/checker/internal/oracle"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func ExampleStream() {
@@ -101,6 +102,7 @@ func TestStreamOutlastsAnOutage(t *testing.T) {
 }
 
 func TestStreamWithTooMuchIsUndecided(t *testing.T) {
+	tier.Slow(t)
 	const limit = 2 << 20
 	for name, next := range map[string]func(i int) checker.Operation{
 		"keys": func(i int) checker.Operation { return checker.Operation{Key: fmt.Sprint(i)} },

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // open returns a client that is closed with the test. A simulated transport counts as an http.Transport.
@@ -40,6 +41,7 @@ type user struct {
 }
 
 func TestStore(t *testing.T) {
+	tier.Slow(t)
 	nodes := storetest.Start(t, 4, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address}})
 	ctx := client.WithSession(t.Context())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func newLargeCluster(t *testing.T, nodes int) *cluster {
@@ -23,9 +24,7 @@ func (c *cluster) messagesPerNode(d time.Duration) float64 {
 }
 
 func TestTrafficOfLargeCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: runs 96 nodes")
-	}
+	tier.Long(t)
 	var bootstrap, idle, blocked, broken, outage [2]float64
 	for i, nodes := range []int{12, 96} {
 		c := newLargeCluster(t, nodes)

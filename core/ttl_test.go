@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // Release 0.5.0 cannot decode these changes.
@@ -29,6 +30,7 @@ func TestTouchAndKeepTTLWaitForUpgrade(t *testing.T) {
 // TestExpiredKeysAreForgotten checks that expired keys leave nothing behind, even without further writes. One of the
 // two nodes is down while they expire, and removes them after its restart, 256 per step.
 func TestExpiredKeysAreForgotten(t *testing.T) {
+	tier.Slow(t)
 	for _, keys := range []int{1000, 20_000} {
 		t.Run(fmt.Sprint(keys), func(t *testing.T) {
 			c := newCluster(t, 2, 1, nil)

@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // rollbackTest is a cluster of one shard, with an image of the disk of n1.
@@ -199,9 +200,7 @@ func TestResponseToLaggingNodeIsBounded(t *testing.T) {
 }
 
 func TestManyTombstonesDoNotWaitForTheComparison(t *testing.T) {
-	if testing.Short() {
-		t.Skip("deletes 70,000 keys")
-	}
+	tier.Long(t)
 	c := newCluster(t, 2, 1, func(c *core.Config) { c.Volatile = true })
 	c.unchecked = true
 	c.held["n1->n2 checksums"], c.held["n2->n1 checksums"] = true, true

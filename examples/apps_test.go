@@ -17,6 +17,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 const (
@@ -27,9 +28,7 @@ const (
 // TestUnderFaults runs all applications at once while it injects faults. No call may fail, in particular not with
 // Unknown.
 func TestUnderFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes most of a minute")
-	}
+	tier.Long(t)
 	nodes := storetest.Start(t, 6, 2)
 	w := &world{t: t, nodes: nodes, counts: map[string]int{}, stopped: make(chan struct{})}
 	defer w.stop()

@@ -20,6 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // conformance checks responses against openapi.yaml. Used as a transport, it checks every response that passes
@@ -153,6 +154,7 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 
 // TestDescribedResponses runs the rows of package internal/test/api against a cluster, plus requests that those do not cover.
 func TestDescribedResponses(t *testing.T) {
+	tier.Slow(t)
 	limits := apitest.SizeLimits{KeyLength: 50, ValueSize: 10_000}
 	listeners, config := newListeners(t, 6)
 	config.Machine.ShardCount, config.MaxKeyLength, config.MaxValueSize = 2, limits.KeyLength, limits.ValueSize

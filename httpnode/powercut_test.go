@@ -21,6 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 var cuts = flag.Int("cuts", 8, "how often TestPowerCuts cuts the power of nodes")
@@ -164,6 +165,7 @@ func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // TestPowerCuts cuts the power of one node, of several, or of all at once, under load.
 func TestPowerCuts(t *testing.T) {
+	tier.Slow(t)
 	const nodes, sessions = 4, 6
 	random := rand.New(rand.NewPCG(3, 2))
 	var past sync.WaitGroup

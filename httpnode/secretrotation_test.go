@@ -14,14 +14,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestRollingSecretRotation secures a six-node cluster and then rotates its secret, one node at a time. No request
 // may fail.
 func TestRollingSecretRotation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes long")
-	}
+	tier.Long(t)
 	dir := t.TempDir()
 	var logged lockedBuffer
 	logger := slog.New(slog.NewTextHandler(&logged, nil))

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // tlsClient returns a client that trusts only the given CA. Unless keep is set, it opens a new connection for each
@@ -70,6 +71,7 @@ func waitFor(t testing.TB, what string, is func() bool) {
 // TestCertificateReloads replaces a node's certificate under load. No request may fail, and new connections must get
 // the new certificate. An invalid file is logged and ignored.
 func TestCertificateReloads(t *testing.T) {
+	tier.Slow(t)
 	dir := t.TempDir()
 	first, cert, key := issueCert(t)
 	second, nextCert, nextKey := issueCert(t)

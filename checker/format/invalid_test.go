@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestInvalidInput checks the errors for invalid inputs.
@@ -129,6 +130,7 @@ func TestHugeCounts(t *testing.T) {
 
 // TestLongLine names a line that is longer than any operation.
 func TestLongLine(t *testing.T) {
+	tier.Slow(t)
 	long := io.LimitReader(&endless{text: strings.Repeat("0", 4096)}, lines.MaxLength+1)
 	_, err := readEach(io.MultiReader(strings.NewReader("alice write photo p1\n"), long, strings.NewReader("\n")))
 	if err == nil || err.Error() != "line 2: the line or value exceeds the size limit of 80 MiB" {

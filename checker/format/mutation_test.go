@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // specimen returns a valid history in a random format.
@@ -130,6 +131,7 @@ func checkMutant(content string, allowTruncated bool) (ending string, err error)
 // TestMutants checks that each damaged file yields a verdict or an error with a position. SEQUITUR_FORMAT_MUTANTS
 // sets the number of files.
 func TestMutants(t *testing.T) {
+	tier.Slow(t)
 	count, err := strconv.Atoi(os.Getenv("SEQUITUR_FORMAT_MUTANTS"))
 	if err != nil {
 		count = 4000

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // parse reads lines such as "A 1 2 write x 1": session, start and end in milliseconds, kind, key, and the value
@@ -145,6 +146,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestStory(t *testing.T) {
+	tier.Slow(t)
 	v := Judge(parse(`
 		A 1 2 write x 1
 		B 1 3 write y 1
@@ -264,6 +266,7 @@ func TestPruneBoundaryStates(t *testing.T) {
 
 // TestTightLimits: wherever a limit strikes, the verdict is right or undecided, and the same each time.
 func TestTightLimits(t *testing.T) {
+	tier.Slow(t)
 	seen := map[checker.Status]int{}
 	for seed := range histories(4000) {
 		r := rand.New(rand.NewPCG(uint64(seed), 5))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // heapOf returns by how much the live heap grew at most while a function ran.
@@ -61,6 +62,7 @@ func spoil(h checker.History) int {
 
 // TestLongHistories takes a fiftieth of each history. With LINEAR_LONG=1 it takes all, and measures.
 func TestLongHistories(t *testing.T) {
+	tier.Slow(t)
 	for name, w := range map[string]workload{
 		"many keys":       {nodes: 1_000_000, keys: 1000, kinds: registers},
 		"time-outs":       {nodes: 200_000, keys: 10, kinds: registers, timeouts: 0.01},
@@ -128,6 +130,7 @@ func hard(key string, writes int) []checker.Operation {
 }
 
 func TestMemoryStaysWithinTheLimit(t *testing.T) {
+	tier.Slow(t)
 	const limit = 24 << 20
 	r := rand.New(rand.NewPCG(1, 4))
 	long := workload{nodes: 36_000, clients: 3, keys: 1, kinds: registers, latency: 1000, pause: 100}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func pick[V any](r *rand.Rand, values ...V) V { return values[r.IntN(len(values))] }
@@ -136,6 +137,7 @@ func TestUnattributedReadInViolation(t *testing.T) {
 
 // TestAgainstAllOrders also uses tiny windows, so that small histories are cut everywhere.
 func TestAgainstAllOrders(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		name    string
 		n       int

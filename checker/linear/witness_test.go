@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // knownAt is a history as it was known at a moment.
@@ -83,6 +84,7 @@ func oneKey(h checker.History) bool {
 }
 
 func TestWitnesses(t *testing.T) {
+	tier.Slow(t)
 	for seed := range histories(8000) {
 		h, ok := plainHistory(seed)
 		v := checkHistory(h, checker.Limits{}, 1+seed%4)

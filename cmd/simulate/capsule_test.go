@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
@@ -29,7 +30,7 @@ func capsuleOf(t *testing.T, program program) string {
 
 // TestFailureIsReplayedAndShrunk follows the commands that a failure prints.
 func TestFailureIsReplayedAndShrunk(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	file := capsuleOf(t, broken)
 	stdout, _, code := start(t, broken, "replay", file)
 	if code != command.ExitHolds {
@@ -103,6 +104,7 @@ func TestReplayComparesDigests(t *testing.T) {
 
 // TestEditedCapsulesAreKept checks that a capsule that may have been edited by hand is never overwritten.
 func TestEditedCapsulesAreKept(t *testing.T) {
+	tier.Slow(t)
 	dir := t.TempDir()
 	read := func(name string) string {
 		t.Helper()
@@ -182,7 +184,7 @@ func TestUnrecoverableIsReported(t *testing.T) {
 
 // TestPanicShrinks checks that a panic shrinks like any other violation.
 func TestPanicShrinks(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	file := capsuleOf(t, crashing)
 	stdout, _, code := start(t, crashing, "shrink", file)
 	if code != command.ExitHolds {
@@ -225,7 +227,7 @@ func TestBadCapsules(t *testing.T) {
 
 // TestCapsuleDirectory checks the values of --capsules: a path that cannot be created, a new directory, and none.
 func TestCapsuleDirectory(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	dir := t.TempDir()
 	_, stderr, code := start(t, broken, "sweep", "--capsules", filepath.Join(os.DevNull, "none"))
 	if code != command.ExitUsage || !strings.Contains(stderr, `cannot write the capsule`) || !strings.Contains(stderr, `--capsules ""`) {

@@ -7,15 +7,14 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
 // TestDocumentedCommands runs the commands of docs/simulator/find-a-bug.md in order, in one directory. A trailing comment gives
 // the exit code unless it is 0.
 func TestDocumentedCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds")
-	}
+	tier.Long(t)
 	text, err := os.ReadFile("../../docs/simulator/find-a-bug.md")
 	if err != nil {
 		t.Fatal(err)

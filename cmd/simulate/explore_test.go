@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
@@ -40,7 +41,7 @@ func TestFormerExploreFlag(t *testing.T) {
 
 // TestExploreFinds checks that a failure is reported with a command that reproduces it.
 func TestExploreFinds(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	args := []string{"explore", "--depth", "40", "--reorderings", "1", "--faults=false", "--first-failure"}
 	stdout, _, code := start(t, broken, args...)
 	if code != command.ExitViolated {

@@ -6,13 +6,14 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
 // TestHunt checks that every scenario runs, and that a failure leaves a capsule that can be replayed. The seeds are
 // random, so the verdict on the unmodified store is ignored.
 func TestHunt(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	stdout, stderr, code := startIn(t, t.TempDir(), binary, "hunt", "--for", "1s")
 	if code == command.ExitUsage {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)

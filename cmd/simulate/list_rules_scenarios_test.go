@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
@@ -31,6 +32,7 @@ func TestRules(t *testing.T) {
 }
 
 func TestCostOfRules(t *testing.T) {
+	tier.Slow(t)
 	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "have.covers_what_is_held")
 	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  have.covers_what_is_held$`)
 	if strings.Count(stdout, "%") != 1 {
@@ -76,6 +78,7 @@ func TestFormerExemptionNames(t *testing.T) {
 
 // TestReviewOfParts checks that a swarm's tables are the same for one sweep as for two merged parts.
 func TestReviewOfParts(t *testing.T) {
+	tier.Slow(t)
 	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,exemptions,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
 	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  [a-z-]+: [a-z ,-]+ \d`, ` messages per operation: Batch`)

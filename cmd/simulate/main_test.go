@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
@@ -51,7 +52,8 @@ func build(dir string) error {
 	if err != nil {
 		return err
 	}
-	// With all bugs, the build is the same as for "make planted". It is lazy, so that -short does not depend on every bug.
+	// With all bugs, the build is the same as for "make planted". It is lazy, so that quick tests do not depend on
+	// every bug. Tests that use broken or crashing are long, because they compile a second simulator.
 	newBuilder := sync.OnceValues(func() (*planted.Builder, error) {
 		return planted.NewBuilder("../..", bugs, filepath.Join(dir, "planted"))
 	})
@@ -71,15 +73,6 @@ func build(dir string) error {
 	}
 	broken, crashing = with("skip-read-check"), with("panic")
 	return nil
-}
-
-// skipIfShort skips a test in -short mode. Tests that use broken or crashing call it, because they compile a second
-// simulator.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it takes long")
-	}
 }
 
 // start runs a program and returns its output and exit code.
@@ -128,7 +121,7 @@ func TestSweepReportsRequiredOperations(t *testing.T) {
 
 // TestClusterFlags checks that the printed command and the capsule of a failure reproduce it on the same cluster.
 func TestClusterFlags(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	dir := t.TempDir()
 	stdout, _, _ := startIn(t, dir, broken, strings.Fields("sweep --seeds 1..20 --first-failure --nodes 7 --shards 2 --regions 3")...)
 	for label, want := range map[string]int{"reproduce": command.ExitViolated, "replay": command.ExitHolds} {
@@ -232,7 +225,7 @@ func TestSweepJSON(t *testing.T) {
 }
 
 func TestViolation(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	stdout, _, code := start(t, broken, "sweep", "--seeds", "1..60")
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
@@ -259,7 +252,7 @@ func TestViolation(t *testing.T) {
 }
 
 func TestPanicIsViolation(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	stdout, _, code := start(t, crashing, "sweep", "--seeds", "1..10")
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
@@ -343,7 +336,7 @@ func TestHelp(t *testing.T) {
 
 // TestInterrupt interrupts a practically endless sweep as soon as it has printed its seed range.
 func TestInterrupt(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	for _, test := range []struct {
 		program program
 		code    int

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestUsage checks the errors for bad arguments and for a package that does not compile.
@@ -29,9 +31,7 @@ func TestUsage(t *testing.T) {
 }
 
 func TestNotMain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it compiles for the browser")
-	}
+	tier.Long(t)
 	err := run(t.Context(), []string{"-o", t.TempDir(), "../../core/heap"}, io.Discard, io.Discard)
 	if want := "is not a main package"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)

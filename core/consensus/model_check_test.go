@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // This file model-checks a small Raft: a few incarnations, few terms and short logs, with every interleaving of
@@ -383,8 +385,9 @@ func (l modelNode) String() string {
 
 // TestSmallLogs explores all states of small logs while incarnations end.
 func TestSmallLogs(t *testing.T) {
+	tier.Slow(t)
 	explorers := []explorer{{founders: 0b001, terms: 2}, {founders: 0b011, terms: 2}}
-	if !testing.Short() { // takes a minute
+	if tier.IsFull() { // takes a minute
 		explorers = append(explorers, explorer{founders: 0b111, terms: 3})
 	}
 	for _, x := range explorers {
@@ -401,6 +404,7 @@ func TestSmallLogs(t *testing.T) {
 
 // TestSmallLogsNeedTheRules disables each rule in turn, and expects a contradiction.
 func TestSmallLogsNeedTheRules(t *testing.T) {
+	tier.Slow(t)
 	for name, leave := range map[string]func(*rules){
 		"pending": func(r *rules) { r.pending = false }, "settled": func(r *rules) { r.settled = false },
 		"steady": func(r *rules) { r.steady = false }, "half": func(r *rules) { r.half = false },

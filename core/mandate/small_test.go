@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/mandate"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // This file model-checks the lease for one key. Two of its three owners each try to create the key if it is absent.
@@ -281,10 +282,8 @@ func (x *search) check(s *state) {
 }
 
 func TestEveryStateInTheSmall(t *testing.T) {
-	x := search{rules: all, times: 6}
-	if testing.Short() {
-		x.times = 5
-	}
+	tier.Slow(t)
+	x := search{rules: all, times: tier.Size(5, 6)}
 	x.run()
 	if x.violation != "" {
 		t.Fatal(x.violation)
@@ -296,6 +295,7 @@ func TestEveryStateInTheSmall(t *testing.T) {
 }
 
 func TestEachRuleIsNeeded(t *testing.T) {
+	tier.Slow(t)
 	for name, disable := range map[string]func(r *rules){
 		"order":   func(r *rules) { r.order = false },
 		"ends":    func(r *rules) { r.ends = false },

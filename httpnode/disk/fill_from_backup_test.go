@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // toFill returns enough records for a few units, and the expected contents.
@@ -111,6 +112,7 @@ func TestFillInterrupted(t *testing.T) {
 // TestFillFails fails every write from the n-th on. The restore must report the error, and no node may start with
 // partial data.
 func TestFillFails(t *testing.T) {
+	tier.Slow(t)
 	records, want := toFill()
 	failing := func(n int64) (fs *vfs.MemFS, err error) {
 		fs = vfs.NewMem()

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // smallFS is a file system of limited size. It records the least free space instead of failing writes.
@@ -41,6 +42,7 @@ func (fs *smallFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 // TestReclaim fills a disk with random keys, and overwrites a third of them with tombstones. Their space must come back
 // without further writes, although the live data is much larger than the free space, and the disk must never run out.
 func TestReclaim(t *testing.T) {
+	tier.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		const minFree = 16 << 20
 		small := &smallFS{FS: vfs.NewMem(), size: 80 << 20}

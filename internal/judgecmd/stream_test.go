@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // counting returns a history in which each session reads the write of the previous one.
@@ -21,6 +23,7 @@ func counting(from, to int) string {
 }
 
 func TestStreamOfFiles(t *testing.T) {
+	tier.Slow(t)
 	t.Chdir(t.TempDir())
 	write(t, "good", counting(0, 30_000))
 	write(t, "stale", counting(0, 10_000)+"s1 read k0 v2800\n"+counting(10_000, 40_000)+"no operation\n")
@@ -170,6 +173,7 @@ func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 }
 
 func TestStreamBlamesTheSessions(t *testing.T) {
+	tier.Slow(t)
 	t.Chdir(t.TempDir())
 	var b strings.Builder
 	for i := range 300_000 {

@@ -12,18 +12,15 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/test/seeded"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // TestRandomSeeds runs seeds of the swarm. Each seed picks a cluster, a workload and a schedule of faults.
 func TestRandomSeeds(t *testing.T) {
-	count := uint64(100)
-	if testing.Short() {
-		count = 10
-	}
 	runner := Swarm().Runner()
-	for seed := range seeded.Seeds(t, count) {
+	for seed := range seeded.Seeds(t, tier.Size[uint64](10, 100)) {
 		if r := runner.Run(seed); r.Verdict != lab.Holds {
 			t.Errorf("seed %d, scenario %s: %s\nto save its capsule: go run ./cmd/simulate --scenario swarm --seed %[1]d", seed, r.Scenario, r.Failure.Headline())
 		}

@@ -4,10 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestHolds replays the capsules in testdata/holds. Each once violated a rule, and is named after the cause.
 func TestHolds(t *testing.T) {
+	tier.Slow(t)
 	files, err := filepath.Glob("testdata/holds/*.capsule")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no capsules: %v", err)

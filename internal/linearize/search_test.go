@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // request is the input of all test models. Value is unique in a history.
@@ -124,6 +126,7 @@ func corrupt(history []porcupine.Operation, seed uint64) {
 
 // TestAgreesWithPorcupine compares the verdicts on histories that are small enough for porcupine.
 func TestAgreesWithPorcupine(t *testing.T) {
+	tier.Slow(t)
 	for _, o := range objects {
 		verdicts := map[porcupine.CheckResult]int{}
 		for seed := range uint64(1000) {

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
@@ -17,9 +18,7 @@ import (
 // macOS. Calls with the same temporary directory share the commands that the action builds there.
 func runAction(t *testing.T, temp, try, test string, env ...string) (code int, out, summary string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles commands")
-	}
+	tier.Long(t)
 	text, err := os.ReadFile("../../action.yml")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -38,9 +39,7 @@ func TestMain(m *testing.M) {
 // that the number of runs does not depend on the speed of the machine.
 func try(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	if args[0] != "init" && args[0] != "test" {
 		args = append([]string{"--for", "1h"}, args...)
 	}

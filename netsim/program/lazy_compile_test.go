@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
@@ -69,9 +70,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 
 // TestDeepRecursion recurses deeper than wazero's stack allows. Calls through parts need twice as much stack.
 func TestDeepRecursion(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	wasm, err := compile.Program(t.Context(), "./testdata/recursion")
 	if err != nil {
 		t.Fatal(err)

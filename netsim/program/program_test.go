@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
@@ -24,9 +25,7 @@ var (
 // built returns a program from testdata, compiled once for all tests.
 func built(t testing.TB, pkg string, flags ...string) *Program {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	building.Lock()
 	defer building.Unlock()
 	key := fmt.Sprint(pkg, flags)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
@@ -23,9 +24,7 @@ const warning = "WARNING: DATA RACE"
 
 // TestRacesOfPatterns checks that racy patterns are reported within 20 seeds, and that synchronized ones never are.
 func TestRacesOfPatterns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	wasm, err := compile.Tests(t.Context(), "./testdata/races", "-race")
 	if err != nil {
 		t.Fatal(err)

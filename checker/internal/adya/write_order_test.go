@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // eachOrder calls visit with the steps of each way to order the rivals, until it returns true.
@@ -54,6 +56,7 @@ func isolated(n int, steps []Dependency) bool {
 }
 
 func TestFindOrderAgainstAllOrders(t *testing.T) {
+	tier.Slow(t)
 	rng := rand.New(rand.NewPCG(3, 3))
 	held, deep := 0, 0
 	for range 20_000 {

@@ -3,6 +3,7 @@ package shardlog_test
 import (
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -37,10 +38,7 @@ func TestExplore(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			depth := 16
-			if testing.Short() {
-				depth = 8
-			}
+			depth := tier.Size(8, 16)
 			x := system.(lab.Explorable).Explore(test.from, depth, 1)
 			x.Bounds.Faults = x.Bounds.Faults[:c.voters] // the plan would also crash the configuration service
 			result := lab.Explore(t.Context(), x, lab.ExploreOptions{FirstFailure: true})

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/netsimtest"
@@ -60,12 +61,9 @@ func (c *cluster) plan(probes ...string) lab.Plan[message] {
 	}
 }
 
-// seeds returns how many seeds a sweep runs, given their number with -short.
-func seeds(short int) int {
-	if testing.Short() {
-		return short
-	}
-	return 10 * short
+// seeds returns how many seeds a sweep runs, given their usual number.
+func seeds(usual int) int {
+	return tier.Size(usual, 10*usual)
 }
 
 // TestFaults runs a log with fixed voters under crashes and faults of links, disks and clocks.

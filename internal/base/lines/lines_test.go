@@ -4,10 +4,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestLongLine checks that an overlong line is dropped and that reading continues after it.
 func TestLongLine(t *testing.T) {
+	tier.Slow(t)
 	for length, end := range map[int64]string{MaxLength + 100: "\r\n", MaxLength - 1: "\r"} { // the second ends exactly at the buffer's limit
 		long := io.LimitReader(letters{}, length)
 		lines, err := NewScanner(io.MultiReader(strings.NewReader("first\n"), long, strings.NewReader(end+end+"last")))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -144,13 +145,14 @@ func (s *survey) report() {
 // TestThreeNodes tries all patterns of one-way links with each leader. Patterns without a two-way link are skipped,
 // since they require nothing.
 func TestThreeNodes(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := survey{t: t}
 	for bits := range 64 {
 		p := newPattern(3, func(link int, _, _ netsim.NodeID) bool { return bits>>link&1 != 0 })
 		// Each node leads because of its region. Without regions, the first leader stays or is replaced by a restart.
 		for variant := range 5 {
-			if testing.Short() && (bits+variant)%5 != 0 {
+			if !tier.IsFull() && (bits+variant)%5 != 0 {
 				continue
 			}
 			c := start(t, setup{seed: netsim.Seed(5*bits + variant), nodes: 3, preferred: netsim.Nodes(netsim.NodeID(variant)) & netsim.FirstNodes(3)})
@@ -173,12 +175,10 @@ func TestThreeNodes(t *testing.T) {
 // with a probability between 5 and 50 %, which depends on the seed. In every third pattern, links break in both
 // directions. The seed also selects the leader.
 func TestFiveNodes(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
-	s, count := survey{t: t}, netsim.Seed(5000)
-	if testing.Short() {
-		count = 60
-	}
-	for seed := range count {
+	s := survey{t: t}
+	for seed := range tier.Size[netsim.Seed](60, 5000) {
 		draw, p := seed.Stream("pattern"), pattern(nil)
 		density, twoWay := netsim.Ratio{Num: uint32(1 + draw.Below(10)), Den: 20}, draw.Below(3) == 0
 		for p.nearHub() == 0 || p.faults() == nil {
@@ -203,6 +203,7 @@ func TestFiveNodes(t *testing.T) {
 // TestPartialPartitions tries the three partial partitions of Omni-Paxos (Ng, Haridi and Carbone, EuroSys 2023), with
 // each follower in the middle. All nodes that are connected to it must serve.
 func TestPartialPartitions(t *testing.T) {
+	tier.Slow(t)
 	star := func(nodes int, middle, absent netsim.NodeID) pattern {
 		return newPattern(nodes, func(_ int, from, to netsim.NodeID) bool {
 			return from != middle && to != middle || from == absent || to == absent

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -33,6 +34,7 @@ func (c *cluster) impair(node netsim.NodeID, impairment string, length netsim.Ti
 // TestLeaderGivesWay checks that commands become fast again at all other nodes. The largest cluster has sparse
 // heartbeats, so most of its nodes exchange none with the leader.
 func TestLeaderGivesWay(t *testing.T) {
+	tier.Slow(t)
 	for _, s := range []setup{{nodes: 3}, {nodes: 5}, {nodes: 6, shards: 2}, {nodes: 18, shards: 6, interval: second}} {
 		for _, impairment := range impairments {
 			t.Run(fmt.Sprintf("%d nodes/%s", s.nodes, impairment), func(t *testing.T) {
@@ -146,6 +148,7 @@ func TestReplacementWithUnfitLeader(t *testing.T) {
 
 // TestReshardWithUnfitLeader merges two shards while the leader of the configuration log is broken.
 func TestReshardWithUnfitLeader(t *testing.T) {
+	tier.Slow(t)
 	for _, impairment := range impairments {
 		t.Run(impairment, func(t *testing.T) {
 			c := start(t, setup{nodes: 6, shards: 2})

@@ -9,12 +9,14 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/test/seeded"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // TestCapsuleIsTheSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
 func TestCapsuleIsTheSeed(t *testing.T) {
+	tier.Slow(t)
 	for _, name := range ScenarioNames() {
 		scenario, err := ScenarioNamed(name)
 		if err != nil {

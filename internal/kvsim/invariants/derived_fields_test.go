@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // primaryFields lists, by type, the fields of a machine that cannot be derived from other fields, because they record
@@ -84,6 +85,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 
 // TestDerivedFieldsAreChecked corrupts every derived field of real machines and expects Machine.Check to detect it.
 func TestDerivedFieldsAreChecked(t *testing.T) {
+	tier.Slow(t)
 	open, types := map[string]bool{}, map[string]reflect.Type{}
 	look := func(_ *harness.Run, o *harness.Observation) error {
 		if !o.Server.IsSampledForSelfCheck() {

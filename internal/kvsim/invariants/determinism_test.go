@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/seeded"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestSameSeedSameRun(t *testing.T) {
+	tier.Slow(t)
 	one, other := NewRunner(Standard()), NewRunner(Standard())
 	for seed := range seeded.Seeds(t, seeds(40)) {
 		first := one.Run(seed)
@@ -21,6 +23,7 @@ func TestSameSeedSameRun(t *testing.T) {
 
 // TestDigestsAreNotHollow checks that a tiny change to one setting of the core changes nearly all digests.
 func TestDigestsAreNotHollow(t *testing.T) {
+	tier.Slow(t)
 	runner := NewRunner(Standard())
 	before := make([]uint64, seeds(100))
 	for seed := range before {

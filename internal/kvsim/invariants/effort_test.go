@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -86,6 +87,7 @@ func TestEffortHasBounds(t *testing.T) {
 
 // TestDoubledMetricFails triples each of several metrics of a real sweep and expects a violation.
 func TestDoubledMetricFails(t *testing.T) {
+	tier.Slow(t)
 	system := Standard().System()
 	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: 40, Workers: 2})
 	if swept.Verdict() != lab.Holds {

@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// reshard returns an exploration, with a reduced depth on slow builds and with -short.
+// reshard returns an exploration, with a reduced depth on slow builds and below the tier full.
 func reshard(kind, from string, depth, departures int) lab.Exploration {
 	return reshardExploration{kind: kind}.Explore(from, int(seeds(uint64(depth))), departures)
 }
@@ -20,6 +21,7 @@ func reshard(kind, from string, depth, departures int) lab.Exploration {
 // TestReshardInEveryOrder checks that no write is lost and the session reads its writes during a reshard, for any
 // order of events and any crash. "simulate explore" searches deeper.
 func TestReshardInEveryOrder(t *testing.T) {
+	tier.Slow(t)
 	for _, test := range []struct {
 		name, kind, from  string
 		depth, departures int
@@ -56,7 +58,7 @@ func TestReshardInEveryOrder(t *testing.T) {
 				t.Errorf("the verdict is %s with %d paths left", explored.Verdict(), explored.Left)
 			}
 			t.Logf("%d states, %d paths, %d orders", explored.States, explored.Walked, explored.Judged)
-			if slow || testing.Short() {
+			if slow || !tier.IsFull() {
 				return
 			}
 			if explored.States < test.states {

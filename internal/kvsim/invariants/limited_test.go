@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -43,6 +44,7 @@ func TestNodesDiffer(t *testing.T) {
 
 // TestLimited checks that the cluster works with very low limits.
 func TestLimited(t *testing.T) {
+	tier.Slow(t)
 	if s := sweep(t, scenarioNamed("limited"), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 1 {
 		t.Errorf("situations never reached: %v", s.Unreached)
 	}

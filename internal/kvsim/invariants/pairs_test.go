@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -26,6 +27,7 @@ func TestPairsMeetInTime(t *testing.T) {
 }
 
 func TestPartiesAreWhole(t *testing.T) {
+	tier.Slow(t)
 	for i := range factors {
 		if by := factors[i].modifier; by != "" && !slices.ContainsFunc(modifiers, func(a Modifier) bool { return a.Name == by }) {
 			t.Errorf("%s names no addition: %s", factors[i].name, by)
@@ -70,6 +72,7 @@ func TestPairsAreRequired(t *testing.T) {
 // TestSwarmDrawsMixes checks that a swarm seed runs its mix, that its capsule names the mix, and that every modifier
 // gets picked.
 func TestSwarmDrawsMixes(t *testing.T) {
+	tier.Slow(t)
 	result := plainSwarm().Runner().Run(7)
 	written := lab.NewCapsule(plainSwarm(), &result)
 	capsule, err := parseCapsule(written.Format())

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -51,6 +52,7 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 
 // TestDisputedKeysAreFew checks that replicas may differ only in the keys of two writes with the same dot.
 func TestDisputedKeysAreFew(t *testing.T) {
+	tier.Slow(t)
 	disputed := func(r *run) (keys []string) {
 		for _, key := range r.Keys {
 			if r.MayReplicasDisagree(key) {

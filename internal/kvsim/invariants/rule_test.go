@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // injector injects a violation into a real run, at a moment when the rule holds. It returns a function that undoes the
@@ -101,7 +102,7 @@ func read(t *testing.T, file string) string {
 // TestEveryRuleCanFail runs each injector at the first suitable moment of the rule's scenario. The rule must hold
 // before, fail with the injected violation, and hold again after it is undone.
 func TestEveryRuleCanFail(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	scenarios := map[string]bool{}
 	for _, r := range rules {
 		scenarios[cmp.Or(r.Scenario, "standard")] = true
@@ -164,6 +165,7 @@ func mustFail(t *testing.T, rule *harness.Rule, r *run, o *harness.Observation) 
 
 // TestEveryWreckIsNoticed applies each finalInjector to a run that passed, and expects its rule to fail.
 func TestEveryWreckIsNoticed(t *testing.T) {
+	tier.Slow(t)
 	for name, inject := range finalInjectorOf {
 		t.Run(name, func(t *testing.T) {
 			rule := ruleNamed(name)
@@ -182,6 +184,7 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 
 // TestEveryHookFires checks that every hook fires, since a rule whose hook never fires cannot fail.
 func TestEveryHookFires(t *testing.T) {
+	tier.Slow(t)
 	var fired harness.Hook
 	listeners := []*harness.Rule{{Updates: harness.StateUpdates{1<<harness.NumHooks - 1: func(_ *harness.Run, o *harness.Observation) { fired |= o.Hook }}}}
 	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "conditional"} {

@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -66,6 +67,7 @@ func corruptAdminResponse(op core.Op, status wire.Status, corrupt func(f *opStat
 
 // TestMembershipIsEffective checks that admin requests reach every kind of outcome and that they affect client sessions.
 func TestMembershipIsEffective(t *testing.T) {
+	tier.Slow(t)
 	s := sweep(t, scenarioNamed("membership"), max(18, seeds(30))) // a share of fewer requests varies too much
 	x := s.Stats
 	if x.Admin < 15*s.Seeds || x.AdminDone*5 < x.Admin || x.AdminDeclined*20 < x.Admin || x.AdminRefused == 0 || x.AdminUnknown == 0 {
@@ -95,6 +97,7 @@ func TestSeedsThatFoundBugs(t *testing.T) {
 
 // TestSeedsWithFalseAlarms reruns seeds that once produced a false alarm or an undecided verdict.
 func TestSeedsWithFalseAlarms(t *testing.T) {
+	tier.Slow(t)
 	for _, test := range []struct {
 		seed uint64
 		why  string

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -57,7 +58,7 @@ func TestNamesOfMixes(t *testing.T) {
 // TestModifiersCombine runs every pair of modifiers, and all of them together. Each run must pass, and a pair must differ
 // from its first modifier alone.
 func TestModifiersCombine(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	all := "standard"
 	for i, first := range modifiers {
 		all += "+" + first.Name
@@ -83,7 +84,7 @@ func TestModifiersCombine(t *testing.T) {
 
 // TestRowsAcceptModifiers runs each row with every third modifier that it accepts.
 func TestRowsAcceptModifiers(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	for i, row := range rows {
 		for k := i % 3; k < len(modifiers); k += 3 {
 			if s, err := ScenarioNamed(row.Name + "+" + modifiers[k].Name); err == nil {

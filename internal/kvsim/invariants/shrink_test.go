@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -47,6 +48,7 @@ var least = sync.OnceValues(func() (lab.ShrinkResult, error) {
 // TestShrunkIsMinimal checks that the shrunk capsule violates the same rule, and no longer does if any element is
 // removed.
 func TestShrunkIsMinimal(t *testing.T) {
+	tier.Slow(t)
 	c := failing(t)
 	one, err := least()
 	if err != nil {
@@ -86,6 +88,7 @@ func TestShrunkIsMinimal(t *testing.T) {
 
 // TestStory checks that the failure trace is in time order and ends with the violation.
 func TestStory(t *testing.T) {
+	tier.Slow(t)
 	failing(t)
 	shrunk, err := least()
 	if err != nil {
@@ -174,7 +177,7 @@ func expectRun(t *testing.T, c *lab.Capsule, rule string) {
 // TestShrinkTriggeredFault checks that shrinking keeps a fault's trigger probe and simplifies the rest of the
 // trigger.
 func TestShrinkTriggeredFault(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	s := Standard()
 	faults, err := netsim.ParseSchedule(`when 2nd lww.concurrent_loser_dropped at n1..n6 then after 20s kill n1,n2,met
 		when what.never.happens then pause met for 1s`, s.nodeNames())

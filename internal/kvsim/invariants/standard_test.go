@@ -5,23 +5,16 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// seeds returns how many of n seeds a test should run: fewer on slow builds and with -short.
+// seeds returns how many of n seeds a test should run: fewer on slow builds and below the tier full.
 func seeds(n uint64) uint64 {
-	if slow || testing.Short() {
+	if slow {
 		return n / 5
 	}
-	return n
-}
-
-// skipIfShort skips a test that takes several seconds when -short is set. "make test-all" runs it.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it takes long")
-	}
+	return tier.Size(n/5, n)
 }
 
 // sweep runs the first seeds of a scenario and reports its failures.
@@ -36,6 +29,7 @@ func sweep(t *testing.T, s Scenario, seeds uint64) Sweep {
 
 // TestStandardIsEffective checks that faults affect operations and that the coverage probes are reached.
 func TestStandardIsEffective(t *testing.T) {
+	tier.Slow(t)
 	s := sweep(t, Standard(), seeds(300))
 	x := s.Stats
 	if planned := 300 * s.Seeds; x.Operations*1000 < planned*999 { // a client that falls far behind skips its last operations

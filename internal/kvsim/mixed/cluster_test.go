@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -56,9 +57,7 @@ func TestEveryClusterIsValid(t *testing.T) {
 
 // TestHundredNodes runs a seed through its capsule, without reshards, which would take most of the time.
 func TestHundredNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds")
-	}
+	tier.Long(t)
 	s := Scenario{ID: "hundred", Nodes: 100, Shards: 33, Regions: 3}
 	written := lab.NewCapsule(s, &lab.Result{Seed: 1, Verdict: lab.Holds})
 	written.Operations = slices.DeleteFunc(written.Operations, func(o lab.Operation) bool { return o.Request.(workload.Request).Kind == workload.Reshard })

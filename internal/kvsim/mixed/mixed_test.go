@@ -9,6 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -57,6 +58,7 @@ func TestRegressions(t *testing.T) {
 
 // TestCapsuleIsTheSeed checks that a recorded seed replays to the same digest, with a trace.
 func TestCapsuleIsTheSeed(t *testing.T) {
+	tier.Slow(t)
 	s, _ := find("mixed-three")
 	for seed := range uint64(5) {
 		first := s.Runner().Run(seed)

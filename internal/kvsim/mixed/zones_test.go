@@ -10,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/scripted"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -119,9 +120,7 @@ func loseZone(t *testing.T, zone, from, to int, delay netsim.Time) (atLoss *view
 
 // TestAnyZoneMayBeLost loses each zone permanently, in a stable cluster and in each phase of a reshard.
 func TestAnyZoneMayBeLost(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds")
-	}
+	tier.Long(t)
 	for zone := range 3 {
 		loseZone(t, zone, 4, 4, 0)
 		for _, shards := range [][2]int{{2, 4}, {4, 2}} {

@@ -29,14 +29,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestSimulatedClientsCoverRowShapes runs the rows against real nodes, and checks that the simulator also generates
 // every shape of request that reached a machine. Add a missing shape to kvsim/invariants/variety.go.
 func TestSimulatedClientsCoverRowShapes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow test")
-	}
+	tier.Long(t)
 	const mix, seeds = "membership+conditions+listings+watches+variety", 100
 	missing := map[string]core.Request{}
 	for _, request := range playRows(t) {

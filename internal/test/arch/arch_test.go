@@ -12,11 +12,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 const modulePath = "github.com/sequitur-kv/sequitur"
 
 func TestModuleFollowsPolicy(t *testing.T) {
+	tier.Slow(t)
 	tree, findings := mustCheck(t, filepath.Join("..", "..", ".."), modulePath)
 	for _, f := range findings {
 		t.Errorf("%s", f)
@@ -71,6 +74,7 @@ func errorsOn32Bit(t *testing.T, tree *sourceTree, wanted func(string) bool) (fo
 // with its comments: // want "regexp" expects one finding "rule: message" on
 // its line, and each finding must be expected.
 func TestGuardCatchesPlantedViolations(t *testing.T) {
+	tier.Slow(t)
 	tree, findings := planted(t)
 	want := wantedIn(t, tree)
 	for _, f := range findings {
@@ -87,6 +91,7 @@ func TestGuardCatchesPlantedViolations(t *testing.T) {
 
 // TestEveryRuleHasAFixture keeps a rule from being switched off unnoticed.
 func TestEveryRuleHasAFixture(t *testing.T) {
+	tier.Slow(t)
 	_, findings := planted(t)
 	caught := map[string]bool{}
 	for _, f := range findings {

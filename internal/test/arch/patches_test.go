@@ -7,10 +7,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestNoPatchFiles keeps patches out of the repository: a patch repeats lines of the project that it changes.
 func TestNoPatchFiles(t *testing.T) {
+	tier.Long(t)
 	if _, err := os.Stat("../../../.git"); err != nil {
 		t.Skip("not a Git checkout")
 	}

@@ -6,10 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestRootHasNoLeftovers checks that no file in the root directory is both committed and listed in .gitignore.
 func TestRootHasNoLeftovers(t *testing.T) {
+	tier.Long(t)
 	if _, err := os.Stat("../../../.git"); err != nil {
 		t.Skip("no repository")
 	}

@@ -7,14 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/test/transcript"
 )
 
 // TestHowTo saves the files of the simulator's how-tos in an empty module, and runs their commands.
 func TestHowTo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs go test in a module of its own")
-	}
+	tier.Long(t)
 	const page = "../../../docs/simulator/how-to.md"
 	text, err := os.ReadFile(page)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/test/transcript"
 )
 
@@ -24,9 +25,7 @@ var (
 // TestPages follows each tutorial in an empty module, and compares the output with the page. With WRITE=1 it writes
 // the actual output into the page.
 func TestPages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs go test in a module of its own")
-	}
+	tier.Long(t)
 	for _, page := range []struct {
 		name         string
 		runs, failed int // number of commands, and of leading ones that fail

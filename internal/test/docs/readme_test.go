@@ -7,15 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/test/transcript"
 )
 
 // TestReadme runs the commands of the README. Package docker runs those that need containers, and CI runs "make demo"
 // and "make test" by itself.
 func TestReadme(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the programs")
-	}
+	tier.Long(t)
 	const root = "../../.."
 	var inClone, anywhere []transcript.Command
 	for _, c := range transcript.Read(t, root+"/README.md") {

@@ -47,9 +47,12 @@ func Full(t testing.TB) {
 	skipBelow(t, full)
 }
 
+// IsFull reports whether tests run at their full size.
+func IsFull() bool { return selected() == full }
+
 // Size returns the size of a test, such as its number of random cases: fullSize in the tier full, and otherwise usual.
 func Size[T any](usual, fullSize T) T {
-	if selected() == full {
+	if IsFull() {
 		return fullSize
 	}
 	return usual

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
@@ -62,9 +63,7 @@ func TestThresholds(t *testing.T) {
 
 // TestMeasure plants one bug and looks for it, as the command does.
 func TestMeasure(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds the tree twice")
-	}
+	tier.Long(t)
 	t.Chdir("../../..")
 	var out bytes.Buffer
 	ok, err := run(context.Background(), &out, filepath.Join("cmd", "simulate", "planted", "testdata"), []string{"skip-read-check"}, modeFlags{})

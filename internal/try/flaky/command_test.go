@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -119,9 +120,7 @@ func TestFlags(t *testing.T) {
 }
 
 func TestVerdicts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	shareBuilds(t)
 	t.Setenv("GOMAXPROCS", "2")
 	t.Setenv("VERDICTS_COLOR", "blue")
@@ -183,9 +182,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestNativeRepetition(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
 	minNativeTime = time.Hour // only the number of runs ends a repetition
 	shareBuilds(t)
@@ -204,9 +201,7 @@ func TestNativeRepetition(t *testing.T) {
 
 // TestHiddenFailures checks failures that do not belong to the test under which go test reports them, or to any test.
 func TestHiddenFailures(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
 	minNativeTime = time.Hour
 	shareBuilds(t)
@@ -231,9 +226,7 @@ func TestHiddenFailures(t *testing.T) {
 }
 
 func TestRaceAndFailFast(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	out := try(t, output.ExitFailed, "-json", "-race", "-native=false", "-failfast", "-count=10", "-run=Racy", "./testdata/hidden", "./testdata/verdicts")
 	var got report
 	if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Packages) != 1 || got.Packages[0].Tests[0].Failures[0].Kind != kindRace {
@@ -256,9 +249,7 @@ func TestMessagesAreNotMisread(t *testing.T) {
 }
 
 func TestPackageThatBuildsOnlyNatively(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	t.Chdir(t.TempDir())
 	write(t, "go.mod", "module native\n\ngo 1.26\n")
 	write(t, "a.go", "package native\n\nimport \"runtime\"\n\nvar _ = map[string]int{runtime.GOARCH: 0, \"wasm\": 1}\n")
@@ -296,9 +287,7 @@ func TestExitCode(t *testing.T) {
 
 // TestSince makes one change at a time in a repository that is reached through a symbolic link.
 func TestSince(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: runs git and go list")
-	}
+	tier.Long(t)
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(t.TempDir(), link); err != nil {
 		t.Fatal(err)
@@ -370,9 +359,7 @@ func TestSince(t *testing.T) {
 
 // TestFailureIsKept checks that a saved failure fails again, and passes once it is fixed.
 func TestFailureIsKept(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	t.Chdir(t.TempDir())
 	const check = "\tselect {\n\tcase <-done:\n\tdefault:\n\t\tt.Error(\"not done\")\n\t}\n"
 	const late = "package late\n\nimport (\n\t\"testing\"\n\t\"time\"\n)\n\nfunc TestLateOne(t *testing.T) {\n\tdone := make(chan bool, 1)\n\tgo func() { done <- true }()\n\ttime.Sleep(time.Millisecond)\n" + check + "}\n"

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -23,9 +24,7 @@ func read(t *testing.T, name string) string {
 }
 
 func TestEachFailureIsReported(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	shareBuilds(t)
 	const pkg = "github.com/sequitur-kv/sequitur/internal/try/flaky/testdata/subtests"
 	dir := t.TempDir()

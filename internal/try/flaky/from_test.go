@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
@@ -237,9 +238,7 @@ func TestFollowLines(t *testing.T) {
 
 // TestFromLog follows a failure from its log to its fix. The subtest has a more likely failure that the log does not show.
 func TestFromLog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	const source = `package mail
 
 import (

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -45,9 +46,7 @@ func TestRefresh(t *testing.T) {
 
 // TestResultCache changes one input at a time. Each change must cause one search, whose result is cached again.
 func TestResultCache(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	cache, outside, original := t.TempDir(), filepath.Join(t.TempDir(), "outside"), cacheDir
 	cacheDir = func() (string, error) { return cache, nil }
 	t.Cleanup(func() { cacheDir = original })
@@ -165,9 +164,7 @@ func TestSourcesChangeDuringSearch(t *testing.T) {
 
 // TestSourcesOfEntry checks which edits lead to another entry.
 func TestSourcesOfEntry(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: runs go list")
-	}
+	tier.Long(t)
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
 		"go.mod": "module m\n\ngo 1.26\n", "a/a_test.go": "package a\n\nimport _ \"m/b\"\n", "b/page": "", "c/c.go": "package c\n", "d/d.go": "package d\n",

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
@@ -35,9 +36,7 @@ func tryEffects(t *testing.T, want int, flags []string, args ...string) (out str
 }
 
 func TestSideEffects(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	defer func(old time.Duration) { minNativeTime = old }(minNativeTime)
 	minNativeTime = time.Hour
 	shareBuilds(t)

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestFailures checks that each cause of failure has its own message, and that positions refer to the user's files.
 func TestFailures(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles programs")
-	}
+	tier.Long(t)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
 	defer proxy.Close()
 	t.Setenv("GOPROXY", proxy.URL)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestInstalledGo checks that all edits apply to the installed Go. It is the first test to fail on an incompatible
@@ -124,9 +126,7 @@ func TestLibrary(t *testing.T) {
 }
 
 func TestCommand(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	wasm := filepath.Join(t.TempDir(), "program.wasm")
 	command, err := Command(t.Context(), "-o", wasm, "../example/races")
 	if err != nil {
@@ -143,9 +143,7 @@ func TestCommand(t *testing.T) {
 
 // TestSecondBuild checks that a program is linked again only if it has changed.
 func TestSecondBuild(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles programs")
-	}
+	tier.Long(t)
 	const source = "package main\n\nimport _ \"embed\"\n\n//go:embed text\nvar text string\n\nfunc main() { println(text) }\n"
 	dir := writeFiles(t, map[string]string{"go.mod": "module a\n\ngo 1.26\n", "main.go": source})
 	actions := filepath.Join(t.TempDir(), "actions.json")

@@ -11,14 +11,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestForks checks that a module that is vendored or replaced by a directory is built from its Linux files where
 // necessary, and gets the files that the user adds.
 func TestForks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles programs")
-	}
+	tier.Long(t)
 	files := map[string]string{
 		"go.mod":                           "module forks\n\ngo 1.26.0\n\nrequire example.com/lib v1.0.0\n\nreplace example.com/lib v1.0.0 => ./lib\n",
 		"main.go":                          "package main\n\nimport \"example.com/lib/sub\"\n\nfunc main() { sub.Linux() }\n",
@@ -63,9 +63,7 @@ func TestForks(t *testing.T) {
 
 // TestOverlayOfModule overlays a file of another module, which the go command itself rejects.
 func TestOverlayOfModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles programs")
-	}
+	tier.Long(t)
 	const module = "github.com/cespare/xxhash/v2"
 	at, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
 	if err != nil {
@@ -107,9 +105,7 @@ var linuxOnly = map[string]string{
 // TestVendor checks that vendored files are compiled with each module's own language version, even if one module
 // needs a copy and has another nested in its directory.
 func TestVendor(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	t.Setenv("GOPROXY", "off")
 	dir := writeFiles(t, map[string]string{
 		"go.mod":  "module a\n\ngo 1.22\n\nrequire (\n\texample.com/lib v1.0.0\n\texample.com/lib/inner v1.0.0\n\texample.com/unused v1.0.0\n)\n",
@@ -127,9 +123,7 @@ func TestVendor(t *testing.T) {
 
 // TestWorkspace checks that the modules of a go.work are found and ported, even if another module needs a copy.
 func TestWorkspace(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOWORK", "")
 	files := map[string]string{
@@ -170,9 +164,7 @@ func wantUnchanged(t *testing.T, dir string, files map[string]string) {
 
 // TestModfile checks that the file given to -modfile is read but not modified.
 func TestModfile(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	files := map[string]string{
 		"go.mod":    "module a\n\ngo 1.22\n",
 		"other.mod": "module a\ngo 1.22\nrequire example.com/lib v1.0.0\nreplace example.com/lib => ./lib\n",

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func writeFiles(t *testing.T, files map[string]string) (dir string) {
@@ -158,9 +160,7 @@ func TestPatchMismatch(t *testing.T) {
 
 // TestTestsUseLinuxFiles checks which files a test binary is built from, and that they keep their names.
 func TestTestsUseLinuxFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles programs")
-	}
+	tier.Long(t)
 	testFile := func(header, name string) string {
 		return header + "\n\npackage m\nimport (\"testing\"; \"m/lib\")\nfunc " + name + "(t *testing.T) { t.Log(lib.Name) }\n"
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/netsimtest"
@@ -20,9 +21,7 @@ import (
 // oldModule writes a Go 1.13 module with its go.sum, and returns its directory and files.
 func oldModule(t *testing.T, source string, required ...string) (string, map[string]string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	files := map[string]string{"go.mod": "module old\n\ngo 1.13\n\nrequire (\n" + strings.Join(required, "\n") + "\n)\n", "main.go": source}
 	dir := writeFiles(t, files)
 	if out, err := exec.CommandContext(t.Context(), "go", "list", "-C", dir, "-mod=mod", "-deps").CombinedOutput(); err != nil {

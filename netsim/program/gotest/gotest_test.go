@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -26,9 +27,7 @@ var buildOnce = sync.OnceValues(func() (*Suite, error) {
 // built compiles the tests of testdata/late.
 func built(t *testing.T) *Suite {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	suite, err := buildOnce()
 	if err != nil {
 		t.Fatal(err)

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestSearchFollowsVariation checks that only the tests whose runs can differ get many of them.
 func TestSearchFollowsVariation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	packages, err := ListPackages(t.Context(), "", "./testdata/variation")
 	if err != nil {
 		t.Fatal(err)

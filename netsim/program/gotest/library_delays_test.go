@@ -6,14 +6,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
 func TestLibraryDelays(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles tests")
-	}
+	tier.Long(t)
 	t.Chdir("testdata/libraries")
 	packages, err := ListPackages(t.Context(), "", ".")
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
@@ -15,9 +16,7 @@ import (
 
 func linux(t *testing.T) ([]byte, *Module) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped in short mode: compiles a program")
-	}
+	tier.Long(t)
 	wasm, err := compile.Program(t.Context(), "../testdata/linux")
 	if err != nil {
 		t.Fatal(err)

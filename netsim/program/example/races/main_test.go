@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -40,6 +41,7 @@ func races(t *testing.T, seeds uint64, kinds []netsim.FaultKind, arguments ...st
 }
 
 func TestRaces(t *testing.T) {
+	tier.Long(t)
 	interrupts := []netsim.FaultKind{netsim.Interrupt}
 	for bug, function := range map[string]string{
 		"check": "check", "map": "checkMap", "close": "closeTwice.func1", "wake": "loseWakeUp", "order": "lockInAnyOrder", "context": "outliveContext",

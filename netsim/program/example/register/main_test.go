@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/netsimtest"
@@ -44,11 +45,13 @@ func plan(p *program.Program) lab.Plan[program.Message] {
 
 // TestRegister checks that the service is linearizable under faults.
 func TestRegister(t *testing.T) {
+	tier.Long(t)
 	netsimtest.Sweep(t, 20, plan(programtest.Build(t, ".")))
 }
 
 // TestLazy checks that responding before the sync loses writes. netsimtest.Sweep would fail the test on the same run.
 func TestLazy(t *testing.T) {
+	tier.Long(t)
 	system, err := lab.New(plan(programtest.Build(t, ".").With("-lazy")))
 	if err != nil {
 		t.Fatal(err)
