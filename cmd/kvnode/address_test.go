@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // portsTried counts the ports that localPorts has tried, so that parallel tests get different ones.
@@ -47,6 +48,7 @@ func newLocalhostCluster(t *testing.T, ports []string, views ...string) *cluster
 
 // TestOnLoopback checks that a node whose address is a loopback name is not reachable at any other address.
 func TestOnLoopback(t *testing.T) {
+	tier.Slow(t)
 	port := localPorts(t, 1)[0]
 	c := newLocalhostCluster(t, []string{port}, "")
 	c.waitServing(t)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // newGrowingCluster starts six processes in two shards, and reserves an address for a seventh.
@@ -219,7 +220,7 @@ func (l *load) end(t *testing.T) (keys int) {
 
 // TestReshard adds a seventh node to a store, and changes the number of shards under load.
 func TestReshard(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	c, seventh := newGrowingCluster(t)
 	token := c.fill(t)
 	nodes := []int{0, 1, 2, 3, 4, 5, 6}
@@ -255,7 +256,7 @@ func TestReshard(t *testing.T) {
 
 // TestMembers deletes nodes from the view, and restarts another node without its data.
 func TestMembers(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	c, seventh := newGrowingCluster(t)
 	token := c.fill(t)
 	left := []int{0, 1, 3, 4, 5}
@@ -334,7 +335,7 @@ func (c *cluster) leader(t *testing.T, i int) (leader int) {
 // TestReshardStalls freezes a node that a reshard needs, first briefly and then for longer than the reshard's
 // timeout.
 func TestReshardStalls(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel() // it waits most of the time
 	c := newCluster(t, 6, "SHARD_COUNT=2")
 	token := c.fill(t)
@@ -403,7 +404,7 @@ func TestReshardStalls(t *testing.T) {
 
 // TestNoMajority freezes three of five nodes.
 func TestNoMajority(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 5, "SHARD_COUNT=1")
 	const stranger = `{"socket-address":"127.9.9.9:1"}`

@@ -23,6 +23,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // command runs a command line in this process.
@@ -133,7 +134,7 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Back
 // TestBackup backs up one node of each shard under load, and bootstraps new clusters from the backups, first with the
 // same number of shards and then with more. Finally it restores the backups into a running cluster.
 func TestBackup(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := newClusterIn(t, dir, 6, "SHARD_COUNT=2", "KEEP_DELETIONS=true") // otherwise some tombstones would be dropped before the backup

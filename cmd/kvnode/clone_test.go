@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // runClone starts a second process for node i from a copy of its directory, and checks that it exits. The clone listens
@@ -34,7 +36,7 @@ func (c *cluster) runClone(t *testing.T, i int) {
 }
 
 func TestCloneExits(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
 	c.waitReady(t)

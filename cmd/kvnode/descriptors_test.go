@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestFewFileDescriptors opens more connections to a node than its file descriptor limit allows. The node rejects
 // some, and can still write its data.
 func TestFewFileDescriptors(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t)}
 	c.launch = func(command *exec.Cmd) error {
 		command.Args = []string{"sh", "-c", `ulimit -n 200 && exec "$0"`, command.Path}

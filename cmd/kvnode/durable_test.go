@@ -15,13 +15,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 var kills = flag.Int("kills", 25, "how often TestKills kills a node")
 
 // TestKills kills nodes at random moments, one at a time, several, or all at once, under load, and starts them again.
 func TestKills(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const sessions = 8
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
@@ -109,7 +110,7 @@ func (c *cluster) wantStartFailure(t *testing.T, i, code int, say string, variab
 // TestBadDirectories starts one node of three with data directories that it must not use. The others
 // serve all the while.
 func TestBadDirectories(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
@@ -181,7 +182,7 @@ func TestBadDirectories(t *testing.T) {
 // TestWrongRecords starts one node of three with records that are wrong despite valid checksums: the records of
 // another member, and a malformed record.
 func TestWrongRecords(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const victim, other = 2, 1
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
@@ -234,7 +235,7 @@ func (c *cluster) append(t *testing.T, i int, record core.Record) {
 // TestFullDisk starts one node of three with less free space than --min-free. The node serves reads, reports a full
 // disk, and forwards writes to its siblings. Once it has space again, it catches up.
 func TestFullDisk(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")

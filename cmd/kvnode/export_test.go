@@ -21,6 +21,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // file writes a temporary file and returns its path.
@@ -47,6 +48,7 @@ func inUTF16(bigEndian bool, text string) string {
 // TestExportAndImport imports files in various encodings and layouts, and checks that an export returns the same
 // keys.
 func TestExportAndImport(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2", "MAX_KEY_LENGTH=50", "MAX_VALUE_SIZE=100000")
 	ctx := context.Background()
@@ -262,7 +264,7 @@ func TestImportOfUnknownOutcome(t *testing.T) {
 // TestListingDuringReshard exports repeatedly while a node joins, the cluster reshards and a node dies. Each key that
 // exists throughout must appear once, in order, with its value.
 func TestListingDuringReshard(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	c, seventh := newGrowingCluster(t)
 	c.fill(t)
 	for i := range 6 {
@@ -326,7 +328,7 @@ func wantExport(t *testing.T, c *cluster, node int) {
 // TestListingWithoutAShard lists keys while all nodes of a shard are down, and checks that an import waits for their
 // return.
 func TestListingWithoutAShard(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
 	first, second := keysIn(t, c, "half-")
 	c.processes[2].kill()

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestDirectoryOfAnotherStore starts a node with the data directory that an earlier cluster used at the same address.
 func TestDirectoryOfAnotherStore(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	data := t.TempDir()
 	old := newClusterIn(t, filepath.Join(data, "old"), 3, "SHARD_COUNT=1")
 	old.want(t, 0, "PUT", keysPath+"x", `{"value":"old"}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)

@@ -31,14 +31,6 @@ var binary = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// skipIfShort skips a slow test under -short; make test-all runs it.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it takes long")
-	}
-}
-
 // process is a running kvnode.
 type process struct {
 	address string

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // idleConnections is the number of connections that the test holds open to one node.
@@ -87,7 +89,7 @@ func (c idle) wantOK(t *testing.T) {
 // TestIdleConnections holds many connections to one process, measures their memory, and checks that the node still
 // serves other clients.
 func TestIdleConnections(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	allowFiles(t, idleConnections+500)
 	c := newCluster(t, 1)
 	served := func(what string) time.Duration {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestKeyCommands(t *testing.T) {
@@ -141,7 +142,7 @@ func TestConsistencyVariableOfAnotherProgram(t *testing.T) {
 
 // TestConsistencyFlag isolates a node. Commands can first reach the quorum too, and then only that node.
 func TestConsistencyFlag(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := storetest.New(t)
 	endpoints := strings.Join(c.Addresses(), ",")
@@ -169,7 +170,7 @@ func TestConsistencyFlag(t *testing.T) {
 // TestSavedSession writes concurrently to an isolated node and to another cluster. Each session must include
 // all writes to its own cluster.
 func TestSavedSession(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c, other, dir := storetest.New(t), storetest.Start(t, 1, 1), t.TempDir()
 	at := func(n *storetest.Node, code int, args ...string) string {
@@ -267,7 +268,7 @@ func TestWatchStartsOver(t *testing.T) {
 }
 
 func TestWatchWithoutAShard(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
 	c.request(t, 0, "PUT", keysPath+"k?w=all", `{"value":1}`)

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // lockHolder is a process of kvnode lock whose command is running.
@@ -111,7 +113,7 @@ func TestLockExcludes(t *testing.T) {
 
 // The lease outlasts its time to live, and also a signal, until the command exits.
 func TestLockRenewsAndForwardsSignals(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	h, _ := startLock(t, c, "k --ttl 2s --holder ada", `trap "echo term" TERM; trap "exit 7" USR1; echo ready; while :; do sleep 0.05; done`)
@@ -126,7 +128,7 @@ func TestLockRenewsAndForwardsSignals(t *testing.T) {
 }
 
 func TestLockStopsCommand(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	killed, _ := startLock(t, c, "killed", "echo ready; exec sleep 60")

@@ -15,12 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestLargeLocalCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("skipped in short mode: starts 48 nodes")
-	}
+	tier.Long(t)
 	addresses, err := freeAddresses(48)
 	if err != nil {
 		t.Fatal(err)

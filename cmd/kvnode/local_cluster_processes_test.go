@@ -14,13 +14,14 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestLocalProcesses kills a node of --local with --data-dir, and restarts it with the printed command. It then stops
 // the cluster, once gracefully and once with SIGKILL. No process may remain.
 func TestLocalProcesses(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	tier.Long(t)
 	addresses, err := freeAddresses(3)
 	if err != nil {
 		t.Fatal(err)

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestSiblingTakesOverFromLowDisk sends writes that need no quorum to the one of two replicas whose disk is low: first
 // below --min-free, then below half of it.
 func TestSiblingTakesOverFromLowDisk(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	for _, share := range []float64{0.7, 0.35} {
 		d := new(drill)
@@ -33,7 +35,7 @@ func TestSiblingTakesOverFromLowDisk(t *testing.T) {
 
 // TestDefaultDeletionWithoutRoom deletes a key with the default client, while the quorum needs a replica that drops values.
 func TestDefaultDeletionWithoutRoom(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	d := new(drill)
 	d.begin(t, 2)

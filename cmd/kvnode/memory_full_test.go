@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestMaxMemory fills a node until it rejects values, kills it, and restarts it. The node must keep all data, stay
 // within its memory limit throughout, and accept values again after deletions.
 func TestMaxMemory(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const writers, most = 4, 64 << 20
 	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%d", most))

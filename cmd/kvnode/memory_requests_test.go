@@ -10,12 +10,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestRequestsWithinMaxMemory sends bursts of requests that are expensive to decode or have large responses. Each one gets
 // its usual status or a 503, and the peak RSS stays within --max-memory.
 func TestRequestsWithinMaxMemory(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const most, several = 96 << 20, "/key-value-store-keys"
 	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%d", most))

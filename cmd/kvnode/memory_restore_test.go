@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestTooLittleMemory starts a node and restores a backup with too little memory. Both must give the reason, and
 // succeed with the suggested limit.
 func TestTooLittleMemory(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const keys = 100
 	c, path := newClusterIn(t, t.TempDir(), 1), filepath.Join(t.TempDir(), "backup")

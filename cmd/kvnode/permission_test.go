@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // unprivilegedProgramVar names the variable that makes the test binary exec the given program, subject to file
@@ -49,7 +50,7 @@ func launchUnprivileged(command *exec.Cmd) error {
 // TestPermissionLost makes the data directory of one running node of three read-only. The node exits when it needs a
 // new file, and the others keep serving. Once the permission is restored, it returns with all data.
 func TestPermissionLost(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")

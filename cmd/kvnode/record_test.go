@@ -16,6 +16,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // replayAll replays all recordings in dir, and returns the number of recordings and requests. At most one recording
@@ -140,7 +141,7 @@ func random() string {
 // TestRecordRotate runs two nodes with a small --record-size. Each must restart for a new recording while the other is
 // up.
 func TestRecordRotate(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := newClusterIn(t, t.TempDir(), 2, "RECORD="+dir, "RECORD_SIZE=1000000", "RECORD_ROTATE=true")

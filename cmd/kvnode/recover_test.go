@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // disaster is a cluster with data, and the values that it has acknowledged.
@@ -211,6 +212,7 @@ func wantText(t *testing.T, text string, want ...string) {
 
 // TestRecoverLostMajority also returns an old member to an address that the new cluster does not use.
 func TestRecoverLostMajority(t *testing.T) {
+	tier.Slow(t)
 	d := newDisaster(t, 3)
 	d.stop(1, 2)
 	d.put(t, 0, "alone", "")
@@ -238,6 +240,7 @@ func TestRecoverLostMajority(t *testing.T) {
 
 // TestRecoverLostRegion lets the lost region return while the new nodes start at the addresses of the other one.
 func TestRecoverLostRegion(t *testing.T) {
+	tier.Slow(t)
 	d := newDisaster(t, 4)
 	inRegion := func(i int) { d.start(t, i, fmt.Sprint("REGION=r", i/2)) }
 	for i := range 4 {
@@ -278,6 +281,7 @@ func TestRecoverLostRegion(t *testing.T) {
 
 // TestRecoverVolumeSnapshots first starts the nodes in their snapshots, so that two of them set their data aside.
 func TestRecoverVolumeSnapshots(t *testing.T) {
+	tier.Slow(t)
 	d := newDisaster(t, 3)
 	d.put(t, 0, "deleted-later", "?w=all")
 	oldest := d.snapshot(t, 0)
@@ -309,6 +313,7 @@ func TestRecoverVolumeSnapshots(t *testing.T) {
 }
 
 func TestRecoverAtNewAddresses(t *testing.T) {
+	tier.Slow(t)
 	d := newDisaster(t, 4, "SHARD_COUNT=2")
 	_, warning := command(t, exitOK, "backup", d.addresses[0], "-")
 	wantText(t, warning, "not of the whole cluster")
@@ -336,6 +341,7 @@ func TestRecoverAtNewAddresses(t *testing.T) {
 
 // TestSetAsideUntilReplaced rolls back one node of a healthy cluster.
 func TestSetAsideUntilReplaced(t *testing.T) {
+	tier.Slow(t)
 	d := newDisaster(t, 3)
 	snapshot := d.snapshot(t, 0)
 	d.put(t, 0, "later", "?w=all")
@@ -364,7 +370,7 @@ func (c *cluster) rollBackBehindDeletion(t *testing.T) {
 }
 
 func TestDeletedKeysDoNotKeepDataAside(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
 	c.waitReady(t)

@@ -21,6 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // released holds a cluster of four nodes in two shards, written by 0.1.0: the data directories, a backup of each
@@ -126,7 +127,7 @@ func TestReleasedDirectories(t *testing.T) {
 
 // TestReleasedBackups restores the backups of the release.
 func TestReleasedBackups(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	s := readReleased(t)
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})

@@ -10,10 +10,11 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestNothingWaitsForRemovedDirectory(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
 	c.waitReady(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // untilStatusCommand runs kvnode status at node 0 until it exits with code, and prints text.
@@ -29,7 +30,7 @@ func (c *cluster) untilStatusCommand(t *testing.T, code int, text string) {
 }
 
 func TestDeadNodeIsReplaced(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	all := loopbackAddresses(t, 4)
 	c := &cluster{owner: t, addresses: all[:3], processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
@@ -71,7 +72,7 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 }
 
 func TestBlockedTombstonesFailStatus(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3, "MAX_MEMORY=96MiB")
 	c.waitReady(t)
@@ -90,7 +91,7 @@ func TestBlockedTombstonesFailStatus(t *testing.T) {
 
 // TestSpareTooSmall lets a spare take over a shard that exceeds its memory.
 func TestSpareTooSmall(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	d := new(drill)
 	d.begin(t, 3, "REPLACE_AFTER=1s", "MAX_MEMORY=512MiB")

@@ -20,6 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // restoreInto kills node i, and replaces its data directory with a restored one, or without args with an empty one.
@@ -73,7 +74,7 @@ func (c *cluster) exportOnceReady(t *testing.T) string {
 }
 
 func TestIncompleteRestore(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	older, newer := filepath.Join(t.TempDir(), "older"), filepath.Join(t.TempDir(), "newer")
@@ -118,7 +119,7 @@ func TestIncompleteRestore(t *testing.T) {
 
 // TestRecoverInParts recovers one shard of two. Its lost slots do not make the restore incomplete.
 func TestRecoverInParts(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	old := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
 	old.exportOnceReady(t)
@@ -148,7 +149,7 @@ func TestRecoverInParts(t *testing.T) {
 // TestRetriesAfterRestore takes a backup during idempotent writes, and repeats all of them in the restored cluster. A
 // write without its record would be applied twice, and a record without its write not at all.
 func TestRetriesAfterRestore(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c, path := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2"), filepath.Join(t.TempDir(), "backup")
 	c.exportOnceReady(t)
@@ -208,7 +209,7 @@ func TestRetriesAfterRestore(t *testing.T) {
 
 // A client that does not request records may be unable to read format 4, and one with a prefix may not see other keys.
 func TestRecordsNeedPreferenceAndAllKeys(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 1)
 	c.request(t, 0, "POST", keysPath+"k", `{"add":1}`, "Idempotency-Key", "once")

@@ -14,11 +14,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestRestartsInTurns performs a rolling restart of a cluster in memory, restarting each node as soon as the previous
 // one is ready. No key may be lost, and clients of the other nodes must see no errors.
 func TestRestartsInTurns(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
 	const keys = 400

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // disasterEntry is the entry of the runbook that the tests in recover_test.go follow.
@@ -132,7 +133,7 @@ func (d *drill) wantNoticed(t *testing.T, text string, alerts ...string) {
 
 // TestLastCopiesAreSaved runs the drills that save the last copy of a write, even without promtool.
 func TestLastCopiesAreSaved(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	for _, anchor := range []string{"data-set-aside", "directory-removed"} {
 		t.Run(anchor, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // runWithEnv runs a command in this process with the given environment variables.
@@ -50,7 +51,7 @@ func operatorTLSClient(t *testing.T, dir string) (client api.Client, header []st
 // without TLS in the first round and with TLS in the second. It then runs testSecuredCommands.
 func TestSecureWithRollingRestart(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	tier.Long(t)
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	dir := filepath.Join(t.TempDir(), "certs")
 	hosts := []string{}

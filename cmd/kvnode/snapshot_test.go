@@ -21,6 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 var backupCount = flag.Int("backups", 15, "number of backups that TestClusterBackupUnderFaults takes")
@@ -79,7 +80,7 @@ func (b *bank) check(t *testing.T, what string, read func(add func(key string, v
 
 // TestClusterBackupUnderFaults takes backups and exports during transfers, while nodes fail and the cluster reshards.
 func TestClusterBackupUnderFaults(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c, b := storetest.Start(t, 6, 2), new(bank)
 	ctx, stop := context.WithCancel(t.Context())
@@ -132,7 +133,7 @@ func TestClusterBackupUnderFaults(t *testing.T) {
 // TestClusterBackupAtIsolatedNode checks that a node which lacks an acknowledged write serves only backups that may be
 // stale, and a complete one as soon as it is reconnected.
 func TestClusterBackupAtIsolatedNode(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c, path := storetest.New(t), filepath.Join(t.TempDir(), "backup")
 	c.Partition(c.Nodes[2])
@@ -160,7 +161,7 @@ func (f outputFunc) Write(p []byte) (int, error) {
 
 // TestClusterRestore restores all kinds of keys, in two parts, into another number of shards.
 func TestClusterRestore(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c, dir := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=1"), t.TempDir()
 	for _, w := range [][3]string{
@@ -209,7 +210,7 @@ func TestClusterRestore(t *testing.T) {
 
 // TestFencingTokensAfterRestore restores a cluster whose clock was ahead, and whose leases have left no key behind.
 func TestFencingTokensAfterRestore(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c, last := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2"), int64(0)
 	ahead := hlc.At(time.Now().Add(time.Hour).UnixMilli())

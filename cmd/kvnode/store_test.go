@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // limits are smaller than a node's defaults.
@@ -15,6 +16,7 @@ var limits = api.SizeLimits{KeyLength: 50, ValueSize: 10_000}
 
 // TestStore takes six processes on 127.x.y.z through the API, and then through failures.
 func TestStore(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := newCluster(t, 6, `SHARD_COUNT="2"`, "IN_MEMORY=true",
 		fmt.Sprint("MAX_KEY_LENGTH=", limits.KeyLength), fmt.Sprint("MAX_VALUE_SIZE=", limits.ValueSize))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // statusOf decodes a response from /sequitur/status.
@@ -25,7 +26,7 @@ func statusOf(t *testing.T, a api.Response) (s httpnode.Status) {
 // TestTombstonesAreDropped checks that tombstones disappear from memory and disk once all members have confirmed the
 // deletions. Until then, the status names the member that delays this.
 func TestTombstonesAreDropped(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	const keys = 300
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")

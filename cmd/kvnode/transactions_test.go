@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestChangesAfterRestartAndRestore checks that idempotency records survive a kill, and that a counter, a set and a
 // lease are restored from a backup.
 func TestChangesAfterRestartAndRestore(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "IDEMPOTENCY_WINDOW=10m")
 	if a := c.request(t, 0, "GET", "/sequitur/nodes", ""); a.Members["repeat-window-seconds"] != 600.0 {
 		t.Errorf("the window is not 10 min: %v", a)

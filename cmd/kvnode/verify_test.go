@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // loseRecord writes a key to all replicas, and restarts one of them without the key's record.
@@ -24,7 +25,7 @@ func (c *cluster) loseRecord(t *testing.T, i int, key string) {
 }
 
 func TestVerifyAfterRollback(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
 	c.waitReady(t)
@@ -60,7 +61,7 @@ func TestVerifyAfterRollback(t *testing.T) {
 }
 
 func TestVerifyUnderLoad(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
 	c.waitReady(t)

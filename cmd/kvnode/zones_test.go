@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestZones gives zones to a running cluster, repairs its placement, and then kills each zone in turn during a reshard.
 func TestZones(t *testing.T) {
-	skipIfShort(t)
+	tier.Long(t)
 	const zoneSize, limit, reshard = 3, time.Minute, "/key-value-store-shard/reshard"
 	c := newClusterIn(t, t.TempDir(), 3*zoneSize, "SHARD_COUNT=3")
 	startInZone := func(i int) { c.start(t, i, fmt.Sprint("ZONE=z", i/zoneSize)) }
@@ -73,6 +74,7 @@ func TestZones(t *testing.T) {
 
 // TestMistakesAreReported starts a cluster in which each node has a different mistake.
 func TestMistakesAreReported(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	addresses := loopbackAddresses(t, 3)
 	var nodes []*process

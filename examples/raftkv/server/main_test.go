@@ -21,6 +21,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/examples/raftkv"
 	"github.com/sequitur-kv/sequitur/examples/raftkv/model"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -133,6 +134,7 @@ func (c *cluster) awaitProgress() {
 
 // TestProcesses kills each of three processes under load, and then all at once.
 func TestProcesses(t *testing.T) {
+	tier.Slow(t)
 	c := &cluster{t: t, dir: t.TempDir(), addresses: freeAddresses(t, 2*raftkv.Replicas), began: time.Now()}
 	everyNode := func(do func(int)) {
 		for i := range raftkv.Replicas {

@@ -1,5 +1,5 @@
 // Package browser tests the module's web pages in headless Chromium, without external network access. The tests
-// are skipped if Chromium is not installed.
+// run only with SEQUITUR_BROWSER=1, and are skipped if Chromium is not installed.
 package browser
 
 import (
@@ -41,12 +41,18 @@ type cdpMessage struct {
 	Error  *struct{ Message string }
 }
 
+// skipUnlessRequested skips a test that needs a browser, unless SEQUITUR_BROWSER or -shots asks for such tests.
+func skipUnlessRequested(t *testing.T) {
+	t.Helper()
+	if os.Getenv("SEQUITUR_BROWSER") != "1" && *shots == "" {
+		t.Skip("make test-with WHAT=browser runs it")
+	}
+}
+
 // launch starts Chromium with an empty page of the given size.
 func launch(t *testing.T, width, height int, flags ...string) *browser {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("make test-with WHAT=browser runs it")
-	}
+	skipUnlessRequested(t)
 	program := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {

@@ -42,9 +42,7 @@ func TestTabs(t *testing.T) {
 
 // program builds kvnode.
 func program(t *testing.T) string {
-	if testing.Short() {
-		t.Skip("make test-with WHAT=browser runs it")
-	}
+	skipUnlessRequested(t)
 	kvnode := filepath.Join(t.TempDir(), "kvnode")
 	if out, err := exec.Command("go", "build", "-o", kvnode, "../../../cmd/kvnode").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

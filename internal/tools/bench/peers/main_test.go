@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestMain lets the test binary stand in for the command, and for the servers that it starts.
@@ -40,8 +42,8 @@ func TestBenchmarks(t *testing.T) {
 		"lease":   {"lease -for 1s", `etcd 3\..*: turns`, 1, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if test.slow && testing.Short() {
-				t.Skip("make test-all runs it")
+			if test.slow {
+				tier.Full(t)
 			}
 			t.Parallel()
 			self, err := os.Executable()

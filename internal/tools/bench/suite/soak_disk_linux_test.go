@@ -5,9 +5,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestSyncDelay(t *testing.T) {
+	tier.Slow(t)
 	const want = 200 * time.Millisecond
 	var delay atomic.Int64
 	delay.Store(int64(want))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -28,9 +30,7 @@ func tiny(t *testing.T) options {
 
 // TestRows checks that each row for the store produces a result from real processes.
 func TestRows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts a cluster for each row")
-	}
+	tier.Long(t)
 	o := tiny(t)
 	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "add", "add-no-id", "transfer", "watch", "memory"}
 	checkRows(t, o)
@@ -39,9 +39,7 @@ func TestRows(t *testing.T) {
 // TestOtherRows does the same for the simulator, for programs, for many shards, and for Redis if it is installed. The
 // module peers tests the rows of etcd.
 func TestOtherRows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-all runs it")
-	}
+	tier.Full(t)
 	o := tiny(t)
 	o.rivals = true
 	o.rows = []string{"get", "put", "durable", "add", "add-no-id", "watch", "shards", "memory", "simulator", "programs"}
@@ -50,9 +48,7 @@ func TestOtherRows(t *testing.T) {
 
 // TestStateTransferRows does the same for the rows about state transfer.
 func TestStateTransferRows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("make test-all runs it")
-	}
+	tier.Full(t)
 	o := tiny(t)
 	o.rows = []string{"replace", "return", "restore", "catch-up-memory", "steps", "expiry"}
 	checkRows(t, o)

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestZipfian compares the share of the lowest ranks with the sums of their weights.
@@ -86,6 +88,7 @@ func (s *faultyStore) Modify(_ context.Context, key string, change func(string) 
 }
 
 func TestYCSBVerifiesResults(t *testing.T) {
+	tier.Slow(t)
 	for _, test := range []struct{ defect, workloads, want string }{
 		{"none", "A F B F C", ""},
 		{"fails", "C", "unavailable"},
