@@ -9,7 +9,7 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"sort"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -45,9 +45,7 @@ func (s Step) entriesAfterChanges() []Entry {
 			delete(left, c.Key)
 		}
 	}
-	sorted := slices.Collect(maps.Values(left))
-	sort.Slice(sorted, func(i, j int) bool { return sorted[i].Key < sorted[j].Key })
-	return sorted
+	return slices.SortedFunc(maps.Values(left), func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
 }
 
 // Watch returns an iterator over the changes to the keys that start with prefix. The first step contains all existing

@@ -3,7 +3,6 @@ package core
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
@@ -18,8 +17,7 @@ func (l *configLog) reconcileVoters() {
 	}
 	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
 	if !slices.IsSortedFunc(members, bySeniority) {
-		members = slices.Clone(members)
-		sort.SliceStable(members, func(i, j int) bool { return bySeniority(members[i], members[j]) < 0 })
+		members = slices.SortedStableFunc(slices.Values(members), bySeniority)
 	}
 	desired := make([]consensus.ID, 0, len(members))
 	for i := range members {

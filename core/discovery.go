@@ -3,7 +3,6 @@ package core
 import (
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -235,7 +234,7 @@ func (d *peerDiscovery) addForeignPeer(address string, c *view.Configuration) {
 	before := d.wrongClusterMessage()
 	d.forgetForeignPeer(address)
 	d.foreignPeers = append(d.foreignPeers, met)
-	sort.Slice(d.foreignPeers, func(i, j int) bool { return d.foreignPeers[i].address < d.foreignPeers[j].address })
+	slices.SortFunc(d.foreignPeers, func(a, b foreignPeer) int { return strings.Compare(a.address, b.address) })
 	switch after := d.wrongClusterMessage(); {
 	case after == "":
 		d.alarm("%s belongs to cluster %016x, but this node belongs to cluster %016x, so they drop each other's messages. "+

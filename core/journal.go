@@ -31,9 +31,7 @@ func (j *journal) latestPosition() Position {
 }
 
 // addRecord adds a disk record to the output of the current Step, and returns the log position at which it will be
-// durable. It copies id and value. Inlining it would add about 700 bytes to each caller.
-//
-//go:noinline
+// durable. It copies id and value.
 func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
 	position := j.markDirty()
 	if !j.config.Volatile {

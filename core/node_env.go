@@ -38,13 +38,9 @@ type nodeEnv struct {
 	out          *Output
 }
 
-// probe records that the rare code path p was reached, by adding p to the output of this Step. Like log, it has
-// many callers that rarely run, so inlining would only enlarge the binary.
-//
-//go:noinline
+// probe records that the rare code path p was reached, by adding p to the output of this Step.
 func (e *nodeEnv) probe(p Probe) { e.out.Probes = append(e.out.Probes, p) }
 
-//go:noinline
 func (e *nodeEnv) log(format string, args ...any) {
 	e.out.Logs = append(e.out.Logs, fmt.Sprintf(format, args...))
 }

@@ -86,7 +86,7 @@ func isTypo(typed, name string) bool {
 	const short, long = 5, 12
 	distance := editDistance(typed, name)
 	switch {
-	case distance == 1 && slices.Equal(sortedLetters(typed), sortedLetters(name)): // swapped letters
+	case distance == 1 && slices.Equal(sortedBytes(typed), sortedBytes(name)): // swapped letters
 		return true
 	case slices.Equal(slices.Compact([]byte(typed)), slices.Compact([]byte(name))): // a letter is doubled in only one
 		return true
@@ -98,7 +98,7 @@ func isTypo(typed, name string) bool {
 	return distance == 1 || distance == 2 && len(name) >= long
 }
 
-func sortedLetters(text string) []string { return slices.Sorted(strings.SplitSeq(text, "")) }
+func sortedBytes(text string) []byte { return slices.Sorted(slices.Values([]byte(text))) }
 
 // editDistance returns the number of insertions, deletions, substitutions and swaps of adjacent bytes that turn a into b.
 func editDistance(a, b string) int {

@@ -1,8 +1,8 @@
 package causal
 
 import (
+	"cmp"
 	"slices"
-	"sort"
 	"strconv"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -203,13 +203,11 @@ next:
 		kept = append(kept, p)
 	}
 	clear(c[len(kept):])
-	if len(kept) > 1 { // sort.Slice allocates
-		sort.Slice(kept, func(i, j int) bool {
-			first, _ := kept[i].Slots.First()
-			second, _ := kept[j].Slots.First()
-			return first < second
-		})
-	}
+	slices.SortFunc(kept, func(a, b SlotGroupVector) int {
+		first, _ := a.Slots.First()
+		second, _ := b.Slots.First()
+		return cmp.Compare(first, second)
+	})
 	return kept
 }
 

@@ -17,7 +17,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -172,7 +171,7 @@ func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapPr
 			proposal.MinRelease = min(proposal.MinRelease, earlier)
 		}
 	}
-	sort.Slice(proposal.Founders, func(i, j int) bool { return proposal.Founders[i].Address < proposal.Founders[j].Address })
+	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
 	replaced = len(own.vote.Founders) > 0
 	fresh = !own.vote.Equal(proposal)

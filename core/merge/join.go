@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"sort"
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
@@ -106,8 +105,6 @@ func joinElement(a, b *State, inA, inB Element) Element {
 			e.Marks = append(e.Marks, m)
 		}
 	}
-	if len(e.Marks) > 1 { // sort.Slice allocates
-		sort.Slice(e.Marks, func(i, j int) bool { return e.Marks[i].Author < e.Marks[j].Author })
-	}
+	slices.SortFunc(e.Marks, func(x, y Mark) int { return cmp.Compare(x.Author, y.Author) })
 	return e
 }

@@ -3,7 +3,6 @@ package merge
 import (
 	"bytes"
 	"slices"
-	"sort"
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/jsonvalue"
@@ -91,7 +90,7 @@ func (s *State) Amend(by Mark, insert, remove [][]byte) {
 		}
 	}
 	s.Elements = appendMarked(kept, sortDistinct(slices.Clone(insert)), by)
-	sort.Slice(s.Elements, func(i, j int) bool { return bytes.Compare(s.Elements[i].Text, s.Elements[j].Text) < 0 })
+	slices.SortFunc(s.Elements, func(a, b Element) int { return bytes.Compare(a.Text, b.Text) })
 }
 
 // InsertedBefore reports whether all shares of s have insertions, and all of these are earlier than t.

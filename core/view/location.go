@@ -3,7 +3,6 @@ package view
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -96,9 +95,8 @@ func spreadShards(locations []Location, homes []shard.ID, up, count int) {
 // evenly. It reports whether the first up members are divided evenly as well, and moves them only in that case.
 func dealShards(locations []Location, homes []shard.ID, up, count int) bool {
 	places, reachable := make(map[Location][]shard.ID), make([]int, count)
-	sorted := slices.Clone(locations)
-	sort.Slice(sorted, func(i, j int) bool {
-		return cmp.Or(strings.Compare(sorted[i].Region, sorted[j].Region), strings.Compare(sorted[i].Zone, sorted[j].Zone)) < 0
+	sorted := slices.SortedFunc(slices.Values(locations), func(a, b Location) int {
+		return cmp.Or(strings.Compare(a.Region, b.Region), strings.Compare(a.Zone, b.Zone))
 	})
 	for i, l := range sorted {
 		places[l] = append(places[l], shard.ID(i%count+1))

@@ -1,8 +1,8 @@
 package view
 
 import (
+	"cmp"
 	"slices"
-	"sort"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -86,9 +86,9 @@ func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshar
 			down = append(down, s)
 		}
 	}
-	for _, group := range [][]reshardCandidate{up, down} {
-		sort.SliceStable(group, func(i, j int) bool { return group[i].stage > group[j].stage }) // serving first
-	}
+	servingFirst := func(a, b reshardCandidate) int { return cmp.Compare(b.stage, a.stage) }
+	slices.SortStableFunc(up, servingFirst)
+	slices.SortStableFunc(down, servingFirst)
 	return up, down
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -151,9 +150,8 @@ func (t *transactionResolver) finish() []Transaction {
 		slices.Sort(one.Missing)
 		all = append(all, one)
 	}
-	sort.Slice(all, func(i, j int) bool {
-		a, b := &all[i], &all[j]
-		return cmp.Or(b.Time.Compare(a.Time), slices.Compare(a.Recovered, b.Recovered), slices.Compare(a.Missing, b.Missing)) < 0
+	slices.SortFunc(all, func(a, b Transaction) int {
+		return cmp.Or(b.Time.Compare(a.Time), slices.Compare(a.Recovered, b.Recovered), slices.Compare(a.Missing, b.Missing))
 	})
 	return all
 }

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"slices"
-	"sort"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -14,10 +13,7 @@ import (
 
 // fingerprintOf returns a checksum and a digest of changes that do not depend on their order.
 func fingerprintOf(changes []wire.Change) (uint32, hidden.Digest) {
-	sorted := make([]wire.Change, len(changes))
-	for at, i := range indexesByKey(changes) {
-		sorted[at] = changes[i]
-	}
+	sorted := slices.SortedFunc(slices.Values(changes), compareKeys)
 	return hidden.PrintOf(sorted), hidden.DigestOf(sorted)
 }
 
@@ -27,7 +23,7 @@ func indexesByKey(changes []wire.Change) []int {
 	for i := range indexes {
 		indexes[i] = i
 	}
-	sort.Slice(indexes, func(i, j int) bool { return compareKeys(changes[indexes[i]], changes[indexes[j]]) < 0 })
+	slices.SortFunc(indexes, func(a, b int) int { return compareKeys(changes[a], changes[b]) })
 	return indexes
 }
 
