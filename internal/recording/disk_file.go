@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/klauspost/compress/s2"
+
 	"github.com/sequitur-kv/sequitur/core"
 )
 
@@ -183,7 +185,7 @@ func (f *File) queueBlockOrStop(block []byte) []byte {
 func (f *File) writeFile(file *os.File) {
 	counted := &countingWriter{w: file}
 	_, err := io.WriteString(counted, magic)
-	compressed := newCompressor(counted)
+	compressed := s2.NewWriter(counted, s2.WriterConcurrency(1), s2.WriterFlushOnWrite())
 	why := "the node was stopped"
 	if err == nil {
 		err = f.writeQueuedBlocks(compressed, func() error {
@@ -198,10 +200,10 @@ func (f *File) writeFile(file *os.File) {
 		why = err.Error()
 	}
 	(&Writer{emit: func(block []byte) []byte {
-		err = compressed.write(block)
+		_, err = compressed.Write(block)
 		return block
 	}}).RecordEnd(why)
-	if err := errors.Join(err, file.Close()); err != nil {
+	if err := errors.Join(err, compressed.Close(), file.Close()); err != nil {
 		f.stopWithError(err)
 	}
 }
@@ -220,12 +222,12 @@ func (f *File) checkFileNotRemoved(file *os.File) error {
 
 // writeQueuedBlocks writes the queued blocks to w, and calls check after each. It returns at the first error, or when
 // the queue is closed.
-func (f *File) writeQueuedBlocks(w *compressor, check func() error) error {
+func (f *File) writeQueuedBlocks(w *s2.Writer, check func() error) error {
 	for block := range f.blocks {
 		if err := f.Err(); err != nil {
 			return err
 		}
-		if err := w.write(block); err != nil {
+		if _, err := w.Write(block); err != nil {
 			return err
 		}
 		if err := check(); err != nil {
