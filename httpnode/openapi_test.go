@@ -111,7 +111,8 @@ func TestDescribedCodes(t *testing.T) {
 
 // queryReaders returns, for each operation that has query parameters, a function that reports whether it accepts a
 // parameter.
-func queryReaders() map[string]func(query string) bool {
+func queryReaders(t *testing.T) map[string]func(query string) bool {
+	node := realNode(t, Config{}).Handler()
 	onKey := func(op wire.Op) func(string) bool {
 		return func(query string) bool {
 			asked := requestOptions{op: op}
@@ -131,7 +132,8 @@ func queryReaders() map[string]func(query string) bool {
 			return snapshotKeyPrefix(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody), nil) != ""
 		},
 		"getMetrics": func(query string) bool {
-			return len(selectedMetrics(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody))) > 0
+			// promhttp parses this query, so only names like its own are worth a scrape. The value selects no metric.
+			return strings.HasPrefix(query, "name") && do(node, http.MethodGet, metricsPath+"?"+query, "").Body.Len() == 0
 		},
 		"readKeys": func(query string) bool {
 			var opts requestOptions
@@ -152,10 +154,10 @@ func queryReaders() map[string]func(query string) bool {
 // TestDescribedParameters finds the actual parameters by passing every string literal of the package to the query
 // parsers.
 func TestDescribedParameters(t *testing.T) {
-	candidates := map[string]bool{}
+	candidates := map[string]bool{"name[]": true} // promhttp has this literal
 	inspectSource(t, func(file string, n ast.Node) {
 		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "metrics_handler.go", "read_handler.go", "snapshot_handler.go", "watch_handler.go"}, file) {
+		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "read_handler.go", "snapshot_handler.go", "watch_handler.go"}, file) {
 			ofURL, _ := s.X.(*ast.SelectorExpr)
 			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
 				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)
@@ -163,7 +165,7 @@ func TestDescribedParameters(t *testing.T) {
 		}
 	})
 	spelling := strings.NewReplacer("-", "", "_", "") // as in optionKinds
-	readers := queryReaders()
+	readers := queryReaders(t)
 	for _, o := range loadSpec(t).operations() {
 		id, forms := o.text("operationId"), []string{""}
 		if id == "listKeys" {

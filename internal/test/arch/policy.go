@@ -60,7 +60,6 @@ const (
 	porcupine = "github.com/anishathalye/porcupine"
 	router    = "github.com/julienschmidt/httprouter"
 	metrics   = "github.com/prometheus/client_golang/prometheus/..."
-	expfmt    = "github.com/prometheus/common/expfmt"
 	pebble    = "github.com/cockroachdb/pebble/..."
 	raft      = "go.etcd.io/raft/v3/..."
 	protobuf  = "google.golang.org/protobuf/proto"

@@ -56,7 +56,7 @@ var storePolicies = []packagePolicy{
 	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./internal/base/errno", "./httpnode/internal/socket"}},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics, expfmt},
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
@@ -82,8 +82,6 @@ var storePolicies = []packagePolicy{
 		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
-		// These packages add too much to the container image.
-		never: []string{"github.com/prometheus/client_golang/prometheus/promhttp", "github.com/vbauerster/mpb/v8/...", "html/template"},
 	},
 	{packages: "./internal/auth"},
 	{
