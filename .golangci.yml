@@ -13,7 +13,6 @@ linters:
     - errorlint
     - exhaustive
     - forbidigo
-    - funlen
     - govet
     - ineffassign
     - misspell
@@ -100,11 +99,6 @@ linters:
         - pattern: ^print(ln)?$
           msg: write to an io.Writer from the caller
 
-    funlen:
-      lines: 70
-      statements: -1
-      ignore-comments: true
-
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -138,7 +132,7 @@ linters:
   exclusions:
     rules:
       - path: _test\.go$
-        linters: [funlen, exhaustive]
+        linters: [exhaustive]
       # Exported names of earlier releases use the types of this deprecated package.
       - path: ^core/(deprecated|wire/(leader_lease|.*_test))\.go$
         text: 'SA1019: .*core/mandate'

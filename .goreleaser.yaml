@@ -13,7 +13,6 @@ builds:
     main: ./cmd/kvnode
     targets: [linux_amd64_v1, linux_arm64_v8.0, darwin_amd64_v1, darwin_arm64_v8.0, windows_amd64_v1]
     flags: [-trimpath]
-    gcflags: [all=-dwarf=false]
     ldflags: [-s -w]
     mod_timestamp: "{{ .CommitTimestamp }}"
   - {<<: *program, id: simulate, binary: simulate, main: ./cmd/simulate}

@@ -96,7 +96,7 @@ test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; po
 # This is the last stage of the Dockerfile, on a binary from the local Go, so it needs no registry.
 kvnode-image: ## build the node's container image with the local Go, as KV_IMAGE=kv-img (needs Docker)
 	mkdir -p bin/kvnode-image/image/data bin/kvnode-image/image/doors
-	GOOS=linux go build -ldflags='-s -w' -o bin/kvnode-image/image/kvnode ./cmd/kvnode
+	CGO_ENABLED=0 GOOS=linux go build -trimpath -ldflags='-s -w' -o bin/kvnode-image/image/kvnode ./cmd/kvnode
 	sed -n 's/--from=build //; /^FROM scratch/,$$p' Dockerfile >bin/kvnode-image/Dockerfile
 	docker build -t $(or $(KV_IMAGE),kv-img) bin/kvnode-image
 

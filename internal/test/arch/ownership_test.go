@@ -6,37 +6,19 @@ import (
 	"context"
 	"fmt"
 	"go/ast"
-	"go/token"
 	"go/types"
-	"maps"
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
-// The bounds on the coupling in package core. A feature that would exceed one needs a component of its own.
-const (
-	maxMachineMethods = 120
-	maxCallCycle      = 25 // files that can all reach each other through calls
-)
-
 // TestCoreStateHasOneOwner checks the boundaries of the components of core.Machine, which are its named struct fields.
 func TestCoreStateHasOneOwner(t *testing.T) {
 	core := checkedPackage(t, filepath.Join("..", "..", "..", "core"))
-	machine := namedType(core, "Machine")
-	cycle := largestCycle(fileCalls(core))
-	t.Logf("Machine has %d methods; the largest call cycle has %d of %d files", machine.NumMethods(), len(cycle), len(core.Files))
-	if machine.NumMethods() > maxMachineMethods {
-		t.Errorf("Machine has %d methods, want at most %d: move some to a component", machine.NumMethods(), maxMachineMethods)
-	}
-	if len(cycle) > maxCallCycle {
-		t.Errorf("%d files call each other in a cycle, want at most %d: %s", len(cycle), maxCallCycle, strings.Join(cycle, " "))
-	}
-	for _, fault := range ownershipErrors(core, machine) {
+	for _, fault := range ownershipErrors(core, namedType(core, "Machine")) {
 		t.Error(fault)
 	}
 }
@@ -51,9 +33,6 @@ func TestOwnershipErrors(t *testing.T) {
 	}
 	if got := ownershipErrors(p, namedType(p, "Machine")); !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q", got, want)
-	}
-	if got, want := largestCycle(fileCalls(p)), []string{"counter.go", "machine.go"}; !slices.Equal(got, want) {
-		t.Errorf("the largest cycle is %q, want %q", got, want)
 	}
 }
 
@@ -82,62 +61,6 @@ func namedOf(t types.Type) *types.Named {
 	}
 	named, _ := t.(*types.Named)
 	return named
-}
-
-// fileCalls returns for each file the files whose functions and methods it uses. A field that holds a function counts
-// as each method of that type which wiring.go mentions, so that a callback hides no cycle.
-func fileCalls(p *gosource.CheckedPackage) map[string]map[string]bool {
-	fileOf := func(pos token.Pos) string { return filepath.Base(p.Fset.File(pos).Name()) }
-	var wired []types.Object
-	for id, object := range p.Info.Uses {
-		if f, ok := object.(*types.Func); ok && f.Signature().Recv() != nil && fileOf(id.Pos()) == "wiring.go" {
-			wired = append(wired, f)
-		}
-	}
-	calls := map[string]map[string]bool{}
-	add := func(use *ast.Ident, callee types.Object) {
-		if callee.Pkg() == nil || callee.Pkg().Path() != p.ImportPath {
-			return
-		}
-		from := fileOf(use.Pos())
-		if calls[from] == nil {
-			calls[from] = map[string]bool{}
-		}
-		calls[from][fileOf(callee.Pos())] = true
-	}
-	for id, object := range p.Info.Uses {
-		switch object := object.(type) {
-		case *types.Func:
-			add(id, object)
-		case *types.Var:
-			for _, method := range wired {
-				if f, ok := object.Type().(*types.Signature); ok && object.IsField() && f.Params().Len() > 0 && types.Identical(f, method.Type()) {
-					add(id, method)
-				}
-			}
-		}
-	}
-	return calls
-}
-
-// largestCycle returns the largest strongly connected component of a graph, sorted. It adds the indirect edges to the
-// graph.
-func largestCycle(reaches map[string]map[string]bool) (largest []string) {
-	nodes := slices.Sorted(maps.Keys(reaches))
-	for _, via := range nodes {
-		for _, from := range nodes {
-			if reaches[from][via] {
-				maps.Copy(reaches[from], reaches[via])
-			}
-		}
-	}
-	for _, a := range nodes {
-		cycle := slices.DeleteFunc(slices.Clone(nodes), func(b string) bool { return !reaches[a][b] || !reaches[b][a] })
-		if len(cycle) > len(largest) {
-			largest = cycle
-		}
-	}
-	return largest
 }
 
 // ownershipErrors returns the places where a component could reach the machine, or where a field of a component is

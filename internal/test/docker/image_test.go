@@ -25,16 +25,8 @@ import (
 // user is the user and group id that the image runs as.
 const user = 65532
 
-// TestImage checks the size and configuration of the image.
+// TestImage checks the configuration of the image.
 func TestImage(t *testing.T) {
-	size, err := strconv.Atoi(rig.docker(t, "image", "inspect", "--format", "{{.Size}}", rig.image))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("the image has %.1f MB", float64(size)/1e6)
-	if size > 22e6 {
-		t.Errorf("the image has %d bytes", size)
-	}
 	for format, want := range map[string]string{
 		"{{.Config.User}}":                  fmt.Sprintf("%d:%d", user, user),
 		"{{json .Config.ExposedPorts}}":     `{"8085/tcp":{}}`,

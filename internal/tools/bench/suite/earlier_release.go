@@ -27,6 +27,6 @@ func benchAgainstEarlierCommit(o options, w io.Writer) error {
 func buildEarlierKvnode(o options) (string, error) {
 	kvnode := filepath.Join(o.scratch, "earlier-kvnode")
 	return kvnode, checkout.WithTree(o.ctx, o.base, func(tree string) error {
-		return runProgram(o.ctx, "go", "-C", tree, "build", "-o", kvnode, "./cmd/kvnode")
+		return buildProgram(o.ctx, tree, "./cmd/kvnode", kvnode)
 	})
 }

@@ -269,7 +269,7 @@ func runBenchmark(o options, benchmark func(options, io.Writer) error, w io.Writ
 	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
 	if o.kvnode == "" {
 		o.kvnode = filepath.Join(o.scratch, "kvnode")
-		if err := runProgram(o.ctx, "go", "build", "-o", o.kvnode, "github.com/sequitur-kv/sequitur/cmd/kvnode"); err != nil {
+		if err := buildProgram(o.ctx, ".", "github.com/sequitur-kv/sequitur/cmd/kvnode", o.kvnode); err != nil {
 			return err
 		}
 	}

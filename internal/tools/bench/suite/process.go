@@ -49,9 +49,21 @@ func commandOutput(c *exec.Cmd) ([]byte, error) {
 
 var errInterrupted = errors.New("interrupted")
 
-// runProgram runs a program and returns an error if it fails. After an interrupt, the error omits the program's output.
+// runProgram runs a program and returns an error if it fails.
 func runProgram(ctx context.Context, program string, args ...string) error {
-	_, err := commandOutput(newInterruptibleCommand(ctx, program, args...))
+	return runCommand(ctx, newInterruptibleCommand(ctx, program, args...))
+}
+
+// buildProgram builds a package of the source tree in dir, with the flags of the image and the release archives.
+func buildProgram(ctx context.Context, dir, pkg, output string) error {
+	c := newInterruptibleCommand(ctx, "go", "-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", output, pkg)
+	c.Env = append(c.Environ(), "CGO_ENABLED=0")
+	return runCommand(ctx, c)
+}
+
+// runCommand runs c and returns an error if it fails. After an interrupt, the error omits the command's output.
+func runCommand(ctx context.Context, c *exec.Cmd) error {
+	_, err := commandOutput(c)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return errInterrupted
 	}

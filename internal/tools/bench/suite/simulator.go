@@ -34,7 +34,7 @@ type scenarioAndSeedCount struct {
 func (s *simulatorBinary) path() string { return filepath.Join(s.dir, "simulate.exe") }
 
 func (s *simulatorBinary) build(ctx context.Context, tree string) error {
-	return runProgram(ctx, "go", "-C", tree, "build", "-o", s.path(), "./cmd/simulate")
+	return buildProgram(ctx, tree, "./cmd/simulate", s.path())
 }
 
 // measureSpeed runs the simulator on one core for a range of seeds. A run that violates an invariant is an error,

@@ -166,7 +166,7 @@ func printTable(o options, w io.Writer) error {
 	fmt.Fprintf(t.progress, "building %s\n", o.base)
 	return checkout.WithTree(o.ctx, o.base, func(tree string) error {
 		t.trees[colBase], t.kvnodes[colBase] = tree, filepath.Join(o.scratch, "earlier-kvnode")
-		if err := runProgram(o.ctx, "go", "-C", tree, "build", "-o", t.kvnodes[colBase], "./cmd/kvnode"); err != nil {
+		if err := buildProgram(o.ctx, tree, "./cmd/kvnode", t.kvnodes[colBase]); err != nil {
 			return err
 		}
 		return t.measureAndPrint(rows, w)
