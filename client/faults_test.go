@@ -15,6 +15,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // hangingTransport simulates a cluster in which the node that receives the first request for x never responds again.
@@ -76,15 +77,6 @@ func TestHungNodeDelaysOneCall(t *testing.T) {
 	}
 }
 
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for begin := time.Now(); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 // TestAge checks that the age of a watch grows while its node is partitioned and while a shard is down.
 func TestAge(t *testing.T) {
 	for name, fault := range map[string]func(t *testing.T) (*storetest.Store, func()){
@@ -113,11 +105,11 @@ func TestAge(t *testing.T) {
 			w := c.Watcher("")
 			go w.Steps(t.Context())(func(client.Step, error) bool { return true })
 			fresh := func() bool { return w.Age() < time.Second }
-			eventually(t, "the first step", fresh)
+			poll.Until(t, "the first step", fresh)
 			begin()
-			eventually(t, "an old watch", func() bool { return w.Age() > 3*time.Second })
+			poll.Until(t, "an old watch", func() bool { return w.Age() > 3*time.Second })
 			store.Heal()
-			eventually(t, "a fresh watch", fresh)
+			poll.Until(t, "a fresh watch", fresh)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 func TestLease(t *testing.T) {
@@ -64,7 +65,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 	defer die()
 	var first *client.Lease
 	var taken client.Entry
-	eventually(t, "a renewal", func() bool {
+	poll.Until(t, "a renewal", func() bool {
 		if first == nil || first.Context().Err() != nil { // a holder that stalls loses its lease
 			var err error
 			first, err = store.Acquire(life, "leader", map[string]string{"name": "<ada>"}, 3*time.Second)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -114,7 +115,7 @@ func TestTwoStores(t *testing.T) {
 	one, other := storetest.Start(t, 1, 1).Nodes, storetest.Start(t, 1, 1).Nodes
 	store := open(t, client.Config{Nodes: []string{one[0].Address, other[0].Address}})
 	var err error
-	eventually(t, "a call to fail", func() bool {
+	poll.Until(t, "a call to fail", func() bool {
 		_, err = store.Get(t.Context(), "x", nil)
 		return err != nil
 	})

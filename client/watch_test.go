@@ -16,6 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // cache is the cache example of docs/store/clients.md, line by line.
@@ -65,11 +66,7 @@ func TestCache(t *testing.T) {
 	want := map[string]string{}
 	check := func() {
 		t.Helper()
-		for late := time.Now().Add(20 * time.Second); !c.has(want); time.Sleep(time.Millisecond) {
-			if time.Now().After(late) {
-				t.Fatalf("the cache has %s, want %v", c.values, want)
-			}
-		}
+		poll.Until(t, fmt.Sprint("the cache to have ", want), func() bool { return c.has(want) })
 	}
 	check()
 	for i, key := range []string{"price/tea", "price/rice", "price/salt", "price/tea"} {

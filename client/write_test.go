@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 func wantErr(t *testing.T, err, want error) {
@@ -88,7 +89,7 @@ func TestExpiringCountersAndSets(t *testing.T) {
 	if expiry("s", client.Insert("s", 1), client.Insert("s", 2, client.TTL(time.Second))).IsZero() {
 		t.Error("the time to live of the second insertion was ignored")
 	}
-	eventually(t, "the set to expire", func() bool {
+	poll.Until(t, "the set to expire", func() bool {
 		exists, err := store.Get(ctx, "s", nil)
 		return err == nil && !exists
 	})
@@ -115,7 +116,7 @@ func TestBothSidesWrite(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.New(t)
 	nodes.Partition(nodes.Nodes[0])
-	eventually(t, "the node to detect the partition", func() bool {
+	poll.Until(t, "the node to detect the partition", func() bool {
 		response, err := http.Get("http://" + nodes.Nodes[0].Address + "/key-value-store-view")
 		wantErr(t, err, nil)
 		defer response.Body.Close()

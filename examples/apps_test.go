@@ -17,12 +17,13 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 const (
 	faultDuration = 3500 * time.Millisecond // nodes consider a peer down after 2 s
-	timeout       = 2 * time.Minute         // for clients and the test; far longer than any fault
+	timeout       = 2 * time.Minute         // for clients; far longer than any fault
 )
 
 // TestUnderFaults runs all applications at once while it injects faults. No call may fail, in particular not with
@@ -193,11 +194,7 @@ func (w *world) awaitProgress() {
 }
 
 func (w *world) await(what string, is func() bool) {
-	for begin := time.Now(); !is() && !w.t.Failed(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(begin) > timeout {
-			w.t.Fatalf("waited in vain for %s", what)
-		}
-	}
+	poll.Until(w.t, what, func() bool { return is() || w.t.Failed() })
 }
 
 // ignoreErr returns nil if err matches expected, and err otherwise.

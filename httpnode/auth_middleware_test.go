@@ -21,6 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // writeClientsFile writes a clients file with one client per permission, each for all keys. It returns the file and
@@ -150,7 +151,7 @@ func TestPrefixes(t *testing.T) {
 	}
 	for _, line := range []string{"client=app method=GET path=/sequitur/backup status=403", "client=app method=PUT path=/key-value-store-view status=403",
 		"client=ann method=PUT path=/key-value-store-view status=400", "path=/sequitur/snapshot status=403 remote=192.0.2.1:1234 prefix=private/"} {
-		waitFor(t, line, func() bool { return strings.Contains(logged.String(), line) })
+		poll.Until(t, line, func() bool { return strings.Contains(logged.String(), line) })
 	}
 }
 
@@ -237,7 +238,7 @@ func TestPeerAuthentication(t *testing.T) {
 				}
 				return
 			}
-			waitFor(t, test.reason, func() bool { return strings.Contains(logged.String(), test.reason) })
+			poll.Until(t, test.reason, func() bool { return strings.Contains(logged.String(), test.reason) })
 			if len(taken) > 0 {
 				t.Error("the machine has got the message")
 			}

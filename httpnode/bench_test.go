@@ -177,8 +177,7 @@ func (w *discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 
 // BenchmarkReplicated writes to one node of a three-node shard, all in one process.
 func BenchmarkReplicated(b *testing.B) {
-	nodes := newCluster(b, 3, Config{})
-	run(b, nodes...)
+	nodes := serveCluster(b, 3, Config{}).Nodes()
 	b.Run("put", func(b *testing.B) {
 		l := newLoad(b, nodes[0].Handler(), rawRequest("PUT", "/key-value-store/key", `{"value":"0123456789","causal-metadata":""}`))
 		b.ResetTimer()

@@ -1,11 +1,15 @@
 package httpnode
 
 import (
-	"context"
 	"net"
-	"sync"
+	"slices"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 )
+
+type testCluster = inproc.Cluster[*Node]
 
 // listen opens a free port.
 func listen(t testing.TB) net.Listener {
@@ -34,55 +38,42 @@ func nodeOnListener(t testing.TB, listener net.Listener, m stateMachine, config 
 	return n
 }
 
-// newListeners opens the ports for a cluster, and returns a configuration with their addresses as the view.
-func newListeners(t testing.TB, count int) (listeners []net.Listener, config Config) {
+// nodeOnSockets returns a node whose connections are plain sockets, to which no faults apply.
+func nodeOnSockets(t testing.TB, at inproc.Place, config Config) *Node {
 	t.Helper()
-	for i := range count {
-		listeners = append(listeners, listen(t))
-		config.Machine.View = append(config.Machine.View, listeners[i].Addr().String())
-	}
-	return listeners, config
+	config.Machine.View = at.View
+	return nodeOnListener(t, at.Port.Listener, nil, config)
 }
 
-// newCluster returns the nodes of one cluster, not yet running.
-func newCluster(t testing.TB, count int, config Config) (nodes []*Node) {
+// nodeWithFaults returns a node whose connections are subject to the faults of its network.
+func nodeWithFaults(t testing.TB, at inproc.Place, config Config) *Node {
 	t.Helper()
-	listeners, view := newListeners(t, count)
-	config.Machine.View = append(config.Machine.View, view.Machine.View...)
-	for _, listener := range listeners {
-		nodes = append(nodes, nodeOnListener(t, listener, nil, config))
-	}
-	return nodes
+	config.Machine.View = slices.Concat(config.Machine.View, at.View)
+	config.Dialer = at.Port
+	return nodeOnListener(t, at.Port, nil, config)
 }
 
-// run runs the nodes and returns when all are ready. stop shuts them down and waits for them, and fails the test if
-// Run returns an error. It is also called at the end of the test.
-func run(t testing.TB, nodes ...*Node) (stop func()) {
+// serveCluster runs nodes with the same configuration on the loopback, and returns them when all are ready.
+func serveCluster(t testing.TB, count int, config Config) *testCluster {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	for _, n := range nodes {
-		running.Go(func() {
-			if err := n.Run(ctx); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	stop = func() {
-		cancel()
-		running.Wait()
-	}
-	t.Cleanup(stop)
-	for _, n := range nodes {
-		<-n.Ready()
-	}
-	return stop
+	return inproc.Start(t, faultnet.Loopback(t), count, func(at inproc.Place) (*Node, error) {
+		return nodeOnSockets(t, at, config), nil
+	})
 }
 
-// serveNode runs a node on a real listener.
+// startInMemory is like serveCluster, but on a network with faults, for a test in a bubble of testing/synctest.
+func startInMemory(t testing.TB, count int, config Config) *testCluster {
+	t.Helper()
+	return inproc.Start(t, faultnet.InMemory(t), count, func(at inproc.Place) (*Node, error) {
+		return nodeWithFaults(t, at, config), nil
+	})
+}
+
+// serveNode runs a node on the loopback. If m is not nil, it replaces the real machine.
 func serveNode(t testing.TB, m stateMachine, config Config) (n *Node, address string) {
 	t.Helper()
-	n = nodeOnListener(t, listen(t), m, config)
-	run(t, n)
+	n = inproc.Start(t, faultnet.Loopback(t), 1, func(at inproc.Place) (*Node, error) {
+		return nodeOnListener(t, at.Port.Listener, m, config), nil
+	}).Nodes()[0]
 	return n, n.Address()
 }

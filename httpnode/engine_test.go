@@ -16,6 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // sent collects the epochs of the messages that an engine sends.
@@ -375,22 +376,23 @@ func TestHandlersConcurrently(t *testing.T) {
 // TestDroppedWriteDidNotRun cancels a write that is waiting for its dependencies. It has not run anywhere, so its
 // outcome must not be reported as unknown.
 func TestDroppedWriteDidNotRun(t *testing.T) {
-	s := newPartitionable(t, 3, core.Config{ShardCount: 1})
-	s.cut.Store(true)
-	token := tokenOf(t, do(s.nodes[1].Handler(), "PUT", "/key-value-store/x", `{"value":1}`))
-	ctx, cancel := context.WithCancel(context.Background())
-	n := s.nodes[0]
-	answer := make(chan *httptest.ResponseRecorder)
-	go func() {
-		body := strings.NewReader(`{"value":2,"causal-metadata":"` + token + `"}`)
-		w := httptest.NewRecorder()
-		n.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, "PUT", "/key-value-store/x", body))
-		answer <- w
-	}()
-	for n.Status().Parked == 0 {
-		time.Sleep(time.Millisecond)
-	}
-	cancel()
-	wantJSON(t, <-answer, 503, `{"error":"Causal dependencies not satisfied; try again later","message":"Error in PUT"}`)
-	wantMetrics(t, n, "indeterminate_total 0", `requests_total{operation="put",outcome="unsatisfied"} 1`)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startInMemory(t, 3, Config{Machine: core.Config{ShardCount: 1}})
+		nodes := cluster.Nodes()
+		cluster.Net.Partition(nodes[0].Address())
+		token := tokenOf(t, do(nodes[1].Handler(), "PUT", "/key-value-store/x", `{"value":1}`))
+		ctx, cancel := context.WithCancel(context.Background())
+		n := nodes[0]
+		answer := make(chan *httptest.ResponseRecorder)
+		go func() {
+			body := strings.NewReader(`{"value":2,"causal-metadata":"` + token + `"}`)
+			w := httptest.NewRecorder()
+			n.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, "PUT", "/key-value-store/x", body))
+			answer <- w
+		}()
+		poll.Until(t, "the write to wait", func() bool { return n.Status().Parked > 0 })
+		cancel()
+		wantJSON(t, <-answer, 503, `{"error":"Causal dependencies not satisfied; try again later","message":"Error in PUT"}`)
+		wantMetrics(t, n, "indeterminate_total 0", `requests_total{operation="put",outcome="unsatisfied"} 1`)
+	})
 }

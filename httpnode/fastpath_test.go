@@ -17,21 +17,25 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 )
 
 // TestKeysUseFastPath checks that key requests and transactions take the fast path, whatever preceded them on the
 // connection.
 func TestKeysUseFastPath(t *testing.T) {
-	n := newCluster(t, 1, Config{})[0]
 	var short atomic.Int64
-	handler := n.handler
-	n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, flushes := w.(http.Flusher); !flushes {
-			short.Add(1)
-		}
-		handler.ServeHTTP(w, r)
-	})
-	run(t, n)
+	n := inproc.Start(t, faultnet.Loopback(t), 1, func(at inproc.Place) (*Node, error) {
+		n := nodeOnSockets(t, at, Config{})
+		handler := n.handler
+		n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if _, flushes := w.(http.Flusher); !flushes {
+				short.Add(1)
+			}
+			handler.ServeHTTP(w, r)
+		})
+		return n, nil
+	}).Nodes()[0]
 	c := connect(t, n.Address())
 	large := `"` + strings.Repeat("x", 100_000) + `"`
 	for _, step := range []struct {

@@ -6,62 +6,17 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
-
-// partitionable is a cluster whose peer messages are dropped while cut is set.
-type partitionable struct {
-	nodes []*Node
-	among []*Node // the nodes to partition; nil: all. Set before the first cut
-	cut   atomic.Bool
-}
-
-// severs reports whether the partition applies to a message from one node to another.
-func (s *partitionable) severs(from string, to *Node) bool {
-	return s.among == nil || slices.Contains(s.among, to) &&
-		slices.ContainsFunc(s.among, func(n *Node) bool { return n.Address() == from })
-}
-
-// severedBody is a request body that aborts while the link is cut.
-type severedBody struct {
-	io.ReadCloser
-	cut func() bool
-}
-
-func (b severedBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	if b.cut() {
-		panic(http.ErrAbortHandler)
-	}
-	return n, err
-}
-
-func newPartitionable(t *testing.T, count int, machine core.Config) *partitionable {
-	t.Helper()
-	s := &partitionable{nodes: newCluster(t, count, Config{Machine: machine})}
-	for _, n := range s.nodes {
-		whole := n.handler
-		n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == peers.Path {
-				from := r.Header.Get(peers.FromHeader)
-				r.Body = severedBody{r.Body, func() bool { return s.cut.Load() && s.severs(from, n) }}
-			}
-			whole.ServeHTTP(w, r)
-		})
-	}
-	run(t, s.nodes...)
-	return s
-}
 
 // flood is a set of concurrent clients that send back-to-back requests to one node.
 type flood struct {
@@ -78,10 +33,11 @@ type flood struct {
 }
 
 // startFlood sends total requests over the given number of connections. request returns the i-th one.
-func startFlood(t *testing.T, node *Node, total, connections int, request func(i int) (method, key, body string)) *flood {
+func startFlood(t *testing.T, network *faultnet.Network, node *Node, total, connections int, request func(i int) (method, key, body string)) *flood {
 	ctx, giveUp := context.WithCancel(context.Background())
 	f := &flood{t: t, node: node, limit: node.config.Machine, giveUp: giveUp, answers: map[string]int{}}
-	f.client.Transport = &http.Transport{MaxIdleConnsPerHost: connections}
+	f.client.Transport = &http.Transport{MaxIdleConnsPerHost: connections, DialContext: network.DialContext}
+	t.Cleanup(f.end)
 	var next atomic.Int64
 	for range connections {
 		f.clients.Go(func() {
@@ -146,18 +102,15 @@ func (f *flood) checkBound() bool {
 	return true
 }
 
-// until polls for a condition. On a timeout, or if too many requests are waiting, it cancels the clients and fails
-// the test.
+// until polls for a condition. It fails the test if too many requests are waiting meanwhile.
 func (f *flood) until(what string, condition func() bool) {
 	f.t.Helper()
-	ticker := time.NewTicker(2 * time.Millisecond)
-	defer ticker.Stop()
-	for deadline := time.Now().Add(20 * time.Second); !condition(); <-ticker.C {
-		if late := time.Now().After(deadline); late || !f.checkBound() {
-			f.end()
-			f.t.Fatalf("the flood does not come to this: %s (too late: %v); %v", what, late, f.answers)
+	poll.Until(f.t, what, func() bool {
+		if !f.checkBound() {
+			f.t.FailNow()
 		}
-	}
+		return condition()
+	})
 }
 
 func (f *flood) untilRefused(count int) {
@@ -204,12 +157,6 @@ func (f *flood) wantNothingLeft() {
 	})
 }
 
-// wantNoLeak checks at the end of the test that no new goroutines remain.
-func wantNoLeak(t *testing.T) {
-	before := goleak.IgnoreCurrent()
-	t.Cleanup(func() { goleak.VerifyNone(t, before) })
-}
-
 // TestFloodOfUncovered floods a node with requests that depend on a write that only its unreachable sibling has. The
 // partition heals at the end.
 func TestFloodOfUncovered(t *testing.T) {
@@ -225,96 +172,100 @@ func TestFloodOfUncovered(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			wantNoLeak(t)
-			test.machine.DependencyWait, test.machine.RetryInterval = time.Minute, 50*time.Millisecond
-			s := newPartitionable(t, 2, test.machine)
-			s.cut.Store(true)
-			token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPathPrefix+"known", `{"value":1}`))
-			value := strings.Repeat("v", valueSize)
-			f := startFlood(t, s.nodes[1], total, test.holds+20, func(i int) (method, key, body string) {
-				switch i % 3 * boolToInt(!test.writesOnly) {
-				case 1:
-					return "GET", "known", `{"causal-metadata":"` + token + `"}`
-				case 2:
-					return "DELETE", "unknown", `{"causal-metadata":"` + token + `"}`
-				default:
-					return "PUT", fmt.Sprint("written-", i), `{"value":"` + value + `","causal-metadata":"` + token + `"}`
+			synctest.Test(t, func(t *testing.T) {
+				test.machine.DependencyWait, test.machine.RetryInterval = time.Minute, 50*time.Millisecond
+				s := startInMemory(t, 2, Config{Machine: test.machine})
+				nodes := s.Nodes()
+				s.Net.Partition(nodes[0].Address())
+				token := tokenOf(t, do(nodes[0].Handler(), "PUT", keyPathPrefix+"known", `{"value":1}`))
+				value := strings.Repeat("v", valueSize)
+				f := startFlood(t, s.Net, nodes[1], total, test.holds+20, func(i int) (method, key, body string) {
+					switch i % 3 * boolToInt(!test.writesOnly) {
+					case 1:
+						return "GET", "known", `{"causal-metadata":"` + token + `"}`
+					case 2:
+						return "DELETE", "unknown", `{"causal-metadata":"` + token + `"}`
+					default:
+						return "PUT", fmt.Sprint("written-", i), `{"value":"` + value + `","causal-metadata":"` + token + `"}`
+					}
+				})
+				f.untilRefused(total / 4)
+				early := inUse()
+				f.untilRefused(total - test.holds)
+				if grown := inUse() - early; grown > 4<<20 {
+					t.Errorf("the node grew by %d bytes while it refused requests with %d", grown, total*valueSize)
 				}
+				if got := nodes[1].engine.snapshotStats(); got.Waiting != test.holds || got.Parked != test.holds {
+					t.Errorf("%d requests wait, %d of them for dependencies; want %d", got.Waiting, got.Parked, test.holds)
+				}
+				wantMetrics(t, nodes[1], fmt.Sprintf("waiting_requests %d", test.holds),
+					fmt.Sprintf(`situations_total{name="%s"} %d`, core.ProbeOverloaded, total-test.holds))
+				s.Net.Heal()
+				f.clients.Wait()
+				f.wantAll(total, total-test.holds, func(answer string) bool {
+					return answer == "GET 200" || answer == "PUT 201" || answer == "DELETE 404"
+				})
+				f.wantNothingLeft()
 			})
-			f.untilRefused(total / 4)
-			early := inUse()
-			f.untilRefused(total - test.holds)
-			if grown := inUse() - early; grown > 4<<20 {
-				t.Errorf("the node grew by %d bytes while it refused requests with %d", grown, total*valueSize)
-			}
-			if got := s.nodes[1].engine.snapshotStats(); got.Waiting != test.holds || got.Parked != test.holds {
-				t.Errorf("%d requests wait, %d of them for dependencies; want %d", got.Waiting, got.Parked, test.holds)
-			}
-			wantMetrics(t, s.nodes[1], fmt.Sprintf("waiting_requests %d", test.holds),
-				fmt.Sprintf(`situations_total{name="%s"} %d`, core.ProbeOverloaded, total-test.holds))
-			s.cut.Store(false)
-			f.clients.Wait()
-			f.wantAll(total, total-test.holds, func(answer string) bool {
-				return answer == "GET 200" || answer == "PUT 201" || answer == "DELETE 404"
-			})
-			f.wantNothingLeft()
-			f.end()
 		})
 	}
 }
 
 // TestFloodOfUnsatisfied is like TestFloodOfUncovered, but the requests time out before the partition heals.
 func TestFloodOfUnsatisfied(t *testing.T) {
-	wantNoLeak(t)
-	const total = 1000
-	s := newPartitionable(t, 2, core.Config{MaxWaiting: 50, MaxWaitingBytes: 1 << 20, DependencyWait: 200 * time.Millisecond})
-	s.cut.Store(true)
-	token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPathPrefix+"known", `{"value":1}`))
-	f := startFlood(t, s.nodes[1], total, 80, func(i int) (method, key, body string) {
-		if i%2 == 0 {
-			return "GET", "known", `{"causal-metadata":"` + token + `"}`
+	synctest.Test(t, func(t *testing.T) {
+		const total = 1000
+		s := startInMemory(t, 2, Config{Machine: core.Config{MaxWaiting: 50, MaxWaitingBytes: 1 << 20, DependencyWait: 200 * time.Millisecond}})
+		nodes := s.Nodes()
+		s.Net.Partition(nodes[0].Address())
+		token := tokenOf(t, do(nodes[0].Handler(), "PUT", keyPathPrefix+"known", `{"value":1}`))
+		f := startFlood(t, s.Net, nodes[1], total, 80, func(i int) (method, key, body string) {
+			if i%2 == 0 {
+				return "GET", "known", `{"causal-metadata":"` + token + `"}`
+			}
+			return "PUT", fmt.Sprint("written-", i), `{"value":1,"causal-metadata":"` + token + `"}`
+		})
+		f.untilRefused(1)
+		f.clients.Wait()
+		if f.refused > total-50 {
+			t.Errorf("%d requests refused: fewer than 50 waited", f.refused)
 		}
-		return "PUT", fmt.Sprint("written-", i), `{"value":1,"causal-metadata":"` + token + `"}`
+		f.wantAll(total, f.refused, func(answer string) bool {
+			return strings.HasPrefix(answer, `503 1 {"error":"Causal dependencies not satisfied; try again later",`)
+		})
+		f.wantNothingLeft()
 	})
-	f.untilRefused(1)
-	f.clients.Wait()
-	if f.refused > total-50 {
-		t.Errorf("%d requests refused: fewer than 50 waited", f.refused)
-	}
-	f.wantAll(total, f.refused, func(answer string) bool {
-		return strings.HasPrefix(answer, `503 1 {"error":"Causal dependencies not satisfied; try again later",`)
-	})
-	f.wantNothingLeft()
-	f.end()
 }
 
 // TestFloodOfForwarded floods a node with requests for a key of an unreachable shard, until the clients disconnect.
 func TestFloodOfForwarded(t *testing.T) {
-	wantNoLeak(t)
-	const total, holds = 1000, 40
-	s := newPartitionable(t, 4, core.Config{
-		ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
-	})
-	node := s.nodes[0]
-	foreign, _ := foreignKey(t, node)
-	s.cut.Store(true)
-	f := startFlood(t, node, total, holds+20, func(i int) (method, key, body string) {
-		if i%2 == 0 {
-			return "GET", foreign, ""
+	synctest.Test(t, func(t *testing.T) {
+		const total, holds = 1000, 40
+		s := startInMemory(t, 4, Config{Machine: core.Config{
+			ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
+		}})
+		nodes := s.Nodes()
+		node := nodes[0]
+		foreign, _ := foreignKey(t, node)
+		s.Net.Partition(node.Address())
+		f := startFlood(t, s.Net, node, total, holds+20, func(i int) (method, key, body string) {
+			if i%2 == 0 {
+				return "GET", foreign, ""
+			}
+			return "PUT", foreign, `{"value":"` + strings.Repeat("v", 4<<10) + `"}`
+		})
+		f.untilRefused(total - holds)
+		if got := node.engine.snapshotStats(); got.Waiting != holds || got.Outstanding < holds || got.Parked != 0 {
+			t.Errorf("%+v; want %d requests to wait for another shard", got.Stats, holds)
 		}
-		return "PUT", foreign, `{"value":"` + strings.Repeat("v", 4<<10) + `"}`
+		f.end()
+		f.wantAll(total, total-holds, func(answer string) bool { return answer == "given up" })
+		f.wantNothingLeft()
+		s.Net.Heal()
+		if w := do(node.Handler(), "GET", keyPathPrefix+foreign, ""); w.Code != 200 {
+			t.Errorf("GET afterwards: %d %s", w.Code, w.Body)
+		}
 	})
-	f.untilRefused(total - holds)
-	if got := node.engine.snapshotStats(); got.Waiting != holds || got.Outstanding < holds || got.Parked != 0 {
-		t.Errorf("%+v; want %d requests to wait for another shard", got.Stats, holds)
-	}
-	f.end()
-	f.wantAll(total, total-holds, func(answer string) bool { return answer == "given up" })
-	f.wantNothingLeft()
-	s.cut.Store(false)
-	if w := do(node.Handler(), "GET", keyPathPrefix+foreign, ""); w.Code != 200 {
-		t.Errorf("GET afterwards: %d %s", w.Code, w.Body)
-	}
 }
 
 // foreignKey writes a key that is not in the shard of n, and returns the key and its shard.
@@ -340,61 +291,65 @@ func foreignKey(t *testing.T, n *Node) (key, shard string) {
 // TestFloodAtOwner has two nodes forward writes that no owner can apply yet, because each owner lacks a write of the
 // other. An owner's limit is lower than that of the two senders combined.
 func TestFloodAtOwner(t *testing.T) {
-	wantNoLeak(t)
-	const total, holds = 400, 30
-	s := newPartitionable(t, 4, core.Config{
-		ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
-		DependencyWait: time.Minute, RetryInterval: 50 * time.Millisecond,
-		HeartbeatInterval: 15 * time.Second, // or the owners would notice the cut, and relay their messages around it
-	})
-	key, shard := foreignKey(t, s.nodes[0])
-	var senders []*Node
-	for _, n := range s.nodes {
-		if n.Status().Shard == shard {
-			s.among = append(s.among, n)
-		} else {
-			senders = append(senders, n)
+	synctest.Test(t, func(t *testing.T) {
+		const total, holds = 400, 30
+		s := startInMemory(t, 4, Config{Machine: core.Config{
+			ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
+			DependencyWait: time.Minute, RetryInterval: 50 * time.Millisecond,
+			HeartbeatInterval: 15 * time.Second, // or the owners would notice the cut, and relay their messages around it
+		}})
+		nodes := s.Nodes()
+		key, shard := foreignKey(t, nodes[0])
+		var owners, senders []*Node
+		for _, n := range nodes {
+			if n.Status().Shard == shard {
+				owners = append(owners, n)
+			} else {
+				senders = append(senders, n)
+			}
 		}
-	}
-	s.cut.Store(true)
-	var tokens []string
-	for i, owner := range s.among {
-		tokens = append(tokens, tokenOf(t, do(owner.Handler(), "PUT", keyPathPrefix+key, fmt.Sprintf(`{"value":%d}`, i))))
-	}
-	body := `{"value":"` + strings.Repeat("v", 4<<10) + `","causal-metadata":"` + strings.Join(tokens, ",") + `"}`
-	var floods []*flood
-	for _, n := range senders {
-		floods = append(floods, startFlood(t, n, total, holds+20, func(int) (method, _, _ string) { return "PUT", key, body }))
-	}
-	refused := func() (count int) {
+		held := faultnet.Link{Held: true}
+		s.Net.SetLink(owners[0].Address(), owners[1].Address(), held)
+		s.Net.SetLink(owners[1].Address(), owners[0].Address(), held)
+		var tokens []string
+		for i, owner := range owners {
+			tokens = append(tokens, tokenOf(t, do(owner.Handler(), "PUT", keyPathPrefix+key, fmt.Sprintf(`{"value":%d}`, i))))
+		}
+		body := `{"value":"` + strings.Repeat("v", 4<<10) + `","causal-metadata":"` + strings.Join(tokens, ",") + `"}`
+		var floods []*flood
+		for _, n := range senders {
+			floods = append(floods, startFlood(t, s.Net, n, total, holds+20, func(int) (method, _, _ string) { return "PUT", key, body }))
+		}
+		refused := func() (count int) {
+			for _, f := range floods {
+				f.mu.Lock()
+				count += f.refused
+				f.mu.Unlock()
+			}
+			return count
+		}
+		// A request may wait at both owners, if its sender has found the first one slow.
+		fullest := func() int {
+			return max(owners[0].engine.snapshotStats().Parked, owners[1].engine.snapshotStats().Parked)
+		}
+		floods[0].until("a full owner", func() bool { return fullest() >= holds })
+		time.Sleep(time.Second) // the other requests are refused meanwhile
+		synctest.Wait()
+		waiting := senders[0].engine.snapshotStats().Waiting + senders[1].engine.snapshotStats().Waiting
+		if fullest() != holds || waiting < holds || refused()+waiting != 2*total {
+			t.Errorf("%d requests wait at an owner, want %d; of %d requests, %d wait and %d are refused",
+				fullest(), holds, 2*total, waiting, refused())
+		}
+		s.Net.Heal()
+		answers := 0
 		for _, f := range floods {
-			f.mu.Lock()
-			count += f.refused
-			f.mu.Unlock()
+			f.clients.Wait()
+			answers += f.answers["PUT 200"]
+			f.wantAll(total, f.refused, func(answer string) bool { return answer == "PUT 200" })
+			f.wantNothingLeft()
 		}
-		return count
-	}
-	fits := func(n *Node) bool { return n.engine.snapshotStats().Parked <= holds }
-	parked := 0 // at one owner, unless the senders have found it slow and tried the other
-	floods[0].until("all refused that do not fit", func() bool {
-		parked = s.among[0].engine.snapshotStats().Parked + s.among[1].engine.snapshotStats().Parked
-		return refused()+parked == 2*total && parked >= holds || !fits(s.among[0]) || !fits(s.among[1])
+		if answers != waiting {
+			t.Errorf("%d writes succeeded, want %d", answers, waiting)
+		}
 	})
-	for _, owner := range s.among {
-		if !fits(owner) {
-			t.Errorf("%d requests wait at an owner, at most %d may", owner.engine.snapshotStats().Parked, holds)
-		}
-	}
-	s.cut.Store(false)
-	answers := 0
-	for _, f := range floods {
-		f.clients.Wait()
-		answers += f.answers["PUT 200"]
-		f.wantAll(total, f.refused, func(answer string) bool { return answer == "PUT 200" })
-		f.wantNothingLeft()
-		f.end()
-	}
-	if answers != parked {
-		t.Errorf("%d writes succeeded, want %d", answers, parked)
-	}
 }

@@ -4,9 +4,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 func TestProgressIsReported(t *testing.T) {
@@ -24,26 +26,29 @@ func TestProgressIsReported(t *testing.T) {
 
 // TestLastingLag lets a node drop replicated values, as if its memory were full.
 func TestLastingLag(t *testing.T) {
-	nodes, _ := faultyCluster(t, nil)
-	writer, behind := nodes[0], nodes[2]
-	setMemory := func(state core.MemoryPressure) {
-		behind.engine.mu.Lock()
-		defer behind.engine.mu.Unlock()
-		behind.engine.memory.state = state
-	}
-	isMarked := func(n *faultyNode, path string) bool {
-		return do(n.Handler(), "GET", path, "").Header().Get(laggingHeader) == "true"
-	}
-	setMemory(core.MemoryFull)
-	if w := do(writer.Handler(), "PUT", keyPathPrefix+"k", `{"value":1}`); w.Code != http.StatusCreated {
-		t.Fatalf("%d %s", w.Code, w.Body)
-	}
-	behind.wantProblem(t, ProblemStatus{Kind: core.ProblemLag, Member: behind.Address(), Text: "so its reads may be stale"})
-	for _, path := range []string{keyPathPrefix + "k", nodesPath} {
-		if !isMarked(behind, path) || isMarked(writer, path) {
-			t.Errorf("%s: only the node that lags must set %s", path, laggingHeader)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, nil)
+		writer, behind := nodes[0], nodes[2]
+		setMemory := func(state core.MemoryPressure) {
+			behind.engine.mu.Lock()
+			defer behind.engine.mu.Unlock()
+			behind.engine.memory.state = state
 		}
-	}
-	setMemory(core.MemoryFree)
-	waitFor(t, "the end of the lag", func() bool { return behind.Status().Lag == 0 && !isMarked(behind, nodesPath) })
+		isMarked := func(n *faultyNode, path string) bool {
+			return do(n.Handler(), "GET", path, "").Header().Get(laggingHeader) == "true"
+		}
+		setMemory(core.MemoryFull)
+		if w := do(writer.Handler(), "PUT", keyPathPrefix+"k", `{"value":1}`); w.Code != http.StatusCreated {
+			t.Fatalf("%d %s", w.Code, w.Body)
+		}
+		behind.wantProblem(t, ProblemStatus{Kind: core.ProblemLag, Member: behind.Address(), Text: "so its reads may be stale"})
+		for _, path := range []string{keyPathPrefix + "k", nodesPath} {
+			if !isMarked(behind, path) || isMarked(writer, path) {
+				t.Errorf("%s: only the node that lags must set %s", path, laggingHeader)
+			}
+		}
+		setMemory(core.MemoryFree)
+		poll.Until(t, "the end of the lag", func() bool { return behind.Status().Lag == 0 && !isMarked(behind, nodesPath) })
+	})
 }

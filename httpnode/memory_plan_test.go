@@ -1,16 +1,14 @@
 package httpnode
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -19,6 +17,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // limitFor returns the memory limit whose threshold leaves the given number of MiB for data.
@@ -27,23 +28,29 @@ func limitFor(threshold uint64) uint64 { return memoryBase + (idleHeapBytes+thre
 // largeValue takes a sixteenth of a MiB in a store.
 var largeValue = `"` + strings.Repeat("v", 60_000) + `"`
 
-// limitedCluster returns in-memory nodes with the given limits, which authenticate each other. They share the heap of
-// the test, so they do not measure it.
-func limitedCluster(t *testing.T, shards int, configure func(i int, c *Config), limits ...uint64) (nodes []*Node) {
+// limitedCluster returns a cluster of in-memory nodes with the given limits, which authenticate each other. They share
+// the heap of the test, so they do not measure it.
+func limitedCluster(t *testing.T, network *faultnet.Network, shards int, configure func(i int, c *Config), limits ...uint64) *testCluster {
 	t.Helper()
-	listeners, shared := newListeners(t, len(limits))
-	shared.Machine.ShardCount, shared.Machine.Volatile, shared.Machine.HeartbeatInterval = shards, true, 50*time.Millisecond
-	shared.Stop, shared.Doors = ShutdownConfig{Within: 50 * time.Millisecond}, Security{Secret: auth.NewSecret()}
-	for i, listener := range listeners {
-		config := shared
-		if config.MaxMemory = limits[i]; configure != nil {
-			configure(i, &config)
+	security := Security{Secret: auth.NewSecret()}
+	return inproc.New(t, network, len(limits), func(at inproc.Place) (*Node, error) {
+		config := Config{Machine: core.Config{ShardCount: shards, Volatile: true}, Doors: security, MaxMemory: limits[at.Index]}
+		if configure != nil {
+			configure(at.Index, &config)
 		}
-		n := nodeOnListener(t, listener, nil, config)
+		n := nodeWithFaults(t, at, config)
 		n.engine.memory = newMemoryMonitor(0)
-		nodes = append(nodes, n)
-	}
-	return nodes
+		return n, nil
+	})
+}
+
+// startLimited starts a limitedCluster on a network of its own, and waits until it is ready.
+func startLimited(t *testing.T, shards int, limits ...uint64) *testCluster {
+	t.Helper()
+	cluster := limitedCluster(t, faultnet.InMemory(t), shards, nil, limits...)
+	cluster.Start()
+	cluster.WaitReady()
+	return cluster
 }
 
 // fill writes the given number of MiB.
@@ -63,40 +70,45 @@ func reshard(n *Node, count int) (status int, body string) {
 
 func TestReshardChecksMemory(t *testing.T) {
 	t.Parallel()
-	nodes := limitedCluster(t, 2, nil, 0, limitFor(13), limitFor(10), limitFor(13))
-	run(t, nodes...)
-	fill(t, nodes[0], 12)
-	epoch := nodes[0].Status().Epoch
-	want := nodes[2].Address() + " would need 16 MiB for its data, but has room for 12 MiB at its limit of 45 MiB. Restart it with --max-memory 64MiB"
-	if status, body := reshard(nodes[0], 1); status != http.StatusBadRequest || !strings.Contains(body, want) || nodes[0].Status().Epoch != epoch {
-		t.Errorf("a reshard that does not fit: %d %s", status, body)
-	}
-	for i := range 16 * 3 {
-		do(nodes[0].Handler(), "DELETE", fmt.Sprintf("%sk%d?w=all", keyPathPrefix, i), "")
-	}
-	if status, body := reshard(nodes[0], 1); status != http.StatusOK {
-		t.Errorf("a reshard to 90%% of the threshold: %d %s", status, body)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startLimited(t, 2, 0, limitFor(13), limitFor(10), limitFor(13)).Nodes()
+		fill(t, nodes[0], 12)
+		epoch := nodes[0].Status().Epoch
+		want := nodes[2].Address() + " would need 16 MiB for its data, but has room for 12 MiB at its limit of 45 MiB. Restart it with --max-memory 64MiB"
+		if status, body := reshard(nodes[0], 1); status != http.StatusBadRequest || !strings.Contains(body, want) || nodes[0].Status().Epoch != epoch {
+			t.Errorf("a reshard that does not fit: %d %s", status, body)
+		}
+		for i := range 16 * 3 {
+			do(nodes[0].Handler(), "DELETE", fmt.Sprintf("%sk%d?w=all", keyPathPrefix, i), "")
+		}
+		if status, body := reshard(nodes[0], 1); status != http.StatusOK {
+			t.Errorf("a reshard to 90%% of the threshold: %d %s", status, body)
+		}
+	})
 }
 
 func TestAddMemberChecksMemory(t *testing.T) {
 	t.Parallel()
-	nodes := limitedCluster(t, 1, nil, 0, 0)
-	run(t, nodes...)
-	fill(t, nodes[0], 8)
-	for threshold, want := range map[uint64]int{7: http.StatusBadRequest, 9: http.StatusOK} {
-		joining := limitedCluster(t, 0, func(_ int, c *Config) {
-			c.Machine.View, c.Doors = []string{nodes[0].Address()}, nodes[0].config.Doors
-		}, limitFor(threshold))[0]
-		run(t, joining)
-		waitFor(t, "the new member", func() bool {
-			return nodes[0].engine.currentConfiguration().MemberOf(joining.engine.snapshotStats().life) >= 0
-		})
-		w := do(nodes[0].Handler(), "PUT", "/key-value-store-shard/add-member/1", fmt.Sprintf(`{"socket-address":%q}`, joining.Address()))
-		if w.Code != want || want != http.StatusOK && !strings.Contains(w.Body.String(), joining.Address()+" would need 12 MiB") {
-			t.Errorf("with a threshold of %d MiB: %d %s", threshold, w.Code, w.Body)
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startLimited(t, 1, 0, 0)
+		nodes := cluster.Nodes()
+		fill(t, nodes[0], 8)
+		for threshold, want := range map[uint64]int{7: http.StatusBadRequest, 9: http.StatusOK} {
+			newcomers := limitedCluster(t, cluster.Net, 0, func(_ int, c *Config) {
+				c.Machine.View, c.Doors = []string{nodes[0].Address()}, nodes[0].config.Doors
+			}, limitFor(threshold))
+			newcomers.Start()
+			newcomers.WaitReady()
+			joining := newcomers.Nodes()[0]
+			poll.Until(t, "the new member", func() bool {
+				return nodes[0].engine.currentConfiguration().MemberOf(joining.engine.snapshotStats().life) >= 0
+			})
+			w := do(nodes[0].Handler(), "PUT", "/key-value-store-shard/add-member/1", fmt.Sprintf(`{"socket-address":%q}`, joining.Address()))
+			if w.Code != want || want != http.StatusOK && !strings.Contains(w.Body.String(), joining.Address()+" would need 12 MiB") {
+				t.Errorf("with a threshold of %d MiB: %d %s", threshold, w.Code, w.Body)
+			}
 		}
-	}
+	})
 }
 
 func TestFullShardAcceptsAReplicaOfTheSameSize(t *testing.T) {
@@ -128,13 +140,14 @@ func TestDemandsOfReshard(t *testing.T) {
 		"it exceeds it by less":                               {12, `Resharding done`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			limit := limitFor(test.threshold)
-			nodes := limitedCluster(t, 2, nil, limit, limit, limit, limit, limit, limit)
-			run(t, nodes...)
-			fill(t, nodes[0], 16)
-			if _, body := reshard(nodes[0], 3); !regexp.MustCompile(test.want).MatchString(body) {
-				t.Errorf("got %s, want %s", body, test.want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				limit := limitFor(test.threshold)
+				nodes := startLimited(t, 2, limit, limit, limit, limit, limit, limit).Nodes()
+				fill(t, nodes[0], 16)
+				if _, body := reshard(nodes[0], 3); !regexp.MustCompile(test.want).MatchString(body) {
+					t.Errorf("got %s, want %s", body, test.want)
+				}
+			})
 		})
 	}
 }
@@ -170,30 +183,24 @@ func restoredLog(t *testing.T, mebibytes int) Log {
 // TestRestoreChecksMemory restores a backup that is too large for one member, and then removes that member.
 func TestRestoreChecksMemory(t *testing.T) {
 	t.Parallel()
-	nodes := limitedCluster(t, 1, func(i int, c *Config) {
-		if i == 0 {
-			c.Log, c.Machine.Volatile = restoredLog(t, 8), false
-		}
-	}, 0, limitFor(9), limitFor(7))
-	restoring, small := nodes[0], nodes[2]
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
-	running.Go(func() {
-		if err := restoring.Run(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	run(t, nodes[1:]...)
-	waitFor(t, "the problem", func() bool {
-		return slices.ContainsFunc(restoring.Status().Problems, func(p ProblemStatus) bool {
-			return p.Kind == problemRestoreTooLarge && strings.Contains(p.Text, small.Address()+" would need 12 MiB") && !strings.Contains(p.Text, "other node")
+	synctest.Test(t, func(t *testing.T) {
+		cluster := limitedCluster(t, faultnet.InMemory(t), 1, func(i int, c *Config) {
+			if i == 0 {
+				c.Log, c.Machine.Volatile = restoredLog(t, 8), false
+			}
+		}, 0, limitFor(9), limitFor(7))
+		cluster.Start()
+		nodes := cluster.Nodes()
+		restoring, small := nodes[0], nodes[2]
+		poll.Until(t, "the problem", func() bool {
+			return slices.ContainsFunc(restoring.Status().Problems, func(p ProblemStatus) bool {
+				return p.Kind == problemRestoreTooLarge && strings.Contains(p.Text, small.Address()+" would need 12 MiB") && !strings.Contains(p.Text, "other node")
+			})
 		})
+		if s := restoring.Status(); s.Restored > 0 || small.Status().Keys > 0 || !strings.Contains(s.Unready, "does not fit into memory") {
+			t.Errorf("the restore must wait, and say why: %+v", s)
+		}
+		do(restoring.Handler(), "DELETE", "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, small.Address()))
+		poll.Until(t, "the restore", func() bool { return restoring.Status().ToRestore == 0 && nodes[1].Status().Keys == 16*8 })
 	})
-	if s := restoring.Status(); s.Restored > 0 || small.Status().Keys > 0 || !strings.Contains(s.Unready, "does not fit into memory") {
-		t.Errorf("the restore must wait, and say why: %+v", s)
-	}
-	do(restoring.Handler(), "DELETE", "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, small.Address()))
-	waitFor(t, "the restore", func() bool { return restoring.Status().ToRestore == 0 && nodes[1].Status().Keys == 16*8 })
 }

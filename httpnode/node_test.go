@@ -8,15 +8,18 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // realNode returns a one-node cluster with the real machine.
@@ -143,130 +146,133 @@ func TestConfigCheck(t *testing.T) {
 
 // TestRun runs two nodes over HTTP and stops one in the middle of a request.
 func TestRun(t *testing.T) {
-	nodes := newCluster(t, 2, Config{})
-	stop := run(t, nodes...)
-	client := http.Client{Transport: &http.Transport{}}
-	defer client.CloseIdleConnections()
-	ask := func(node int, method, path, body string) (int, string) {
-		r, err := http.NewRequestWithContext(context.Background(), method, "http://"+nodes[node].Address()+path, strings.NewReader(body))
-		if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := startInMemory(t, 2, Config{})
+		nodes := cluster.Nodes()
+		client := http.Client{Transport: &http.Transport{DialContext: cluster.Net.DialContext}}
+		defer client.CloseIdleConnections()
+		ask := func(node int, method, path, body string) (int, string) {
+			r, err := http.NewRequestWithContext(context.Background(), method, "http://"+nodes[node].Address()+path, strings.NewReader(body))
+			if err != nil {
+				t.Fatal(err)
+			}
+			w, err := client.Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer w.Body.Close()
+			text, err := io.ReadAll(w.Body)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return w.StatusCode, string(text)
+		}
+		_, text := ask(0, "PUT", "/key-value-store/x", `{"value":1}`)
+		var put struct {
+			Token string `json:"causal-metadata"`
+		}
+		if err := json.Unmarshal([]byte(text), &put); err != nil {
 			t.Fatal(err)
 		}
-		w, err := client.Do(r)
+		if status, text := ask(1, "GET", "/key-value-store/x", `{"causal-metadata":"`+put.Token+`"}`); status != 200 {
+			t.Errorf("GET at the other node: %d %s", status, text)
+		}
+		begin := time.Now()
+		cluster.Stop()
+		if took := time.Since(begin); took > 2*time.Second {
+			t.Errorf("stopping took %v", took)
+		}
+	})
+}
+
+// fakeInMemory runs a node with the machine m, in a bubble of testing/synctest.
+func fakeInMemory(t *testing.T, m stateMachine) (*Node, *testCluster) {
+	t.Helper()
+	cluster := inproc.Start(t, faultnet.InMemory(t), 1, func(at inproc.Place) (*Node, error) {
+		return nodeOnListener(t, at.Port, m, Config{}), nil
+	})
+	return cluster.Nodes()[0], cluster
+}
+
+// TestStopWithRequestWaiting stops a node while a request is waiting for a response that never comes.
+func TestStopWithRequestWaiting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		waiting := make(chan struct{})
+		m := &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
+			if input.Kind == core.InputRequest {
+				close(waiting)
+			}
+		}}
+		n, cluster := fakeInMemory(t, m)
+		var stopping sync.WaitGroup
+		stopping.Go(func() {
+			<-waiting
+			cluster.Stop()
+		})
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: cluster.Net.DialContext}}
+		begin := time.Now()
+		w, err := client.Get("http://" + n.Address() + "/key-value-store/x")
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer w.Body.Close()
 		text, err := io.ReadAll(w.Body)
-		if err != nil {
-			t.Fatal(err)
+		if want := `{"error":"The request was canceled; try again later","code":"unavailable","message":"Error in GET"}`; w.StatusCode != 503 || string(text) != want || err != nil {
+			t.Errorf("%d %s %v", w.StatusCode, text, err)
 		}
-		return w.StatusCode, string(text)
-	}
-	_, text := ask(0, "PUT", "/key-value-store/x", `{"value":1}`)
-	var put struct {
-		Token string `json:"causal-metadata"`
-	}
-	if err := json.Unmarshal([]byte(text), &put); err != nil {
-		t.Fatal(err)
-	}
-	if status, text := ask(1, "GET", "/key-value-store/x", `{"causal-metadata":"`+put.Token+`"}`); status != 200 {
-		t.Errorf("GET at the other node: %d %s", status, text)
-	}
-	begin := time.Now()
-	stop()
-	if took := time.Since(begin); took > 2*time.Second {
-		t.Errorf("stopping took %v", took)
-	}
-}
-
-// TestStopWithRequestWaiting stops a node while a request is waiting for a response that never comes.
-func TestStopWithRequestWaiting(t *testing.T) {
-	waiting := make(chan struct{})
-	m := &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
-		if input.Kind == core.InputRequest {
-			close(waiting)
+		stopping.Wait()
+		if took := time.Since(begin); took > 2*time.Second {
+			t.Errorf("stopping took %v", took)
 		}
-	}}
-	n := nodeOnListener(t, listen(t), m, Config{})
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	<-n.Ready()
-	go func() {
-		<-waiting
-		stop()
-	}()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	begin := time.Now()
-	w, err := client.Get("http://" + n.Address() + "/key-value-store/x")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Body.Close()
-	text, err := io.ReadAll(w.Body)
-	if want := `{"error":"The request was canceled; try again later","code":"unavailable","message":"Error in GET"}`; w.StatusCode != 503 || string(text) != want || err != nil {
-		t.Errorf("%d %s %v", w.StatusCode, text, err)
-	}
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	if took := time.Since(begin); took > 2*time.Second {
-		t.Errorf("stopping took %v", took)
-	}
+	})
 }
 
 // TestStopFinishesRequests stops a node while a request is waiting for a peer, which then replies over a new
 // connection.
 func TestStopFinishesRequests(t *testing.T) {
-	waiting := make(chan core.RequestID, 1)
-	var id core.RequestID
-	m := &fakeMachine{onStep: func(input core.Input, out *core.Output) {
-		switch input.Kind {
-		case core.InputRequest:
-			id = input.Request.ID
-			waiting <- id
-		case core.InputMessage:
-			out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusNotFound, Token: []byte("T")})
-		}
-	}}
-	n := nodeOnListener(t, listen(t), m, Config{})
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	<-n.Ready()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	var text []byte
-	var request sync.WaitGroup
-	request.Go(func() {
-		w, err := client.Get("http://" + n.Address() + "/key-value-store/x")
+	synctest.Test(t, func(t *testing.T) {
+		waiting := make(chan core.RequestID, 1)
+		var id core.RequestID
+		m := &fakeMachine{onStep: func(input core.Input, out *core.Output) {
+			switch input.Kind {
+			case core.InputRequest:
+				id = input.Request.ID
+				waiting <- id
+			case core.InputMessage:
+				out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusNotFound, Token: []byte("T")})
+			}
+		}}
+		n, cluster := fakeInMemory(t, m)
+		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: cluster.Net.DialContext}}
+		var text []byte
+		var request sync.WaitGroup
+		request.Go(func() {
+			w, err := client.Get("http://" + n.Address() + "/key-value-store/x")
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer w.Body.Close()
+			if text, err = io.ReadAll(w.Body); err != nil {
+				t.Error(err)
+			}
+		})
+		<-waiting
+		var stopping sync.WaitGroup
+		stopping.Go(cluster.Stop)
+		poll.Until(t, "the node to drain", n.draining.Load)
+		body, _ := peers.AppendFrame(nil, heartbeat(1))
+		w, err := client.Post("http://"+n.Address()+peers.Path, "", bytes.NewReader(body))
 		if err != nil {
-			t.Error(err)
-			return
+			t.Fatal(err)
 		}
-		defer w.Body.Close()
-		if text, err = io.ReadAll(w.Body); err != nil {
-			t.Error(err)
+		w.Body.Close()
+		request.Wait()
+		if want := `{"error":"Key does not exist","code":"not-found","message":"Error in GET","doesExist":false,"causal-metadata":"T"}`; string(text) != want {
+			t.Errorf("the request in flight got %s", text)
 		}
+		stopping.Wait()
 	})
-	<-waiting
-	stop()
-	for !n.draining.Load() {
-		runtime.Gosched()
-	}
-	body, _ := peers.AppendFrame(nil, heartbeat(1))
-	w, err := client.Post("http://"+n.Address()+peers.Path, "", bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.Body.Close()
-	request.Wait()
-	if want := `{"error":"Key does not exist","code":"not-found","message":"Error in GET","doesExist":false,"causal-metadata":"T"}`; string(text) != want {
-		t.Errorf("the request in flight got %s", text)
-	}
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
 }
 
 func TestRunCannotListen(t *testing.T) {

@@ -20,6 +20,9 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -156,26 +159,26 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 func TestDescribedResponses(t *testing.T) {
 	tier.Slow(t)
 	limits := apitest.SizeLimits{KeyLength: 50, ValueSize: 10_000}
-	listeners, config := newListeners(t, 6)
-	config.Machine.ShardCount, config.MaxKeyLength, config.MaxValueSize = 2, limits.KeyLength, limits.ValueSize
-	addresses := slices.Sorted(slices.Values(config.Machine.View))
-	config.Machine.View = addresses
-	var nodes []*Node
-	var urls []string
-	for i, listener := range listeners {
-		own := config
-		if listener.Addr().String() == addresses[0] { // a backup needs a disk
-			log, err := disk.Open(t.TempDir(), disk.Options{})
+	dir := t.TempDir()
+	cluster := inproc.Start(t, faultnet.Loopback(t), 6, func(at inproc.Place) (*Node, error) {
+		config := Config{Machine: core.Config{ShardCount: 2}, MaxKeyLength: limits.KeyLength, MaxValueSize: limits.ValueSize}
+		slices.Sort(at.View)
+		if at.Address == at.View[0] { // a backup needs a disk
+			log, err := disk.Open(dir, disk.Options{})
 			if err != nil {
-				t.Fatal(err)
+				return nil, err
 			}
-			own.Log = log
+			config.Log = log
 		}
-		nodes, urls = append(nodes, nodeOnListener(t, listener, nil, own)), append(urls, "http://"+addresses[i])
+		return nodeOnSockets(t, at, config), nil
+	})
+	addresses := slices.Sorted(slices.Values(cluster.Addresses))
+	var urls []string
+	for _, address := range addresses {
+		urls = append(urls, "http://"+address)
 	}
-	run(t, nodes...)
-	for _, n := range nodes {
-		waitFor(t, "all members", func() bool {
+	for _, n := range cluster.Nodes() {
+		poll.Until(t, "all members", func() bool {
 			s := n.Status()
 			return s.Unready == "" && !slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return !m.Up })
 		})

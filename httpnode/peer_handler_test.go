@@ -17,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -103,7 +104,7 @@ func TestCloseDelivers(t *testing.T) {
 	sendTo(n.transport, server.Listener.Addr().String(), heartbeat(2))
 	closed := make(chan error, 1)
 	go func() { closed <- n.Close() }()
-	waitFor(t, "the machine to stop", func() bool { return n.engine.err() != nil })
+	poll.Until(t, "the machine to stop", func() bool { return n.engine.err() != nil })
 	time.Sleep(flushTime / 10) // the transport is closed next
 	close(leave)
 	if err := <-closed; err != nil {

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -21,6 +20,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -54,16 +55,10 @@ type identity struct {
 	replica causal.ReplicaID
 }
 
-// host runs one node of a cluster across restarts.
+// host is the machine of one node.
 type host struct {
-	address string
-	config  Config
-	fs      *vfs.MemFS
-
-	log    *powerCutLog
-	node   *Node
-	server httpServer
-	past   *sync.WaitGroup // goroutines of earlier runs, which no longer have any effect
+	fs  *vfs.MemFS
+	log *powerCutLog
 }
 
 // slow makes syncs take as long as on a real disk, so that most power cuts find unsynced data.
@@ -74,79 +69,34 @@ func slow(op errorfs.Op) error {
 	return nil
 }
 
-// start starts the node on the host's file system.
-func (c *host) start(t *testing.T) {
-	t.Helper()
-	log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(c.fs, errorfs.InjectorFunc(slow))})
+// boot returns a node on the host's file system.
+func (h *host) boot(at inproc.Place) (*Node, error) {
+	log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(h.fs, errorfs.InjectorFunc(slow))})
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	c.log = &powerCutLog{Log: log}
-	config := c.config
-	config.Machine.Address, config.Log = c.address, c.log
-	if c.node, err = New(config); err != nil {
-		t.Fatal(err)
-	}
-	listener, err := net.Listen("tcp", c.address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.server = c.node.newServer()
-	c.past.Go(func() { _ = c.server.Serve(listener) })
-	if err := c.node.Start(); err != nil {
-		t.Fatalf("%s: %v", c.address, err)
-	}
-}
-
-// cut cuts the power. The given percentage of unsynced data survives.
-func (c *host) cut(t *testing.T, percent int, seed uint64) {
-	c.log.off.Store(true)
-	// Anything that the node still sends was released before the cut.
-	c.node.engine.close()
-	c.fs = c.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(seed, 0))})
-	c.stop(t)
-}
-
-func (c *host) stop(t *testing.T) {
-	node, server := c.node, c.server
-	server.cancelRequests()
-	server.Close()
-	c.past.Go(func() {
-		if err := node.Close(); err != nil {
-			t.Errorf("%s: %v", c.address, err)
-		}
+	h.log = &powerCutLog{Log: log}
+	return New(Config{
+		Machine:  core.Config{Address: at.Address, View: at.View, ShardCount: 2},
+		Listener: at.Port,
+		Dialer:   at.Port,
+		Log:      h.log,
+		Logger:   slog.New(slog.DiscardHandler),
 	})
 }
 
-// serves waits until the node is ready.
-func (c *host) serves(t *testing.T) {
-	t.Helper()
-	select {
-	case <-c.node.Ready():
-	case <-time.After(20 * time.Second):
-		t.Fatalf("%s: %s", c.address, c.node.NotServingReason())
-	}
+// cut cuts the power of the host's node n. The given percentage of unsynced data survives.
+func (h *host) cut(n *Node, percent int, seed uint64) {
+	h.log.off.Store(true)
+	n.engine.close()
+	h.fs = h.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(seed, 0))})
 }
 
-func (c *host) identity() (id identity) {
-	c.node.engine.inspectMachine(func(m stateMachine) { id = identity{m.Incarnation(), m.Replica()} })
-	return id
-}
-
-// restartable returns addresses whose ports stay free while their nodes are down. Linux assigns ephemeral ports for
-// loopback connections on 127.0.0.1, so it never takes one on 127.0.0.2.
-func restartable(t *testing.T, n int) []string {
-	t.Helper()
-	addresses := make([]string, n)
-	for i := range addresses {
-		listener, err := net.Listen("tcp", "127.0.0.2:0")
-		if err != nil { // other systems have no such address
-			listener = listen(t)
-		}
-		defer listener.Close()
-		addresses[i] = listener.Addr().String()
+func identities(nodes []*Node) (all []identity) {
+	for _, n := range nodes {
+		n.engine.inspectMachine(func(m stateMachine) { all = append(all, identity{m.Incarnation(), m.Replica()}) })
 	}
-	return addresses
+	return all
 }
 
 // writeCounter is a transport that counts successful writes.
@@ -168,27 +118,15 @@ func TestPowerCuts(t *testing.T) {
 	tier.Slow(t)
 	const nodes, sessions = 4, 6
 	random := rand.New(rand.NewPCG(3, 2))
-	var past sync.WaitGroup
-	config := Config{Machine: core.Config{ShardCount: 2}, Logger: slog.New(slog.DiscardHandler)}
-	config.Machine.View = restartable(t, nodes)
-	computers, urls, identities := make([]*host, nodes), make([]string, nodes), make([]identity, nodes)
-	for i, address := range config.Machine.View {
-		computers[i] = &host{address: address, fs: vfs.NewCrashableMem(), past: &past}
-		urls[i] = "http://" + address
+	hosts := make([]host, nodes)
+	for i := range hosts {
+		hosts[i].fs = vfs.NewCrashableMem()
 	}
-	for _, c := range computers {
-		c.config = config
-		c.start(t)
-	}
-	t.Cleanup(func() {
-		for _, c := range computers {
-			c.stop(t)
-		}
-		past.Wait()
-	})
-	for i, c := range computers {
-		c.serves(t)
-		identities[i] = c.identity()
+	cluster := inproc.Start(t, faultnet.Loopback(t), nodes, func(at inproc.Place) (*Node, error) { return hosts[at.Index].boot(at) })
+	before := identities(cluster.Nodes())
+	var urls []string
+	for _, address := range cluster.Addresses {
+		urls = append(urls, "http://"+address)
 	}
 
 	patient := new(http.Transport)
@@ -222,18 +160,14 @@ func TestPowerCuts(t *testing.T) {
 	for begin := time.Now(); done < *cuts || int(counter.writes.Load()) < minWrites+sessions && time.Since(begin) < time.Minute; {
 		victims := random.Perm(nodes)[:[]int{1, 1, 1, 2, nodes}[random.IntN(5)]]
 		for _, i := range victims {
-			computers[i].cut(t, []int{0, 50, 100}[random.IntN(3)], random.Uint64())
+			cluster.Members[i].Kill(func(n *Node) { hosts[i].cut(n, []int{0, 50, 100}[random.IntN(3)], random.Uint64()) })
 			done++
 		}
 		<-time.After(time.Duration(random.IntN(200)) * time.Millisecond)
-		for _, i := range victims {
-			computers[i].start(t)
-		}
+		cluster.Start()
 		<-time.After(time.Duration(random.IntN(500)) * time.Millisecond)
 	}
-	for _, c := range computers {
-		c.serves(t)
-	}
+	cluster.WaitReady()
 	end()
 	total := 0
 	for i, l := range ledgers {
@@ -246,11 +180,7 @@ func TestPowerCuts(t *testing.T) {
 	if total < minWrites {
 		t.Errorf("only %d writes were acknowledged", total)
 	}
-	now := make([]identity, nodes)
-	for i, c := range computers {
-		now[i] = c.identity()
-	}
-	if !slices.Equal(now, identities) {
-		t.Errorf("lives and replica ids were %v, are %v: a restart is no loss of memory", identities, now)
+	if now := identities(cluster.Nodes()); !slices.Equal(now, before) {
+		t.Errorf("lives and replica ids were %v, are %v: a restart is no loss of memory", before, now)
 	}
 }

@@ -2,19 +2,17 @@ package httpnode
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -24,6 +22,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 func TestProblemsAreReported(t *testing.T) {
@@ -54,56 +55,39 @@ func TestProblemsAreReported(t *testing.T) {
 		`problem_info{kind="lossy-link",member="b:1",shard=""} 1`, `problem_info{kind="no-quorum",member="",shard="1"} 1`)
 }
 
-// faultyNode is a real node whose outgoing links can be cut. It is its own Dialer.
+// faultyNode is a real node whose outgoing links can be cut.
 type faultyNode struct {
 	*Node
 	log logLines
-	cut sync.Map // the addresses that receive nothing from this node
-
-	noOffers atomic.Bool // its offers of a connection are lost too
+	net *faultnet.Network
 }
 
-func (n *faultyNode) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return &cuttableConn{Conn: conn, from: n, to: address}, nil
+// cutLinkTo silently kills the node's connections to another node.
+func (n *faultyNode) cutLinkTo(other *faultyNode) {
+	n.net.SetLink(n.Address(), other.Address(), faultnet.Link{Loses: faultnet.Everything})
 }
 
-// cuttableConn discards all writes once one of them has met a cut link.
-type cuttableConn struct {
-	net.Conn
-	from *faultyNode
-	to   string
-	dead bool
+// loseOffersTo kills only the connections that the node offers to another node, so that no link can be reversed.
+func (n *faultyNode) loseOffersTo(other *faultyNode) {
+	isOffer := func(data []byte) bool { return bytes.Contains(data, []byte("Sequitur-Query: reverse")) }
+	n.net.SetLink(n.Address(), other.Address(), faultnet.Link{Loses: isOffer})
 }
 
-func (c *cuttableConn) Write(p []byte) (int, error) {
-	if _, isCut := c.from.cut.Load(c.to); isCut || c.dead || c.from.noOffers.Load() && bytes.Contains(p, []byte("Sequitur-Query: reverse")) {
-		c.dead = true
-		return len(p), nil
-	}
-	return c.Conn.Write(p)
-}
-
-// faultyCluster runs one shard of three nodes with short timeouts. It returns them with the shard's leader first.
+// faultyCluster runs one shard of three nodes, in a bubble of testing/synctest. It returns them with the shard's leader
+// first.
 func faultyCluster(t *testing.T, configure func(*Config)) (nodes []*faultyNode, stop func()) {
-	t.Parallel()
-	listeners, shared := newListeners(t, 3)
-	shared.Machine.ShardCount, shared.Stop = 1, ShutdownConfig{Within: 50 * time.Millisecond}
-	shared.Machine.HeartbeatInterval, shared.Machine.SuspectAfter, shared.Machine.RetryInterval = 100*time.Millisecond, 400*time.Millisecond, 200*time.Millisecond
-	var plain []*Node
-	for _, listener := range listeners {
-		n, config := new(faultyNode), shared
-		if config.Dialer, config.Logger, config.Listener = n, n.log.logger(), listener; configure != nil {
+	network := faultnet.InMemory(t)
+	cluster := inproc.Start(t, network, 3, func(at inproc.Place) (*faultyNode, error) {
+		n := &faultyNode{net: network}
+		config := Config{Machine: core.Config{Address: at.Address, ShardCount: 1}, Logger: n.log.logger()}
+		if configure != nil {
 			configure(&config)
 		}
-		n.Node = nodeOnListener(t, listener, nil, config)
-		nodes, plain = append(nodes, n), append(plain, n.Node)
-	}
-	stop = run(t, plain...)
-	waitFor(t, "a leader", func() bool {
+		n.Node = nodeWithFaults(t, at, config)
+		return n, nil
+	})
+	nodes = cluster.Nodes()
+	poll.Until(t, "a leader", func() bool {
 		nodes[0].command()
 		leader := slices.IndexFunc(nodes, func(n *faultyNode) bool { return n.Status().LeadsShard })
 		if leader > 0 {
@@ -111,7 +95,7 @@ func faultyCluster(t *testing.T, configure func(*Config)) (nodes []*faultyNode, 
 		}
 		return leader >= 0
 	})
-	return nodes, stop
+	return nodes, cluster.Stop
 }
 
 // command sends a write that needs a quorum, and reports whether it succeeded.
@@ -123,17 +107,17 @@ func (n *faultyNode) command() bool {
 func (n *faultyNode) wantProblem(t *testing.T, want ProblemStatus) {
 	t.Helper()
 	series := fmt.Sprintf("\nsequitur_problem_info{kind=%q,member=%q,shard=%q} 1\n", want.Kind, want.Member, want.Shard)
-	waitFor(t, fmt.Sprintf("%+v at %s", want, n.Address()), func() bool {
+	poll.Until(t, fmt.Sprintf("%+v at %s", want, n.Address()), func() bool {
 		return slices.ContainsFunc(n.Status().Problems, func(p ProblemStatus) bool {
 			return p.Kind == want.Kind && p.Member == want.Member && p.Shard == want.Shard && strings.Contains(p.Text, want.Text)
 		}) && strings.Contains(do(n.Handler(), "GET", metricsPath, "").Body.String(), series)
 	})
-	// A problem is logged once. On a busy machine, a link may by then have been only lossy.
+	// A problem is logged once. A link may by then have been only lossy.
 	prefix, logged := "", want.Text
 	if want.Kind == core.ProblemOneWayLink || want.Kind == core.ProblemBrokenLink {
 		prefix, logged = "the link ", want.Member
 	}
-	waitFor(t, "a warning with "+logged, func() bool {
+	poll.Until(t, "a warning with "+logged, func() bool {
 		n.log.mu.Lock()
 		defer n.log.mu.Unlock()
 		return slices.ContainsFunc(strings.Split(n.log.text.String(), "\n"), func(line string) bool {
@@ -151,30 +135,30 @@ func oneWayLink(from, to *faultyNode) string {
 // TestDeafLeader cuts all links to the leader of a shard, whose own messages still arrive. No connection can be
 // reversed.
 func TestDeafLeader(t *testing.T) {
-	nodes, _ := faultyCluster(t, nil)
-	deaf, others := nodes[0], nodes[1:]
-	deaf.noOffers.Store(true)
-	for _, n := range others {
-		n.cut.Store(deaf.Address(), true)
-	}
-	for _, n := range others {
-		n.wantProblem(t, ProblemStatus{Kind: core.ProblemOneWayLink, Member: deaf.Address(), Text: oneWayLink(n, deaf)})
-		waitFor(t, "a command at "+n.Address(), n.command)
-	}
-	deaf.wantProblem(t, ProblemStatus{Kind: core.ProblemNoQuorum, Shard: "1", Text: "has no quorum of shard 1"})
-	if s := deaf.Status(); s.LeadsShard || !s.Serving || s.Unready != "" {
-		t.Errorf("the deaf node must be ready, and not lead: %+v", s)
-	}
-	if testing.Short() {
-		return // the dead connections take seconds to time out
-	}
-	for _, n := range others {
-		n.cut.Clear()
-	}
-	for _, n := range nodes {
-		waitFor(t, "the recovery of "+n.Address(), func() bool { return len(n.Status().Problems) == 0 })
-	}
-	waitFor(t, "a command at the former leader", deaf.command)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, nil)
+		deaf, others := nodes[0], nodes[1:]
+		for _, n := range others {
+			deaf.loseOffersTo(n)
+			n.cutLinkTo(deaf)
+		}
+		for _, n := range others {
+			n.wantProblem(t, ProblemStatus{Kind: core.ProblemOneWayLink, Member: deaf.Address(), Text: oneWayLink(n, deaf)})
+			poll.Until(t, "a command at "+n.Address(), n.command)
+		}
+		deaf.wantProblem(t, ProblemStatus{Kind: core.ProblemNoQuorum, Shard: "1", Text: "has no quorum of shard 1"})
+		if s := deaf.Status(); s.LeadsShard || !s.Serving || s.Unready != "" {
+			t.Errorf("the deaf node must be ready, and not lead: %+v", s)
+		}
+		for _, n := range others {
+			n.net.SetLink(n.Address(), deaf.Address(), faultnet.Link{})
+		}
+		for _, n := range nodes {
+			poll.Until(t, "the recovery of "+n.Address(), func() bool { return len(n.Status().Problems) == 0 })
+		}
+		poll.Until(t, "a command at the former leader", deaf.command)
+	})
 }
 
 // TestRelayedLink cuts the link from a follower to the leader, in one direction or in both.
@@ -182,27 +166,30 @@ func TestRelayedLink(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []core.ProblemKind{core.ProblemOneWayLink, core.ProblemBrokenLink} {
 		t.Run(string(kind), func(t *testing.T) {
-			dir := t.TempDir()
-			nodes, stop := faultyCluster(t, func(c *Config) { c.Recording = RecordingConfig{Dir: dir, HideValues: true} })
-			leader, follower, relay := nodes[0], nodes[1], nodes[2]
-			leader.noOffers.Store(true) // on a busy machine, an offer could come before the relay
-			if follower.cut.Store(leader.Address(), true); kind == core.ProblemBrokenLink {
-				leader.cut.Store(follower.Address(), true)
-			}
-			text := "; messages are relayed by " + relay.Address()
-			follower.wantProblem(t, ProblemStatus{Kind: kind, Member: leader.Address(), Text: text})
-			leader.wantProblem(t, ProblemStatus{Kind: kind, Member: follower.Address(), Text: text})
+			synctest.Test(t, func(t *testing.T) {
+				dir := t.TempDir()
+				nodes, stop := faultyCluster(t, func(c *Config) { c.Recording = RecordingConfig{Dir: dir, HideValues: true} })
+				leader, follower, relay := nodes[0], nodes[1], nodes[2]
+				leader.loseOffersTo(follower)
+				follower.cutLinkTo(leader)
+				if kind == core.ProblemBrokenLink {
+					leader.cutLinkTo(follower)
+				}
+				text := "; messages are relayed by " + relay.Address()
+				follower.wantProblem(t, ProblemStatus{Kind: kind, Member: leader.Address(), Text: text})
+				leader.wantProblem(t, ProblemStatus{Kind: kind, Member: follower.Address(), Text: text})
 
-			before := relay.engine.snapshotStats()
-			waitFor(t, "a command at the follower", follower.command)
-			if w := do(follower.Handler(), "PUT", keyPathPrefix+"plain?w=all", `{"value":"secret"}`); w.Code != http.StatusCreated {
-				t.Errorf("a write to all replicas: %d %s", w.Code, w.Body)
-			}
-			if after := relay.engine.snapshotStats(); after.forwarded != before.forwarded || after.probes[core.ProbeRelayed] == before.probes[core.ProbeRelayed] {
-				t.Errorf("the relay's counters went from %+v to %+v", before.engineStats, after.engineStats)
-			}
-			stop()
-			wantRedactedRecordings(t, dir, len(nodes))
+				before := relay.engine.snapshotStats()
+				poll.Until(t, "a command at the follower", follower.command)
+				if w := do(follower.Handler(), "PUT", keyPathPrefix+"plain?w=all", `{"value":"secret"}`); w.Code != http.StatusCreated {
+					t.Errorf("a write to all replicas: %d %s", w.Code, w.Body)
+				}
+				if after := relay.engine.snapshotStats(); after.forwarded != before.forwarded || after.probes[core.ProbeRelayed] == before.probes[core.ProbeRelayed] {
+					t.Errorf("the relay's counters went from %+v to %+v", before.engineStats, after.engineStats)
+				}
+				stop()
+				wantRedactedRecordings(t, dir, len(nodes))
+			})
 		})
 	}
 }
@@ -231,63 +218,69 @@ func wantRedactedRecordings(t *testing.T, dir string, count int) {
 
 // TestSlowDisk delays the syncs of a shard's leader.
 func TestSlowDisk(t *testing.T) {
-	const delay = 150 * time.Millisecond
-	delays := map[string]*atomic.Int64{}
-	nodes, _ := faultyCluster(t, func(c *Config) {
-		own := new(atomic.Int64)
-		log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-			if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
-				time.Sleep(time.Duration(own.Load()))
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const delay = 150 * time.Millisecond
+		delays := map[string]*atomic.Int64{}
+		nodes, _ := faultyCluster(t, func(c *Config) {
+			own := new(atomic.Int64)
+			log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
+					time.Sleep(time.Duration(own.Load()))
+				}
+				return nil
+			}))})
+			if err != nil {
+				t.Fatal(err)
 			}
-			return nil
-		}))})
-		if err != nil {
-			t.Fatal(err)
+			c.Log, delays[c.Machine.Address] = log, own
+		})
+		slow := nodes[0]
+		delays[slow.Address()].Store(int64(delay))
+		defer delays[slow.Address()].Store(0)
+		poll.Until(t, "another leader", func() bool {
+			return nodes[1].command() && (nodes[1].Status().LeadsShard || nodes[2].Status().LeadsShard)
+		})
+		for _, n := range nodes {
+			n.wantProblem(t, ProblemStatus{Kind: core.ProblemSlowDisk, Member: slow.Address(), Text: "the disk of " + slow.Address() + " is slow"})
 		}
-		c.Log, delays[c.Listener.Addr().String()] = log, own
+		poll.Until(t, "a slow sync in the status", func() bool { return slow.Status().SlowestSync >= delay.Seconds() })
+		var fast, all int
+		for line := range strings.Lines(wantMetrics(t, slow.Node)) {
+			_, _ = fmt.Sscanf(line, `sequitur_sync_duration_seconds_bucket{le="0.1"} %d`, &fast)
+			_, _ = fmt.Sscanf(line, `sequitur_sync_duration_seconds_count %d`, &all)
+		}
+		if fast == 0 || all <= fast {
+			t.Errorf("the histogram has %d syncs, %d of them fast; want fast and slow ones", all, fast)
+		}
 	})
-	slow := nodes[0]
-	delays[slow.Address()].Store(int64(delay))
-	defer delays[slow.Address()].Store(0)
-	waitFor(t, "another leader", func() bool {
-		return nodes[1].command() && (nodes[1].Status().LeadsShard || nodes[2].Status().LeadsShard)
-	})
-	for _, n := range nodes {
-		n.wantProblem(t, ProblemStatus{Kind: core.ProblemSlowDisk, Member: slow.Address(), Text: "the disk of " + slow.Address() + " is slow"})
-	}
-	waitFor(t, "a slow sync in the status", func() bool { return slow.Status().SlowestSync >= delay.Seconds() })
-	var fast, all int
-	for line := range strings.Lines(wantMetrics(t, slow.Node)) {
-		_, _ = fmt.Sscanf(line, `sequitur_sync_duration_seconds_bucket{le="0.1"} %d`, &fast)
-		_, _ = fmt.Sscanf(line, `sequitur_sync_duration_seconds_count %d`, &all)
-	}
-	if fast == 0 || all <= fast {
-		t.Errorf("the histogram has %d syncs, %d of them fast; want fast and slow ones", all, fast)
-	}
 }
 
 // TestShardWithoutQuorum cuts all links.
 func TestShardWithoutQuorum(t *testing.T) {
-	nodes, _ := faultyCluster(t, nil)
-	for _, from := range nodes {
-		for _, to := range nodes {
-			from.cut.Store(to.Address(), true)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, nil)
+		for _, from := range nodes {
+			for _, to := range nodes {
+				from.cutLinkTo(to)
+			}
 		}
-	}
-	for _, n := range nodes {
-		n.wantProblem(t, ProblemStatus{Kind: core.ProblemNoQuorum, Shard: "1", Text: n.Address() + " has no quorum of shard 1"})
-		if w := do(n.Handler(), "GET", readyPath, ""); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "no quorum") || n.Status().LeadsShard {
-			t.Errorf("readiness: %d %s; status: %+v", w.Code, w.Body, n.Status())
+		for _, n := range nodes {
+			n.wantProblem(t, ProblemStatus{Kind: core.ProblemNoQuorum, Shard: "1", Text: n.Address() + " has no quorum of shard 1"})
+			if w := do(n.Handler(), "GET", readyPath, ""); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "no quorum") || n.Status().LeadsShard {
+				t.Errorf("readiness: %d %s; status: %+v", w.Code, w.Body, n.Status())
+			}
+			if w := do(n.Handler(), "PUT", keyPathPrefix+"plain", `{"value":1}`); w.Code != http.StatusCreated {
+				t.Errorf("a plain write: %d %s", w.Code, w.Body)
+			}
 		}
-		if w := do(n.Handler(), "PUT", keyPathPrefix+"plain", `{"value":1}`); w.Code != http.StatusCreated {
-			t.Errorf("a plain write: %d %s", w.Code, w.Body)
-		}
-	}
-	waitFor(t, "failing commands", func() bool {
-		if nodes[0].command() {
-			t.Fatal("a command succeeded without a quorum")
-		}
-		return len(nodes[0].Status().Problems) > 1
+		poll.Until(t, "failing commands", func() bool {
+			if nodes[0].command() {
+				t.Fatal("a command succeeded without a quorum")
+			}
+			return len(nodes[0].Status().Problems) > 1
+		})
+		nodes[0].wantProblem(t, ProblemStatus{Kind: core.ProblemFailingCommands, Shard: "1", Text: "commands for shard 1 have failed"})
 	})
-	nodes[0].wantProblem(t, ProblemStatus{Kind: core.ProblemFailingCommands, Shard: "1", Text: "commands for shard 1 have failed"})
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // wantResponse sends a request to n, and checks that the response has the status and contains all parts.
@@ -22,87 +25,93 @@ func (n *faultyNode) wantResponse(t *testing.T, method, path, body string, statu
 func (n *faultyNode) isolate(t *testing.T, nodes []*faultyNode) {
 	t.Helper()
 	for _, other := range nodes {
-		n.cut.Store(other.Address(), true)
-		other.cut.Store(n.Address(), true)
+		n.cutLinkTo(other)
+		other.cutLinkTo(n)
 	}
-	waitFor(t, "the loss of the quorum", func() bool { return lacksQuorum(n.Status().Problems) })
+	poll.Until(t, "the loss of the quorum", func() bool { return lacksQuorum(n.Status().Problems) })
 }
 
 func TestQuorumReadsAtIsolatedNode(t *testing.T) {
-	nodes, _ := faultyCluster(t, nil)
-	leader, follower, isolated := nodes[0], nodes[1], nodes[2]
-	const key = keyPathPrefix + "k"
-	leader.wantResponse(t, "PUT", key+"?w=all", `{"value":"old"}`, http.StatusCreated)
-	isolated.isolate(t, nodes)
-	leader.wantResponse(t, "PUT", key+"?quorum=true", `{"value":"new"}`, http.StatusOK)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, nil)
+		leader, follower, isolated := nodes[0], nodes[1], nodes[2]
+		const key = keyPathPrefix + "k"
+		leader.wantResponse(t, "PUT", key+"?w=all", `{"value":"old"}`, http.StatusCreated)
+		isolated.isolate(t, nodes)
+		leader.wantResponse(t, "PUT", key+"?quorum=true", `{"value":"new"}`, http.StatusOK)
 
-	for _, read := range [][2]string{
-		{key + "?quorum=true"},
-		{key + "?Quorum=TRUE"},
-		{key, `{"quorum":true}`},
-		{key + "?consistent"},
-		{key + "?consistency=strong"},
-		{key + "?r=quorum"},
-		{key, `{"ConsistentRead":true}`},
-		{key, `{"readConcern":{"level":"linearizable"}}`},
-		{listingPath + "?key=k&key=missing&quorum=true"},
-		{listingPath + "?prefix=k&values=true&quorum=true"},
-	} {
-		follower.wantResponse(t, "GET", read[0], read[1], http.StatusOK, `"new"`, `"committed":true`)
-		isolated.wantResponse(t, "GET", read[0], read[1], http.StatusServiceUnavailable, `"needs":"quorum"`)
-	}
-	isolated.wantResponse(t, "GET", nodesPath, "", http.StatusOK, leader.Address(), follower.Address())
-	follower.wantResponse(t, "GET", key+"2?quorum=true", "", http.StatusNotFound, `"committed":true`)
-	isolated.wantResponse(t, "PUT", key+"?quorum=true", `{"value":1}`, http.StatusServiceUnavailable, `"needs":"quorum","shard-id":"1"`)
+		for _, read := range [][2]string{
+			{key + "?quorum=true"},
+			{key + "?Quorum=TRUE"},
+			{key, `{"quorum":true}`},
+			{key + "?consistent"},
+			{key + "?consistency=strong"},
+			{key + "?r=quorum"},
+			{key, `{"ConsistentRead":true}`},
+			{key, `{"readConcern":{"level":"linearizable"}}`},
+			{listingPath + "?key=k&key=missing&quorum=true"},
+			{listingPath + "?prefix=k&values=true&quorum=true"},
+		} {
+			follower.wantResponse(t, "GET", read[0], read[1], http.StatusOK, `"new"`, `"committed":true`)
+			isolated.wantResponse(t, "GET", read[0], read[1], http.StatusServiceUnavailable, `"needs":"quorum"`)
+		}
+		isolated.wantResponse(t, "GET", nodesPath, "", http.StatusOK, leader.Address(), follower.Address())
+		follower.wantResponse(t, "GET", key+"2?quorum=true", "", http.StatusNotFound, `"committed":true`)
+		isolated.wantResponse(t, "PUT", key+"?quorum=true", `{"value":1}`, http.StatusServiceUnavailable, `"needs":"quorum","shard-id":"1"`)
 
-	for _, path := range []string{key, key + "?quorum=false", key + "?consistency=eventual", key + "?consistent=0", key + "?r=42", listingPath + "?key=k", listingPath + "?values=true"} {
-		if got := isolated.wantResponse(t, "GET", path, "", http.StatusOK, `"old"`).Get(quorumHeader); got != "none" {
-			t.Errorf("GET %s at the isolated node: %s is %q", path, quorumHeader, got)
+		for _, path := range []string{key, key + "?quorum=false", key + "?consistency=eventual", key + "?consistent=0", key + "?r=42", listingPath + "?key=k", listingPath + "?values=true"} {
+			if got := isolated.wantResponse(t, "GET", path, "", http.StatusOK, `"old"`).Get(quorumHeader); got != "none" {
+				t.Errorf("GET %s at the isolated node: %s is %q", path, quorumHeader, got)
+			}
+			if got := leader.wantResponse(t, "GET", path, "", http.StatusOK, `"new"`).Get(quorumHeader); got != "" {
+				t.Errorf("GET %s at the leader: %s is %q", path, quorumHeader, got)
+			}
 		}
-		if got := leader.wantResponse(t, "GET", path, "", http.StatusOK, `"new"`).Get(quorumHeader); got != "" {
-			t.Errorf("GET %s at the leader: %s is %q", path, quorumHeader, got)
+		for _, path := range []string{key + "?quorum=yes", key + "?quorum=true;x", key + "?quorum=false&consistent", listingPath + "?quorum=1"} {
+			leader.wantResponse(t, "GET", path, "", http.StatusBadRequest)
 		}
-	}
-	for _, path := range []string{key + "?quorum=yes", key + "?quorum=true;x", key + "?quorum=false&consistent", listingPath + "?quorum=1"} {
-		leader.wantResponse(t, "GET", path, "", http.StatusBadRequest)
-	}
+	})
 }
 
 func TestQuorumReadOfLargeValues(t *testing.T) {
-	// The default timeouts, because large values can delay heartbeats on a busy machine.
-	nodes, _ := faultyCluster(t, func(c *Config) {
-		c.Machine.HeartbeatInterval, c.Machine.SuspectAfter, c.Machine.RetryInterval = 0, 0, 0
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, nil)
+		path, value := listingPath+"?quorum=true", strings.Repeat("x", 600_000)
+		var entries []string
+		for i := range 3 {
+			nodes[0].wantResponse(t, "PUT", fmt.Sprintf("%sk%d?quorum=true", keyPathPrefix, i), `{"value":"`+value+`"}`, http.StatusCreated)
+			path, entries = fmt.Sprintf("%s&key=k%d", path, i), append(entries, fmt.Sprintf(`{"key":"k%d","value":"%s"}`, i, value))
+		}
+		nodes[1].wantResponse(t, "GET", path, "", http.StatusOK, strings.Join(entries, ","))
+		nodes[1].wantResponse(t, "GET", listingPath+"?quorum=true&prefix=k&limit=1", "", http.StatusOK, `"keys":["k0"]`, `quorum=true"`)
 	})
-	path, value := listingPath+"?quorum=true", strings.Repeat("x", 600_000)
-	var entries []string
-	for i := range 3 {
-		nodes[0].wantResponse(t, "PUT", fmt.Sprintf("%sk%d?quorum=true", keyPathPrefix, i), `{"value":"`+value+`"}`, http.StatusCreated)
-		path, entries = fmt.Sprintf("%s&key=k%d", path, i), append(entries, fmt.Sprintf(`{"key":"k%d","value":"%s"}`, i, value))
-	}
-	nodes[1].wantResponse(t, "GET", path, "", http.StatusOK, strings.Join(entries, ","))
-	nodes[1].wantResponse(t, "GET", listingPath+"?quorum=true&prefix=k&limit=1", "", http.StatusOK, `"keys":["k0"]`, `quorum=true"`)
 }
 
 func TestRequireQuorum(t *testing.T) {
-	nodes, _ := faultyCluster(t, func(c *Config) { c.RequireQuorum = true })
-	nodes[2].isolate(t, nodes)
-	for _, r := range []struct {
-		method, path, body string
-		status             int
-	}{
-		{"PUT", keyPathPrefix + "k", `{"value":1}`, http.StatusCreated},
-		{"PUT", keyPathPrefix + "k?w=1&quorum=false", `{"value":2}`, http.StatusOK},
-		{"POST", keyPathPrefix + "k", `{"add":1}`, http.StatusOK},
-		{"POST", listingPath + "?w=1", `{"changes":[{"key":"a","value":1},{"key":"b","value":1}]}`, http.StatusOK},
-		{"GET", keyPathPrefix + "k", "", http.StatusOK},
-		{"GET", listingPath + "?key=a&key=b", "", http.StatusOK},
-		{"GET", listingPath, "", http.StatusOK},
-		{"DELETE", keyPathPrefix + "k", "", http.StatusOK},
-	} {
-		nodes[1].wantResponse(t, r.method, r.path, r.body, r.status, `"committed":true`)
-		nodes[2].wantResponse(t, r.method, r.path, r.body, http.StatusServiceUnavailable, `"needs":"quorum"`)
-	}
-	nodes[1].wantResponse(t, "GET", statusPath, "", http.StatusOK, `"require-quorum":true`)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, func(c *Config) { c.RequireQuorum = true })
+		nodes[2].isolate(t, nodes)
+		for _, r := range []struct {
+			method, path, body string
+			status             int
+		}{
+			{"PUT", keyPathPrefix + "k", `{"value":1}`, http.StatusCreated},
+			{"PUT", keyPathPrefix + "k?w=1&quorum=false", `{"value":2}`, http.StatusOK},
+			{"POST", keyPathPrefix + "k", `{"add":1}`, http.StatusOK},
+			{"POST", listingPath + "?w=1", `{"changes":[{"key":"a","value":1},{"key":"b","value":1}]}`, http.StatusOK},
+			{"GET", keyPathPrefix + "k", "", http.StatusOK},
+			{"GET", listingPath + "?key=a&key=b", "", http.StatusOK},
+			{"GET", listingPath, "", http.StatusOK},
+			{"DELETE", keyPathPrefix + "k", "", http.StatusOK},
+		} {
+			nodes[1].wantResponse(t, r.method, r.path, r.body, r.status, `"committed":true`)
+			nodes[2].wantResponse(t, r.method, r.path, r.body, http.StatusServiceUnavailable, `"needs":"quorum"`)
+		}
+		nodes[1].wantResponse(t, "GET", statusPath, "", http.StatusOK, `"require-quorum":true`)
+	})
 }
 
 func TestMultiRegionShards(t *testing.T) {

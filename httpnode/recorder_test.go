@@ -16,6 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // recordCluster sends the requests to each of four nodes in two shards, and returns the recordings. A request is a
@@ -23,15 +24,15 @@ import (
 func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byte) {
 	t.Helper()
 	dir := t.TempDir()
-	nodes := newCluster(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: RecordingConfig{Dir: dir, HideValues: hide}})
-	stop := run(t, nodes...)
+	cluster := serveCluster(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: RecordingConfig{Dir: dir, HideValues: hide}})
+	nodes := cluster.Nodes()
 	for i, n := range nodes {
 		for _, r := range requests {
 			var header []string
 			if r[3] != "" {
 				header = []string{idempotencyKeyHeader, fmt.Sprint(r[3], i)}
 			}
-			waitFor(t, r[0]+" "+r[1], func() bool {
+			poll.Until(t, r[0]+" "+r[1], func() bool {
 				w := do(n.Handler(), r[0], r[1], r[2], header...)
 				if w.Code == http.StatusBadRequest {
 					t.Fatal(w.Body)
@@ -40,7 +41,7 @@ func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byt
 			})
 		}
 	}
-	stop()
+	cluster.Stop()
 	paths, _ := filepath.Glob(filepath.Join(dir, "*"+recording.Extension))
 	for _, path := range paths {
 		data, err := os.ReadFile(path)

@@ -5,15 +5,19 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -24,31 +28,29 @@ func TestRollingSecretRotation(t *testing.T) {
 	dir := t.TempDir()
 	var logged lockedBuffer
 	logger := slog.New(slog.NewTextHandler(&logged, nil))
-	listeners, config := newListeners(t, 6)
 	dialer := new(recordingDialer)
-	config.Machine.ShardCount, config.Dialer = 2, dialer
-	var nodes []*Node
-	file := func(i int) string { return filepath.Base(listeners[i].Addr().String()) }
-	for i := range listeners {
-		config := config
-		config.Logger = logger
-		config.Doors.SecretFile = writeTestFile(t, dir, file(i), []byte("open"))
-		nodes = append(nodes, nodeOnListener(t, listeners[i], nil, config))
-	}
-	run(t, nodes...)
+	file := strconv.Itoa
+	nodes := inproc.Start(t, faultnet.Loopback(t), 6, func(at inproc.Place) (*Node, error) {
+		return nodeOnSockets(t, at, Config{
+			Machine: core.Config{ShardCount: 2},
+			Dialer:  dialer,
+			Logger:  logger,
+			Doors:   Security{SecretFile: writeTestFile(t, dir, file(at.Index), []byte("open"))},
+		}), nil
+	}).Nodes()
 	load := startLoad(t, nodes)
 	first, second := auth.NewSecret(), auth.NewSecret()
 	for turn, words := range []string{"open " + first, first, first + " " + second, second} {
 		for i := range nodes {
 			writeTestFile(t, dir, file(i), []byte(words))
-			waitFor(t, "the file to be read", func() bool {
+			poll.Until(t, "the file to be read", func() bool {
 				return strings.Count(logged.String(), "security configuration reloaded") == turn*len(nodes)+i+1
 			})
 			load.waitForMore(t)
 		}
 	}
 	old := dialer.connections()
-	waitFor(t, "every connection to be replaced", func() bool { return len(old) > 0 && !slices.ContainsFunc(old, isOpen) })
+	poll.Until(t, "every connection to be replaced", func() bool { return len(old) > 0 && !slices.ContainsFunc(old, isOpen) })
 	load.waitForMore(t)
 	load.stop()
 	if text := logged.String(); strings.Contains(text, "rejects") || strings.Contains(text, "peer authentication failed") || strings.Contains(text, "is down") {
@@ -123,5 +125,5 @@ func startLoad(t *testing.T, nodes []*Node) *clientLoad {
 func (l *clientLoad) waitForMore(t *testing.T) {
 	t.Helper()
 	before := l.done.Load()
-	waitFor(t, "more requests", func() bool { return l.done.Load() > before+100 })
+	poll.Until(t, "more requests", func() bool { return l.done.Load() > before+100 })
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -58,16 +59,6 @@ func writeTestFile(t testing.TB, dir, name string, text []byte) string {
 	return path
 }
 
-// waitFor polls until is returns true, and fails the test on a timeout.
-func waitFor(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(longTimeout); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 // TestCertificateReloads replaces a node's certificate under load. No request may fail, and new connections must get
 // the new certificate. An invalid file is logged and ignored.
 func TestCertificateReloads(t *testing.T) {
@@ -102,21 +93,21 @@ func TestCertificateReloads(t *testing.T) {
 		status, err := httpStatus(client, http.MethodGet, url, "", "")
 		return err == nil && status != 0
 	}
-	waitFor(t, "the first certificate", func() bool { return reached(old) && served.Load() > 100 })
+	poll.Until(t, "the first certificate", func() bool { return reached(old) && served.Load() > 100 })
 
 	writeTestFile(t, dir, "cert", []byte("-----BEGIN CERTIFICATE-----\nbroken"))
-	waitFor(t, "a complaint", func() bool { return strings.Contains(logged.String(), "keeping the previous one") })
+	poll.Until(t, "a complaint", func() bool { return strings.Contains(logged.String(), "keeping the previous one") })
 	if !reached(old) {
 		t.Error("an invalid file made the node reject clients")
 	}
 	writeTestFile(t, dir, "cert", nextCert) // one file at a time, as an operator would
 	writeTestFile(t, dir, "key", nextKey)
-	waitFor(t, "the second certificate", func() bool { return reached(fresh) })
+	poll.Until(t, "the second certificate", func() bool { return reached(fresh) })
 	if reached(old) {
 		t.Error("the first certificate is still shown")
 	}
 	before := served.Load()
-	waitFor(t, "more requests", func() bool { return served.Load() > before+100 })
+	poll.Until(t, "more requests", func() bool { return served.Load() > before+100 })
 	cancel()
 	clients.Wait()
 }

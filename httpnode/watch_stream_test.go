@@ -65,8 +65,7 @@ func wantRefusal(t *testing.T, url, reason string) {
 
 func TestStreamAtDeletedNode(t *testing.T) {
 	t.Parallel()
-	nodes := newCluster(t, 3, Config{})
-	run(t, nodes...)
+	nodes := serveCluster(t, 3, Config{}).Nodes()
 	url := "http://" + nodes[2].Address() + listingPath
 	r := openStream(t, http.DefaultClient, url)
 	send(t, "DELETE", "http://"+nodes[0].Address()+"/key-value-store-view", `{"socket-address":"`+nodes[2].Address()+`"}`)

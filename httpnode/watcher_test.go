@@ -130,8 +130,7 @@ func send(t testing.TB, method, url, body string) {
 func TestWatching(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newCluster(t, 4, config)
-	run(t, nodes...)
+	nodes := serveCluster(t, 4, config).Nodes()
 	at := func(i int) string { return "http://" + nodes[i%4].Address() }
 	const key = keyPathPrefix + "w/"
 	token := "" // orders the writes, which go to different nodes
@@ -176,8 +175,7 @@ func TestWatching(t *testing.T) {
 func TestWatchIsCausallyComplete(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newCluster(t, 4, config)
-	run(t, nodes...)
+	nodes := serveCluster(t, 4, config).Nodes()
 	at := func() string { return "http://" + nodes[rand.IntN(4)].Address() }
 	ctx, hangUp := context.WithCancel(t.Context())
 	defer hangUp()
@@ -313,8 +311,7 @@ func TestSlowCatchUpWithDeletions(t *testing.T) {
 func TestSeveralKeys(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newCluster(t, 4, config)
-	run(t, nodes...)
+	nodes := serveCluster(t, 4, config).Nodes()
 	h, token := nodes[0].Handler(), ""
 	for _, key := range []string{"a", "b", "c", "d%2Fe"} {
 		token = do(h, "PUT", keyPathPrefix+key, `{"value":"`+key+`"}`, tokenHeader, token).Header().Get(tokenHeader)
@@ -332,8 +329,7 @@ func TestSeveralKeys(t *testing.T) {
 func TestTransactionsAcrossShardsAreSentOnce(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newCluster(t, 4, config)
-	run(t, nodes...)
+	nodes := serveCluster(t, 4, config).Nodes()
 	const transactions, keys = 30, 6
 	told, seen := events(t.Context(), t, "http://"+nodes[0].Address()+listingPath+"?prefix=w/", ""), replicaView{}
 	for i := range transactions {

@@ -12,27 +12,29 @@ package storetest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // Store is an in-process Sequitur cluster for a test. It runs until the test ends.
 type Store struct {
 	Nodes []*Node
 
-	t      testing.TB
-	shards int
-	net    *faultyNetwork
+	t       testing.TB
+	cluster *inproc.Cluster[*httpnode.Node]
 }
 
 // New starts a cluster of three nodes and one shard, and waits until it is ready.
@@ -48,19 +50,20 @@ func Start(t testing.TB, nodes, shards int) *Store {
 	if nodes < 1 || shards < 1 || shards > 1 && nodes < 2*shards {
 		t.Fatalf("storetest: a cluster needs at least one node and one shard, and two nodes per shard if it has several; got %d nodes and %d shards", nodes, shards)
 	}
-	s := &Store{t: t, shards: shards, net: newFaultyNetwork()}
-	t.Cleanup(func() { s.forEachNode((*Node).Kill) })
-	listeners := make([]net.Listener, nodes)
-	for i := range listeners {
-		var err error
-		if listeners[i], err = listenOnFreePort(); err != nil {
-			t.Fatalf("storetest: %v", err)
-		}
-		s.Nodes = append(s.Nodes, &Node{Address: listeners[i].Addr().String(), store: s})
+	s := &Store{t: t}
+	s.cluster = inproc.New(t, faultnet.Loopback(t), nodes, func(at inproc.Place) (*httpnode.Node, error) {
+		return httpnode.New(httpnode.Config{
+			Machine:  core.Config{Address: at.Address, View: at.View, ShardCount: shards},
+			Listener: at.Port,
+			Dialer:   at.Port,
+			Log:      &s.Nodes[at.Index].disk,
+		})
+	})
+	for _, member := range s.cluster.Members {
+		s.Nodes = append(s.Nodes, &Node{Address: member.Address(), store: s, member: member})
 	}
-	for i, n := range s.Nodes {
-		n.startProcess(listeners[i])
-	}
+	t.Cleanup(func() { s.forEachNode((*Node).Kill) }) // faster than a graceful stop, and works in a partition
+	s.cluster.Start()
 	s.Heal()
 	return s
 }
@@ -97,36 +100,39 @@ func (s *Store) newClient(config client.Config) *client.Store {
 
 // Partition isolates the given nodes from all others until [Store.Heal]. Clients can still reach both sides.
 func (s *Store) Partition(nodes ...*Node) {
-	s.net.updateFaults(func() {
-		s.net.partitions++
-		for _, n := range nodes {
-			s.net.side[n.Address] = s.net.partitions
-		}
-	})
+	var side []string
+	for _, n := range nodes {
+		side = append(side, n.Address)
+	}
+	s.cluster.Net.Partition(side...)
 }
 
 // Reshard redistributes the keys and nodes over the given number of shards, and waits until the new shards are
 // serving. All nodes should be up.
 func (s *Store) Reshard(shards int) {
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
+	defer cancel()
 	var err error
-	for begin := time.Now(); time.Since(begin) < readyTimeout; time.Sleep(100 * time.Millisecond) {
-		var again bool
-		if again, err = s.requestReshard(shards); !again {
-			break
+	_ = poll.Wait(ctx, func() error { // err has the result
+		var retry bool
+		if retry, err = s.requestReshard(ctx, shards); retry {
+			return err
 		}
-	}
+		return nil
+	})
 	if err != nil {
 		s.t.Errorf("storetest: resharding to %d shards failed: %v", shards, err)
 	}
 }
 
 // requestReshard sends one reshard request to a running node. retry is true if a later request may succeed.
-func (s *Store) requestReshard(shards int) (retry bool, err error) {
-	at := s.Nodes[max(0, slices.IndexFunc(s.Nodes, func(n *Node) bool { return n.currentProcess() != nil }))]
-	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
-	defer cancel()
+func (s *Store) requestReshard(ctx context.Context, shards int) (retry bool, err error) {
+	running := s.cluster.Nodes()
+	if len(running) == 0 {
+		return false, errors.New("all nodes are down")
+	}
 	body := strings.NewReader(fmt.Sprintf(`{"shard-count":%d}`, shards))
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+at.Address+"/key-value-store-shard/reshard", body)
+	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+running[0].Address()+"/key-value-store-shard/reshard", body)
 	if err != nil {
 		return false, err
 	}
@@ -147,10 +153,7 @@ func (s *Store) requestReshard(shards int) (retry bool, err error) {
 // Heal undoes all faults: it removes partitions, resumes hung nodes and restarts stopped ones. It waits until every
 // node is ready and sees all others as up.
 func (s *Store) Heal() {
-	s.net.updateFaults(func() {
-		clear(s.net.side)
-		clear(s.net.isHung)
-	})
+	s.cluster.Net.Heal()
 	s.forEachNode((*Node).Start)
 	s.forEachNode(func(n *Node) {
 		n.waitForStatus("does not see all other nodes as up", func(status httpnode.Status) bool {

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -89,16 +90,14 @@ func (p *piped) Write(text []byte) (int, error) {
 
 func (p *piped) await(text string) {
 	p.t.Helper()
-	for begin := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+	poll.UntilNil(p.t, strconv.Quote(text), func() error {
 		p.mu.Lock()
-		printed := p.printed.String()
-		p.mu.Unlock()
-		if strings.Contains(printed, text) {
-			return
-		} else if time.Since(begin) > 10*time.Second {
-			p.t.Fatalf("%q is missing in\n%s", text, printed)
+		defer p.mu.Unlock()
+		if !strings.Contains(p.printed.String(), text) {
+			return fmt.Errorf("the output is\n%s", p.printed.String())
 		}
-	}
+		return nil
+	})
 }
 
 func (p *piped) ends(want int, text string) {

@@ -2,8 +2,6 @@ package peers
 
 import (
 	"bufio"
-	"context"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -15,36 +13,40 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 )
 
-// blackHole is a Dialer whose link to the address "bad:1" is broken until healAt. Whatever begins on that link before
-// then never succeeds, as after a firewall has lost the state of a connection.
-type blackHole struct {
-	healAt time.Time
-	stalls string // "dial", "write" or "response"
-	peers  map[string]*node
-	closed <-chan struct{}
-}
-
-func (b *blackHole) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
-	isBroken := address == "bad:1" && time.Now().Before(b.healAt)
-	if isBroken && b.stalls == "dial" {
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}
-	near, far := net.Pipe()
+// servePeer runs a fake node on a new address of network, and returns that address.
+func servePeer(t *testing.T, network *faultnet.Network, receive func(*wire.Message)) string {
+	port, n := newPort(t, network), fakeNode(t, receive)
 	go func() {
-		defer far.Close()
-		switch {
-		case !isBroken:
-			servePipe(far, b.peers[address])
-		case b.stalls == "write":
-			<-b.closed
-		default:
-			_, _ = io.Copy(io.Discard, far)
+		for {
+			conn, err := port.Accept()
+			if err != nil {
+				return
+			}
+			go func() {
+				defer conn.Close()
+				servePipe(conn, n)
+			}()
 		}
 	}()
-	return near, nil
+	return port.Addr().String()
+}
+
+// transportOn returns a transport that dials from a new address of network, and that address.
+func transportOn(t *testing.T, network *faultnet.Network) (*Transport, string) {
+	port := newPort(t, network)
+	return NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, port), port.Addr().String()
+}
+
+func newPort(t *testing.T, network *faultnet.Network) *faultnet.Port {
+	port, err := network.Listen(network.NewAddress())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(port.Disconnect)
+	return port
 }
 
 func servePipe(conn net.Conn, n *node) {
@@ -66,36 +68,44 @@ func servePipe(conn net.Conn, n *node) {
 func TestBlackHole(t *testing.T) {
 	const interval = 250 * time.Millisecond
 	const limit = promptResponseTime + deliverTimeout + maxBackoff
-	for _, stalls := range []string{"dial", "write", "response"} {
+	for stalls, link := range map[string]faultnet.Link{
+		"dial":     {StallsDials: true},
+		"write":    {StallsWrites: true},
+		"response": {Loses: faultnet.Everything},
+	} {
 		for outage := interval; outage < 40*time.Second; outage += outage/4 + interval {
 			synctest.Test(t, func(t *testing.T) {
 				var mu sync.Mutex
 				newest := map[string]uint64{}
-				network := &blackHole{healAt: time.Now().Add(outage), stalls: stalls, peers: map[string]*node{}, closed: t.Context().Done()}
-				for _, address := range []string{"bad:1", "good:1"} {
-					network.peers[address] = fakeNode(t, func(m *wire.Message) {
+				network := faultnet.InMemory(t)
+				addresses := map[string]string{}
+				for _, name := range []string{"bad", "good"} {
+					addresses[name] = servePeer(t, network, func(m *wire.Message) {
 						mu.Lock()
 						defer mu.Unlock()
-						newest[address] = m.Epoch
+						newest[name] = m.Epoch
 					})
 				}
-				transport := NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, network)
+				transport, self := transportOn(t, network)
 				defer transport.Close(time.Second)
+				network.SetLink(self, addresses["bad"], link)
+				healAt := time.Now().Add(outage)
+				time.AfterFunc(outage, network.Heal)
 				for epoch, recovered := uint64(1), false; !recovered; epoch++ {
 					time.Sleep(interval)
-					for address := range network.peers {
+					for _, address := range addresses {
 						transport.RecordMessageFrom(address, transport.oldestAccepted())
 						transport.Queue(address, heartbeat(epoch))
 					}
 					transport.FlushDirectly()
 					synctest.Wait()
 					mu.Lock()
-					good, bad := newest["good:1"], newest["bad:1"]
+					good, bad := newest["good"], newest["bad"]
 					mu.Unlock()
 					if good != epoch {
 						t.Fatalf("a stalled %s delays message %d to another peer", stalls, epoch)
 					}
-					if recovered = bad == epoch; time.Since(network.healAt) > limit {
+					if recovered = bad == epoch; time.Since(healAt) > limit {
 						t.Fatalf("a %s that stalled for %v still blocks the link after %v", stalls, outage, limit)
 					}
 				}

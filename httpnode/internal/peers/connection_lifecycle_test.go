@@ -20,6 +20,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // longTimeout is a timeout that never expires in a passing test.
@@ -168,9 +169,12 @@ func TestLinkRefused(t *testing.T) {
 	refused := new(rejectionError)
 	refusing <- "it is wrong"
 	err := l.send([]byte("body"), 1, longTimeout)
-	for deadline := time.Now().Add(5 * time.Second); err == nil && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		err = l.send(make([]byte, 64<<10), 1, longTimeout)
-	}
+	poll.Until(t, "the rejection", func() bool {
+		if err == nil {
+			err = l.send(make([]byte, 64<<10), 1, longTimeout)
+		}
+		return err != nil
+	})
 	if !errors.As(err, &refused) || refused.reason != "it is wrong" || refused.temporary {
 		t.Errorf("%v", err)
 	}

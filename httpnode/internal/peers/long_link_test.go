@@ -1,70 +1,21 @@
 package peers
 
 import (
-	"bytes"
-	"context"
 	"fmt"
-	"log/slog"
-	"net"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 )
 
-// longLink is a Dialer whose connections reach one node over a link with delay and limited bandwidth.
-type longLink struct {
-	roundTrip time.Duration
-	rate      int // bytes per second
-	peer      *node
-}
-
-func (l *longLink) DialContext(context.Context, string, string) (net.Conn, error) {
-	near, entry := net.Pipe()
-	exit, far := net.Pipe()
-	go l.carry(entry, exit)
-	go l.carry(exit, entry)
-	go func() {
-		defer far.Close()
-		servePipe(far, l.peer)
-	}()
-	return near, nil
-}
-
-// carry copies one direction of a connection.
-func (l *longLink) carry(from, to net.Conn) {
-	type packet struct {
-		arrival time.Time
-		data    []byte
-	}
-	inFlight := make(chan packet, 1<<12)
-	defer close(inFlight)
-	go func() {
-		defer to.Close()
-		for p := range inFlight {
-			time.Sleep(time.Until(p.arrival))
-			_, _ = to.Write(p.data) // fails once the test has ended
-		}
-	}()
-	for buf := make([]byte, 64<<10); ; {
-		n, err := from.Read(buf)
-		if err != nil {
-			return
-		}
-		time.Sleep(l.transmissionTime(n))
-		inFlight <- packet{time.Now().Add(l.roundTrip / 2), bytes.Clone(buf[:n])}
-	}
-}
-
-func (l *longLink) transmissionTime(size int) time.Duration {
-	return time.Duration(size) * time.Second / time.Duration(l.rate)
-}
-
-// longLinkRun sends messages over a longLink. It checks that they arrive in order, and measures their delay.
+// longLinkRun sends messages over a link with delay and limited bandwidth. It checks that they arrive in order, and
+// measures their delay.
 type longLinkRun struct {
 	transport *Transport
+	far       string
 
 	mu      sync.Mutex
 	sentAt  []time.Time // by epoch
@@ -72,9 +23,10 @@ type longLinkRun struct {
 	longest time.Duration
 }
 
-func startLongLinkRun(t *testing.T, link *longLink, onArrival func(*wire.Message)) *longLinkRun {
-	r := &longLinkRun{transport: NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, link)}
-	link.peer = fakeNode(t, func(m *wire.Message) {
+func startLongLinkRun(t *testing.T, link faultnet.Link, onArrival func(*wire.Message)) *longLinkRun {
+	network := faultnet.InMemory(t)
+	r := new(longLinkRun)
+	r.far = servePeer(t, network, func(m *wire.Message) {
 		r.mu.Lock()
 		if m.Epoch != uint64(r.arrived) && !t.Failed() {
 			t.Errorf("message %d arrived in place of %d", m.Epoch, r.arrived)
@@ -84,13 +36,16 @@ func startLongLinkRun(t *testing.T, link *longLink, onArrival func(*wire.Message
 		r.mu.Unlock()
 		onArrival(m)
 	})
+	var near string
+	r.transport, near = transportOn(t, network)
+	network.SetLink(near, r.far, link)
 	return r
 }
 
 func (r *longLinkRun) send(body wire.Body) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.transport.send("far:1", &wire.Message{Epoch: uint64(len(r.sentAt)), From: 1, To: 2, Body: body})
+	r.transport.send(r.far, &wire.Message{Epoch: uint64(len(r.sentAt)), From: 1, To: 2, Body: body})
 	r.sentAt = append(r.sentAt, time.Now())
 }
 
@@ -114,14 +69,15 @@ func TestLongLinkCarriesWindow(t *testing.T) {
 	for _, megabits := range []int{100, 1000} {
 		t.Run(fmt.Sprint(megabits), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				link := &longLink{roundTrip: 80 * time.Millisecond, rate: megabits * 1e6 / 8}
+				const roundTrip = 80 * time.Millisecond
+				link := faultnet.Link{Delay: roundTrip / 2, Rate: megabits * 1e6 / 8}
 				pulls := make(chan struct{}, window)
 				for range window {
 					pulls <- struct{}{}
 				}
 				r := startLongLinkRun(t, link, func(m *wire.Message) {
 					if _, ok := m.Body.(*wire.State); ok {
-						time.AfterFunc(link.roundTrip/2, func() { pulls <- struct{}{} })
+						time.AfterFunc(link.Delay, func() { pulls <- struct{}{} })
 					}
 				})
 				writes := time.NewTicker(time.Second / writesPerSecond)
@@ -136,12 +92,12 @@ func TestLongLinkCarriesWindow(t *testing.T) {
 						}
 					}
 				}
-				spare := longLink{rate: link.rate - writesPerSecond*writeBytes}
-				ideal := max(spare.transmissionTime(parts*partBytes), parts/window*(link.roundTrip+link.transmissionTime(partBytes))) + link.roundTrip
+				spare := faultnet.Link{Rate: link.Rate - writesPerSecond*writeBytes}
+				ideal := max(spare.TransmissionTime(parts*partBytes), parts/window*(roundTrip+link.TransmissionTime(partBytes))) + roundTrip
 				if took := time.Since(begin); took > ideal*11/10 {
 					t.Errorf("the transfer took %v, and the link allows %v", took, ideal)
 				}
-				r.finish(t, link.roundTrip+spare.transmissionTime(window*partBytes))
+				r.finish(t, roundTrip+spare.TransmissionTime(window*partBytes))
 			})
 		})
 	}
@@ -150,12 +106,12 @@ func TestLongLinkCarriesWindow(t *testing.T) {
 // TestLongLinkSendsSparseMessagesAtOnce sends each message in a request of its own, several per round trip.
 func TestLongLinkSendsSparseMessagesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		link := &longLink{roundTrip: 300 * time.Millisecond, rate: 1e9}
+		link := faultnet.Link{Delay: 150 * time.Millisecond, Rate: 1e9}
 		r := startLongLinkRun(t, link, ignore)
 		for range 20 {
 			r.send(&wire.Heartbeat{})
 			time.Sleep(idleWaitTime + time.Millisecond)
 		}
-		r.finish(t, link.roundTrip/2+time.Millisecond)
+		r.finish(t, link.Delay+time.Millisecond)
 	})
 }

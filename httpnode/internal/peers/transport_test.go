@@ -14,12 +14,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -170,9 +173,7 @@ func TestLinkStale(t *testing.T) {
 		tr.send(to, heartbeat(1))
 		tr.senders.Wait()
 		server.CloseClientConnections()
-		for p := tr.peers[to]; len(p.link.responses) == 0; { // wait until the link sees the close
-			time.Sleep(time.Millisecond)
-		}
+		poll.Until(t, "the link to see the close", func() bool { return len(tr.peers[to].link.responses) > 0 })
 	}
 	p := tr.peers[to]
 	if got := p.stats(); got.Sent != 2 || got.Dropped != 0 {
@@ -199,33 +200,32 @@ func TestTransportNoNode(t *testing.T) {
 
 // TestTransportHanging sends to a peer that accepts connections and never responds.
 func TestTransportHanging(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
-	to := listener.Addr().String()
-	begin := time.Now()
-	for i := range uint64(4 * maxQueued) {
-		tr.send(to, &wire.Message{Epoch: i, From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, 1<<10)}})
-	}
-	if took := time.Since(begin); took > deliverTimeout {
-		t.Errorf("sending blocked for %v", took)
-	}
-	p := tr.peers[to]
-	p.mu.Lock()
-	queued, dropped := len(p.queue), p.dropped
-	newest := p.queue[queued-1].message.Epoch
-	p.mu.Unlock()
-	if queued > maxQueued || dropped < maxQueued || newest != 4*maxQueued-1 {
-		t.Errorf("%d queued, %d dropped, newest %d", queued, dropped, newest)
-	}
-	begin = time.Now()
-	tr.Close(50 * time.Millisecond)
-	if took := time.Since(begin); took > time.Second {
-		t.Errorf("closing took %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		network := faultnet.InMemory(t)
+		tr, self := transportOn(t, network)
+		to := network.NewAddress()
+		network.SetLink(self, to, faultnet.Link{StallsWrites: true})
+		begin := time.Now()
+		for i := range uint64(4 * maxQueued) {
+			tr.send(to, &wire.Message{Epoch: i, From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, 1<<10)}})
+		}
+		if took := time.Since(begin); took > 0 {
+			t.Errorf("sending blocked for %v", took)
+		}
+		p := tr.peers[to]
+		p.mu.Lock()
+		queued, dropped := len(p.queue), p.dropped
+		newest := p.queue[queued-1].message.Epoch
+		p.mu.Unlock()
+		if queued > maxQueued || dropped < maxQueued || newest != 4*maxQueued-1 {
+			t.Errorf("%d queued, %d dropped, newest %d", queued, dropped, newest)
+		}
+		begin = time.Now()
+		tr.Close(50 * time.Millisecond)
+		if took := time.Since(begin); took > time.Second {
+			t.Errorf("closing took %v", took)
+		}
+	})
 }
 
 func TestPeerQueueBytes(t *testing.T) {
@@ -307,12 +307,8 @@ func TestTransportFollows(t *testing.T) {
 	if len(received) != 5 || peer(goes) != nil || peer(stays) == nil || len(tr.Stats()) != 1 {
 		t.Errorf("%d received; peers %v", len(received), tr.Stats())
 	}
-	for deadline := time.Now().Add(5 * time.Second); open.Load() > 0 && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
-	if open.Load() != 0 { // onIdleTimeout closes idle connections to members too
-		t.Errorf("%d connections are open", open.Load())
-	}
+	// onIdleTimeout closes idle connections to members too.
+	poll.Until(t, "all connections to close", func() bool { return open.Load() == 0 })
 	tr.send(goes, heartbeat(4)) // a response to a non-member
 	tr.senders.Wait()
 	if p := peer(goes); p == nil || !p.nonMember {

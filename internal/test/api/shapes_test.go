@@ -15,9 +15,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -29,6 +27,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -158,40 +158,23 @@ func (a allowlistDialer) DialContext(ctx context.Context, network, address strin
 
 // playRows runs the rows against a six-node cluster, and returns the requests that reached the machines.
 func playRows(t *testing.T) []core.Request {
-	listeners, dir := map[string]net.Listener{}, t.TempDir()
-	for range 6 {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		listeners[listener.Addr().String()] = listener
-	}
-	addresses := slices.Sorted(maps.Keys(listeners))
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	stop := func() { cancel(); running.Wait() }
-	defer stop()
-	var urls []string
-	for _, address := range addresses {
-		node, err := httpnode.New(httpnode.Config{
-			Machine: core.Config{Address: address, View: addresses, ShardCount: 2}, Listener: listeners[address], Dialer: allowlistDialer(addresses),
+	dir := t.TempDir()
+	cluster := inproc.Start(t, faultnet.Loopback(t), 6, func(at inproc.Place) (*httpnode.Node, error) {
+		slices.Sort(at.View)
+		return httpnode.New(httpnode.Config{
+			Machine:   core.Config{Address: at.Address, View: at.View, ShardCount: 2},
+			Listener:  at.Port,
+			Dialer:    allowlistDialer(at.View),
 			Recording: httpnode.RecordingConfig{Dir: dir},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		running.Go(func() {
-			if err := node.Run(ctx); err != nil {
-				t.Error(err)
-			}
-		})
+	})
+	addresses := slices.Sorted(slices.Values(cluster.Addresses))
+	var urls []string
+	for _, address := range addresses {
 		urls = append(urls, "http://"+address)
 	}
 	transport := &http.Transport{}
-	c := api.NewClient(ctx, transport)
-	for _, url := range urls {
-		c.PollUntil(t, time.Minute, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
-	}
+	c := api.NewClient(t.Context(), transport)
 	for _, story := range api.SequencesForEveryNode() {
 		api.RunCases(t, c, urls[:1], api.NodeVariables(addresses, 0), story.Cases)
 	}
@@ -199,7 +182,7 @@ func playRows(t *testing.T) []core.Request {
 	api.RunCases(t, c, api.InterleaveShards(urls), nil, slices.Concat(api.JSONValueCases(limits), api.UnusualKeyCases(limits)))
 	api.RunCases(t, c, urls, nil, api.BadInputCases(limits))
 	transport.CloseIdleConnections()
-	stop()
+	cluster.Stop()
 	return recorded(t, dir)
 }
 

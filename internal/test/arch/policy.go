@@ -80,6 +80,8 @@ var (
 		"pgregory.net/rapid",
 		"./internal/test/seeded",
 		"./internal/test/poll",
+		"./internal/test/faultnet",
+		"./internal/test/inproc",
 		"./internal/test/tier",
 		"github.com/cockroachdb/datadriven",
 		"github.com/google/go-cmp/cmp/...",

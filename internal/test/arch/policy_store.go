@@ -76,7 +76,7 @@ var storePolicies = []packagePolicy{
 		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
 		testAllow: []string{"./client/storetest", "./core/hlc", "./core/token"},
 	},
-	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
+	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},
 	{
 		packages: "./cmd/kvnode/...",
 		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),

@@ -67,5 +67,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
 	{packages: "./internal/test/poll"},
+	{packages: "./internal/test/faultnet"},
+	{packages: "./internal/test/inproc", allow: []string{"./internal/test/faultnet", "./internal/test/poll"}},
 	{packages: "./internal/test/tier"},
 }

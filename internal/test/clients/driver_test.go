@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // cases are the tests that every client must pass.
@@ -301,19 +303,16 @@ func (o outcome) number() (n int64) {
 // await waits until a condition holds. Any goroutine may call it.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	if !holdsWithin(20*time.Second, holds) {
+	if !holdsWithin(poll.Timeout, holds) {
 		t.Errorf("it waits in vain until %s", what)
 	}
 }
 
 // holdsWithin polls a condition, and reports whether it has held within limit.
 func holdsWithin(limit time.Duration, holds func() bool) bool {
-	for begin := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begin) > limit {
-			return false
-		}
-	}
-	return true
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return poll.Wait(ctx, poll.Condition(holds)) == nil
 }
 
 func must(t *testing.T, err error) {

@@ -1,10 +1,8 @@
 package clients
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 )
 
 // testKeysAndValues also reads each key with the Go client, which catches encoding errors that a round trip would
@@ -159,23 +159,15 @@ func testSecuredCluster(t *testing.T, d *driver) {
 		must(t, err)
 		cert, key, err := ca.Issue("127.0.0.1")
 		must(t, err)
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
 		clients := file([]byte("app " + auth.HashSecret(secret) + " read,write app/\n"))
-		node, err := httpnode.New(httpnode.Config{
-			Machine: core.Config{Address: listener.Addr().String()}, Listener: listener,
-			Doors: httpnode.Security{CertFile: file(cert), KeyFile: file(key), ClientsFile: clients},
+		cluster := inproc.Start(t, faultnet.Loopback(t), 1, func(at inproc.Place) (*httpnode.Node, error) {
+			return httpnode.New(httpnode.Config{
+				Machine:  core.Config{Address: at.Address},
+				Listener: at.Port,
+				Doors:    httpnode.Security{CertFile: file(cert), KeyFile: file(key), ClientsFile: clients},
+			})
 		})
-		must(t, err)
-		ctx, stop := context.WithCancel(context.Background())
-		ended := make(chan error)
-		go func() { ended <- node.Run(ctx) }()
-		t.Cleanup(func() {
-			stop()
-			must(t, <-ended)
-		})
-		<-node.Ready()
-		return "https://" + node.Address(), file(ca.PEM)
+		return "https://" + cluster.Addresses[0], file(ca.PEM)
 	}
 	stranger, _ := start()
 	var url string

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // testLostFallback loses the response to a put that fell back to a plain write. The caller must learn of the fallback,
@@ -74,9 +75,7 @@ func testLostAcquire(t *testing.T, d *driver) {
 		}
 	})
 	c.do("try acquire", "lease", "ada", 600, list{object{"key": "jobs", "add": 1}}).fails("unknown")
-	if !holdsWithin(20*time.Second, func() bool { return lost.Load() != nil }) {
-		t.Fatal("the acquisition has not reached the proxy")
-	}
+	poll.Until(t, "the acquisition to reach the proxy", func() bool { return lost.Load() != nil })
 	time.Sleep(300 * time.Millisecond) // the cleanup may see the other client's lease
 	other.do("release").succeeds()
 	close(free)

@@ -1,9 +1,7 @@
 package clients
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -14,6 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 )
 
 // site is a node with a location, behind a proxy.
@@ -26,28 +26,14 @@ type site struct {
 // startSites starts a cluster with one node for each location, which has the form "region/zone".
 func startSites(t *testing.T, config core.Config, locations ...string) (sites []site) {
 	t.Helper()
-	var listeners []net.Listener
-	for range locations {
-		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-		must(t, err)
-		listeners, config.View = append(listeners, listener), append(config.View, listener.Addr().String())
-	}
-	for i, listener := range listeners {
-		config.Address = listener.Addr().String()
-		config.Location.Region, config.Location.Zone, _ = strings.Cut(locations[i], "/")
-		running, err := httpnode.New(httpnode.Config{Machine: config, Listener: listener})
-		must(t, err)
-		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan struct{})
-		go func() {
-			defer close(ended)
-			if err := running.Run(ctx); err != nil {
-				t.Error(err)
-			}
-		}()
-		node := &storetest.Node{Address: config.Address}
-		sites = append(sites, site{newFaultProxy(t, node), node, func() { cancel(); <-ended }})
-		t.Cleanup(sites[i].stop)
+	cluster := inproc.Start(t, faultnet.Loopback(t), len(locations), func(at inproc.Place) (*httpnode.Node, error) {
+		config.Address, config.View = at.Address, at.View
+		config.Location.Region, config.Location.Zone, _ = strings.Cut(locations[at.Index], "/")
+		return httpnode.New(httpnode.Config{Machine: config, Listener: at.Port})
+	})
+	for _, member := range cluster.Members {
+		node := &storetest.Node{Address: member.Address()}
+		sites = append(sites, site{newFaultProxy(t, node), node, func() { must(t, member.Stop()) }})
 	}
 	for _, s := range sites {
 		await(t, "the node lists all locations", func() bool {

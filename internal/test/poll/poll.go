@@ -44,15 +44,18 @@ func UntilNil(t testing.TB, what string, check func() error) {
 	}
 }
 
-var errFalse = errors.New("the condition is still false")
-
 // Until is like [UntilNil], for a condition that has no details to report.
 func Until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	UntilNil(t, what, func() error {
+	UntilNil(t, what, Condition(holds))
+}
+
+// Condition returns a check that succeeds once holds returns true.
+func Condition(holds func() bool) func() error {
+	return func() error {
 		if holds() {
 			return nil
 		}
-		return errFalse
-	})
+		return errors.New("the condition is still false")
+	}
 }
