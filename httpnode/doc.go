@@ -57,6 +57,7 @@
 //	change_parser.go         parsing and validating one change of a POST or a transaction
 //	change_execution.go      executing a POST, a transaction or an idempotent write, and its JSON response
 //	request_options.go       w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
+//	read_options.go          the options that make a read use a quorum
 //	conditional_headers.go   If-Match, If-None-Match and ETag; 304 and 412
 //	leader_hint.go           the header that tells clients where to send commands
 //	cookie_session.go        sessions in cookies; package internal/base/cookie has their names and limits

@@ -207,7 +207,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 		return
 	}
 	session := cookieSession{wanted: q.cookie}
-	opts := requestOptions{op: wire.OpGet, quorum: q.quorum, hasQuorum: q.quorum}
+	opts := requestOptions{op: wire.OpGet, quorum: q.quorum}
 	if texts, ok := h.readCausalMetadata(w, r, &session, &opts); ok && opts.validateOrSendError(w, r) {
 		q.quorum = opts.quorum
 		h.servePage(w, r, q, texts, &session)

@@ -1070,7 +1070,7 @@ components:
         rejects this option with 400, and 0.5.0 ignores it in the GET of a key.
     ForeignQuorum:
       type: string
-      description: Another database's option for a current read. It counts as `quorum=true`, unless its value is one like `false` or `eventual`.
+      description: Another database's option for a current read. It counts as `quorum=true`, unless its value is one like `off`, `eventual` or `LOCAL_ONE`.
     Committed:
       type: boolean
       description: >-

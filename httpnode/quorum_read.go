@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -23,33 +22,6 @@ var noQuorumValue = []string{"none"}
 func setNoQuorumHeader(w http.ResponseWriter, noQuorum bool) {
 	if noQuorum {
 		w.Header()[quorumHeader] = noQuorumValue
-	}
-}
-
-// asksForCurrentRead reports whether an option is the way in which another database's clients request a consistent
-// read. Ignoring it would return old data to a client that relies on the opposite.
-func asksForCurrentRead(name, value string) bool {
-	var buf [maxOptionName]byte
-	value = strings.ToLower(value)
-	switch string(normalizeOptionName(name, &buf)) {
-	case "consistent", "consistentread", "linearizable", "strong":
-		return !slices.Contains([]string{"false", "0", "no"}, value)
-	case "consistency", "consistencylevel", "readconsistency", "readconcern":
-		return !slices.Contains([]string{"false", "none", "any", "one", "weak", "stale", "eventual", "causal", "session", "local", "available", "default"}, value)
-	case "r", "pr", "level": // these names have other uses too
-		return slices.Contains([]string{"quorum", "all", "strong", "linearizable"}, value)
-	case "serializable":
-		return value == "false"
-	}
-	return false
-}
-
-// setReadOption parses one option of a read.
-func (opts *requestOptions) setReadOption(kind optionKind, name, text string) {
-	if kind == optQuorum {
-		opts.setQuorum(text)
-	} else if asksForCurrentRead(name, text) {
-		opts.setQuorum("true")
 	}
 }
 

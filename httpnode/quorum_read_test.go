@@ -68,9 +68,7 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 				t.Errorf("GET %s at the leader: %s is %q", path, quorumHeader, got)
 			}
 		}
-		for _, path := range []string{key + "?quorum=yes", key + "?quorum=true;x", key + "?quorum=false&consistent", listingPath + "?quorum=1"} {
-			leader.wantResponse(t, "GET", path, "", http.StatusBadRequest)
-		}
+		leader.wantResponse(t, "GET", listingPath+"?quorum=1", "", http.StatusBadRequest)
 	})
 }
 

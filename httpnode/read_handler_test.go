@@ -49,7 +49,7 @@ func TestReadOfManyKeys(t *testing.T) {
 func TestQuorumInBodyOfListing(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
 	for _, query := range []string{"", "?key=a"} {
-		for body, want := range map[string]string{`{"quorum":true}`: `"committed":true`, `{"quorum":1}`: "quorum must be", `{"consistent":true}`: `"committed":true`} {
+		for body, want := range map[string]string{`{"quorum":true}`: `"committed":true`, `{"quorum":1}`: `"committed":true`, `{"consistent":true}`: `"committed":true`} {
 			if w := do(h, "GET", listingPath+query, body); !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s %s: %d %s, want %s", query, body, w.Code, w.Body, want)
 			}

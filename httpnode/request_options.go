@@ -139,8 +139,8 @@ func (opts *requestOptions) parseQuery(raw string) {
 	parameters, err := url.ParseQuery(raw)
 	if err != nil && opts.op.Writes() {
 		opts.recordError("The query is malformed, and may contain a write concern")
-	} else if err != nil && strings.Contains(strings.ToLower(raw), "quorum") {
-		opts.recordError(malformedQueryFormat, err)
+	} else if err != nil {
+		opts.findQuorumInMalformedQuery(raw)
 	}
 	opts.cookie = parameters.Get(sessionParameter) == sessionAsCookie
 	for name, texts := range parameters {
@@ -266,7 +266,7 @@ func (opts *requestOptions) setIdempotencyKey(ids []string) {
 func (opts *requestOptions) setOption(kind optionKind, name, text string) {
 	switch {
 	case !opts.op.Writes():
-		opts.setReadOption(kind, name, text)
+		opts.setReadOption(name, text)
 	case kind == optWriteConcern:
 		opts.setWriteConcern(text)
 	case kind == optQuorum:
@@ -320,11 +320,13 @@ func (opts *requestOptions) checkDeadline(text string) {
 	opts.late = opts.late || time.Now().After(until)
 }
 
+// setKeepTTL accepts all the usual spellings of a switch, because release 0.5.0 served writes with any value.
 func (opts *requestOptions) setKeepTTL(text string) {
-	switch {
-	case strings.EqualFold(text, "true"):
+	switch strings.ToLower(text) {
+	case "true", "1", "yes", "on", "":
 		opts.keepTTL = true
-	case !strings.EqualFold(text, "false"):
+	case "false", "0", "no", "off":
+	default:
 		opts.recordError("keep-ttl must be true or false, got %.100q", text)
 	}
 }
