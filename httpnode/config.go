@@ -84,6 +84,11 @@ type Config struct {
 	// Warnings lists likely mistakes in the settings from which this Config was made. The node shows them in its status.
 	Warnings []string
 
+	// AllowedHosts lists the host names under which clients reach the node. If it is not empty, a request with another
+	// Host header gets 403, which protects the node against DNS rebinding. IP addresses, localhost and the hosts of the
+	// node's address and ListenAddress are always allowed. Ports are ignored, and "*" allows all hosts.
+	AllowedHosts []string
+
 	// NoPage disables the web page that browsers get at the node's root URL.
 	NoPage bool
 
@@ -110,6 +115,9 @@ func (c Config) Check() error {
 		}
 	}
 	if err := checkAuthExemptPaths(c.Doors.OpenPaths); err != nil {
+		return err
+	}
+	if err := checkAllowedHosts(c.AllowedHosts); err != nil {
 		return err
 	}
 	shards := c.Machine.ShardCount

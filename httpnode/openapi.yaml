@@ -972,7 +972,9 @@ components:
         WWW-Authenticate: {schema: {type: string}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoRight:
-      description: The client lacks the permission, or the request is a cross-site POST whose content type is not JSON.
+      description: >-
+        The client lacks the permission, the node does not allow the request's host, or the request is a cross-site
+        POST whose content type is not JSON.
       x-codes: [denied]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoKey:

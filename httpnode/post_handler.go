@@ -1,9 +1,7 @@
 package httpnode
 
 import (
-	"mime"
 	"net/http"
-	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -32,7 +30,7 @@ func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, params ht
 	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(params)}, memory: k.decoded.NewReservation()}
 	defer req.memory.Release()
 	switch {
-	case !checkKey(w, r, req.request.Key) || !checkOrigin(w, r) || !k.parsePost(w, r, &req):
+	case !checkKey(w, r, req.request.Key) || !k.parsePost(w, r, &req):
 		k.stats.recordInvalid(wire.OpChange)
 	case req.Changes[0].IsQueueing():
 		k.executeWait(w, r, &req)
@@ -46,7 +44,7 @@ func (k *keyHandler) serveTransaction(w http.ResponseWriter, r *http.Request, _ 
 	req := keyRequest{request: core.Request{Op: wire.OpChange}, memory: k.decoded.NewReservation()}
 	defer req.memory.Release()
 	switch {
-	case !checkOrigin(w, r) || !k.parseTransaction(w, r, &req):
+	case !k.parseTransaction(w, r, &req):
 		k.stats.recordInvalid(wire.OpChange)
 	case k.authorizeChanges(w, r, req.Changes):
 		k.executeChange(w, r, &req)
@@ -144,21 +142,5 @@ func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Reque
 	default:
 		writeError(w, r, http.StatusRequestEntityTooLarge, "Values are too large: their total size must not exceed the limit for one value")
 	}
-	return false
-}
-
-var crossOriginProtection = http.NewCrossOriginProtection()
-
-// checkOrigin rejects a cross-site POST that a browser would send without a preflight request, and reports whether
-// the request may proceed. Browsers do send a preflight for PUT, DELETE and a POST of JSON, so a proxy can allow
-// those.
-func checkOrigin(w http.ResponseWriter, r *http.Request) bool {
-	if crossOriginProtection.Check(r) == nil {
-		return true
-	}
-	if kind, _, _ := mime.ParseMediaType(strings.Join(r.Header["Content-Type"], ",")); kind == jsonType[0] {
-		return true
-	}
-	writeError(w, r, http.StatusForbidden, "A cross-site POST requires Content-Type: application/json. Nothing was written")
 	return false
 }

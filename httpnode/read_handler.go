@@ -34,7 +34,7 @@ type readRequest struct {
 func (h *listHandler) serveRead(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	req := readRequest{memory: h.decoded.NewReservation()}
 	defer req.memory.Release()
-	if checkOrigin(w, r) && h.parseRead(w, r, &req) && h.authorizeKeys(w, r, req.query.Keys) {
+	if h.parseRead(w, r, &req) && h.authorizeKeys(w, r, req.query.Keys) {
 		h.servePage(w, r, req.query, req.tokens, &req.session)
 	}
 }

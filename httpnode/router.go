@@ -75,7 +75,7 @@ func (n *Node) routes(a *clientAPI) []route {
 }
 
 // newRouter returns a router that matches the decoded path exactly as it was sent. It neither cleans paths nor
-// redirects, because slashes and dots can be part of a key.
+// redirects, because slashes and dots can be part of a key. It checks the host and the origin of every request.
 func (n *Node) newRouter(routes []route) http.Handler {
 	router := &httprouter.Router{
 		HandleMethodNotAllowed: true,
@@ -92,7 +92,7 @@ func (n *Node) newRouter(routes []route) http.Handler {
 			router.HEAD(t.path, handle) // net/http leaves the body out
 		}
 	}
-	return router
+	return rejectForeignRequests(newHostList(&n.config), router)
 }
 
 // serveOptions responds to OPTIONS. The router has already set the Allow header.

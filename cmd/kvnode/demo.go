@@ -47,7 +47,11 @@ func runDemo(parent context.Context, env environment) error {
 	}
 	begin := time.Now()
 	logger := slog.New(slog.NewTextHandler(env.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
-	shared := httpnode.Config{Logger: logger, Machine: core.Config{ShardCount: demoShards}}
+	shared := httpnode.Config{
+		Logger:       logger,
+		Machine:      core.Config{ShardCount: demoShards},
+		AllowedHosts: []string{"localhost"},
+	}
 	store, err := newLocalCluster(shared, addresses)
 	if err != nil {
 		return err
