@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -83,6 +84,7 @@ func (d *disk) content() []byte {
 // TestLogIsTheDisk applies random operations to a disk. Once everything is synced, replaying the log must rebuild the
 // same disk. Of an unsynced file, only a prefix may survive.
 func TestLogIsTheDisk(t *testing.T) {
+	tier.Slow(t)
 	for seed := range netsim.Seed(600) {
 		draw, kind := seed.Stream("disk"), FileSystemModel(seed%2)
 		d := newDisk(kind, nil, nil)

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 const histories = 20_000
 
 func TestRandomHasEveryFeature(t *testing.T) {
+	tier.Slow(t)
 	rng := rand.New(rand.NewPCG(1, 49))
 	holds, fails := make(map[Feature]int), make(map[Feature]int)
 	for range histories {
@@ -59,6 +61,7 @@ func TestRandomTellsLevelsApart(t *testing.T) {
 }
 
 func TestRandomIsWellFormed(t *testing.T) {
+	tier.Slow(t)
 	rng := rand.New(rand.NewPCG(3, 49))
 	for range histories {
 		h := Random(rng)

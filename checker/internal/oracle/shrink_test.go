@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestCut(t *testing.T) {
@@ -36,6 +37,7 @@ func TestCut(t *testing.T) {
 }
 
 func TestStrictCutsKeepLevels(t *testing.T) {
+	tier.Slow(t)
 	rng := rand.New(rand.NewPCG(6, 49))
 	for range histories {
 		h := Random(rng)

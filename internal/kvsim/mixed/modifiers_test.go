@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // TestEveryModifierApplies runs each modifier through its capsule. It must pass, and change the run of some seed.
 func TestEveryModifierApplies(t *testing.T) {
+	tier.Slow(t)
 	base := Scenario{ID: "mixed-three", Nodes: 3, Shards: 1}
 	for _, name := range Modifiers() {
 		s, err := base.WithParameters([]string{name})

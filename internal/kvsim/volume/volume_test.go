@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -23,6 +24,7 @@ func parse(s Scenario, text string) (lab.Case, error) {
 }
 
 func TestCapsuleReplaysTheRun(t *testing.T) {
+	tier.Slow(t)
 	for _, s := range []Scenario{restoring, expiry} {
 		capsule, result := lab.Capsule{System: s, Case: s.Draw(1)}, s.Run(1)
 		if capsule.Expect(&result); result.Verdict != lab.Holds {
@@ -109,6 +111,7 @@ func TestSafetyRulesNoticeWrongData(t *testing.T) {
 
 // TestFaultsInterruptTransfers checks that the triggers of the generated faults fire.
 func TestFaultsInterruptTransfers(t *testing.T) {
+	tier.Slow(t)
 	seed := uint64(1)
 	isTriggered := func(f netsim.Fault) bool { return f.When.Probe != "" }
 	for !slices.ContainsFunc(outage.Draw(seed).Faults, isTriggered) {

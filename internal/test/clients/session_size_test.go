@@ -14,10 +14,12 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestSessionSize runs its cases with all three clients. It runs them one at a time, because a burst would make other cases time out.
 func TestSessionSize(t *testing.T) {
+	tier.Slow(t)
 	run := func(t *testing.T, newDriver func(*testing.T) *driver) {
 		t.Helper()
 		for name, test := range sizeCases {

@@ -29,7 +29,7 @@ const (
 
 var names = []string{"quick", "slow", "long", "full"}
 
-// Slow marks a test that takes a second or more. CI also runs such tests under the race detector and on other platforms.
+// Slow marks a test that takes a second or more.
 func Slow(t testing.TB) {
 	t.Helper()
 	skipBelow(t, slow)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestRules checks the mutants that each rule generates, and that the instrumented code type-checks.
@@ -96,6 +98,7 @@ func checkTypes(t *testing.T, text string) (*token.FileSet, *ast.File, *types.In
 
 // TestHarmlessMutantsExist checks that harmless.txt is updated when files and functions are renamed.
 func TestHarmlessMutantsExist(t *testing.T) {
+	tier.Slow(t)
 	root, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)

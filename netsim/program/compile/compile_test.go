@@ -120,6 +120,7 @@ func TestJoinedOverlays(t *testing.T) {
 }
 
 func TestLibrary(t *testing.T) {
+	tier.Slow(t)
 	if _, err := Program(context.Background(), "../sim"); err == nil || !strings.Contains(err.Error(), "one main package") {
 		t.Errorf("a library is taken for a program: %v", err)
 	}

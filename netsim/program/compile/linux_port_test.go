@@ -142,6 +142,7 @@ func TestFailedPackageError(t *testing.T) {
 
 // TestPatchMismatch checks that a program builds with a version of a module to which the patch does not apply.
 func TestPatchMismatch(t *testing.T) {
+	tier.Slow(t)
 	t.Chdir(writeFiles(t, map[string]string{
 		"main.go": "package main\n\nfunc main() {}\n",
 		"go.sum":  "",
