@@ -6,7 +6,7 @@
 #   docker compose build && docker compose run --rm --no-deps node1 certs /doors \
 #     node1 node2 node3 node4 node5 node6 localhost 127.0.0.1
 #   CERTS_DIR=/doors docker compose up -d
-# ALLOWED_HOSTS=localhost rejects requests under other host names, which keeps out
+# HOST_ALLOWLIST=localhost rejects requests under other host names, which keeps out
 # the pages of other sites. IP addresses keep working.
 # Only the first service builds the image, because concurrent builds of the same
 # image name conflict.
@@ -17,7 +17,7 @@ x-node: &node
 x-store: &store
   VIEW: node1:8085,node2:8085,node3:8085,node4:8085,node5:8085,node6:8085
   SHARD_COUNT: "2"
-  ALLOWED_HOSTS: ${ALLOWED_HOSTS:-}
+  HOST_ALLOWLIST: ${HOST_ALLOWLIST:-}
   CERTS_DIR: ${CERTS_DIR:-}
   DOORS: ${DOORS:-} # the older name of CERTS_DIR
 

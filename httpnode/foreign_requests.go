@@ -26,7 +26,7 @@ func rejectForeignRequests(hosts hostList, next http.Handler) http.Handler {
 		var reason string
 		switch {
 		case !hosts.allows(r.Host):
-			reason = fmt.Sprintf("The host %.100q is not allowed; add it to the node's --allowed-hosts (ALLOWED_HOSTS)", hostName(r.Host))
+			reason = fmt.Sprintf("The host %.100q is not allowed; add it to the node's --host-allowlist (HOST_ALLOWLIST)", hostName(r.Host))
 		case origins.Check(r) != nil && !needsPreflight(r):
 			reason = "A cross-site POST requires Content-Type: application/json. Nothing was written"
 		default:

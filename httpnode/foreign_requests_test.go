@@ -14,7 +14,7 @@ func TestEveryRouteRejectsForeignRequests(t *testing.T) {
 	n := realNode(t, Config{AllowedHosts: []string{"kv.test"}})
 	for _, r := range append(n.routes(n.clients), route{method: http.MethodGet, path: "/"}) {
 		w := do(n.Handler(), r.method, "http://other.test"+r.path, "")
-		if body := w.Body.String(); w.Code != http.StatusForbidden || !strings.Contains(body, "other.test") || !strings.Contains(body, "--allowed-hosts") {
+		if body := w.Body.String(); w.Code != http.StatusForbidden || !strings.Contains(body, "other.test") || !strings.Contains(body, "--host-allowlist") {
 			t.Errorf("%s %s for another host: %d %.200s", r.method, r.path, w.Code, body)
 		}
 		if r.method != http.MethodPost {

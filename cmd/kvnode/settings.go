@@ -78,7 +78,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"tls-optional", &o.Doors.PlainToo, "also accept clients without TLS, while they migrate"},
 			{"clients", &o.Doors.ClientsFile, "`FILE` of clients and their permissions; kvnode client generates its lines"},
 			{"audit-log", &o.Doors.AuditFile, "record membership changes, shard changes and backups in `FILE`, with client and outcome (default the node's log)"},
-			{"allowed-hosts", &o.AllowedHosts, "serve only requests for these comma-separated host `NAMES`, for the node's own address, for localhost and for IP addresses; this protects against DNS rebinding (default any host)"},
+			{"host-allowlist", &o.AllowedHosts, "serve only requests for these comma-separated host `NAMES`, for the node's own address, for localhost and for IP addresses; this protects against DNS rebinding (default any host)"},
 			{"open-paths", &o.openPaths, "`PATHS` among /healthz, /readyz, /startupz and /metrics that need no client secret, or none (default the first three)"},
 		}},
 		{"Logging and debugging", []setting{
