@@ -38,8 +38,11 @@ func (l *Log) applyEntry(e *wire.LogEntry) {
 		}
 	}
 	l.applied, l.appliedTime = e.ID, e.Time
-	if l.role == leader && termOf(e.ID) == l.term {
-		l.lastTime, l.shortTerms = e.Time, 0 // if a voter with a bad link deposes this leader, it need not back off
+	if termOf(e.ID) == l.term {
+		l.endBackOff()
+		if l.role == leader {
+			l.lastTime = e.Time
+		}
 	}
 	l.ready.Committed = append(l.ready.Committed, e.ID)
 }
@@ -73,6 +76,9 @@ func (l *Log) skipTransferredEntries() {
 		if l.enterTerm(termOf(applied), 0); l.canTransfer() {
 			l.lookForLeader() // or its next command would depose that leader
 		}
+	}
+	if termOf(applied) == l.term && l.leader != 0 { // a node that knows no leader would depose a working one
+		l.endBackOff()
 	}
 	l.applied, l.ready.Skipped = applied, applied
 	if len(l.entries) > 0 && l.entries[0].Prev != applied {

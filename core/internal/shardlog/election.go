@@ -38,6 +38,7 @@ func (v *voterState) record(ack *wire.LogAck) {
 func (l *Log) enterTerm(term uint64, vote view.IncarnationID) {
 	l.stepDown()
 	l.term, l.vote, l.leader, l.pending, l.ackDue, l.repairAt = term, vote, 0, nil, false, 0
+	l.firstBarrier = 0
 	l.persistVote()
 	l.backOff()
 }
@@ -64,6 +65,25 @@ func (l *Log) longestBackOff() time.Duration {
 	return l.config.RetryInterval / 4 << min(l.shortTerms-3, 5)
 }
 
+// endBackOff ends the back-off, and starts counting short terms anew. Every voter calls it once the current term has
+// served commands, so that earlier terms do not delay the replacement of its leader.
+func (l *Log) endBackOff() {
+	if l.longestBackOff() > 0 {
+		l.rest = 0
+	}
+	l.shortTerms = 0
+}
+
+// observeBarrier ends the back-off at the second barrier of a term. A leader begins it only after it has finished the
+// commands of the first, and reads or failed conditions leave no entry that would show that.
+func (l *Log) observeBarrier(barrier uint64) {
+	if l.firstBarrier == 0 {
+		l.firstBarrier = barrier
+	} else if barrier != l.firstBarrier {
+		l.endBackOff()
+	}
+}
+
 // endObsoleteBackOff ends the back-off if a voter has recovered since the short terms began, and a quorum is now
 // healthy. The next election will then probably succeed.
 func (l *Log) endObsoleteBackOff() {
@@ -78,7 +98,8 @@ func (l *Log) endObsoleteBackOff() {
 		return healthy
 	})
 	if isHealthy && hasRecovered {
-		l.shortTerms, l.rest, l.due = 0, 0, 0
+		l.endBackOff()
+		l.due = 0
 	}
 }
 

@@ -123,6 +123,7 @@ func (l *Log) beginBarrierIfNeeded() bool {
 	}
 	l.lastBarrier++
 	l.barrier, l.due = l.lastBarrier, l.in.Now+l.config.RetryInterval/4
+	l.observeBarrier(l.barrier)
 	l.sendToFollowers(l.barrier, nil)
 	return true
 }

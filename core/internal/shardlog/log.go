@@ -47,6 +47,7 @@ type Log struct {
 	termBegan       time.Duration // when this node entered term
 	shortTerms      int           // how many terms it has entered in quick succession
 	shortTermsBegan time.Duration // when it entered the first of them
+	firstBarrier    uint64        // the first barrier that it has seen in term, or zero
 	returnedAt      time.Duration // when it last tried to return the leadership to the preferred region
 	returns         int           // how many such attempts it has made in quick succession
 
