@@ -117,7 +117,10 @@ func (t *translator) headerText(at hurl.Pos, source hurl.Template) string {
 
 var headerName = regexp.MustCompile(`^[\w!#$%&'*+.^|~-]+$`)
 
-// header returns the line for a header of the request with the given body.
+// lastChunk ends a body in the chunked transfer coding.
+const lastChunk = "0\r\n\r\n"
+
+// header returns the line for a header of the request with the given body, or "" if the header is not sent.
 func (t *translator) header(h hurl.Pair, body string) string {
 	if t.oldDraft && !slices.Equal(h.Value, h.Raw) {
 		t.warn(h.Pos, `# and \ are part of this header, as in the drafts of release 0.5.0; Hurl would read a comment or an escape`)
@@ -128,7 +131,11 @@ func (t *translator) header(h hurl.Pair, body string) string {
 	case !headerName.MatchString(mark.Plain(name)):
 		t.fail(h.Pos, "the header name %q is not supported", mark.Plain(name))
 	case strings.EqualFold(name, "Transfer-Encoding"):
-		t.fail(h.Pos, "the header Transfer-Encoding is not supported")
+		if !strings.HasSuffix(mark.Plain(body), lastChunk) {
+			t.warn(h.Pos, "try omits Transfer-Encoding, and sends the body in one piece with Content-Length")
+			return ""
+		}
+		t.warn(h.Pos, "try sends the body as it is, because it is already in chunks; Hurl would encode it again")
 	case strings.EqualFold(name, "Content-Length") && isFixed && value != strconv.Itoa(len(mark.Plain(body))):
 		t.warn(h.Pos, "try sends the actual length of the body, %d, as Content-Length", len(mark.Plain(body)))
 	}

@@ -168,7 +168,8 @@ func (s *scope) constant(t hurl.Template, place string) string {
 				s.fail(part.Pos, "{{%s}} is not supported in %s, because its value varies", part.Text, place)
 			}
 		case hurl.Expression:
-			s.rejectExpression(part)
+			s.warnOfExpression(part)
+			b.WriteString(part.Text)
 		default:
 			b.WriteString(part.Text)
 		}
@@ -176,8 +177,11 @@ func (s *scope) constant(t hurl.Template, place string) string {
 	return b.String()
 }
 
-func (s *scope) rejectExpression(part hurl.Part) {
-	s.fail(part.Pos, "%s is not supported; a placeholder must have no filters or arguments", part.Text)
+// warnOfExpression warns that a placeholder of several words is text, as it was in release 0.5.0.
+func (s *scope) warnOfExpression(part hurl.Part) {
+	if !s.oldDraft {
+		s.warn(part.Pos, "try treats %s as text, because it has several words; Hurl would read a placeholder", part.Text)
+	}
 }
 
 // expand returns a template of package web for t. escaping is mark.InJSON, mark.InQuery or "", and applies to all of t.
@@ -198,8 +202,9 @@ func (s *scope) expand(t hurl.Template, escaping string) string {
 			default:
 				out.literal(mark.Escape(inner, b.text))
 			}
-		case part.Kind == hurl.Expression && !s.oldDraft:
-			s.rejectExpression(part)
+		case part.Kind == hurl.Expression:
+			s.warnOfExpression(part)
+			out.literal(mark.Escape(escaping, part.Text))
 		case part.Kind == hurl.Text:
 			s.expandText(&out, part, escaping)
 		default:

@@ -21,6 +21,11 @@ var (
 // url returns the template of a URL's path and query, and its credentials as "user:password" or "".
 func (t *translator) url(source hurl.Template) (path, credentials string) {
 	at := source[0].Pos
+	for _, part := range source {
+		if part.Kind == hurl.Expression {
+			t.fail(part.Pos, "%s is not supported in a URL; a placeholder must have no filters or arguments", part.Text)
+		}
+	}
 	origin, undefined, rest := t.splitOrigin(source)
 	m := urlStart.FindStringSubmatch(origin)
 	scheme, user, server := strings.ToLower(m[1]), m[2], m[3]
@@ -59,10 +64,7 @@ func (t *translator) url(source hurl.Template) (path, credentials string) {
 // server; they stay in the text.
 func (t *translator) splitOrigin(source hurl.Template) (origin string, undefined, rest hurl.Template) {
 	for i, part := range source {
-		switch part.Kind {
-		case hurl.Expression:
-			t.scope.rejectExpression(part)
-		case hurl.Variable:
+		if part.Kind == hurl.Variable {
 			b, found := t.scope.lookup(part)
 			if b.dynamic {
 				t.fail(part.Pos, "{{%s}} is not supported before the first slash of a URL's path, because its value varies", part.Text)
@@ -71,7 +73,6 @@ func (t *translator) splitOrigin(source hurl.Template) (origin string, undefined
 				undefined, b.text = append(undefined, part), "{{"+part.Text+"}}"
 			}
 			part.Kind, part.Text = hurl.Escape, b.text
-		default:
 		}
 		origin += part.Text
 		if n := len(urlStart.FindString(origin)); n < len(origin) {
