@@ -153,6 +153,13 @@ func (c *command) listArgs(patterns ...string) []string {
 // hasError reports whether the package could not be tested, and that is not accepted.
 func (p *packageReport) hasError() bool { return p.Error != "" && !p.Accepted }
 
+// needsTesting reports whether the package is expected to have a tested test. It is not if the simulator cannot run the
+// package, or if all its tests skip themselves.
+func (p *packageReport) needsTesting() bool {
+	runs := func(t *testReport) bool { return t.Verdict != gotest.Skipped }
+	return !p.NotSimulated && (len(p.Tests) == 0 || slices.ContainsFunc(p.Tests, runs))
+}
+
 func (c *command) allTests() (all []*testReport) {
 	for _, p := range c.report.Packages {
 		all = append(all, p.Tests...)
@@ -168,7 +175,7 @@ func (c *command) exitCode() int {
 		return output.ExitFailed
 	case slices.ContainsFunc(c.report.Packages, (*packageReport).hasError):
 		return output.ExitError
-	case c.changes != nil && !slices.ContainsFunc(c.report.Packages, func(p *packageReport) bool { return !p.NotSimulated }):
+	case c.changes != nil && !slices.ContainsFunc(c.report.Packages, (*packageReport).needsTesting):
 		return output.ExitOK
 	case !slices.ContainsFunc(tests, (*testReport).wasTested),
 		slices.ContainsFunc(tests, (*testReport).isUndecided):
