@@ -21,12 +21,12 @@ const maxDetailedFailures = 3
 
 // printSweepHeader prints the seed range and the system before a sweep starts, so that it can be reproduced even after
 // a crash.
-func printSweepHeader(c *commandState, system lab.System, first, last uint64) {
+func printSweepHeader(c *commandState, system lab.System, first, last uint64, note string) {
 	out := c.stdout
 	if c.json {
 		out = c.stderr // keep standard output free for the JSON result
 	}
-	_, _ = fmt.Fprintf(out, "seeds %d..%d\n%s\n", first, last, describeSystem(system))
+	_, _ = fmt.Fprintf(out, "seeds %d..%d\n%s\n%s", first, last, describeSystem(system), note)
 }
 
 // reportRun prints the result of one seed; the error carries the exit code.

@@ -33,8 +33,14 @@ combine the outputs with merge.`,
 			if err != nil {
 				return err
 			}
-			if first != last && c.SweepScenario != "" && !c.selectsSystem(cmd) {
-				c.scenario = c.SweepScenario
+			note := ""
+			if c.SweepScenario != "" && !c.selectsSystem(cmd) {
+				if seeds != "" {
+					note = c.explainDefaultScenario(first, last)
+				}
+				if first != last {
+					c.scenario = c.SweepScenario
+				}
 			}
 			system, err := c.selectedSystem(cmd)
 			if err != nil {
@@ -54,7 +60,7 @@ combine the outputs with merge.`,
 				return fmt.Errorf("--workers must be at least 1, got %d", workers)
 			}
 			options := lab.SweepOptions{First: first, Last: last, Workers: workers, FirstFailure: stop}
-			printSweepHeader(c, system, first, last)
+			printSweepHeader(c, system, first, last, note)
 			bar := newProgressBar(c, first, last)
 			options.Progress = bar.update
 			stats := c.newStats()
@@ -82,6 +88,17 @@ combine the outputs with merge.`,
 	command.Flags().BoolVar(&useExitCode, "exit-code", true, "report the verdict in the exit code; set to false for parts that will be merged")
 	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "number of seeds to run in parallel")
 	return command
+}
+
+// explainDefaultScenario returns a line that explains which default scenario the seeds run, with the command that runs
+// them in the other one.
+func (c *commandState) explainDefaultScenario(first, last uint64) string {
+	const format = "%s runs the scenario %s; for %s, which %s runs, use: %s sweep --scenario %[3]s --seeds %[6]d..%[7]d\n"
+	single, several := c.Systems[0].Name(), c.SweepScenario
+	if first == last {
+		return fmt.Sprintf(format, "a single seed", single, several, "a range", c.Name, first, last)
+	}
+	return fmt.Sprintf(format, "a range", several, single, "a single seed", c.Name, first, last)
 }
 
 // ParseSeeds parses the value of the --seeds flag, which is a range "A..B" or a single seed.
