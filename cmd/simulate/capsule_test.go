@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
@@ -73,7 +74,7 @@ func TestFailureIsReplayedAndShrunk(t *testing.T) {
 
 func TestReplayComparesDigests(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a.capsule")
-	text := "capsule 1\nscenario standard\nseed 1\nexpect holds\ndigest 0000000000000001\nfaults\noperations\n"
+	text := "capsule 1\nscenario standard\nseed 1\nexpect holds\ndigest 0000000000000001 # release " + release.Current.String() + "\nfaults\noperations\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ type Capsule struct {
 	Verdict Verdict // expected
 	Rule    string  // Failure.Rule of the expected failure; "" for none
 	Digest  uint64  // expected digest; zero accepts any
+	Release string  // the Cast.Release that computed Digest; other releases do not compare it
 }
 
 // NewCapsule returns a capsule (replay file) that reproduces the run with the result r.
@@ -28,7 +29,19 @@ func NewCapsule(system System, r *Result) Capsule {
 // Expect sets the capsule's expected result to r.
 func (c *Capsule) Expect(r *Result) {
 	c.Verdict, c.Rule, c.Digest = r.Verdict, r.Failure.Rule(), r.Digest
+	c.Release = c.currentRelease()
 }
+
+// currentRelease returns the release of the system that would run the capsule.
+func (c *Capsule) currentRelease() string {
+	if c.System == nil {
+		return ""
+	}
+	return c.System.Cast().Release
+}
+
+// IsFromOtherRelease reports whether another release of the system computed the capsule's digest.
+func (c *Capsule) IsFromOtherRelease() bool { return c.Digest != 0 && c.Release != c.currentRelease() }
 
 // Run replays the capsule and returns the result, including its failure trace (Result.Story). If trace is not nil, it
 // receives one line per event.
@@ -43,6 +56,7 @@ type RuleRemover interface {
 }
 
 // DescribeMismatch describes how r differs from the result that the capsule expects. It returns "" if they match.
+// It ignores the digest if verdictOnly is set, or if the capsule is from another release.
 func (c *Capsule) DescribeMismatch(r *Result, verdictOnly bool) string {
 	rule := r.Failure.Rule()
 	remover, _ := c.System.(RuleRemover)
@@ -51,7 +65,7 @@ func (c *Capsule) DescribeMismatch(r *Result, verdictOnly bool) string {
 		return fmt.Sprintf("the expected rule %s has been removed, so this run cannot show whether that failure is fixed; got %q", c.Rule, verdictText(r.Verdict, rule))
 	case r.Verdict != c.Verdict || rule != c.Rule:
 		return fmt.Sprintf("expected %q, got %q", verdictText(c.Verdict, c.Rule), verdictText(r.Verdict, rule))
-	case c.Digest != 0 && r.Digest != c.Digest && !verdictOnly:
+	case c.Digest != 0 && r.Digest != c.Digest && !verdictOnly && !c.IsFromOtherRelease():
 		return fmt.Sprintf("same verdict, but the digest is %016x instead of %016x: the code or the capsule has changed", r.Digest, c.Digest)
 	}
 	return ""
@@ -63,6 +77,10 @@ func verdictText(v Verdict, rule string) string {
 	}
 	return v.String() + " " + rule
 }
+
+// releaseComment precedes the release on the line of the digest. It is a comment because earlier parsers of format 1
+// reject unknown keywords.
+const releaseComment = "# release "
 
 // Format returns the capsule in the text format that ParseCapsule reads.
 func (c *Capsule) Format() string {
@@ -79,7 +97,11 @@ func (c *Capsule) Format() string {
 	}
 	fmt.Fprintf(&b, "expect %s\n", verdictText(c.Verdict, c.Rule))
 	if c.Digest != 0 {
-		fmt.Fprintf(&b, "digest %016x\n", c.Digest)
+		fmt.Fprintf(&b, "digest %016x", c.Digest)
+		if c.Release != "" {
+			b.WriteString(" " + releaseComment + c.Release)
+		}
+		b.WriteByte('\n')
 	}
 	b.WriteString("\nfaults\n")
 	b.WriteString(c.Faults.Format(cast.Names))

@@ -28,7 +28,7 @@ const (
 //	ends 90s
 //	branch 3.5s 17                     # optional: switch to another seed at this time
 //	expect violated monotonic reads    # or: holds, undecided …
-//	digest 0123456789abcdef            # optional
+//	digest 0123456789abcdef # release 0.7.0
 //
 //	faults                             # in the format of netsim.ParseSchedule
 //	at 3.2s for 1.5s partition n1,n2 | n3..n6
@@ -38,8 +38,8 @@ const (
 //	at 2.5s A-0 n1 put k1 "A-0" within 3s
 //
 // An operation line has the time, the client and operation number, the target node, the request in the system's own
-// syntax, and the timeout. A word that begins with # starts a comment. Errors include the line number and a suggested
-// fix.
+// syntax, and the timeout. A word that begins with # starts a comment. The digest is optional, and its comment names
+// the Cast.Release that computed it, if there is one. Errors include the line number and a suggested fix.
 func ParseCapsule(text string, find func(name string) (System, error)) (Capsule, error) {
 	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") || strings.HasPrefix(text, "c\x00") || strings.HasPrefix(text, "\x00c") {
 		return Capsule{}, errors.New("lab: the capsule is in UTF-16; save it as UTF-8")
@@ -58,6 +58,10 @@ func ParseCapsule(text string, find func(name string) (System, error)) (Capsule,
 		}
 		if err := p.parseLine(words); err != nil {
 			return Capsule{}, fmt.Errorf("lab: line %d of the capsule: %w", number, err)
+		}
+		if words[0] == "digest" {
+			_, release, _ := strings.Cut(line, releaseComment)
+			p.capsule.Release = strings.TrimSpace(release)
 		}
 	}
 	if err := p.finish(); err != nil {

@@ -52,6 +52,8 @@ type Cast struct {
 	Again   string   // how to replay a capsule, for its header comment
 	// Sometimes lists the coverage probes that at least one seed of a sweep must hit.
 	Sometimes []string
+	// Release optionally names the version of the system. Capsules record it, and only that release compares their digest.
+	Release string
 }
 
 // Runner runs cases one at a time and may reuse memory between them. It is not safe for concurrent use.

@@ -3,6 +3,7 @@ package invariants
 import (
 	"fmt"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -43,7 +44,8 @@ func (s scenarioSystem) String() string {
 func (s scenarioSystem) Cast() lab.Cast {
 	c := lab.Cast{
 		Names: s.nodeNames(), Nodes: s.Servers, Sometimes: harness.ProbeNames(s.RequiredProbes...),
-		Again: `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Release: release.Current.String(),
 	}
 	for i := range s.Workload.Clients + s.Administration.Clients {
 		c.Clients = append(c.Clients, clientName(i))

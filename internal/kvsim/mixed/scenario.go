@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -87,7 +88,11 @@ func (s Scenario) String() string {
 
 // Cast implements lab.System.
 func (s Scenario) Cast() lab.Cast {
-	c := lab.Cast{Nodes: s.Nodes, Again: `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`}
+	c := lab.Cast{
+		Nodes:   s.Nodes,
+		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Release: release.Current.String(),
+	}
 	for i := range s.Nodes {
 		c.Names = append(c.Names, fmt.Sprintf("n%0*d", len(fmt.Sprint(s.Nodes)), i+1)) // shards form in the order of the names
 	}

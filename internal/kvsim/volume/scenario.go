@@ -3,6 +3,7 @@ package volume
 import (
 	"fmt"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -58,7 +59,8 @@ func (s Scenario) String() string {
 func (s Scenario) Cast() lab.Cast {
 	c := lab.Cast{
 		Nodes: s.Nodes, Clients: []string{loader: "loader", writer: "writer", operator: "operator"},
-		Again: `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Release: release.Current.String(),
 	}
 	for i := range s.Nodes {
 		c.Names = append(c.Names, fmt.Sprint("n", i+1))

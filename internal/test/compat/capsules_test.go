@@ -19,7 +19,7 @@ var ignoredLines = regexp.MustCompile(`(?m)^(#|digest ).*\n`)
 var otherPrograms = regexp.MustCompile(`^(netsim|internal/test/shell/testdata/stack)/`)
 
 // TestCapsules replays the store's capsules of every release. Each must get a verdict, and must not show a violation
-// unless it expects that one. Most expect a planted bug, which this tree does not have.
+// unless it expects that one. Most expect a planted bug, which this tree does not have. No digest may be compared.
 func TestCapsules(t *testing.T) {
 	dir := t.TempDir()
 	files := releasedCapsules(t, dir)
@@ -29,7 +29,7 @@ func TestCapsules(t *testing.T) {
 	simulate := filepath.Join(dir, "simulate")
 	run(t, today, "go", "build", "-o", simulate, "./cmd/simulate")
 	var complaints strings.Builder
-	command := exec.Command(simulate, slices.Concat([]string{"replay", "--verdict-only", "--json"}, files)...)
+	command := exec.Command(simulate, slices.Concat([]string{"replay", "--json"}, files)...)
 	command.Dir, command.Stderr = dir, &complaints
 	output, _ := command.Output() // it fails if any verdict is not the expected one
 	var results []struct{ File, Verdict, Rule, Differs string }
@@ -39,6 +39,9 @@ func TestCapsules(t *testing.T) {
 	for _, r := range results {
 		if r.Verdict != "holds" && (r.Verdict != "violated" || r.Differs != "" || strings.Contains(r.File, "/planted/")) {
 			t.Errorf("%s: %s %s", r.File, r.Verdict, r.Rule)
+		}
+		if strings.Contains(r.Differs, "digest") {
+			t.Errorf("%s: %s", r.File, r.Differs)
 		}
 	}
 }

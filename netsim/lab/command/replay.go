@@ -18,7 +18,7 @@ func newReplayCommand(c *commandState) *cobra.Command {
 		Use:   "replay FILE…",
 		Short: "Rerun capsules and check that they give the recorded result",
 		Long: `replay reruns each capsule and compares the verdict and the digest (a hash of all events) with
-those recorded in the file.
+those recorded in the file. If another release wrote the capsule, it compares only the verdict.
 
 Exit codes:
   0  every result matches its capsule, including any expected violation
@@ -48,7 +48,7 @@ Exit codes:
 				}
 				replays[i] = newReplayJSON(file, &capsules[i], &result, verdictOnly)
 				if !c.json {
-					describeReplay(c, &replays[i], &result)
+					describeReplay(c, &capsules[i], &replays[i], &result)
 				}
 			}
 			return finishReplay(c, replays)
@@ -59,7 +59,7 @@ Exit codes:
 	return command
 }
 
-func describeReplay(c *commandState, j *replayJSON, r *lab.Result) {
+func describeReplay(c *commandState, capsule *lab.Capsule, j *replayJSON, r *lab.Result) {
 	var b strings.Builder
 	line := fmt.Sprintf("%s: %s", j.File, r.Verdict)
 	if r.Failure != nil {
@@ -73,6 +73,9 @@ func describeReplay(c *commandState, j *replayJSON, r *lab.Result) {
 	describeExemptions(&b, r)
 	if j.Differs == "" {
 		fmt.Fprintf(&b, "  %s, digest %s\n", inGreen("as expected"), j.Digest)
+		if capsule.IsFromOtherRelease() {
+			b.WriteString("  the capsule is from another release, so its digest was not compared\n")
+		}
 	} else {
 		fmt.Fprintf(&b, "  %s %s\n", inBoldRed("not as expected:"), j.Differs)
 	}
