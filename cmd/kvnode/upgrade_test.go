@@ -205,7 +205,7 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 }
 
 // TestRestartAfterTheRelease upgrades from any release by stopping all nodes. Afterwards a node of that release can
-// neither open its data directory nor join with an empty one.
+// neither open its data directory nor join with an empty one, unless it has the current formats.
 func TestRestartAfterTheRelease(t *testing.T) {
 	m := newOldCluster(t, 4)
 	m.use(t, false)
@@ -220,12 +220,20 @@ func TestRestartAfterTheRelease(t *testing.T) {
 	m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*")
 
 	m.stop(t, 3)
-	m.launch = m.released
-	m.wantStartFailure(t, 3, exitFailed, "written in format 7")
-	m.start(t, 3, "DATA_DIR="+t.TempDir())
-	m.wantRejected(t, 3, 0)
+	if releasedNumber() >= release.Formats {
+		m.run(t, 3, true)
+		m.waitServing(t)
+		m.use(t, true)
+		m.do(t, 3, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
+		m.stop(t, 3)
+	} else {
+		m.launch = m.released
+		m.wantStartFailure(t, 3, exitFailed, "written in format 7")
+		m.start(t, 3, "DATA_DIR="+t.TempDir())
+		m.wantRejected(t, 3, 0)
+		m.run(t, 0, false)
+	}
 	m.run(t, 3, false)
-	m.run(t, 0, false)
 	m.awaitUpgrade(t)
 	m.use(t, true)
 }

@@ -20,10 +20,11 @@ const (
 	V040 Number = 4_000
 	V050 Number = 5_000
 	V060 Number = 6_000
+	V070 Number = 7_000
 
 	// Current is the release number of this source tree. It changes with every release, so a format or a protocol
 	// must name the release that introduced it instead.
-	Current = V060
+	Current = V070
 	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
 	Formats = V060
 )
@@ -44,7 +45,8 @@ func All() []Release {
 		{V030, "1a87b9e", "2026-12-21"},
 		{V040, "6188110", "2026-12-26"},
 		{V050, "109f8ed3", "2026-12-29"},
-		{V060, "", "unreleased"},
+		{V060, "08937433", "2027-01-01"},
+		{V070, "", "unreleased"},
 	}
 }
 

@@ -180,7 +180,7 @@ func (c *caller) newCall(o *lab.Operation) *call {
 		}
 	}
 	// Such a call cannot succeed, so it should not hold up the client.
-	if planned.Changes = next.Changes; planned.needsCurrentRelease() && r.operator.hasPreviousRelease() {
+	if planned.Changes = next.Changes; planned.needsCurrentRelease() && r.operator.hasOlderFormats() {
 		next.tooEarly, next.Timeout = true, min(next.Timeout, (second/5).Duration())
 	}
 

@@ -14,7 +14,7 @@
 // # Reading order
 //
 //	scenario.go    the scenarios, and the phases of a run
-//	programs.go    building kvnode, its previous release and the application
+//	programs.go    building kvnode, its earlier releases and the application
 //	request.go     operations, and their syntax in capsules
 //	draw.go        the operations and faults of a seed
 //	outages.go     those of the scenario stack-outages

@@ -58,7 +58,10 @@ func newOperator(r *run) *operator { return &operator{run: r} }
 
 func (o *operator) isDone() bool { return o.done }
 
-func (o *operator) hasPreviousRelease() bool { return o.run.procedure == upgrade && o.upgradedAt == 0 }
+// hasOlderFormats reports whether features that need the current formats may still be waiting for the upgrade.
+func (o *operator) hasOlderFormats() bool {
+	return o.run.procedure == upgrade && o.run.from < release.Formats && o.upgradedAt == 0
+}
 
 // members returns the servers that have power.
 func (o *operator) members() (nodes []int) {

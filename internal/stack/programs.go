@@ -25,18 +25,22 @@ const module = "github.com/sequitur-kv/sequitur"
 
 // Programs supplies the programs of a run. Each function is called for every run that needs its program.
 type Programs struct {
-	Node     func() (*program.Program, error) // kvnode, with package guest
-	Previous func() (*program.Program, error) // kvnode of the previous release
-	App      func() (*program.Program, error)
+	Node    func() (*program.Program, error)                    // kvnode, with package guest
+	Earlier map[release.Number]func() (*program.Program, error) // kvnode of each earlier release
+	App     func() (*program.Program, error)
 }
 
 // Build returns programs that are compiled on first use, from the checkout that contains the current directory. flags
-// are passed to go build, except for the previous release.
+// are passed to go build, except for earlier releases.
 func Build(ctx context.Context, flags ...string) *Programs {
+	earlier := make(map[release.Number]func() (*program.Program, error))
+	for _, r := range release.Earlier() {
+		earlier[r.Number] = sync.OnceValues(func() (*program.Program, error) { return buildRelease(ctx, r) })
+	}
 	return &Programs{
-		Node:     sync.OnceValues(func() (*program.Program, error) { return buildNode(ctx, flags) }),
-		Previous: sync.OnceValues(func() (*program.Program, error) { return buildPrevious(ctx) }),
-		App:      sync.OnceValues(func() (*program.Program, error) { return build(ctx, module+"/internal/stack/app", flags...) }),
+		Node:    sync.OnceValues(func() (*program.Program, error) { return buildNode(ctx, flags) }),
+		Earlier: earlier,
+		App:     sync.OnceValues(func() (*program.Program, error) { return build(ctx, module+"/internal/stack/app", flags...) }),
 	}
 }
 
@@ -73,10 +77,8 @@ func buildNode(ctx context.Context, flags []string) (*program.Program, error) {
 	return build(ctx, module+"/cmd/kvnode", append(slices.Clip(flags), "-overlay", file)...)
 }
 
-// buildPrevious builds kvnode from the commit of the previous release.
-func buildPrevious(ctx context.Context) (_ *program.Program, err error) {
-	earlier := release.Earlier()
-	previous := earlier[len(earlier)-1]
+// buildRelease builds kvnode from the commit of an earlier release.
+func buildRelease(ctx context.Context, previous release.Release) (_ *program.Program, err error) {
 	root, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
 	var archive []byte
 	if err == nil {

@@ -20,7 +20,7 @@ const (
 	secure  workload.Kind = "secure"  // the manual's "Secure a running cluster"
 	replace workload.Kind = "replace" // switches the operation's node off permanently, and follows "Replace a node"
 	rejoin  workload.Kind = "rejoin"  // removes the operation's node, adds it again, and restarts it
-	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with the previous release
+	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with an earlier release
 )
 
 // request is an operation of the workload, made with a consistency setting. It implements lab.Request.

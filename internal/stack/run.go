@@ -72,7 +72,7 @@ func (r *run) loadPrograms() (err error) {
 		return err
 	}
 	if r.procedure == upgrade {
-		if r.previous, err = r.programs.Previous(); err != nil {
+		if r.previous, err = r.programs.Earlier[r.from](); err != nil {
 			return err
 		}
 	}

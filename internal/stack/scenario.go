@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -36,21 +37,24 @@ const (
 // Scenario is a cluster with a procedure for its operator. It implements lab.System and lab.Runner.
 type Scenario struct {
 	name          string
-	nodes, shards int           // at the start
-	procedure     workload.Kind // or ""
+	nodes, shards int            // at the start
+	procedure     workload.Kind  // or ""
+	from          release.Number // for an upgrade: the release that the nodes run at the start
 	programs      *Programs
 }
 
 // Scenarios returns all scenarios.
 func Scenarios(p *Programs) []Scenario {
+	earlier := release.Earlier()
 	return []Scenario{
-		{"stack-basic", 3, 1, "", p},
-		{"stack-shards", 6, 2, "", p},
-		{"stack-secure", 3, 1, secure, p},
-		{"stack-replace", 3, 1, replace, p},
-		{"stack-upgrade", 3, 1, upgrade, p},
-		{outagesName, 3, 1, "", p},
-		{patternsName, 3, 1, rejoin, p},
+		{"stack-basic", 3, 1, "", 0, p},
+		{"stack-shards", 6, 2, "", 0, p},
+		{"stack-secure", 3, 1, secure, 0, p},
+		{"stack-replace", 3, 1, replace, 0, p},
+		{"stack-upgrade", 3, 1, upgrade, release.V050, p}, // the last release with older formats
+		{"stack-upgrade-latest", 3, 1, upgrade, earlier[len(earlier)-1].Number, p},
+		{outagesName, 3, 1, "", 0, p},
+		{patternsName, 3, 1, rejoin, 0, p},
 	}
 }
 
@@ -71,6 +75,9 @@ func Find(p *Programs, name string) (lab.System, error) {
 // Name implements lab.System.
 func (s Scenario) Name() string { return s.name }
 
+// UpgradesFrom returns the release from which the scenario upgrades its nodes, or zero.
+func (s Scenario) UpgradesFrom() release.Number { return s.from }
+
 // String describes the scenario in one line.
 func (s Scenario) String() string {
 	if s.name == patternsName {
@@ -79,6 +86,9 @@ func (s Scenario) String() string {
 	text := fmt.Sprintf("%s: %d kvnode processes, %d per shard, and %d Go clients", s.name, s.nodes, s.nodes/s.shards, workload.Clients)
 	if s.procedure != "" {
 		text += fmt.Sprintf("; the operator runs the procedure %q", s.procedure)
+	}
+	if s.from != 0 {
+		text += fmt.Sprintf(" from release %v", s.from)
 	}
 	return text
 }
@@ -97,7 +107,11 @@ func (s Scenario) app() netsim.NodeID { return netsim.NodeID(s.servers()) }
 // Cast implements lab.System.
 func (s Scenario) Cast() lab.Cast {
 	// The application counts as a node, so that faults can cut its links.
-	c := lab.Cast{Nodes: s.servers() + 1, Again: `Run it with "go run ./internal/tools/stack replay FILE"; "shrink FILE" minimizes it`}
+	c := lab.Cast{
+		Nodes:   s.servers() + 1,
+		Again:   `Run it with "go run ./internal/tools/stack replay FILE"; "shrink FILE" minimizes it`,
+		Release: release.Current.String(),
+	}
 	for i := range s.servers() {
 		c.Names = append(c.Names, fmt.Sprintf("n%d", i+1)) // shards form in the order of the names
 	}

@@ -18,7 +18,7 @@ const port = 8085
 // settings is the configuration of a server.
 type settings struct {
 	off      bool // the server has no power
-	previous bool // it runs the previous release
+	previous bool // it runs the release that the scenario upgrades from
 	security security
 	restarts int // the operator increments it to restart the process
 }

@@ -7,11 +7,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// With Cluster.Upgrades, the initial members bootstrap with the formats and the protocols of the previous release, so
+// With Cluster.Upgrades, the initial members bootstrap with the formats and the protocols of previousFormats, so
 // their first records are in its formats. They run this tree's code throughout. Each is then restarted without that
 // limit, regardless of other faults, and the cluster switches once all have been.
 
-// previousFormats is the release whose formats the nodes have before their upgrade.
+// previousFormats is the release whose formats the nodes have before their upgrade: the last one before
+// release.Formats.
 const previousFormats = release.V050
 
 // upgradeTime returns the time from which a node starts as this release.

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"iter"
 	"math/rand/v2"
@@ -20,6 +21,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/release"
 )
+
+var only = flag.String("release", "", "with -write, record only the results of this `release`")
 
 // TestCommands runs the sessions in testdata/commands, and compares their results with each release's.
 func TestCommands(t *testing.T) {
@@ -43,12 +46,19 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// record runs the session with the programs of each release, and saves the results.
+// record runs the session with the programs of each release, or only with those of -release, and saves the results.
 func (s *session) record(t *testing.T, port int) {
-	for _, l := range s.lines {
-		clear(l.results)
+	releases := release.Earlier()
+	if *only != "" {
+		releases = slices.DeleteFunc(releases, func(r release.Release) bool { return r.Number.String() != *only })
 	}
-	for _, r := range release.Earlier() {
+	if len(releases) == 0 {
+		t.Fatalf("-release %s names no earlier release", *only)
+	}
+	for _, r := range releases {
+		for _, l := range s.lines {
+			delete(l.results, r.Number)
+		}
 		for l, o := range s.run(t, r.Number, programs(t, r.Commit), tree(t, r.Commit), port) {
 			l.results[r.Number] = o.result
 			t.Logf("%v: %s\n%s", r.Number, l.command, o.output)

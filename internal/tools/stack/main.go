@@ -50,14 +50,17 @@ func run() (status int, err error) {
 		}
 	}
 	programs := stack.Build(context.Background(), flags...)
-	programs.Node, programs.Previous, programs.App = orExit(programs.Node), orExit(programs.Previous), orExit(programs.App)
+	programs.Node, programs.App = orExit(programs.Node), orExit(programs.App)
+	for number, build := range programs.Earlier {
+		programs.Earlier[number] = orExit(build)
+	}
 	return command.Main(command.Program{
 		Name:  "stack",
 		Short: "Test kvnode and the Go client under simulated faults",
 		Long: `stack runs real kvnode processes and the real Go client in the simulator, under the mixed workload
 and the swarm's faults, and checks what the client returns. The scenario stack mixes the others:
-stack-basic, stack-shards, stack-secure, stack-replace, stack-upgrade, stack-outages and
-stack-patterns.`,
+stack-basic, stack-shards, stack-secure, stack-replace, stack-upgrade, stack-upgrade-latest,
+stack-outages and stack-patterns.`,
 		Systems: []lab.System{stack.Swarm(programs)},
 		Find:    func(name string) (lab.System, error) { return stack.Find(programs, name) },
 		Figures: func() command.Stats { return new(stats) },
