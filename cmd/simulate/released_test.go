@@ -17,7 +17,10 @@ import (
 // "run --linearizability" and "shrink".
 func TestReplayOfEarlierReleases(t *testing.T) {
 	for _, number := range []release.Number{release.V050, release.V060} {
-		file := filepath.Join("testdata", number.String()+".capsule")
+		file, err := filepath.Abs(filepath.Join("testdata", number.String()+".capsule"))
+		if err != nil {
+			t.Fatal(err)
+		}
 		stdout, _, code := start(t, binary, "replay", file)
 		if code != command.ExitHolds {
 			t.Errorf("%s: exit code %d\n%s", file, code, stdout)
@@ -44,13 +47,13 @@ func TestDigestIsComparedWithinRelease(t *testing.T) {
 	current := " # release " + release.Current.String()
 	for _, system := range kvsim.Systems() {
 		written := lab.Capsule{System: system, Case: lab.Case{Phases: system.Draw(1).Phases}}
-		written.Expect(&lab.Result{Digest: 1})
+		written.Expect(&lab.Result{Verdict: lab.Holds, Digest: 1})
 		for comment, isCompared := range map[string]bool{current: true, current + "\r": true, " # release 9.0.0": false, "": false} {
 			parsed, err := kvsim.ParseCapsule(strings.Replace(written.Format(), current, comment, 1))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if mismatch := parsed.DescribeMismatch(&lab.Result{Digest: 2}, false); (mismatch != "") != isCompared {
+			if mismatch := parsed.DescribeMismatch(&lab.Result{Verdict: lab.Holds, Digest: 2}, false); (mismatch != "") != isCompared {
 				t.Errorf("%s with %q: got the mismatch %q", system.Name(), comment, mismatch)
 			}
 		}
