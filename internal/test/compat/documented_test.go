@@ -15,9 +15,11 @@ import (
 
 // notRun lists the documented commands and flags that no session runs, with the reasons.
 var notRun = map[string]string{
-	"simulate":    "it runs 1,000 fresh seeds, as make demo does",
-	"try --real":  "it needs a database server; make test-with WHAT=servers covers it",
-	"try --check": "it needs a database server; make test-with WHAT=servers covers it",
+	"simulate":            "it runs 1,000 fresh seeds, as make demo does",
+	"simulate hunt":       "it runs fresh seeds; the tests of cmd/simulate cover it",
+	"simulate hunt --for": "it runs fresh seeds; the tests of cmd/simulate cover it",
+	"try --real":          "it needs a database server; make test-with WHAT=servers covers it",
+	"try --check":         "it needs a database server; make test-with WHAT=servers covers it",
 }
 
 // TestDocumentedCommands checks that the sessions run, for each release, every command and flag that the code in its
