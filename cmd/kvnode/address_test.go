@@ -3,45 +3,28 @@
 package main
 
 import (
-	"fmt"
 	"net"
-	"os"
-	"slices"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
-// portsTried counts the ports that localPorts has tried, so that parallel tests get different ones.
-var portsTried atomic.Int32
-
-// localPorts returns n free ports of 127.0.0.1, sorted, each in the form ":port". They are below the ephemeral range,
-// so the kernel does not assign them to other sockets before the nodes listen.
-func localPorts(t *testing.T, n int) (ports []string) {
-	t.Helper()
-	const first, count = 10_000, 2000
-	for attempt := 0; len(ports) < n; attempt++ {
-		if attempt == count {
-			t.Fatalf("too few free ports from %d to %d", first, first+count-1)
-		}
-		port := fmt.Sprint(":", first+(10*os.Getpid()+int(portsTried.Add(1)))%count)
-		if canListenOnAll([]string{"127.0.0.1" + port}) {
-			ports = append(ports, port)
-		}
+// localPorts returns n reserved ports, sorted, each in the form ":port".
+func localPorts(t *testing.T, n int) (all []string) {
+	for _, address := range ports.For(t, n) {
+		all = append(all, ":"+ports.Of(address))
 	}
-	slices.Sort(ports)
-	return ports
+	return all
 }
 
 // newLocalhostCluster starts a node on localhost for each port, each with its own VIEW.
-func newLocalhostCluster(t *testing.T, ports []string, views ...string) *cluster {
-	c := &cluster{owner: t, client: newClient(t)}
-	for i, port := range ports {
-		c.addresses = append(c.addresses, "localhost"+port)
-		c.processes = append(c.processes, start(t, c.addresses[i], "SOCKET_ADDRESS="+c.addresses[i], "VIEW="+views[i]))
+func newLocalhostCluster(t *testing.T, nodePorts []string, views ...string) *cluster {
+	c := newStoppedCluster(t, "", nil)
+	for i, port := range nodePorts {
+		c.Addresses = append(c.Addresses, "localhost"+port)
+		c.start(t, i, "VIEW="+views[i])
 	}
 	return c
 }
@@ -56,7 +39,7 @@ func TestOnLoopback(t *testing.T) {
 		conn.Close()
 		t.Error("the node listens on more than the loopback's own address")
 	}
-	c.processes[0].terminate(t)
+	terminate(t, c.Nodes[0])
 }
 
 // TestOtherSpelling checks that bootstrap, joining and membership changes accept different spellings of an address.
@@ -64,12 +47,13 @@ func TestOtherSpelling(t *testing.T) {
 	t.Parallel()
 	p := localPorts(t, 3)
 	c := newLocalhostCluster(t, p, "LOCALHOST"+p[0]+",LocalHost"+p[1], "LOCALHOST"+p[0]+",localhost"+p[1], "127.0.0.1"+p[0])
+	c.waitReady(t)
 	c.waitServing(t)
 	for _, change := range []struct{ method, path, error string }{
 		{"PUT", viewPath, "Socket address already exists in the view"},
 		{"DELETE", viewPath, ""},
 	} {
-		a := c.request(t, 0, change.method, change.path, `{"socket-address":"LOCALHOST`+p[2]+`"}`)
+		a := c.retry(t, 0, change.method, change.path, `{"socket-address":"LOCALHOST`+p[2]+`"}`)
 		if reason, _ := a.Members["error"].(string); reason != change.error {
 			t.Errorf("%s %s: %v, want %q", change.method, change.path, a, change.error)
 		}
@@ -85,6 +69,6 @@ func TestOtherName(t *testing.T) {
 		1: "VIEW of localhost" + p[1] + " lists 127.0.0.1" + p[0] + ", but that node's SOCKET_ADDRESS is localhost" + p[0] + "; use that address in VIEW",
 		2: "VIEW lists this node as 127.0.0.1" + p[2] + ", but its SOCKET_ADDRESS is localhost" + p[2] + "; use that address in VIEW",
 	} {
-		c.until(t, 10*time.Second, i, "/readyz", func(r api.Response) bool { return r.Members["error"] == "Cluster cannot form: "+want })
+		c.until(t, i, "/readyz", func(r api.Response) bool { return r.Members["error"] == "Cluster cannot form: "+want })
 	}
 }

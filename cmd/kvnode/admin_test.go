@@ -22,20 +22,16 @@ import (
 func newGrowingCluster(t *testing.T) (c *cluster, seventh int) {
 	t.Helper()
 	all := loopbackAddresses(t, 7)
-	c = &cluster{owner: t, addresses: all[:6], processes: make([]*process, 7), client: newClient(t)}
-	c.variables = []string{"VIEW=" + strings.Join(c.addresses, ","), "SHARD_COUNT=2"}
-	for i := range c.addresses {
-		c.start(t, i)
-	}
-	c.waitServing(t)
-	c.addresses = all
+	c = newStoppedCluster(t, "", all[:6], "SHARD_COUNT=2")
+	c.startAll(t)
+	c.Addresses = all
 	return c, 6
 }
 
 // join starts a node without SHARD_COUNT.
 func (c *cluster) join(t *testing.T, i int) {
 	t.Helper()
-	c.processes[i] = start(c.owner, c.addresses[i], "SOCKET_ADDRESS="+c.addresses[i], "VIEW="+strings.Join(c.addresses, ","))
+	c.start(t, i, "SHARD_COUNT=", "VIEW="+strings.Join(c.Addresses, ","))
 }
 
 // administer sends an administrative request to node i, checks the response, and logs the duration.
@@ -46,7 +42,7 @@ func (c *cluster) administer(t *testing.T, i int, method, path, body string, sta
 	t.Logf("%s %s %s took %.2f s", method, path, body, time.Since(begin).Seconds())
 }
 
-func (c *cluster) member(i int) string { return `{"socket-address":"` + c.addresses[i] + `"}` }
+func (c *cluster) member(i int) string { return `{"socket-address":"` + c.Addresses[i] + `"}` }
 
 func success(message string) string { return `{"message":"` + message + `"}` }
 
@@ -54,11 +50,8 @@ func success(message string) string { return `{"message":"` + message + `"}` }
 func (c *cluster) fill(t *testing.T) (token string) {
 	t.Helper()
 	for i := range standardKeys {
-		a := c.request(t, i%min(6, len(c.addresses)), "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d,"causal-metadata":"%s"}`, i, token))
-		if a.Status != 201 && a.Status != 200 {
-			t.Fatalf("PUT key%d: %v", i, a)
-		}
-		token = a.Token()
+		body := fmt.Sprintf(`{"value":%d,"causal-metadata":"%s"}`, i, token)
+		token = c.write(t, i%min(6, len(c.Addresses)), "PUT", fmt.Sprintf("%skey%d", keysPath, i), body).Token()
 	}
 	return token
 }
@@ -92,7 +85,7 @@ func (c *cluster) wantBalance(t *testing.T, nodes []int, shards, others int) {
 			t.Errorf("shard %d of %d has %v keys", shard, shards, count)
 		}
 		for _, i := range nodes {
-			c.until(t, 10*time.Second, i, path, func(a api.Response) bool { return a.Members["shard-id-key-count"] == count })
+			c.until(t, i, path, func(a api.Response) bool { return a.Members["shard-id-key-count"] == count })
 		}
 	}
 	if total != standardKeys+others {
@@ -171,7 +164,7 @@ func (l *load) run(t *testing.T, client int) {
 		default:
 		}
 		if l.slow.Load() {
-			pause(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond)
 		}
 		path := fmt.Sprintf("%s%s-%d-%d", keysPath, l.name, client, n%loadKeys)
 		node := l.nodes[(n+client)%len(l.nodes)]
@@ -225,15 +218,11 @@ func TestReshard(t *testing.T) {
 	token := c.fill(t)
 	nodes := []int{0, 1, 2, 3, 4, 5, 6}
 	c.join(t, seventh)
-	begin := time.Now()
-	c.untilView(t, 0, c.viewWithout())
-	if took := time.Since(begin); took > 5*time.Second {
-		t.Errorf("the seventh node is in the view after %v", took)
-	}
-	c.until(t, 5*time.Second, seventh, viewPath, func(a api.Response) bool { return a.Members["view"] == c.viewWithout() })
+	within(t, 5*time.Second, "joining the view", func() { c.untilView(t, 0, c.viewWithout()) })
+	c.until(t, seventh, viewPath, func(a api.Response) bool { return a.Members["view"] == c.viewWithout() })
 	c.wantKeys(t, seventh, token) // it forwards
 	c.want(t, seventh, "GET", shardsPath+"node-shard-id", "", 404, api.ErrorBody("Node is not assigned to a shard", "GET"))
-	c.until(t, 5*time.Second, seventh, "/readyz", func(a api.Response) bool { return a.Status == 200 }) // it becomes a voter first
+	c.waitReady(t, seventh) // it becomes a voter first
 	c.wantBalance(t, nodes, 2, 0)
 
 	l := c.load(t, "reshard", false, nodes...)
@@ -249,7 +238,7 @@ func TestReshard(t *testing.T) {
 	c.wantShards(t, nodes, 3)
 	for _, i := range nodes {
 		c.wantKeys(t, i, token)
-		c.until(t, 20*time.Second, i, shardsPath+"reshard", func(a api.Response) bool { return a.Status == 200 && a.Members["phase"] == "idle" })
+		c.until(t, i, shardsPath+"reshard", func(a api.Response) bool { return a.Status == 200 && a.Members["phase"] == "idle" })
 	}
 	c.wantBalance(t, nodes, 3, others)
 }
@@ -270,33 +259,31 @@ func TestMembers(t *testing.T) {
 	}
 
 	// A node that is down is deleted at once.
-	c.processes[2].kill()
+	c.Nodes[2].Kill()
 	c.untilView(t, 0, c.viewWithout(2, seventh))
 	c.want(t, 0, "GET", shardsPath+"shard-id-members/1", "", 200, fmt.Sprintf(`{"message":"Members of shard ID retrieved successfully","shard-id-members":["%s","%s","%s"]}`,
-		c.addresses[0], c.addresses[1], c.addresses[2]))
-	begin := time.Now()
-	c.administer(t, 4, "DELETE", viewPath, c.member(2), 200, success("Replica deleted successfully from the view"))
-	if took := time.Since(begin); took > 2*time.Second {
-		t.Errorf("a node that is down was deleted in %v", took)
-	}
+		c.Addresses[0], c.Addresses[1], c.Addresses[2]))
+	within(t, 2*time.Second, "deleting a node that is down", func() {
+		c.administer(t, 4, "DELETE", viewPath, c.member(2), 200, success("Replica deleted successfully from the view"))
+	})
 	for _, i := range left {
-		c.until(t, 5*time.Second, i, shardsPath+"shard-id-members/1", func(a api.Response) bool {
-			return strings.Contains(a.Text, `["`+c.addresses[0]+`","`+c.addresses[1]+`"]`)
+		c.until(t, i, shardsPath+"shard-id-members/1", func(a api.Response) bool {
+			return strings.Contains(a.Text, `["`+c.Addresses[0]+`","`+c.Addresses[1]+`"]`)
 		})
 	}
 	c.administer(t, 4, "DELETE", viewPath, c.member(2), 404, api.ErrorBody("Socket address does not exist in the view", "DELETE"))
 
 	// A node that is up hands over its writes first. It then responds with 503 until it is added again.
 	l := c.load(t, "delete", false, 0, 3, 4)
-	put := c.request(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
+	put := c.write(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
 	c.administer(t, 0, "DELETE", viewPath, c.member(5), 200, success("Replica deleted successfully from the view"))
-	c.until(t, 5*time.Second, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 503 })
+	c.until(t, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 503 })
 	api.RunCases(t, c.client, []string{c.url(5)}, nil, api.RemovedNodeCases())
 	if a := c.request(t, 3, "GET", keysPath+"last-words", "", api.TokenHeader, put.Token()); a.Members["value"] != "of the deleted" {
 		t.Errorf("what the deleted node had acknowledged: %v", a)
 	}
 	c.administer(t, 1, "PUT", viewPath, c.member(5), 201, success("Replica added successfully to the view"))
-	c.until(t, 10*time.Second, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 200 && a.Members["value"] == 1.0 })
+	c.until(t, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 200 && a.Members["value"] == 1.0 })
 	c.want(t, 5, "GET", shardsPath+"node-shard-id", "", 404, api.ErrorBody("Node is not assigned to a shard", "GET"))
 	c.wantKeys(t, 5, token)
 	c.administer(t, 5, "PUT", shardsPath+"add-member/2", c.member(5), 200, success("Node added to shard successfully"))
@@ -305,15 +292,14 @@ func TestMembers(t *testing.T) {
 
 	// A node that lost its data rejoins its shard by itself.
 	l = c.load(t, "forget", true, 0, 1, 3, 5)
-	c.processes[4].kill()
-	begin = time.Now()
+	c.Nodes[4].Kill()
 	c.start(t, 4)
-	c.until(t, 10*time.Second, 4, shardsPath+"node-shard-id", func(a api.Response) bool { return a.Members["shard-id"] == "2" })
-	for k := range standardKeys {
-		path := fmt.Sprintf("%skey%d", keysPath, k)
-		c.until(t, 10*time.Second-time.Since(begin), 4, path, func(a api.Response) bool { return a.Members["value"] == float64(k) })
-	}
-	t.Logf("a node that lost its memory served again after %.2f s", time.Since(begin).Seconds())
+	within(t, 10*time.Second, "the recovery of a node that lost its data", func() {
+		c.until(t, 4, shardsPath+"node-shard-id", func(a api.Response) bool { return a.Members["shard-id"] == "2" })
+		for k := range standardKeys {
+			c.until(t, 4, fmt.Sprintf("%skey%d", keysPath, k), func(a api.Response) bool { return a.Members["value"] == float64(k) })
+		}
+	})
 	for _, i := range without(2) {
 		c.untilView(t, i, c.viewWithout(2, seventh))
 		c.wantKeys(t, i, token)
@@ -324,9 +310,9 @@ func TestMembers(t *testing.T) {
 // leader returns the index of the consensus leader, as node i knows it.
 func (c *cluster) leader(t *testing.T, i int) (leader int) {
 	t.Helper()
-	c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Response) bool {
+	c.until(t, i, "/sequitur/status", func(a api.Response) bool {
 		address, _ := a.Members["leader"].(string)
-		leader = slices.Index(c.addresses, address)
+		leader = slices.Index(c.Addresses, address)
 		return leader >= 0
 	})
 	return leader
@@ -346,9 +332,9 @@ func TestReshardStalls(t *testing.T) {
 	c.administer(t, asked, "PUT", shardsPath+"reshard", three, 200, success("Resharding done successfully"))
 	gaining := c.wantShards(t, nodes, 3)[2]
 	c.administer(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 200, success("Resharding done successfully"))
-	frozen := slices.Index(c.addresses, gaining[0])
+	frozen := slices.Index(c.Addresses, gaining[0])
 	if frozen == asked {
-		frozen = slices.Index(c.addresses, gaining[1])
+		frozen = slices.Index(c.Addresses, gaining[1])
 	}
 	var left []int
 	for _, i := range nodes {
@@ -362,11 +348,11 @@ func TestReshardStalls(t *testing.T) {
 	}
 	stall := func(status int, members string, meanwhile func()) {
 		t.Helper()
-		c.processes[frozen].signal(t, syscall.SIGSTOP)
+		sendSignal(t, c.Nodes[frozen], syscall.SIGSTOP)
 		var first sync.WaitGroup
 		first.Go(func() { c.administer(t, asked, "PUT", shardsPath+"reshard", three, status, members) })
 		for _, i := range left {
-			c.until(t, 10*time.Second, i, shardsPath+"reshard", phase("copying"))
+			c.until(t, i, shardsPath+"reshard", phase("copying"))
 		}
 		meanwhile()
 		first.Wait()
@@ -378,7 +364,7 @@ func TestReshardStalls(t *testing.T) {
 		}
 		c.want(t, asked, "DELETE", viewPath, c.member(asked), 409, api.ErrorBody(busy, "DELETE"))
 		c.want(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":4}`, 409, api.ErrorBody(busy, "PUT"))
-		c.processes[frozen].signal(t, syscall.SIGCONT)
+		sendSignal(t, c.Nodes[frozen], syscall.SIGCONT)
 	})
 	c.wantShards(t, nodes, 3)
 	c.administer(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 200, success("Resharding done successfully"))
@@ -389,11 +375,11 @@ func TestReshardStalls(t *testing.T) {
 		l.slow.Store(true) // nothing changes until the reshard times out
 	})
 	l.end(t)
-	c.until(t, time.Second, asked, shardsPath+"reshard", phase("idle"))
-	c.processes[frozen].signal(t, syscall.SIGCONT)
+	c.until(t, asked, shardsPath+"reshard", phase("idle"))
+	sendSignal(t, c.Nodes[frozen], syscall.SIGCONT)
 	for _, i := range nodes {
 		c.untilView(t, i, c.viewWithout())
-		c.until(t, 10*time.Second, i, shardsPath+"shard-ids", func(a api.Response) bool { return strings.Contains(a.Text, `["1","2"]`) })
+		c.until(t, i, shardsPath+"shard-ids", func(a api.Response) bool { return strings.Contains(a.Text, `["1","2"]`) })
 		c.wantKeys(t, i, token)
 	}
 	if after := c.wantShards(t, nodes, 2); !reflect.DeepEqual(before, after) {
@@ -412,7 +398,7 @@ func TestNoMajority(t *testing.T) {
 	c.administer(t, 1, "DELETE", viewPath, stranger, 200, success("Replica deleted successfully from the view"))
 	frozen, left := []int{1, 2, 4}, []int{0, 3}
 	for _, i := range frozen {
-		c.processes[i].signal(t, syscall.SIGSTOP)
+		sendSignal(t, c.Nodes[i], syscall.SIGSTOP)
 	}
 	for _, i := range left {
 		c.untilView(t, i, c.viewWithout(frozen...))
@@ -422,27 +408,24 @@ func TestNoMajority(t *testing.T) {
 		{"PUT", shardsPath + "reshard", `{"shard-count":1}`},
 	} {
 		for _, i := range left {
-			begin := time.Now()
-			a := c.request(t, i, request[0], request[1], request[2])
+			var a api.Response
+			within(t, time.Second, fmt.Sprintf("%v at node %d", request, i+1), func() { a = c.request(t, i, request[0], request[1], request[2]) })
 			if err := a.Check(503, api.ErrorBody("*", request[0])); err != nil {
 				t.Errorf("%v at node %d: %v %v", request, i+1, a, err)
 			}
 			for _, gone := range frozen {
-				if !strings.Contains(a.Text, c.addresses[gone]) {
+				if !strings.Contains(a.Text, c.Addresses[gone]) {
 					t.Errorf("%v at node %d does not name node %d: %v", request, i+1, gone+1, a)
 				}
-			}
-			if took := time.Since(begin); took > time.Second {
-				t.Errorf("%v at node %d took %v", request, i+1, took)
 			}
 		}
 	}
 	c.want(t, 0, "PUT", viewPath, `{"socket-address":"x"}`, 400, api.ErrorBody("*", "PUT"))
 	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, api.AddedBody) // keys need no majority
 	for _, i := range frozen {
-		c.processes[i].signal(t, syscall.SIGCONT)
+		sendSignal(t, c.Nodes[i], syscall.SIGCONT)
 	}
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		c.untilView(t, i, c.viewWithout())
 	}
 	c.administer(t, 0, "PUT", viewPath, stranger, 201, success("Replica added successfully to the view"))
@@ -450,6 +433,7 @@ func TestNoMajority(t *testing.T) {
 
 // TestLastMember checks administrative requests to a cluster of one node.
 func TestLastMember(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.want(t, 0, "DELETE", viewPath, c.member(0), 400, api.ErrorBody("The node is the last one that holds the data of its shard", "DELETE"))
 	c.want(t, 0, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 400, success(tooFew))

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 var soakDuration = flag.Duration("soak", 0, "how long TestHealthySoak runs; 0 skips it")
@@ -38,7 +39,7 @@ func TestHealthySoak(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newClusterIn(t, t.TempDir(), soakShards*soakReplicas, fmt.Sprint("SHARD_COUNT=", soakShards))
-	wantStatus(t, c.addresses[0], exitOK)
+	wantStatus(t, c.Addresses[0], exitOK)
 	before := verificationCounts(t, c)
 	stopLoad := startSoakLoad(t, c)
 	defer stopLoad()
@@ -49,9 +50,9 @@ func TestHealthySoak(t *testing.T) {
 	// A node compares its keys with each other replica every 10 minutes. The last comparison may still be running.
 	want := (soakReplicas - 1) * (int(*soakDuration/(10*time.Minute)) - 1)
 	for i, count := range verificationCounts(t, c) {
-		t.Logf("%s: %d background verifications", c.addresses[i], count-before[i])
+		t.Logf("%s: %d background verifications", c.Addresses[i], count-before[i])
 		if count-before[i] < want {
-			t.Errorf("%s: want at least %d background verifications", c.addresses[i], want)
+			t.Errorf("%s: want at least %d background verifications", c.Addresses[i], want)
 		}
 	}
 	for state, report := range map[string]func(string, ...any){"firing": t.Errorf, "pending": t.Logf} {
@@ -71,9 +72,9 @@ func monitorSoak(t *testing.T, c *cluster, interval time.Duration) (scrapes []sc
 		if i > 0 {
 			<-pace
 		}
-		scrapes = append(scrapes, scrapeNodes(t, c.addresses))
+		scrapes = append(scrapes, scrapeNodes(t, c.Addresses))
 		elapsed := time.Since(begin).Round(time.Second)
-		if code, stdout, stderr := execute(t.Context(), nil, "status", c.addresses[i%len(c.addresses)]); code != exitOK {
+		if code, stdout, stderr := execute(t.Context(), nil, "status", c.Addresses[i%len(c.Addresses)]); code != exitOK {
 			t.Errorf("%v: kvnode status exits with %d:\n%s%s", elapsed, code, stdout, stderr)
 		}
 		if i%10 == 0 {
@@ -86,12 +87,12 @@ func monitorSoak(t *testing.T, c *cluster, interval time.Duration) (scrapes []sc
 // wantOutageNoticed shows that the checks of the soak can fail. It kills a node, and puts a scrape of that state before
 // the healthy ones: once, and then for longer than SequiturNodeDown waits.
 func wantOutageNoticed(t *testing.T, c *cluster, healthy []scrape, interval time.Duration) {
-	c.processes[1].kill()
-	wantStatus(t, c.addresses[0], exitFailed)
-	down := []scrape{scrapeNodes(t, c.addresses)}
+	c.Nodes[1].Kill()
+	wantStatus(t, c.Addresses[0], exitFailed)
+	down := []scrape{scrapeNodes(t, c.Addresses)}
 	for state, count := range map[string]int{"pending": 1, "firing": int(6 * time.Minute / interval)} {
 		err := replayAlerts(t, slices.Concat(slices.Repeat(down, count), healthy), interval, state)
-		if err == nil || !containsAll(err.Error(), []string{`alertname="SequiturNodeDown"`, c.addresses[1]}) {
+		if err == nil || !containsAll(err.Error(), []string{`alertname="SequiturNodeDown"`, c.Addresses[1]}) {
 			t.Errorf("SequiturNodeDown is not %s for a dead node: %v", state, err)
 		}
 	}
@@ -100,8 +101,8 @@ func wantOutageNoticed(t *testing.T, c *cluster, healthy []scrape, interval time
 // verificationCounts returns the number of comparisons with other replicas that each node has completed.
 func verificationCounts(t *testing.T, c *cluster) (counts []int) {
 	line := regexp.MustCompile(`(?m)^sequitur_verifications_total (\d+)$`)
-	for _, address := range c.addresses {
-		_, text, _, err := new(nodeClient).get(t.Context(), address, "/metrics", 10*time.Second)
+	for _, address := range c.Addresses {
+		_, text, _, err := new(nodeClient).get(t.Context(), address, "/metrics", poll.Timeout)
 		found := line.FindSubmatch(text)
 		if err != nil || found == nil {
 			t.Errorf("%s reports no verifications_total: %v", address, err)
@@ -116,7 +117,7 @@ func verificationCounts(t *testing.T, c *cluster) (counts []int) {
 
 // startSoakLoad starts a client, a watch and periodic backups. The function that it returns stops them.
 func startSoakLoad(t *testing.T, c *cluster) (stop func()) {
-	store, err := client.New(client.Config{Nodes: c.addresses})
+	store, err := client.New(client.Config{Nodes: c.Addresses})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +144,7 @@ func startSoakLoad(t *testing.T, c *cluster) (stop func()) {
 	path := filepath.Join(t.TempDir(), "backup")
 	clients.Go(func() {
 		repeat("backups", *soakDuration/8, func(n int) error {
-			code, _, stderr := execute(t.Context(), nil, "backup", "--cluster", c.addresses[n%len(c.addresses)], path, "--overwrite")
+			code, _, stderr := execute(t.Context(), nil, "backup", "--cluster", c.Addresses[n%len(c.Addresses)], path, "--overwrite")
 			if code != exitOK {
 				return fmt.Errorf("exit code %d: %s", code, stderr)
 			}

@@ -19,6 +19,9 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 const (
@@ -86,7 +89,7 @@ func scrapeNodes(t *testing.T, addresses []string) scrape {
 	all, rules := scrape{}, readText(t, alertsFile)
 	for _, address := range addresses {
 		target := fmt.Sprintf(`job="sequitur",instance=%q`, address)
-		_, text, _, err := new(nodeClient).get(t.Context(), address, "/metrics", 10*time.Second)
+		_, text, _, err := new(nodeClient).get(t.Context(), address, "/metrics", poll.Timeout)
 		if all["up{"+target+"}"] = 0; err == nil {
 			all["up{"+target+"}"] = 1
 		}
@@ -162,29 +165,27 @@ func promtool(t *testing.T, args ...string) error {
 // wantAlerts waits until the nodes are in a state that fires the named alerts if it lasts or, without names, none.
 func wantAlerts(t *testing.T, addresses []string, names ...string) {
 	t.Helper()
-	for begin := time.Now(); ; pause(time.Second) {
+	poll.UntilNil(t, fmt.Sprint("the alerts ", names), func() error {
 		err := evaluateAlerts(t, []scrape{scrapeNodes(t, addresses)}, names...)
-		if err == nil {
-			return
+		if err != nil {
+			time.Sleep(time.Second) // promtool is so expensive that it would starve the nodes
 		}
-		if time.Since(begin) > time.Minute {
-			t.Fatal(err)
-		}
-	}
+		return err
+	})
 }
 
-// wantStatus waits until kvnode status exits with code, and prints all the texts.
-func wantStatus(t *testing.T, address string, code int, texts ...string) {
+// wantStatus waits until kvnode status exits with code, and prints all the texts. It returns that output.
+func wantStatus(t *testing.T, address string, code int, texts ...string) (output string) {
 	t.Helper()
-	for begin := time.Now(); ; pause(200 * time.Millisecond) {
+	poll.UntilNil(t, fmt.Sprintf("kvnode status to exit with %d and print %q", code, texts), func() error {
 		got, stdout, stderr := execute(t.Context(), nil, "status", address)
-		if got == code && containsAll(stdout+stderr, texts) {
-			return
+		output = stdout + stderr
+		if got != code || !containsAll(output, texts) {
+			return fmt.Errorf("it exits with %d:\n%s", got, output)
 		}
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("kvnode status exits with %d, want %d and %q:\n%s%s", got, code, texts, stdout, stderr)
-		}
-	}
+		return nil
+	})
+	return output
 }
 
 func containsAll(text string, parts []string) bool {
@@ -195,15 +196,15 @@ func containsAll(text string, parts []string) bool {
 func (c *cluster) wantDisasterNoticed(t *testing.T, alert, text string) {
 	t.Helper()
 	if hasPromtool() {
-		wantStatus(t, c.addresses[0], exitFailed, text)
-		wantAlerts(t, c.addresses, alert)
+		wantStatus(t, c.Addresses[0], exitFailed, text)
+		wantAlerts(t, c.Addresses, alert)
 	}
 }
 
 // TestAlertsAreComplete checks that the rules, the runbook, the metrics and the kinds of problem in the source agree.
 func TestAlertsAreComplete(t *testing.T) {
 	t.Parallel()
-	_, addresses := startLocalCluster(t, 2, 1)
+	addresses := storetest.Start(t, 2, 1).Addresses()
 	exported := strings.Join(slices.Collect(maps.Keys(scrapeNodes(t, addresses))), "\n") + "\nsequitur_problem_info{" // only during a problem
 	rules, entries := alertRules(t), runbookEntries(t)
 	for _, r := range rules {
@@ -272,13 +273,13 @@ func TestAlertsAreQuietUnderLoad(t *testing.T) {
 	command(t, exitOK, "certs", certs, "localhost")
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "MAX_MEMORY=256MiB", "REPLACE_AFTER=10m", "REGION=eu", "LEADER_REGION=eu",
 		"TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_CA="+certs+"/ca.crt", "TLS_OPTIONAL=true")
-	wantStatus(t, c.addresses[0], exitOK)
+	wantStatus(t, c.Addresses[0], exitOK)
 	var writers sync.WaitGroup
 	var done atomic.Bool
 	var succeeded atomic.Int64
 	defer writers.Wait()
 	defer done.Store(true)
-	for node := range c.addresses {
+	for node := range c.Addresses {
 		writers.Go(func() {
 			for i := 0; !done.Load(); i++ {
 				key := fmt.Sprint(keysPath, i%97)
@@ -289,23 +290,20 @@ func TestAlertsAreQuietUnderLoad(t *testing.T) {
 				if r, err := c.try(node, request[0], request[1], request[2]); err == nil && r.Status/100 == 2 {
 					succeeded.Add(1)
 				}
-				pause(2 * time.Millisecond)
+				time.Sleep(2 * time.Millisecond)
 			}
 		})
 	}
-	for attempt := 1; ; attempt++ {
+	poll.UntilNil(t, "three seconds without an alert", func() error {
 		var scrapes []scrape
 		for range 10 {
-			pause(300 * time.Millisecond)
-			scrapes = append(scrapes, scrapeNodes(t, c.addresses))
+			time.Sleep(300 * time.Millisecond)
+			scrapes = append(scrapes, scrapeNodes(t, c.Addresses))
 		}
-		err := evaluateAlerts(t, scrapes)
-		if err == nil && succeeded.Load() >= 200 {
-			break
+		if n := succeeded.Load(); n < 200 {
+			return fmt.Errorf("only %d requests have succeeded", n)
 		}
-		if attempt == 10 {
-			t.Fatalf("after %d successful requests: %v", succeeded.Load(), err)
-		}
-	}
-	wantStatus(t, c.addresses[0], exitOK)
+		return evaluateAlerts(t, scrapes)
+	})
+	wantStatus(t, c.Addresses[0], exitOK)
 }

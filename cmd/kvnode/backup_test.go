@@ -16,13 +16,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -74,27 +74,25 @@ func deletedKey(i int) bool { return i%7 == 3 }
 // restoreAll kills all nodes, and restarts each with a data directory that is restored from its backups, or empty.
 func (c *cluster) restoreAll(t *testing.T, shards int, backups map[int][]string) {
 	t.Helper()
-	for i, p := range c.processes {
-		p.kill()
-		if err := os.RemoveAll(c.dataDir(i)); err != nil {
+	for i, p := range c.Nodes {
+		p.Kill()
+		if err := os.RemoveAll(c.DataDir(i)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for i, files := range backups {
-		want := c.dataDir(i) + " is ready"
+		want := c.DataDir(i) + " is ready"
 		if part, ok := strings.CutPrefix(files[len(files)-1], "--part="); ok {
-			want = c.dataDir(i) + " has only part " + part
+			want = c.DataDir(i) + " has only part " + part
 		}
-		if out, _ := command(t, exitOK, append([]string{"restore", "--data-dir", c.dataDir(i)}, files...)...); !strings.Contains(out, want) {
+		if out, _ := command(t, exitOK, append([]string{"restore", "--data-dir", c.DataDir(i)}, files...)...); !strings.Contains(out, want) {
 			t.Errorf("restore says %q", out)
 		}
 	}
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		c.start(t, i, fmt.Sprint("SHARD_COUNT=", shards))
 	}
-	for i := range c.addresses {
-		c.until(t, 60*time.Second, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
-	}
+	c.waitReady(t)
 }
 
 // wantSaved checks the key counts at every node, and the values, against saved.
@@ -106,18 +104,18 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Back
 			live++
 		}
 	}
-	for i := range c.addresses {
-		total, counts := 0, make([]int, shards)
-		for deadline := time.Now().Add(20 * time.Second); total != live && time.Now().Before(deadline); pause(5 * time.Millisecond) {
-			total = 0
+	for i := range c.Addresses {
+		poll.UntilNil(t, fmt.Sprintf("node %d to count the %d keys of the backups", i+1, live), func() error {
+			total := 0
 			for shard := range shards {
 				n, _ := c.request(t, i, "GET", fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard+1), "").Members["shard-id-key-count"].(float64)
-				counts[shard], total = int(n), total+int(n)
+				total += int(n)
 			}
-		}
-		if total != live {
-			t.Errorf("node %d counts %v keys, the backups have %d", i+1, counts, live)
-		}
+			if total != live {
+				return fmt.Errorf("it counts %d", total)
+			}
+			return nil
+		})
 	}
 	n := 0
 	for key, s := range saved {
@@ -140,28 +138,26 @@ func TestBackup(t *testing.T) {
 	c := newClusterIn(t, dir, 6, "SHARD_COUNT=2", "KEEP_DELETIONS=true") // otherwise some tombstones would be dropped before the backup
 	token := ""
 	for i := range backedUpKeys {
-		a := c.request(t, i%6, "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), api.TokenHeader, token)
+		a := c.write(t, i%6, "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), api.TokenHeader, token)
 		if token = a.Token(); deletedKey(i) {
-			token = c.request(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", api.TokenHeader, token).Token()
+			token = c.write(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", api.TokenHeader, token).Token()
 		}
 	}
 	// A replica that has applied one of these writes has also applied the session's earlier writes to its shard.
 	inFirst, inSecond := keysIn(t, c, "barrier-")
 	for _, key := range []string{inFirst, inSecond} {
-		if a := c.request(t, 0, "PUT", keysPath+key+"?w=all", `{"value":1}`, api.TokenHeader, token); a.Status != 200 {
-			t.Fatalf("PUT %s: %v", key, a)
-		}
+		c.write(t, 0, "PUT", keysPath+key+"?w=all", `{"value":1}`, api.TokenHeader, token)
 	}
-	for i := range c.addresses {
-		c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Response) bool { return a.Members["copying"] == false })
+	for i := range c.Addresses {
+		c.until(t, i, "/sequitur/status", func(a api.Response) bool { return a.Members["copying"] == false })
 	}
 	l := c.load(t, "meanwhile", false, 0, 1, 2, 3, 4, 5)
 	first, second := filepath.Join(dir, "first.backup"), filepath.Join(dir, "second.backup")
 	files := []string{first, second}
-	if out, _ := command(t, exitOK, "backup", c.addresses[0], first); !strings.Contains(out, "shard 1 of cluster") {
+	if out, _ := command(t, exitOK, "backup", c.Addresses[0], first); !strings.Contains(out, "shard 1 of cluster") {
 		t.Errorf("backup says %q", out)
 	}
-	if out, _ := command(t, exitOK, "backup", "--json", c.addresses[4], second); !strings.Contains(out, `"shard-id": "2"`) {
+	if out, _ := command(t, exitOK, "backup", "--json", c.Addresses[4], second); !strings.Contains(out, `"shard-id": "2"`) {
 		t.Errorf("backup says %q", out)
 	}
 	l.end(t)
@@ -182,18 +178,18 @@ func TestBackup(t *testing.T) {
 	c.wantSaved(t, 3, saved)
 
 	// Restore into the running cluster: node 6 returns as a new incarnation with both backups.
-	put := c.request(t, 0, "PUT", keysPath+"key0", `{"value":"newer"}`)
-	gone := c.request(t, 1, "DELETE", keysPath+"key1", "")
+	put := c.write(t, 0, "PUT", keysPath+"key0", `{"value":"newer"}`)
+	gone := c.write(t, 1, "DELETE", keysPath+"key1", "")
 	l = c.load(t, "living", true, 0, 1, 2, 3, 4)
-	c.processes[5].kill()
-	if err := os.RemoveAll(c.dataDir(5)); err != nil {
+	c.Nodes[5].Kill()
+	if err := os.RemoveAll(c.DataDir(5)); err != nil {
 		t.Fatal(err)
 	}
-	command(t, exitOK, append([]string{"restore", "--data-dir", c.dataDir(5)}, files...)...)
+	command(t, exitOK, append([]string{"restore", "--data-dir", c.DataDir(5)}, files...)...)
 	c.start(t, 5)
-	c.until(t, 60*time.Second, 5, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	c.waitReady(t, 5)
 	l.end(t)
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		if a := c.request(t, i, "GET", keysPath+"key0", "", api.TokenHeader, put.Token()); a.Members["value"] != "newer" {
 			t.Errorf("key0 at node %d: %v", i+1, a)
 		}
@@ -235,20 +231,20 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 		t.Error(say)
 	}
 	command(t, exitUsage, "restore", "--data-dir", target)
-	testOddNames(t, c.addresses[0], good)
+	testOddNames(t, c.Addresses[0], good)
 	testHalfRestore(t, good)
-	elsewhere := httptest.NewServer(http.RedirectHandler("http://"+c.addresses[0]+"/sequitur/backup", http.StatusFound))
+	elsewhere := httptest.NewServer(http.RedirectHandler("http://"+c.Addresses[0]+"/sequitur/backup", http.StatusFound))
 	defer elsewhere.Close()
 	if _, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), filepath.Join(dir, "new")); !strings.Contains(say, "use the node's own address") {
 		t.Error(say)
 	}
-	command(t, exitUsage, "backup", c.addresses[0])
+	command(t, exitUsage, "backup", c.Addresses[0])
 	command(t, exitUsage, "backup", "nowhere", filepath.Join(dir, "new"))
-	if _, say := command(t, exitUsage, "backup", c.addresses[0], good); !strings.Contains(say, "exists") {
+	if _, say := command(t, exitUsage, "backup", c.Addresses[0], good); !strings.Contains(say, "exists") {
 		t.Error(say)
 	}
-	command(t, exitOK, "backup", "--overwrite", c.addresses[0], filepath.Join(dir, "damaged"))
-	sent, say := command(t, exitOK, "backup", c.addresses[0], "-")
+	command(t, exitOK, "backup", "--overwrite", c.Addresses[0], filepath.Join(dir, "damaged"))
+	sent, say := command(t, exitOK, "backup", c.Addresses[0], "-")
 	live := 0
 	for _, s := range savedIn(t, write("sent", []byte(sent))) {
 		if !s.Deleted {
@@ -264,13 +260,11 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	if _, err := os.Stat("-"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a file of that name is there: %v", err)
 	}
-	c.processes[1].kill()
-	if _, say := command(t, exitFailed, "backup", c.addresses[1], filepath.Join(dir, "new")); !strings.Contains(say, "connection refused") {
+	c.Nodes[1].Kill()
+	if _, say := command(t, exitFailed, "backup", c.Addresses[1], filepath.Join(dir, "new")); !strings.Contains(say, "connection refused") {
 		t.Error(say)
 	}
-	alone := loopbackAddresses(t, 1)[0]
-	start(t, alone, "SOCKET_ADDRESS="+alone)
-	c.client.PollUntil(t, 20*time.Second, "http://"+alone, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	alone := newCluster(t, 1).Addresses[0]
 	if _, say := command(t, exitFailed, "backup", alone, filepath.Join(dir, "new")); !strings.Contains(say, "This node runs in memory") {
 		t.Error(say)
 	}
@@ -373,7 +367,7 @@ func testOddNames(t *testing.T, address, good string) {
 func TestURLsAndEndpoints(t *testing.T) {
 	t.Parallel()
 	c, certs := newClusterIn(t, t.TempDir(), 1), t.TempDir()
-	command(t, exitOK, "status", c.url(0)+"/")
+	wantStatus(t, c.url(0)+"/", exitOK)
 	command(t, exitOK, "certs", certs, "node1")
 	command(t, exitUsage, "status", c.url(0), "--certs-dir", certs)
 	down := loopbackAddresses(t, 1)[0]
@@ -382,11 +376,11 @@ func TestURLsAndEndpoints(t *testing.T) {
 		endpoints, args string
 		want            int
 	}{
-		{c.addresses[0], "backup -", exitOK},
+		{c.Addresses[0], "backup -", exitOK},
 		{several, "backup --cluster -", exitOK},
 		{several, "backup " + c.url(0) + " -", exitOK},
 		{several, "backup -", exitUsage},
-		{c.url(0), "backup " + c.addresses[0], exitUsage},
+		{c.url(0), "backup " + c.Addresses[0], exitUsage},
 		{several, "status", exitOK},
 		{several, "status " + down, exitFailed},
 		{down, "status", exitFailed},

@@ -7,10 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/auth"
-	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestCertificateOfOtherName starts a node whose certificate does not list its address. Commands that use the node's
@@ -29,16 +27,15 @@ func TestCertificateOfOtherName(t *testing.T) {
 	want(exitOK, "two labels", "certs", dir, "*.nodes")
 	want(exitUsage, "not a host name", "certs", "--renew", dir, "a b")
 	want(exitOK, "ca.key", "certs", other, host)
-	start(t, address, "SOCKET_ADDRESS="+address, "CERTS_DIR="+dir)
-	ready := func(a api.Response) bool { return a.Status == 200 }
-	newClient(t).PollUntil(t, 20*time.Second, "http://"+address, "/readyz", ready)
+	start(t, "SOCKET_ADDRESS="+address, "CERTS_DIR="+dir)
+	newClient(t).PollUntil(t, "http://"+address, "/readyz", isOK)
 	want(exitOK, "", "healthcheck", "--certs-dir", dir)
 	want(exitOK, "certificate-end", "status", "--json", "--certs-dir", dir)
 	want(exitFailed, "certificate", "healthcheck", "--tls-ca", filepath.Join(dir, caName))
 
 	client, _ := operatorTLSClient(t, dir)
 	want(exitOK, "*.nodes "+host, "certs", "--renew", dir, host)
-	client.PollUntil(t, 20*time.Second, "https://"+address, "/readyz", ready)
+	client.PollUntil(t, "https://"+address, "/readyz", isOK)
 	want(exitFailed, "unknown CA", "healthcheck", "--certs-dir", other)
 	if err := os.Rename(filepath.Join(other, caKeyName), filepath.Join(dir, caKeyName)); err != nil {
 		t.Fatal(err)
@@ -51,18 +48,16 @@ func TestCertificateOfOtherName(t *testing.T) {
 func TestRefusedIsNotReady(t *testing.T) {
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "CLUSTER_SECRET="+auth.NewSecret())
-	ready := func(a api.Response) bool { return a.Status == 200 }
-	c.until(t, 20*time.Second, 0, "/readyz", ready)
-	c.processes[1].terminate(t)
+	terminate(t, c.Nodes[1])
 	c.start(t, 1, "CLUSTER_SECRET="+auth.NewSecret())
 	c.untilView(t, 1, c.viewWithout(0))
 	c.untilView(t, 0, c.viewWithout(1))
 	for _, path := range []string{"/readyz", "/startupz"} {
-		if a := c.request(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "rejected by "+c.addresses[0]) {
+		if a := c.request(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "rejected by "+c.Addresses[0]) {
 			t.Errorf("%s: %v", path, a)
 		}
 	}
-	c.until(t, 20*time.Second, 0, "/readyz", ready)
-	c.processes[0].kill()
-	c.until(t, 20*time.Second, 1, "/readyz", ready) // a peer that is down rejects no secret
+	c.waitReady(t, 0)
+	c.Nodes[0].Kill()
+	c.waitReady(t, 1) // a peer that is down rejects no secret
 }

@@ -5,9 +5,7 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
@@ -22,25 +20,18 @@ func (c *cluster) runClone(t *testing.T, i int) {
 	}
 	c.start(t, i)
 	c.waitReady(t)
-	wantStatus(t, c.addresses[0], exitOK) // a restart is no clone
+	wantStatus(t, c.Addresses[0], exitOK) // a restart is no clone
 	listen := loopbackAddresses(t, 1)[0]
-	clone := start(t, listen, append(c.variables, "SOCKET_ADDRESS="+c.addresses[i], "LISTEN_ADDRESS="+listen, "DATA_DIR="+dir)...)
-	select {
-	case <-clone.ended:
-	case <-time.After(time.Minute):
-		t.Fatal("the clone keeps running")
-	}
-	if log := clone.stderr.String(); clone.command.ProcessState.ExitCode() != exitFailed || !strings.Contains(log, "this node is a clone") {
-		t.Errorf("the clone ends with %v:\n%s", clone.command.ProcessState, log)
-	}
+	clone := newStoppedCluster(t, c.Data, c.Addresses, c.Env...)
+	clone.start(t, i, "LISTEN_ADDRESS="+listen, "DATA_DIR="+dir)
+	wantExit(t, clone.Nodes[i], exitFailed, "this node is a clone")
 }
 
 func TestCloneExits(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
-	c.waitReady(t)
 	c.runClone(t, 2)
-	wantStatus(t, c.addresses[0], exitFailed, "problem (clone)", "ran as "+c.addresses[2], "the cluster has 1 problem")
+	wantStatus(t, c.Addresses[0], exitFailed, "problem (clone)", "ran as "+c.Addresses[2], "the cluster has 1 problem")
 	c.write(t, 2, "PUT", keysPath+"k?w=all", `{"value":1}`)
 }

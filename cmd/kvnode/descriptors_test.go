@@ -8,9 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -18,31 +17,28 @@ import (
 // some, and can still write its data.
 func TestFewFileDescriptors(t *testing.T) {
 	tier.Long(t)
-	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t)}
+	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 1))
 	c.launch = func(command *exec.Cmd) error {
 		command.Args = []string{"sh", "-c", `ulimit -n 200 && exec "$0"`, command.Path}
 		command.Path = "/bin/sh"
 		return command.Start()
 	}
-	c.start(t, 0)
-	c.waitServing(t)
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	c.startAll(t)
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: poll.Timeout}
 	var open []net.Conn
 	for range 250 {
-		conn, err := net.Dial("tcp", c.addresses[0])
+		conn, err := net.Dial("tcp", c.Addresses[0])
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
 		open = append(open, conn)
 	}
-	response, err := client.Get(c.url(0) + "/healthz")
-	for tries := 0; err != nil && tries < 10; tries++ { // the node may respond and close before the request is sent
-		response, err = client.Get(c.url(0) + "/healthz")
-	}
-	if err != nil {
-		t.Fatalf("one more is not told why it is not served: %v", err)
-	}
+	var response *http.Response
+	poll.UntilNil(t, "a response to one more connection", func() (err error) {
+		response, err = client.Get(c.url(0) + "/healthz") // the node may respond and close before the request is sent
+		return err
+	})
 	response.Body.Close()
 	if response.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("one more gets status %d", response.StatusCode)
@@ -50,12 +46,12 @@ func TestFewFileDescriptors(t *testing.T) {
 	for _, conn := range open {
 		conn.Close()
 	}
-	c.until(t, 10*time.Second, 0, "/healthz", func(a api.Response) bool { return a.Status == 200 })
+	c.until(t, 0, "/healthz", isOK)
 	if a := c.request(t, 0, "PUT", keysPath+"x", `{"value":1}`); a.Status != 201 {
 		t.Errorf("PUT afterwards: %v", a)
 	}
-	c.processes[0].terminate(t)
-	if log := c.processes[0].stderr.String(); !strings.Contains(log, `"connections":100,"wanted":16384,"open_files":200`) {
+	terminate(t, c.Nodes[0])
+	if log := c.Nodes[0].Log(); !strings.Contains(log, `"connections":100,"wanted":16384,"open_files":200`) {
 		t.Errorf("log: %s", log)
 	}
 }

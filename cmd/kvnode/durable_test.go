@@ -50,14 +50,14 @@ func TestKills(t *testing.T) {
 			victims = random.Perm(6)[:3]
 		}
 		for _, i := range victims {
-			c.processes[i].kill()
+			c.Nodes[i].Kill()
 			done++
 		}
-		pause(time.Duration(random.IntN(300)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 		for _, i := range victims {
 			c.start(t, i)
 		}
-		pause(time.Duration(random.IntN(1000)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
 	}
 	c.waitServing(t)
 	close(stop)
@@ -78,13 +78,10 @@ func TestKills(t *testing.T) {
 	}
 }
 
-// pause waits for d, to give the processes time to run.
-func pause(d time.Duration) { <-time.After(d) }
-
 // incarnations returns the incarnation that each node reports.
 func (c *cluster) incarnations(t *testing.T) (lives []string) {
 	t.Helper()
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		life, _ := c.request(t, i, "GET", "/sequitur/status", "").Members["life"].(string)
 		lives = append(lives, life)
 	}
@@ -95,16 +92,7 @@ func (c *cluster) incarnations(t *testing.T) (lives []string) {
 func (c *cluster) wantStartFailure(t *testing.T, i, code int, say string, variables ...string) {
 	t.Helper()
 	c.start(t, i, variables...)
-	p := c.processes[i]
-	select {
-	case <-p.ended:
-	case <-time.After(20 * time.Second):
-		p.kill()
-		t.Errorf("node %d runs", i+1)
-	}
-	if text := p.stderr.String(); p.command.ProcessState.ExitCode() != code || !strings.Contains(text, say) {
-		t.Errorf("exit code %d, want %d, and %q in:\n%s", p.command.ProcessState.ExitCode(), code, say, text)
-	}
+	wantExit(t, c.Nodes[i], code, say)
 }
 
 // TestBadDirectories starts one node of three with data directories that it must not use. The others
@@ -116,8 +104,8 @@ func TestBadDirectories(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	token := c.fill(t)
 	life := c.incarnations(t)[victim]
-	c.processes[victim].kill()
-	dir := c.dataDir(victim)
+	c.Nodes[victim].Kill()
+	dir := c.DataDir(victim)
 	whole := dir + "-whole"
 	if err := os.CopyFS(whole, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
@@ -138,7 +126,7 @@ func TestBadDirectories(t *testing.T) {
 		}
 	}
 
-	c.wantStartFailure(t, victim, exitUsage, c.dataDir(0)+"; each node needs a directory of its own", "DATA_DIR="+c.dataDir(0))
+	c.wantStartFailure(t, victim, exitUsage, c.DataDir(0)+"; each node needs a directory of its own", "DATA_DIR="+c.DataDir(0))
 	write("SEQUITUR", "Data directory of a Sequitur node, format 9\n")
 	c.wantStartFailure(t, victim, exitUsage, "has format 9, this release reads format 1; start the newer release again")
 	restore()
@@ -168,10 +156,10 @@ func TestBadDirectories(t *testing.T) {
 	}
 
 	// The old directory belongs to an incarnation that has ended.
-	c.processes[victim].kill()
+	c.Nodes[victim].Kill()
 	restore()
 	c.start(t, victim)
-	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a api.Response) bool {
+	c.until(t, victim, "/sequitur/status", func(a api.Response) bool {
 		now, _ := a.Members["life"].(string) // empty while the node starts
 		return now != "" && now != life      // the old incarnation serves until it learns that
 	})
@@ -188,12 +176,12 @@ func TestWrongRecords(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	token := c.fill(t)
 	lives := c.incarnations(t)
-	c.processes[victim].kill()
-	c.processes[other].kill()
-	c.wantStartFailure(t, victim, exitFailed, "they belong to "+c.addresses[other]+" in cluster ", "DATA_DIR="+c.dataDir(other))
-	c.wantStartFailure(t, victim, exitFailed, "but this node is "+c.addresses[victim]+"; give it its own data directory", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
+	c.Nodes[victim].Kill()
+	c.Nodes[other].Kill()
+	c.wantStartFailure(t, victim, exitFailed, "they belong to "+c.Addresses[other]+" in cluster ", "DATA_DIR="+c.DataDir(other))
+	c.wantStartFailure(t, victim, exitFailed, "but this node is "+c.Addresses[victim]+"; give it its own data directory", "DATA_DIR="+c.DataDir(other), "REPLACE_CORRUPT=true")
 	c.start(t, other) // its directory is unchanged
-	c.until(t, 20*time.Second, other, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	c.waitReady(t, other)
 	c.wantKeys(t, other, token)
 
 	c.append(t, victim, core.Record{Key: []byte("vkey"), Value: []byte("no version")})
@@ -202,7 +190,7 @@ func TestWrongRecords(t *testing.T) {
 	c.start(t, victim, "REPLACE_CORRUPT=true")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
-	if aside, err := filepath.Glob(filepath.Join(c.dataDir(victim), "set-aside-*")); err != nil || len(aside) != 1 {
+	if aside, err := filepath.Glob(filepath.Join(c.DataDir(victim), "set-aside-*")); err != nil || len(aside) != 1 {
 		t.Errorf("%v %v", aside, err)
 	}
 	if now := c.incarnations(t); now[victim] == lives[victim] || now[other] != lives[other] {
@@ -213,7 +201,7 @@ func TestWrongRecords(t *testing.T) {
 // append puts a record into the data directory of a node that is down.
 func (c *cluster) append(t *testing.T, i int, record core.Record) {
 	t.Helper()
-	log, err := disk.Open(c.dataDir(i), disk.Options{})
+	log, err := disk.Open(c.DataDir(i), disk.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,14 +229,14 @@ func TestFullDisk(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	token := c.fill(t)
 	lives := c.incarnations(t)
-	c.processes[victim].kill()
+	c.Nodes[victim].Kill()
 	c.start(t, victim, "MIN_FREE=4000000000000000000")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
-	c.until(t, 5*time.Second, 0, "/sequitur/status", func(a api.Response) bool {
+	c.until(t, 0, "/sequitur/status", func(a api.Response) bool {
 		members, _ := a.Members["members"].([]any)
 		for _, m := range members {
-			if member, _ := m.(map[string]any); member["address"] == c.addresses[victim] {
+			if member, _ := m.(map[string]any); member["address"] == c.Addresses[victim] {
 				return member["disk-full"] == true
 			}
 		}
@@ -263,7 +251,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("a read there with the token of that: %v", g)
 	}
 
-	c.processes[victim].kill()
+	c.Nodes[victim].Kill()
 	c.start(t, victim)
 	c.waitServing(t)
 	if p := c.request(t, victim, "PUT", path, `{"value":2,"causal-metadata":"`+a.Token()+`"}`); p.Status != 200 {

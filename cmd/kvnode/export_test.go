@@ -103,13 +103,13 @@ func TestExportAndImport(t *testing.T) {
 				t.Fatalf("%d %s %s", code, stdout, stderr)
 			}
 			// The last writes may not have reached all replicas yet, and an export may read from any.
-			for i := range c.addresses {
-				c.until(t, 10*time.Second, i, "/key-value-store-keys?limit=10000&prefix="+name, func(a api.Response) bool {
+			for i := range c.Addresses {
+				c.until(t, i, "/key-value-store-keys?limit=10000&prefix="+name, func(a api.Response) bool {
 					keys, _ := a.Members["keys"].([]any)
 					return len(keys) == len(lines)
 				})
 			}
-			code, stdout, stderr = execute(ctx, nil, "export", c.addresses[2], "--prefix", name)
+			code, stdout, stderr = execute(ctx, nil, "export", c.Addresses[2], "--prefix", name)
 			if code != exitOK || stdout != sorted(text) || stderr != "2,005 keys exported\n" {
 				t.Errorf("%d %s, the export is not what was imported: %d bytes of %d", code, stderr, len(stdout), len(text))
 			}
@@ -161,7 +161,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	if code != exitOK || !strings.Contains(stdout, ": 4 lines had expired, so their keys were deleted\n") || !strings.Contains(stdout, ": 3 lines imported\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
-	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=late", func(a api.Response) bool { // wait for replication
+	c.until(t, 0, "/key-value-store-keys?prefix=late", func(a api.Response) bool { // wait for replication
 		return reflect.DeepEqual(a.Members["keys"], []any{"late-2", "late-4"})
 	})
 	_, stdout, _ = execute(context.Background(), nil, "export", c.url(0), "--prefix", "late")
@@ -198,7 +198,7 @@ func testRoundTrips(t *testing.T, c *cluster) {
 			t.Fatal(stderr)
 		}
 	}
-	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=again", func(api.Response) bool { // wait for replication
+	c.until(t, 0, "/key-value-store-keys?prefix=again", func(api.Response) bool { // wait for replication
 		_, last, _ := execute(context.Background(), nil, "export", c.url(0), "--prefix", "again")
 		return last == first
 	})
@@ -269,7 +269,7 @@ func TestListingDuringReshard(t *testing.T) {
 	c.fill(t)
 	for i := range 6 {
 		path := fmt.Sprintf("/key-value-store-keys?prefix=key&limit=%d", standardKeys)
-		c.until(t, 10*time.Second, i, path, func(a api.Response) bool {
+		c.until(t, i, path, func(a api.Response) bool {
 			keys, _ := a.Members["keys"].([]any)
 			return len(keys) == standardKeys
 		})
@@ -294,7 +294,7 @@ func TestListingDuringReshard(t *testing.T) {
 	c.administer(t, 3, "PUT", shardsPath+"add-member/2", c.member(seventh), 200, success("Node added to shard successfully"))
 	c.administer(t, 0, "PUT", shardsPath+"reshard", `{"shard-count":3}`, 200, success("Resharding done successfully"))
 	c.administer(t, 0, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 200, success("Resharding done successfully"))
-	c.processes[2].kill()
+	c.Nodes[2].Kill()
 	c.untilView(t, 0, c.viewWithout(2))
 	close(faultsDone)
 	listing.Wait()
@@ -331,12 +331,12 @@ func TestListingWithoutAShard(t *testing.T) {
 	tier.Long(t)
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
 	first, second := keysIn(t, c, "half-")
-	c.processes[2].kill()
-	c.processes[3].kill()
+	c.Nodes[2].Kill()
+	c.Nodes[3].Kill()
 	c.untilView(t, 0, c.viewWithout(2, 3))
 	const down = "Shard 2 is down: none of "
 	a := c.request(t, 0, "GET", "/key-value-store-keys", "")
-	if reason, _ := a.Members["error"].(string); a.Status != 503 || !strings.HasPrefix(reason, down+c.addresses[2]) || a.Header.Get("Retry-After") == "" {
+	if reason, _ := a.Members["error"].(string); a.Status != 503 || !strings.HasPrefix(reason, down+c.Addresses[2]) || a.Header.Get("Retry-After") == "" {
 		t.Errorf("%v", a)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -14,7 +14,7 @@ import (
 
 func (c *cluster) viewWithout(gone ...int) string {
 	var left []string
-	for i, address := range c.addresses {
+	for i, address := range c.Addresses {
 		out := false
 		for _, g := range gone {
 			out = out || g == i
@@ -28,26 +28,26 @@ func (c *cluster) viewWithout(gone ...int) string {
 
 func (c *cluster) untilView(t *testing.T, i int, view string) {
 	t.Helper()
-	c.until(t, 10*time.Second, i, viewPath, func(r api.Response) bool { return r.Members["view"] == view })
+	c.until(t, i, viewPath, func(r api.Response) bool { return r.Members["view"] == view })
 }
 
 // testFrozenNode suspends a process with SIGSTOP, and then resumes it.
 func testFrozenNode(t *testing.T, c *cluster) {
 	const frozen = 1
 	first, second := keysIn(t, c, "frozen-")
-	c.processes[frozen].signal(t, syscall.SIGSTOP)
-	for i := range c.addresses {
+	sendSignal(t, c.Nodes[frozen], syscall.SIGSTOP)
+	for i := range c.Addresses {
 		if i != frozen {
 			c.untilView(t, i, c.viewWithout(frozen))
 		}
 	}
-	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"meanwhile"}`)
+	put := c.write(t, 0, "PUT", keysPath+first, `{"value":"meanwhile"}`)
 	put = c.request(t, 4, "PUT", keysPath+second, `{"value":"meanwhile"}`, api.TokenHeader, put.Token())
 	if put.Status != 200 {
 		t.Errorf("PUT without a replica: %v", put)
 	}
-	c.processes[frozen].signal(t, syscall.SIGCONT)
-	for i := range c.addresses {
+	sendSignal(t, c.Nodes[frozen], syscall.SIGCONT)
+	for i := range c.Addresses {
 		c.untilView(t, i, c.viewWithout())
 	}
 	for _, key := range []string{first, second} {
@@ -60,15 +60,15 @@ func testFrozenNode(t *testing.T, c *cluster) {
 // testDataLoss kills a node that runs in memory, and restarts it.
 func testDataLoss(t *testing.T, c *cluster) {
 	const lost = 2
-	put := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
+	put := c.write(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, keysPath+"kept", func(r api.Response) bool { return r.Status == 200 })
+		c.until(t, i, keysPath+"kept", isOK)
 	}
-	c.processes[lost].kill()
+	c.Nodes[lost].Kill()
 	c.untilView(t, 0, c.viewWithout(lost))
 	c.start(t, lost)
-	c.until(t, 10*time.Second, lost, shardsPath+"node-shard-id", func(r api.Response) bool { return r.Members["shard-id"] == "1" })
-	for i := range c.addresses {
+	c.until(t, lost, shardsPath+"node-shard-id", func(r api.Response) bool { return r.Members["shard-id"] == "1" })
+	for i := range c.Addresses {
 		c.untilView(t, i, c.viewWithout())
 		if got := c.request(t, i, "GET", keysPath+"kept", "", api.TokenHeader, put.Token()); got.Members["value"] != "by the others" {
 			t.Errorf("GET at node %d: %v", i+1, got)
@@ -83,16 +83,18 @@ func testDataLoss(t *testing.T, c *cluster) {
 // testPeersStopped stops all nodes but one.
 func testPeersStopped(t *testing.T, c *cluster) {
 	first, second := keysIn(t, c, "alone-")
-	token := c.request(t, 0, "PUT", keysPath+first, `{"value":"before"}`).Token()
+	token := c.write(t, 0, "PUT", keysPath+first, `{"value":"before"}`).Token()
 	for i := 1; i < 6; i++ {
-		c.processes[i].terminate(t)
+		terminate(t, c.Nodes[i])
 	}
-	begin := time.Now()
-	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"alone"}`, api.TokenHeader, token)
-	if took := time.Since(begin); put.Status != 200 || took > time.Second {
-		t.Errorf("PUT with all peers unreachable: %v after %v", put, took)
+	var put api.Response
+	within(t, time.Second, "a PUT with all peers unreachable", func() {
+		put = c.request(t, 0, "PUT", keysPath+first, `{"value":"alone"}`, api.TokenHeader, token)
+	})
+	if put.Status != 200 {
+		t.Errorf("PUT with all peers unreachable: %v", put)
 	}
-	c.untilView(t, 0, c.addresses[0])
+	c.untilView(t, 0, c.Addresses[0])
 	c.want(t, 0, "GET", keysPath+first, "", 200, `{"message":"Retrieved successfully","causal-metadata":"`+put.Token()+`","value":"alone","shard-id":"1","doesExist":true}`)
 	for _, method := range []string{"GET", "PUT", "DELETE"} {
 		// A node that waits for the shard is slow on every attempt, whereas a busy machine delays only some.
@@ -108,7 +110,7 @@ func testPeersStopped(t *testing.T, c *cluster) {
 		}
 	}
 	c.want(t, 0, "GET", shardsPath+"shard-id-key-count/2", "", 503, `{"error":"Shard is down","message":"Error in GET"}`)
-	c.processes[0].terminate(t)
+	terminate(t, c.Nodes[0])
 	if _, err := c.try(0, http.MethodGet, "/healthz", ""); err == nil {
 		t.Error("a node that has ended answers")
 	}

@@ -3,10 +3,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -20,156 +18,133 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 var binary = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(scratch, "kvnode")
-	args := append(append([]string{"build"}, buildFlags...), "-o", path, ".")
-	if output, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, output)
-	}
-	return path, nil
+	return path, nodeproc.Build(path, buildFlags...)
 })
 
-// process is a running kvnode.
-type process struct {
-	address string
-	command *exec.Cmd
-	stderr  bytes.Buffer // read only after ended is closed
-	ended   chan struct{}
-}
-
-// start runs kvnode with exactly these variables, and in memory if they name no data directory. The
-// process is killed when the test ends.
-func start(t *testing.T, address string, variables ...string) *process {
-	t.Helper()
-	return startBy(t, nil, address, variables...)
-}
-
-// startBy is like start, but starts the command with launch if that is not nil.
-func startBy(t *testing.T, launch func(*exec.Cmd) error, address string, variables ...string) *process {
+// kvnodePath returns the path of the program, which the first call builds.
+func kvnodePath(t *testing.T) string {
 	t.Helper()
 	path, err := binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &process{address: address, command: exec.Command(path), ended: make(chan struct{})}
-	p.command.Env = variables
-	if !slices.ContainsFunc(variables, func(v string) bool { return strings.HasPrefix(v, "DATA_DIR=") }) {
-		p.command.Env = append(p.command.Env, "IN_MEMORY=true")
-	}
-	p.command.Stderr = &p.stderr
-	p.command.WaitDelay = time.Second
-	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // leave no process behind if the test is killed
-	if launch == nil {
-		launch = (*exec.Cmd).Start
-	}
-	if err := launch(p.command); err != nil {
+	return path
+}
+
+// start runs kvnode in memory and outside a cluster, with these variables.
+func start(t *testing.T, variables ...string) *nodeproc.Process {
+	t.Helper()
+	return startBy(t, nil, append(variables, "IN_MEMORY=true")...)
+}
+
+// startBy runs kvnode with exactly these variables, and with launch if that is not nil.
+func startBy(t *testing.T, launch nodeproc.Launcher, variables ...string) *nodeproc.Process {
+	t.Helper()
+	command := exec.Command(kvnodePath(t))
+	command.Env = append([]string{}, variables...) // nil would inherit the environment
+	p, err := nodeproc.Start(command, launch)
+	if err != nil {
 		t.Fatal(err)
 	}
-	go func() {
-		_ = p.command.Wait() // ProcessState has the result
-		close(p.ended)
-	}()
-	t.Cleanup(func() {
-		p.kill()
-		if text := p.stderr.String(); strings.Contains(text, "DATA RACE") || strings.Contains(text, "panic") {
-			t.Errorf("log of %s:\n%s", address, text)
-		}
-	})
+	killAtEnd(t, p)
 	return p
 }
 
-// signal sends a signal. After SIGSTOP it waits until the process has stopped: on a busy machine its threads keep
-// running for some milliseconds, which is enough for a reshard.
-func (p *process) signal(t *testing.T, s os.Signal) {
-	t.Helper()
-	if err := p.command.Process.Signal(s); err != nil {
-		t.Error(err)
-	}
-	for begin := time.Now(); s == syscall.SIGSTOP && !p.isStopped(); time.Sleep(time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			t.Errorf("%s does not stand still", p.address)
-			return
-		}
+// withArgs returns a launcher that adds command-line arguments.
+func withArgs(args []string) nodeproc.Launcher {
+	return func(command *exec.Cmd) error {
+		command.Args = append(command.Args, args...)
+		return command.Start()
 	}
 }
 
-// isStopped reports whether all threads of the process are stopped.
-func (p *process) isStopped() bool {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", p.command.Process.Pid)) // the pattern is valid
-	return !slices.ContainsFunc(threads, func(path string) bool {
-		status, err := os.ReadFile(path)
-		return err == nil && !bytes.Contains(status, []byte("State:\tT"))
+// killAtEnd kills the process when the test ends, and checks its log.
+func killAtEnd(t *testing.T, p *nodeproc.Process) {
+	t.Cleanup(func() {
+		p.Kill()
+		if log := p.Log(); strings.Contains(log, "DATA RACE") || strings.Contains(log, "panic") {
+			t.Errorf("log of a node:\n%s", log)
+		}
 	})
 }
 
-// kill ends the process as a power failure would.
-func (p *process) kill() {
-	_ = p.command.Process.Kill() // fails only if it has exited
-	<-p.ended
-}
-
-// terminate sends SIGTERM and expects exit code 0 within 10 s.
-func (p *process) terminate(t *testing.T) {
+func sendSignal(t *testing.T, p *nodeproc.Process, signal os.Signal) {
 	t.Helper()
-	p.signal(t, syscall.SIGTERM)
-	select {
-	case <-p.ended:
-		if code := p.command.ProcessState.ExitCode(); code != exitOK {
-			t.Errorf("%s: exit code %d\n%s", p.address, code, &p.stderr)
-		}
-	case <-time.After(10 * time.Second):
-		t.Errorf("%s still runs 10 s after SIGTERM", p.address)
+	if err := p.Signal(signal); err != nil {
+		t.Error(err)
 	}
 }
 
-// loopbackAddresses returns the addresses 127.x.y.1 to 127.x.y.n, all with the same free port.
+// terminate sends SIGTERM and expects exit code 0.
+func terminate(t *testing.T, p *nodeproc.Process) {
+	t.Helper()
+	if err := p.Stop(syscall.SIGTERM); err != nil {
+		t.Errorf("%v\n%s", err, p.Log())
+	}
+}
+
+// wantExit waits until the process exits by itself, and checks its exit code and that its log has the texts.
+func wantExit(t *testing.T, p *nodeproc.Process, code int, texts ...string) {
+	t.Helper()
+	if got, err := p.Wait(); err != nil || got != code || !containsAll(p.Log(), texts) {
+		t.Fatalf("exit code %d (%v), want %d, and %q in:\n%s", got, err, code, texts, p.Log())
+	}
+}
+
+// loopbackAddresses returns the addresses 127.0.1.1 to 127.0.1.n, all with the same reserved port.
 func loopbackAddresses(t *testing.T, n int) []string {
 	t.Helper()
-	for range 100 {
-		network := fmt.Sprintf("127.%d.%d", 1+rand.IntN(250), rand.IntN(250))
-		listener, err := net.Listen("tcp", network+".1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		port := listener.Addr().(*net.TCPAddr).Port
-		listener.Close()
-		addresses := make([]string, n)
-		for i := range addresses {
-			addresses[i] = fmt.Sprintf("%s.%d:%d", network, i+1, port)
-		}
-		if canListenOnAll(addresses) {
-			return addresses
-		}
+	port := ports.Of(ports.For(t, 1)[0])
+	addresses := make([]string, n)
+	for i := range addresses {
+		addresses[i] = fmt.Sprintf("127.0.1.%d:%s", i+1, port)
 	}
-	t.Fatal("no free port on 127.x.y.z")
-	return nil
+	return addresses
 }
 
-// cluster is a cluster of kvnode processes.
+// cluster is a cluster of kvnode processes, and a client for it.
 type cluster struct {
-	owner     *testing.T // the processes are killed when this test ends
-	addresses []string
-	processes []*process
-	variables []string // for every node, in addition to its address
-	data      string   // parent of the data directories; empty for nodes in memory
-	client    api.Client
-	launch    func(*exec.Cmd) error // starts the processes
+	nodeproc.Cluster
+	owner  *testing.T // the processes are killed when this test ends
+	client api.Client
+	launch nodeproc.Launcher
 }
 
+// newStoppedCluster returns a cluster whose nodes have not been started. Their data directories are under data, unless
+// that is empty.
+func newStoppedCluster(t *testing.T, data string, addresses []string, variables ...string) *cluster {
+	t.Helper()
+	return &cluster{
+		Cluster: nodeproc.Cluster{
+			Program:   kvnodePath(t),
+			Addresses: addresses,
+			View:      slices.Clone(addresses),
+			Data:      data,
+			Env:       variables,
+		},
+		owner:  t,
+		client: newClient(t),
+	}
+}
+
+// newCluster starts a cluster in memory, and waits until it is ready.
 func newCluster(t *testing.T, nodes int, variables ...string) *cluster {
+	t.Helper()
 	return newClusterIn(t, "", nodes, variables...)
 }
 
-// newClusterIn starts a cluster with data directories under data.
+// newClusterIn is like newCluster, with data directories under data.
 func newClusterIn(t *testing.T, data string, nodes int, variables ...string) *cluster {
-	c := &cluster{owner: t, addresses: loopbackAddresses(t, nodes), processes: make([]*process, nodes), data: data, client: newClient(t)}
-	c.variables = append(variables, "VIEW="+strings.Join(c.addresses, ","))
-	for i := range nodes {
-		c.start(t, i)
-	}
-	c.waitServing(t)
+	t.Helper()
+	c := newStoppedCluster(t, data, loopbackAddresses(t, nodes), variables...)
+	c.startAll(t)
 	return c
 }
 
@@ -177,7 +152,7 @@ func newClient(t *testing.T) api.Client {
 	transport := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		if err != nil {
-			pause(5 * time.Millisecond) // so that retry loops do not spin while nodes are down
+			time.Sleep(5 * time.Millisecond) // so that load generators do not spin while nodes are down
 		}
 		return conn, err
 	}}
@@ -185,30 +160,47 @@ func newClient(t *testing.T) api.Client {
 	return api.NewClient(context.Background(), transport)
 }
 
+// start starts node i. The variables override those of the cluster.
 func (c *cluster) start(t *testing.T, i int, variables ...string) {
 	t.Helper()
-	own := []string{"SOCKET_ADDRESS=" + c.addresses[i]}
-	if c.data != "" {
-		own = append(own, "DATA_DIR="+c.dataDir(i))
+	// The context of a test ends before its cleanups, which may still need the node.
+	if err := c.Start(context.Background(), i, nodeproc.Options{Env: variables, Launch: c.launch}); err != nil {
+		t.Fatal(err)
 	}
-	c.processes[i] = startBy(c.owner, c.launch, c.addresses[i], slices.Concat(own, c.variables, variables)...) // the last value of a variable wins
+	killAtEnd(c.owner, c.Nodes[i])
 }
 
-func (c *cluster) dataDir(i int) string { return filepath.Join(c.data, fmt.Sprint(i+1)) }
+// startAll starts all nodes, and waits until they are ready and see each other.
+func (c *cluster) startAll(t *testing.T) {
+	t.Helper()
+	for i := range c.Addresses {
+		c.start(t, i)
+	}
+	c.waitReady(t)
+	c.waitServing(t)
+}
 
+// waitReady waits until the given nodes are ready, or without arguments all nodes.
+func (c *cluster) waitReady(t *testing.T, nodes ...int) {
+	t.Helper()
+	if err := c.WaitReady(t.Context(), nodes...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// waitServing waits until all nodes see each other.
 func (c *cluster) waitServing(t *testing.T) {
 	t.Helper()
-	all := strings.Join(c.addresses, ",")
-	for i := range c.addresses {
-		c.until(t, 20*time.Second, i, viewPath, func(r api.Response) bool { return r.Members["view"] == all })
+	for i := range c.Addresses {
+		c.untilView(t, i, strings.Join(c.Addresses, ","))
 	}
 }
 
-// url returns the base URL of node i. Nodes are numbered from 0.
-func (c *cluster) url(i int) string { return "http://" + c.addresses[i] }
+// url returns the base URL of node i.
+func (c *cluster) url(i int) string { return "http://" + c.Addresses[i] }
 
 func (c *cluster) urls() (all []string) {
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		all = append(all, c.url(i))
 	}
 	return all
@@ -225,6 +217,32 @@ func (c *cluster) request(t *testing.T, i int, method, path, body string, header
 	return c.client.MustSend(t, c.url(i), method, path, body, header...)
 }
 
+// retry is like request, but repeats the request after a 503, which a busy machine can cause at any time. It does not
+// repeat a POST that may have taken effect, unless it has an idempotency key.
+func (c *cluster) retry(t *testing.T, i int, method, path, body string, header ...string) (r api.Response) {
+	t.Helper()
+	idempotent := method != http.MethodPost || slices.Contains(header, "Idempotency-Key")
+	poll.UntilNil(t, fmt.Sprintf("%s %.100s at node %d", method, path, i+1), func() error {
+		r = c.request(t, i, method, path, body, header...)
+		if r.Status == http.StatusServiceUnavailable && (idempotent || r.Members["code"] == "unavailable") {
+			return fmt.Errorf("the response is %v", r)
+		}
+		return nil
+	})
+	return r
+}
+
+// write is like retry, but fails the test unless the request succeeds. It is for the writes that set up a test.
+func (c *cluster) write(t *testing.T, i int, method, path, body string, header ...string) api.Response {
+	t.Helper()
+	r := c.retry(t, i, method, path, body, header...)
+	alreadyDeleted := method == http.MethodDelete && r.Status == http.StatusNotFound // perhaps by an earlier attempt
+	if r.Status/100 != 2 && !alreadyDeleted {
+		t.Fatalf("%s %.100s: %v", method, path, r)
+	}
+	return r
+}
+
 // want sends a request to node i, and checks the response with api.Response.Check.
 func (c *cluster) want(t *testing.T, i int, method, path, body string, status int, members string) {
 	t.Helper()
@@ -234,7 +252,9 @@ func (c *cluster) want(t *testing.T, i int, method, path, body string, status in
 }
 
 // until polls path at node i until ok returns true.
-func (c *cluster) until(t *testing.T, limit time.Duration, i int, path string, ok func(api.Response) bool) {
+func (c *cluster) until(t *testing.T, i int, path string, ok func(api.Response) bool) {
 	t.Helper()
-	c.client.PollUntil(t, limit, c.url(i), path, ok)
+	c.client.PollUntil(t, c.url(i), path, ok)
 }
+
+func isOK(r api.Response) bool { return r.Status == http.StatusOK }

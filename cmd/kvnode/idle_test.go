@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -38,7 +40,7 @@ func allowFiles(t *testing.T, count uint64) {
 // metrics returns the metrics of node i, by name and labels.
 func (c *cluster) metrics(t *testing.T, i int) map[string]float64 {
 	t.Helper()
-	conn, err := net.Dial("tcp", c.addresses[i])
+	conn, err := net.Dial("tcp", c.Addresses[i])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +119,7 @@ func TestIdleConnections(t *testing.T) {
 	}
 	defer closeAll()
 	for range idleConnections {
-		conn, err := net.DialTimeout("tcp", c.addresses[0], 10*time.Second)
+		conn, err := net.Dial("tcp", c.Addresses[0])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,12 +147,11 @@ func TestIdleConnections(t *testing.T) {
 	}
 
 	closeAll()
-	deadline := time.Now().Add(10 * time.Second)
-	for after := c.metrics(t, 0); after["sequitur_connections"] > 10 || after["go_goroutines"] > before["go_goroutines"]+20; after = c.metrics(t, 0) {
-		if time.Now().After(deadline) {
-			t.Fatalf("after they were closed the node still has %v connections and %v goroutines, %v before",
-				after["sequitur_connections"], after["go_goroutines"], before["go_goroutines"])
+	poll.UntilNil(t, "the node to free the closed connections", func() error {
+		after := c.metrics(t, 0)
+		if after["sequitur_connections"] > 10 || after["go_goroutines"] > before["go_goroutines"]+20 {
+			return fmt.Errorf("it has %v connections and %v goroutines, %v before", after["sequitur_connections"], after["go_goroutines"], before["go_goroutines"])
 		}
-		pause(20 * time.Millisecond)
-	}
+		return nil
+	})
 }

@@ -4,14 +4,11 @@ package main
 
 import (
 	"context"
-	"net/http"
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/auth"
-	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestCommandsWithOnePrefix runs the commands with permissions for one prefix, with a secret and without. The two
@@ -22,10 +19,10 @@ func TestCommandsWithOnePrefix(t *testing.T) {
 	clients := file(t, "clients", "app "+auth.HashSecret(secret)+" read,write app/\nanybody - read,write public/\nanybody - write inbox/\n")
 	var addresses [2]string
 	for i := range addresses {
-		c := &cluster{addresses: loopbackAddresses(t, 1), client: newClient(t)}
-		addresses[i] = c.addresses[0]
-		start(t, addresses[i], "SOCKET_ADDRESS="+addresses[i], "CLIENTS="+clients)
-		c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return r.Status == http.StatusOK })
+		c := newStoppedCluster(t, "", loopbackAddresses(t, 1), "CLIENTS="+clients)
+		c.start(t, 0)
+		c.waitReady(t)
+		addresses[i] = c.Addresses[0]
 	}
 	for _, user := range []struct{ address, secret, prefix, denial string }{
 		{addresses[0], secret, "app/", "outside its allowed prefixes"},

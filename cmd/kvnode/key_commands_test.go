@@ -101,7 +101,7 @@ func TestKeyCommands(t *testing.T) {
 			t.Errorf("%q: got %d %q %q, want %d %q", test.args, code, stdout, stderr, test.code, test.want)
 		}
 	}
-	put := exec.Command(c.processes[0].command.Path, "put", "piped", "--ttl=1h")
+	put := exec.Command(c.Program, "put", "piped", "--ttl=1h")
 	put.Env, put.Stdin = variables, strings.NewReader("[1,\r\n2]\n")
 	if output, err := put.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
@@ -238,7 +238,7 @@ func TestWatchCommand(t *testing.T) {
 		"j --prefix --json": {`{"changes":[{"key":"j","value":1}]}` + "\n", `{"changes":[{"key":"j","deleted":true},{"key":"j2","value":2}]}` + "\n"},
 	} {
 		key, got := args[:1], []string{}
-		c.request(t, 0, "PUT", keysPath+key, `{"value":1}`)
+		c.write(t, 0, "PUT", keysPath+key, `{"value":1}`)
 		ctx, stop := context.WithCancel(t.Context())
 		output := outputFunc(func(text string) {
 			if got = append(got, text); len(got) == 1 {
@@ -271,14 +271,14 @@ func TestWatchWithoutAShard(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
-	c.request(t, 0, "PUT", keysPath+"k?w=all", `{"value":1}`)
-	args := []string{"watch", "k", "--initial", "--no-session", "--endpoints", c.addresses[0]}
+	c.write(t, 0, "PUT", keysPath+"k?w=all", `{"value":1}`)
+	args := []string{"watch", "k", "--initial", "--no-session", "--endpoints", c.Addresses[0]}
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	warning := ""
 	run(ctx, args, environment{
 		getenv: func(string) string { return "" },
-		stdout: outputFunc(func(string) { c.processes[2].kill(); c.processes[3].kill() }),
+		stdout: outputFunc(func(string) { c.Nodes[2].Kill(); c.Nodes[3].Kill() }),
 		stderr: outputFunc(func(text string) { warning += text; stop() }),
 	})
 	if !strings.Contains(warning, "not up to date: Shard 2") {

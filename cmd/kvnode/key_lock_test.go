@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -27,7 +28,7 @@ type lockHolder struct {
 // startLock runs kvnode lock with a shell script, and waits for the first line of its output.
 func startLock(t *testing.T, c *cluster, args, script string) (h lockHolder, line string) {
 	t.Helper()
-	h.Cmd = exec.CommandContext(t.Context(), c.processes[0].command.Path, append(strings.Fields("lock --no-session "+args), "--", "sh", "-c", script)...)
+	h.Cmd = exec.CommandContext(t.Context(), c.Program, append(strings.Fields("lock --no-session "+args), "--", "sh", "-c", script)...)
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +39,7 @@ func startLock(t *testing.T, c *cluster, args, script string) (h lockHolder, lin
 		t.Fatal(err)
 	}
 	w.Close()
-	_ = r.SetReadDeadline(time.Now().Add(30 * time.Second))
+	_ = r.SetReadDeadline(time.Now().Add(poll.Timeout))
 	if line, err = h.output.ReadString('\n'); err != nil {
 		t.Fatalf("lock %s: %v", args, err)
 	}
@@ -72,7 +73,7 @@ func TestLockExitCodes(t *testing.T) {
 		{"k|--wait=0|--|sh|-c|kill $$", 128 + 15, ""},
 		{"k|--wait=0|--|no-such-command", exitNotFound, "not found"},
 		{"k|--wait=0|--|" + file(t, "text", ""), exitCannotRun, "permission denied"},
-		{"k|--wait=0|--|" + c.processes[0].command.Path + "|delete|k|--no-session|--endpoints|" + c.url(0), exitLeaseLost, "was lost"},
+		{"k|--wait=0|--|" + c.Program + "|delete|k|--no-session|--endpoints|" + c.url(0), exitLeaseLost, "was lost"},
 		{"k|true", exitUsage, "requires a key, -- and a command"},
 		{"k|--", exitUsage, "requires a key, -- and a command"},
 		{"k|--ttl=0s|--|true", exitUsage, "must be positive"},
@@ -140,6 +141,6 @@ func TestLockStopsCommand(t *testing.T) {
 	deleted.wantExit(t, exitLeaseLost, "term\n")
 
 	isolated, _ := startLock(t, c, "isolated --ttl 2s --kill-after 100ms", `trap "" TERM; echo ready; sleep 60`)
-	c.processes[0].kill()
+	c.Nodes[0].Kill()
 	isolated.wantExit(t, exitLeaseLost, "")
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"log/slog"
@@ -15,29 +14,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestLargeLocalCluster(t *testing.T) {
 	tier.Long(t)
-	addresses, err := freeAddresses(48)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := newLocalCluster(httpnode.Config{Machine: core.Config{ShardCount: 16, Volatile: true}, Logger: slog.New(slog.DiscardHandler)}, addresses)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
-	if c.startNodes(ctx); !c.waitReady(ctx) {
-		t.Errorf("the cluster is not ready: %s", c.nodes[0].Status().Unready)
-	} else {
-		t.Run("tokens", func(t *testing.T) { testTokenSize(t, addresses) })
-	}
-	stop()
-	if err := c.wait(); err != nil {
-		t.Error(err)
-	}
+	config := httpnode.Config{Machine: core.Config{ShardCount: 16, Volatile: true}, Logger: slog.New(slog.DiscardHandler)}
+	testTokenSize(t, startLocalCluster(t, 48, config))
 }
 
 // testTokenSize writes through every node and to the log of every shard, in one cookie session. Its token must name only
@@ -61,7 +45,7 @@ func testTokenSize(t *testing.T, addresses []string) {
 	}
 	writeEverywhere := func(shards int) {
 		t.Helper()
-		for i, deadline := 0, time.Now().Add(time.Minute); i < 10*len(addresses) || len(seen.Vector) != len(addresses)+shards; i++ {
+		for i, deadline := 0, time.Now().Add(poll.Timeout); i < 10*len(addresses) || len(seen.Vector) != len(addresses)+shards; i++ {
 			if time.Now().After(deadline) {
 				t.Fatalf("the token has %d entries, want one for each of %d nodes and %d shards", len(seen.Vector), len(addresses), shards)
 			}

@@ -11,9 +11,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -22,20 +24,16 @@ import (
 func TestLocalProcesses(t *testing.T) {
 	t.Parallel()
 	tier.Long(t)
-	addresses, err := freeAddresses(3)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := strings.Cut(addresses[0], ":")
-	dir, c := filepath.Join(t.TempDir(), "a b"), &cluster{addresses: addresses, client: newClient(t)}
+	addresses := ports.For(t, 3)
+	dir, c := filepath.Join(t.TempDir(), "a b"), newStoppedCluster(t, "", addresses)
 	var lines *bufio.Scanner
-	local := func() *process {
+	local := func() *nodeproc.Process {
 		return startBy(t, func(command *exec.Cmd) error {
-			command.Args = append(command.Args, "--local", "3", "--port", port, "--data-dir", dir)
+			command.Args = append(command.Args, "--local", "3", "--port", ports.Of(addresses[0]), "--data-dir", dir)
 			out, err := command.StdoutPipe()
 			lines = bufio.NewScanner(out)
 			return errors.Join(err, command.Start())
-		}, "the store", "DATA_DIR=", "MAX_KEY_LENGTH=4")
+		}, "MAX_KEY_LENGTH=4")
 	}
 	after := func(beginning string) string {
 		t.Helper()
@@ -63,23 +61,16 @@ func TestLocalProcesses(t *testing.T) {
 		after(addresses[0] + " exited")
 		command.Path, command.Args = "/bin/sh", []string{"sh", "-c", "exec " + after("  ")}
 		return command.Start()
-	}, addresses[0], "DATA_DIR=")
-	c.until(t, 20*time.Second, 0, keysPath+"x", has)
+	})
+	c.until(t, 0, keysPath+"x", has)
 	c.want(t, 0, "PUT", keysPath+"longer", `{"value":1}`, 400, api.ErrorBody("Key is too long", "PUT"))
-	again.kill()
-	store.terminate(t)
+	again.Kill()
+	terminate(t, store)
 
 	store = local()
 	after("process ids")
-	c.until(t, 20*time.Second, 1, keysPath+"x", has)
-	second := local()
-	if <-second.ended; second.command.ProcessState.ExitCode() != exitUsage {
-		t.Errorf("a second store in the directory: %v\n%s", second.command.ProcessState, &second.stderr)
-	}
-	store.kill()
-	for begin := time.Now(); !canListenOnAll(addresses); time.Sleep(10 * time.Millisecond) {
-		if time.Since(begin) > 20*time.Second {
-			t.Fatal("nodes outlive their store")
-		}
-	}
+	c.until(t, 1, keysPath+"x", has)
+	wantExit(t, local(), exitUsage) // the directory is in use
+	store.Kill()
+	poll.Until(t, "the nodes end with their parent", func() bool { return canListenOnAll(addresses) })
 }

@@ -6,12 +6,10 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 // unreadPipe returns the write end of a pipe that is never read: it is closed if gone is true, and full otherwise.
@@ -26,11 +24,12 @@ func unreadPipe(t *testing.T, gone bool) (writer *os.File) {
 		reader.Close()
 		return writer
 	}
-	if err := writer.SetWriteDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
-		t.Fatal(err)
+	capacity, _, errno := syscall.Syscall(syscall.SYS_FCNTL, writer.Fd(), syscall.F_GETPIPE_SZ, 0)
+	if errno != 0 {
+		t.Fatal(errno)
 	}
-	for err == nil {
-		_, err = writer.Write(make([]byte, 4096))
+	if _, err := writer.Write(make([]byte, capacity)); err != nil {
+		t.Fatal(err)
 	}
 	return writer
 }
@@ -41,15 +40,11 @@ func TestUnreadLog(t *testing.T) {
 	t.Parallel()
 	for name, gone := range map[string]bool{"gone": true, "paused": false} {
 		for _, local := range []bool{false, true} {
-			address := loopbackAddresses(t, 1)[0]
-			args, variables := []string{"--log-level=debug"}, []string{"SOCKET_ADDRESS=" + address}
+			address := ports.For(t, 1)[0]
+			args, variables := []string{"--log-level=debug"}, []string{"SOCKET_ADDRESS=" + address, "IN_MEMORY=true"}
 			if local {
-				addresses, err := freeAddresses(1)
-				if err != nil {
-					t.Fatal(err)
-				}
-				address, name = addresses[0], name+", local"
-				args, variables = append(args, "--local=1", "--port="+address[strings.Index(address, ":")+1:]), nil
+				name += ", local"
+				args, variables = append(args, "--local=1", "--port="+ports.Of(address)), nil
 			}
 			t.Run(name, func(t *testing.T) {
 				pipe := unreadPipe(t, gone)
@@ -57,14 +52,14 @@ func TestUnreadLog(t *testing.T) {
 					c.Args = append(c.Args, args...)
 					c.Stdout, c.Stderr = pipe, pipe
 					return c.Start()
-				}, address, variables...)
+				}, variables...)
 				client := newClient(t)
-				client.PollUntil(t, 10*time.Second, "http://"+address, "/readyz", func(a api.Response) bool { return a.Status == 200 })
-				p.signal(t, syscall.SIGHUP)
+				client.PollUntil(t, "http://"+address, "/readyz", isOK)
+				sendSignal(t, p, syscall.SIGHUP)
 				if got := client.MustSend(t, "http://"+address, "PUT", keysPath+"k", `{"value":1}`); got.Status != 201 {
 					t.Error(got)
 				}
-				p.terminate(t)
+				terminate(t, p)
 			})
 		}
 	}
@@ -84,14 +79,7 @@ func TestUnreadError(t *testing.T) {
 		p := startBy(t, func(c *exec.Cmd) error {
 			c.Stderr = pipe
 			return c.Start()
-		}, address, "SOCKET_ADDRESS="+address)
-		select {
-		case <-p.ended:
-			if code := p.command.ProcessState.ExitCode(); code != exitFailed {
-				t.Errorf("reader gone %v: exit code %d", gone, code)
-			}
-		case <-time.After(10 * time.Second):
-			t.Errorf("reader gone %v: it does not end", gone)
-		}
+		}, "SOCKET_ADDRESS="+address, "IN_MEMORY=true")
+		wantExit(t, p, exitFailed)
 	}
 }

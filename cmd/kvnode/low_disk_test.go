@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -20,16 +21,19 @@ func TestSiblingTakesOverFromLowDisk(t *testing.T) {
 		d.begin(t, 2)
 		d.restartWith(t, 0, d.minFreeFor(t, share))
 		d.waitReady(t)
-		wantStatus(t, d.addresses[1], exitFailed, "disk full: no new values")
-		waitFor(t, "the nodes have exchanged their state", func() bool {
+		wantStatus(t, d.Addresses[1], exitFailed, "disk full: no new values")
+		poll.Until(t, "the nodes have exchanged their state", func() bool {
 			return d.request(t, 0, "PUT", keysPath+"k", `{"value":1}`).Status/100 == 2
 		})
 		for i, query := range []string{"?w=1", ""} {
 			key := fmt.Sprint("k", i)
-			d.write(t, 0, "POST", transactionsPath+query, `{"changes":[{"key":"`+key+`","value":1},{"key":"other","value":1}]}`)
+			body := `{"changes":[{"key":"` + key + `","value":1},{"key":"other","value":1}]}`
+			if r := d.request(t, 0, "POST", transactionsPath+query, body); r.Status/100 != 2 {
+				t.Fatalf("a transaction with the query %q: %v", query, r)
+			}
 			d.write(t, 1, "GET", keysPath+key, "")
 		}
-		command(t, exitOK, "put", "default", "1", "--endpoints", d.addresses[0], "--session-dir", t.TempDir())
+		command(t, exitOK, "put", "default", "1", "--endpoints", d.Addresses[0], "--session-dir", t.TempDir())
 	}
 }
 
@@ -43,8 +47,8 @@ func TestDefaultDeletionWithoutRoom(t *testing.T) {
 	d.restartWith(t, 1, d.minFreeFor(t, 0.35))
 	d.waitReady(t)
 	d.write(t, 0, "PUT", keysPath+"dropped", `{"value":1}`)
-	wantStatus(t, d.addresses[0], exitFailed, "problem (lag)")
-	code, _, stderr := execute(t.Context(), nil, "delete", "old", "--no-session", "--endpoints", d.addresses[0])
+	wantStatus(t, d.Addresses[0], exitFailed, "problem (lag)")
+	code, _, stderr := execute(t.Context(), nil, "delete", "old", "--no-session", "--endpoints", d.Addresses[0])
 	if code != exitOK || !strings.Contains(stderr, "quorum") {
 		t.Errorf("exit code %d, want a plain deletion with a warning: %s", code, stderr)
 	}

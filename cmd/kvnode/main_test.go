@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"io"
@@ -8,13 +9,17 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 // scratch is a temporary directory that all tests share. TestMain removes it.
@@ -46,6 +51,28 @@ func execute(ctx context.Context, variables []string, args ...string) (code int,
 	}}
 	code = run(ctx, args, env)
 	return code, out.String(), errors.String()
+}
+
+// within checks that f returns without waiting for a timeout that exceeds limit. It counts the ticks that this process
+// receives meanwhile, so the time for which a busy machine stalls does not count.
+func within(t *testing.T, limit time.Duration, what string, f func()) {
+	t.Helper()
+	const tick = 5 * time.Millisecond
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	counted := make(chan time.Duration, 1)
+	go func() {
+		var took time.Duration
+		for ticks := time.Tick(tick); ctx.Err() == nil; <-ticks {
+			took += tick
+		}
+		counted <- took
+	}()
+	f()
+	stop()
+	if took := <-counted; took > limit {
+		t.Errorf("%s took %v, want at most %v", what, took, limit)
+	}
 }
 
 func TestUsageErrors(t *testing.T) {
@@ -149,6 +176,7 @@ func TestHealthcheck(t *testing.T) {
 			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
+	defer server.Close()
 	address := server.Listener.Addr().String()
 	ctx := context.Background()
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitOK {
@@ -170,7 +198,7 @@ func TestHealthcheck(t *testing.T) {
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != "kvnode: "+address+" returned HTTP status 418\n" {
 		t.Errorf("%d %s", code, stderr)
 	}
-	server.Close()
+	address = ports.For(t, 1)[0]
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || !strings.Contains(stderr, address+" did not respond: connection refused") {
 		t.Errorf("%d %s", code, stderr)
 	}
@@ -253,41 +281,42 @@ func TestDemoFails(t *testing.T) {
 	}
 }
 
-// lineWriter sends each write to a channel, for tests that wait for a line.
-type lineWriter struct{ text chan string }
-
-func (l lineWriter) Write(p []byte) (int, error) {
-	l.text <- string(p)
-	return len(p), nil
+// runLocal runs kvnode --local in this process, and returns its banner. stop ends it, and returns its log.
+func runLocal(t *testing.T, addresses []string, args ...string) (banner string, stop func() string) {
+	t.Helper()
+	args = append(args, "--local", strconv.Itoa(len(addresses)), "--port", ports.Of(addresses[0]))
+	ctx, cancel := context.WithCancel(context.Background())
+	printed, stdout := io.Pipe()
+	var stderr bytes.Buffer
+	ended := make(chan int, 1)
+	go func() {
+		defer stdout.Close()
+		ended <- run(ctx, args, environment{func(string) string { return "" }, stdout, &stderr})
+	}()
+	stop = sync.OnceValue(func() string {
+		cancel()
+		printed.Close()
+		if code := <-ended; code != exitOK {
+			t.Errorf("exit code %d: %s", code, &stderr)
+		}
+		return stderr.String()
+	})
+	t.Cleanup(func() { stop() })
+	defer time.AfterFunc(poll.Timeout, cancel).Stop()
+	for lines := bufio.NewScanner(printed); lines.Scan(); {
+		banner += lines.Text() + "\n"
+		if strings.HasSuffix(banner, "in a browser\n") {
+			return banner, stop
+		}
+	}
+	t.Fatalf("it printed only %q", banner)
+	return "", nil
 }
 
 // TestLocal starts a cluster in this process, checks its output, and stops it.
 func TestLocal(t *testing.T) {
-	addresses, err := freeAddresses(6)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, err := net.SplitHostPort(addresses[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	out := lineWriter{make(chan string, 100)}
-	var stderr bytes.Buffer
-	ended := make(chan int, 1)
-	go func() {
-		ended <- run(ctx, []string{"--local", "6", "--shard-count", "2", "--port", port}, environment{func(string) string { return "" }, out, &stderr})
-	}()
-	var text string
-	for !strings.Contains(text, "in a browser\n") {
-		select {
-		case more := <-out.text:
-			text += more
-		case <-time.After(20 * time.Second):
-			t.Fatalf("it printed only %q", text)
-		}
-	}
+	addresses := ports.For(t, 6)
+	text, stop := runLocal(t, addresses, "--shard-count", "2")
 	for _, want := range []string{
 		"6 nodes, 2 shards, in memory, ready in ",
 		"  shard 1   " + strings.Join(addresses[:3], "  ") + "\n",
@@ -300,12 +329,9 @@ func TestLocal(t *testing.T) {
 			t.Errorf("it does not print %q:\n%s", want, text)
 		}
 	}
-	begin := time.Now()
-	stop()
-	if code := <-ended; code != exitOK || time.Since(begin) > 2*time.Second {
-		t.Errorf("exit code %d after %v: %s", code, time.Since(begin), &stderr)
-	}
-	if strings.Contains(stderr.String(), "were lost") {
-		t.Errorf("a clean shutdown logged warnings:\n%s", &stderr)
-	}
+	within(t, 2*time.Second, "the shutdown", func() {
+		if log := stop(); strings.Contains(log, "were lost") {
+			t.Errorf("a clean shutdown logged warnings:\n%s", log)
+		}
+	})
 }

@@ -33,7 +33,7 @@ func TestMaxMemory(t *testing.T) {
 					t.Error(err)
 					return
 				case a.Status == http.StatusServiceUnavailable:
-					if text, _ := a.Members["error"].(string); !strings.HasPrefix(text, "The memory of "+c.addresses[0]+" is full") {
+					if text, _ := a.Members["error"].(string); !strings.HasPrefix(text, "The memory of "+c.Addresses[0]+" is full") {
 						t.Error(a)
 						return
 					}
@@ -41,7 +41,7 @@ func TestMaxMemory(t *testing.T) {
 					if refused++; refused == 5 {
 						return
 					}
-					pause(300 * time.Millisecond)
+					time.Sleep(300 * time.Millisecond)
 				case a.Status != http.StatusCreated:
 					t.Error(a)
 					return
@@ -54,9 +54,9 @@ func TestMaxMemory(t *testing.T) {
 	}
 	all.Wait()
 	c.wantPeakMemoryWithin(t, most)
-	c.processes[0].kill()
+	c.Nodes[0].Kill()
 	c.start(t, 0)
-	c.until(t, 20*time.Second, 0, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
+	c.waitReady(t, 0)
 	want := func(method, path, body string, status int) {
 		t.Helper()
 		if a := c.request(t, 0, method, path, body); a.Status != status {
@@ -78,7 +78,7 @@ func TestMaxMemory(t *testing.T) {
 	if total < most/8/len(value) || total > most/len(value) {
 		t.Errorf("%d values of %d bytes were taken", total, len(value))
 	}
-	c.until(t, 20*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return a.Members["memory-full"] == false })
+	c.until(t, 0, "/sequitur/status", func(a api.Response) bool { return a.Members["memory-full"] == false })
 	want(http.MethodPut, keysPath+"new", value, http.StatusCreated)
 	c.wantPeakMemoryWithin(t, most)
 }
@@ -87,7 +87,7 @@ func TestMaxMemory(t *testing.T) {
 // executable, which the kernel can reclaim.
 func (c *cluster) wantPeakMemoryWithin(t *testing.T, most int) {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.processes[0].command.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].PID()))
 	if err != nil {
 		t.Fatal(err)
 	}

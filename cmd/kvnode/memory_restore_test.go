@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -22,50 +21,46 @@ func TestTooLittleMemory(t *testing.T) {
 	const keys = 100
 	c, path := newClusterIn(t, t.TempDir(), 1), filepath.Join(t.TempDir(), "backup")
 	for i := range keys {
-		c.request(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":"`+strings.Repeat("v", 350_000)+`"}`)
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":"`+strings.Repeat("v", 350_000)+`"}`)
 	}
-	command(t, exitOK, "backup", "--cluster", c.addresses[0], path)
+	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	restart := func(variables ...string) {
-		c.processes[0].kill()
+		c.Nodes[0].Kill()
 		c.start(t, 0, variables...)
 	}
 	restart("MAX_MEMORY=32MiB", "REPLACE_CORRUPT=true")
-	select {
-	case <-c.processes[0].ended:
-	case <-time.After(time.Minute):
-		t.Fatal("the node runs with more data than its memory limit")
-	}
-	advice := regexp.MustCompile(`raise --max-memory.* to about (\d+MiB)`).FindStringSubmatch(c.processes[0].stderr.String())
+	wantExit(t, c.Nodes[0], exitFailed)
+	advice := regexp.MustCompile(`raise --max-memory.* to about (\d+MiB)`).FindStringSubmatch(c.Nodes[0].Log())
 	if advice == nil {
-		t.Fatalf("the log suggests no limit:\n%s", &c.processes[0].stderr)
+		t.Fatalf("the log suggests no limit:\n%s", c.Nodes[0].Log())
 	}
 	wantAllKeys := func() {
 		restart("MAX_MEMORY=" + advice[1])
-		c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return r.Status == 200 })
-		if out, _ := command(t, exitOK, "list", "--no-session", "--endpoints", c.addresses[0]); strings.Count(out, "\n") != keys {
+		c.waitReady(t, 0)
+		if out, _ := command(t, exitOK, "list", "--no-session", "--endpoints", c.Addresses[0]); strings.Count(out, "\n") != keys {
 			t.Errorf("want %d keys, got %q", keys, out)
 		}
 	}
 	wantAllKeys()
 
-	c.data = t.TempDir()
-	if _, stderr := command(t, exitFailed, "restore", "--data-dir", c.dataDir(0), "--max-memory", "32MiB", path); !strings.Contains(stderr, "the backup takes 33 MiB") {
+	c.Data = t.TempDir()
+	if _, stderr := command(t, exitFailed, "restore", "--data-dir", c.DataDir(0), "--max-memory", "32MiB", path); !strings.Contains(stderr, "the backup takes 33 MiB") {
 		t.Errorf("a restore that the node could not load: %s", stderr)
 	}
-	command(t, exitOK, "restore", "--data-dir", c.dataDir(0), path)
+	command(t, exitOK, "restore", "--data-dir", c.DataDir(0), path)
 	restart("MAX_MEMORY=64MiB")
-	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool {
+	c.until(t, 0, "/readyz", func(r api.Response) bool {
 		advice = regexp.MustCompile(`does not fit into memory.* --max-memory (\d+MiB)`).FindStringSubmatch(r.Text)
 		return advice != nil
 	})
-	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, " 0 of 100 keys") })
+	c.until(t, 0, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, " 0 of 100 keys") })
 
 	// The waiting restore also stops another node.
 	other := loopbackAddresses(t, 1)[0]
-	start(t, other, "SOCKET_ADDRESS="+other, "VIEW="+c.addresses[0])
+	start(t, "SOCKET_ADDRESS="+other, "VIEW="+c.Addresses[0])
 	for _, path := range []string{"/readyz", "/startupz", keysPath + "0", "/key-value-store-keys", "/sequitur/snapshot"} {
-		c.client.PollUntil(t, time.Minute, "http://"+other, path, func(r api.Response) bool {
-			return r.Status == 503 && strings.Contains(r.Text, c.addresses[0]) && strings.Contains(r.Text, " backup")
+		c.client.PollUntil(t, "http://"+other, path, func(r api.Response) bool {
+			return r.Status == 503 && strings.Contains(r.Text, c.Addresses[0]) && strings.Contains(r.Text, " backup")
 		})
 	}
 	wantAllKeys()

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -54,13 +53,13 @@ func TestPermissionLost(t *testing.T) {
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
-	c.processes[victim].kill()
+	c.Nodes[victim].Kill()
 	c.launch = launchUnprivileged
 	c.start(t, victim)
 	c.waitServing(t)
 	token := c.fill(t)
 	lives := c.incarnations(t)
-	store := filepath.Join(c.dataDir(victim), "store")
+	store := filepath.Join(c.DataDir(victim), "store")
 	if err := os.Chmod(store, 0o500); err != nil {
 		t.Fatal(err)
 	}
@@ -69,25 +68,14 @@ func TestPermissionLost(t *testing.T) {
 	// The node keeps writing to its open file, up to 16 MiB.
 	large := strings.Repeat("v", 1_000_000)
 	for i := range 24 {
-		a := c.request(t, 0, "PUT", fmt.Sprintf("%slarge%d", keysPath, i), fmt.Sprintf(`{"value":"%s","causal-metadata":"%s"}`, large, token))
-		if a.Status != 201 {
-			t.Fatalf("write %d: %v", i, a)
-		}
-		token = a.Token()
+		body := fmt.Sprintf(`{"value":"%s","causal-metadata":"%s"}`, large, token)
+		token = c.write(t, 0, "PUT", fmt.Sprintf("%slarge%d", keysPath, i), body).Token()
 	}
-	p := c.processes[victim]
-	select {
-	case <-p.ended:
-	case <-time.After(20 * time.Second):
-		t.Fatal("it runs")
-	}
-	if code, text := p.command.ProcessState.ExitCode(), p.stderr.String(); code != exitFailed || !strings.Contains(text, "the data directory "+c.dataDir(victim)+" cannot be written by user ") {
-		t.Errorf("exit code %d, want %d:\n%s", code, exitFailed, text)
-	}
+	wantExit(t, c.Nodes[victim], exitFailed, "the data directory "+c.DataDir(victim)+" cannot be written by user ")
 	for _, i := range []int{0, 1} {
 		c.wantKeys(t, i, token)
 	}
-	c.wantStartFailure(t, victim, exitFailed, "the data directory "+c.dataDir(victim)+" cannot be written by user ")
+	c.wantStartFailure(t, victim, exitFailed, "the data directory "+c.DataDir(victim)+" cannot be written by user ")
 
 	if err := os.Chmod(store, 0o700); err != nil {
 		t.Fatal(err)

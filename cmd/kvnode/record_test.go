@@ -12,10 +12,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -104,21 +104,21 @@ func TestRecord(t *testing.T) {
 	write := func(round int) {
 		for i := range 40 {
 			path := fmt.Sprintf("%s%d", keysPath, i)
-			put := c.request(t, i%4, "PUT", path, fmt.Sprintf(`{"value":"secret-%d","ttl":%d}`, i, 1+i%4))
-			if got := c.request(t, (i+1)%4, "GET", path, "", "X-Causal-Metadata", put.Token()); got.Status != 200 && got.Status != 404 {
+			put := c.write(t, i%4, "PUT", path, fmt.Sprintf(`{"value":"secret-%d","ttl":%d}`, i, 1+i%4))
+			if got := c.retry(t, (i+1)%4, "GET", path, "", "X-Causal-Metadata", put.Token()); got.Status != 200 && got.Status != 404 {
 				t.Errorf("round %d: %v", round, got)
 			}
 		}
-		c.request(t, round, "GET", "/key-value-store-keys?values=true", "", "X-Request-Id", "page")
-		c.request(t, round, "DELETE", keysPath+"7", "")
+		c.write(t, round, "GET", "/key-value-store-keys?values=true", "", "X-Request-Id", "page")
+		c.write(t, round, "DELETE", keysPath+"7", "")
 	}
 	write(0)
-	c.processes[1].kill()
+	c.Nodes[1].Kill()
 	c.start(t, 1)
 	c.waitServing(t)
 	write(1)
-	for _, p := range c.processes {
-		p.terminate(t)
+	for _, p := range c.Nodes {
+		terminate(t, p)
 	}
 	// The killed process sent 20 of the 160 responses about keys, and may not have recorded them yet.
 	if files, requests := replayAll(t, dir); files != 5 || requests < 140 {
@@ -153,8 +153,8 @@ func TestRecordRotate(t *testing.T) {
 			}
 		}
 	}()
-	c.request(t, 0, "PUT", keysPath+"kept", `{"value":1}`)
-	for deadline := time.Now().Add(80 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	c.write(t, 0, "PUT", keysPath+"kept", `{"value":1}`)
+	poll.UntilNil(t, "both nodes to serve with a new recording", func() error {
 		answered := 0
 		for i := range 2 {
 			if answer, err := c.try(i, "PUT", keysPath+"k", fmt.Sprintf(`{"value":%q}`, random())); err == nil && answer.Status < 300 {
@@ -164,18 +164,16 @@ func TestRecordRotate(t *testing.T) {
 		if answered == 0 {
 			t.Fatal("no node takes writes")
 		}
-		if now := c.recordings(t, dir); now[0] != first[0] && now[1] != first[1] && answered == 2 {
-			break
+		if now := c.recordings(t, dir); now[0] == first[0] || now[1] == first[1] || answered < 2 {
+			return fmt.Errorf("%d nodes serve; they record %q, and first recorded %q", answered, now, first)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the nodes record %q, and first recorded %q", c.recordings(t, dir), first)
-		}
-	}
+		return nil
+	})
 	if got := c.request(t, 1, "GET", keysPath+"kept", ""); got.Status != 200 {
 		t.Errorf("a key is gone: %v", got)
 	}
-	for _, p := range c.processes {
-		p.terminate(t)
+	for _, p := range c.Nodes {
+		terminate(t, p)
 	}
 	if files, requests := replayAll(t, dir); files < 2 || requests == 0 {
 		t.Errorf("%d recordings with %d answers", files, requests)
@@ -188,21 +186,17 @@ func TestRecordingWithoutRoom(t *testing.T) {
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 1)
 	for i := range 300 {
-		c.request(t, 0, "PUT", fmt.Sprint(keysPath, i), fmt.Sprintf(`{"value":%q}`, random()))
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), fmt.Sprintf(`{"value":%q}`, random()))
 	}
-	c.processes[0].terminate(t)
+	terminate(t, c.Nodes[0])
 	c.start(t, 0, "RECORD="+t.TempDir(), "RECORD_SIZE=100000", "RECORD_ROTATE=true")
 	c.waitServing(t)
-	for deadline := time.Now().Add(10 * time.Second); c.metrics(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the recording does not end")
-		}
-	}
-	if got := c.request(t, 0, "PUT", keysPath+"after", `{"value":1}`); got.Status != 201 {
+	poll.Until(t, "the recording ends", func() bool { return c.metrics(t, 0)["sequitur_recording"] == 0 })
+	if got := c.retry(t, 0, "PUT", keysPath+"after", `{"value":1}`); got.Status != 201 {
 		t.Errorf("the node does not go on: %v", got)
 	}
-	c.processes[0].terminate(t)
-	if log := c.processes[0].stderr.String(); !strings.Contains(log, "raise the size limit") {
+	terminate(t, c.Nodes[0])
+	if log := c.Nodes[0].Log(); !strings.Contains(log, "raise the size limit") {
 		t.Errorf("nothing says that the recording is too small:\n%s", log)
 	}
 }
@@ -215,13 +209,9 @@ func TestRecordingDeleted(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); c.metrics(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the recording goes on into nothing")
-		}
-	}
-	c.processes[0].terminate(t)
-	if log := c.processes[0].stderr.String(); !strings.Contains(log, "was deleted or moved") {
+	poll.Until(t, "the recording ends", func() bool { return c.metrics(t, 0)["sequitur_recording"] == 0 })
+	terminate(t, c.Nodes[0])
+	if log := c.Nodes[0].Log(); !strings.Contains(log, "was deleted or moved") {
 		t.Errorf("nothing says so:\n%s", log)
 	}
 }
@@ -229,7 +219,7 @@ func TestRecordingDeleted(t *testing.T) {
 // recordings returns the newest recording of each node.
 func (c *cluster) recordings(t *testing.T, dir string) (newest []string) {
 	t.Helper()
-	for _, address := range c.addresses {
+	for _, address := range c.Addresses {
 		paths, err := filepath.Glob(filepath.Join(dir, strings.ReplaceAll(address, ":", "-")+"_*"+recording.Extension))
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("%s has no recording: %v", address, err)

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -30,7 +30,6 @@ type disaster struct {
 func newDisaster(t *testing.T, nodes int, variables ...string) *disaster {
 	t.Parallel()
 	d := &disaster{cluster: newClusterIn(t, t.TempDir(), nodes, variables...), values: map[string]string{"gone": "<nil>", "counter": "5", "set": "[a]"}}
-	d.waitReady(t)
 	var changes []string
 	for i := range 8 {
 		d.put(t, i%nodes, fmt.Sprint("plain", i), "?w=all")
@@ -44,22 +43,6 @@ func newDisaster(t *testing.T, nodes int, variables ...string) *disaster {
 	d.write(t, 0, "POST", keysPath+"set?w=all", `{"insert":["a"]}`)
 	d.fencing = d.acquire(t, "lease")
 	return d
-}
-
-func (c *cluster) waitReady(t *testing.T) {
-	t.Helper()
-	for i := range c.addresses {
-		c.until(t, time.Minute, i, "/readyz", func(r api.Response) bool { return r.Status == 200 })
-	}
-}
-
-func (c *cluster) write(t *testing.T, i int, method, path, body string) api.Response {
-	t.Helper()
-	r := c.request(t, i, method, path, body)
-	if r.Status/100 != 2 {
-		t.Fatalf("%s %s: %v", method, path, r)
-	}
-	return r
 }
 
 // acquire returns the fencing token of a new lease.
@@ -77,8 +60,8 @@ func (d *disaster) put(t *testing.T, i int, key, query string) {
 // stop kills the given nodes, and returns their directories.
 func (c *cluster) stop(nodes ...int) (dirs []string) {
 	for _, i := range nodes {
-		c.processes[i].kill()
-		dirs = append(dirs, c.dataDir(i))
+		c.Nodes[i].Kill()
+		dirs = append(dirs, c.DataDir(i))
 	}
 	return dirs
 }
@@ -87,9 +70,9 @@ func (c *cluster) stop(nodes ...int) (dirs []string) {
 func (c *cluster) snapshot(t *testing.T, i int) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	c.processes[i].signal(t, syscall.SIGSTOP)
-	defer c.processes[i].signal(t, syscall.SIGCONT)
-	if err := os.CopyFS(dir, os.DirFS(c.dataDir(i))); err != nil {
+	sendSignal(t, c.Nodes[i], syscall.SIGSTOP)
+	defer sendSignal(t, c.Nodes[i], syscall.SIGCONT)
+	if err := os.CopyFS(dir, os.DirFS(c.DataDir(i))); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -99,25 +82,16 @@ func (c *cluster) snapshot(t *testing.T, i int) (dir string) {
 func (c *cluster) rollBack(t *testing.T, i int, snapshot string) {
 	t.Helper()
 	c.stop(i)
-	if err := os.RemoveAll(c.dataDir(i)); err != nil {
+	if err := os.RemoveAll(c.DataDir(i)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Rename(snapshot, c.dataDir(i)); err != nil {
+	if err := os.Rename(snapshot, c.DataDir(i)); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func waitFor(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for begin := time.Now(); !holds(); pause(20 * time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			t.Fatal("timed out waiting until " + what)
-		}
 	}
 }
 
 func (c *cluster) hasSetAside(i int) bool {
-	_, err := os.Stat(filepath.Join(c.dataDir(i), "set-aside-incarnation-1"))
+	_, err := os.Stat(filepath.Join(c.DataDir(i), "set-aside-incarnation-1"))
 	return err == nil
 }
 
@@ -158,11 +132,11 @@ func runbook(t *testing.T) (recovery, node, status string) {
 // that cluster and the warnings.
 func (d *disaster) recoverAt(t *testing.T, addresses, dirs []string, afterFirstStart func()) (*cluster, string) {
 	t.Helper()
-	c := &cluster{owner: t, addresses: addresses, processes: make([]*process, len(addresses)), data: t.TempDir(), client: newClient(t)}
+	c := newStoppedCluster(t, t.TempDir(), addresses)
 	recovery, node, status := runbook(t)
 	id := ""
 	fill := func(line string, i int) []string {
-		return strings.Fields(strings.NewReplacer("/mnt/old1 /mnt/old2", strings.Join(dirs, " "), "/srv/node1", c.dataDir(i),
+		return strings.Fields(strings.NewReplacer("/mnt/old1 /mnt/old2", strings.Join(dirs, " "), "/srv/node1", c.DataDir(i),
 			"node1:8085,node2:8085,node3:8085", strings.Join(addresses, ","), "node1:8085", addresses[i], "ID", id).Replace(line))
 	}
 	before := fingerprints(t, dirs)
@@ -171,15 +145,15 @@ func (d *disaster) recoverAt(t *testing.T, addresses, dirs []string, afterFirstS
 		t.Error("recover has modified its inputs")
 	}
 	_, id, _ = strings.Cut(strings.TrimSpace(out), "EXCLUDE_CLUSTER=")
-	c.variables = []string{"VIEW=" + strings.Join(addresses, ","), "EXCLUDE_CLUSTER=" + id}
+	c.Env = []string{"EXCLUDE_CLUSTER=" + id}
 	for i := range addresses {
-		c.processes[i] = startBy(t, withArgs(fill(node, i)), addresses[i], "DATA_DIR=")
+		c.Nodes = append(c.Nodes, startBy(t, withArgs(fill(node, i))))
 		if i == 0 {
 			afterFirstStart()
 		}
 	}
 	c.waitReady(t)
-	waitFor(t, "kvnode status succeeds", func() bool {
+	poll.Until(t, "kvnode status succeeds", func() bool {
 		code, _, _ := execute(t.Context(), nil, fill(status, 0)...)
 		return code == exitOK
 	})
@@ -192,7 +166,7 @@ func (d *disaster) recoverAt(t *testing.T, addresses, dirs []string, afterFirstS
 
 func (d *disaster) wantValuesIn(t *testing.T, c *cluster) {
 	t.Helper()
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		for key, want := range d.values {
 			if r := c.request(t, i, "GET", keysPath+key, ""); fmt.Sprint(r.Members["value"]) != want || r.Status != 200 && r.Status != 404 {
 				t.Errorf("%s at node %d: %v, want %s", key, i+1, r, want)
@@ -217,17 +191,17 @@ func TestRecoverLostMajority(t *testing.T) {
 	d.stop(1, 2)
 	d.put(t, 0, "alone", "")
 	d.wantDisasterNoticed(t, "SequiturMajorityLost", "down ")
-	_, refusal := command(t, exitUsage, "recover", "--check", d.dataDir(0))
+	_, refusal := command(t, exitUsage, "recover", "--check", d.DataDir(0))
 	wantText(t, refusal, "in use", "stop its node")
-	c, warnings := d.recoverAt(t, d.addresses[:2], d.stop(0), func() {})
-	wantText(t, warnings, "is missing the data of "+d.addresses[1]+" and "+d.addresses[2], "even with a quorum")
+	c, warnings := d.recoverAt(t, d.Addresses[:2], d.stop(0), func() {})
+	wantText(t, warnings, "is missing the data of "+d.Addresses[1]+" and "+d.Addresses[2], "even with a quorum")
 
-	for i := range c.addresses { // once formed, the cluster does not depend on the setting
+	for i := range c.Addresses { // once formed, the cluster does not depend on the setting
 		c.stop(i)
 		c.start(t, i, "EXCLUDE_CLUSTER=")
 	}
 	d.start(t, 2)
-	d.until(t, time.Minute, 2, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, "belongs to another cluster") })
+	d.until(t, 2, "/readyz", func(r api.Response) bool { return strings.Contains(r.Text, "belongs to another cluster") })
 	c.waitReady(t)
 	c.waitServing(t)
 	c.write(t, 1, "PUT", keysPath+"new?quorum=true", `{"value":1}`)
@@ -235,7 +209,7 @@ func TestRecoverLostMajority(t *testing.T) {
 
 	_, refusal = command(t, exitUsage, "recover", "--check", d.stop(2)[0], c.stop(0)[0])
 	wantText(t, refusal, "different clusters")
-	d.wantStartFailure(t, 2, exitFailed, "which --exclude-cluster lists", c.variables[1])
+	d.wantStartFailure(t, 2, exitFailed, "which --exclude-cluster lists", c.Env[0])
 }
 
 // TestRecoverLostRegion lets the lost region return while the new nodes start at the addresses of the other one.
@@ -255,16 +229,16 @@ func TestRecoverLostRegion(t *testing.T) {
 	d.write(t, 0, "POST", keysPath+"set", `{"insert":["b"]}`)
 	d.stop(0)
 	inRegion(1)
-	d.until(t, time.Minute, 1, keysPath+"counter", func(r api.Response) bool { return r.Status == 200 })
+	d.until(t, 1, keysPath+"counter", isOK)
 	d.write(t, 1, "POST", keysPath+"counter", `{"add":10}`)
 	d.write(t, 1, "POST", keysPath+"set", `{"insert":["c"]}`)
 	d.values["counter"], d.values["set"] = "16", "[a b c]"
 
-	c, warnings := d.recoverAt(t, d.addresses[:2], d.stop(0, 1), func() {
+	c, warnings := d.recoverAt(t, d.Addresses[:2], d.stop(0, 1), func() {
 		inRegion(2)
 		inRegion(3)
-		d.until(t, time.Minute, 3, keysPath+"counter", func(r api.Response) bool { return r.Status == 200 })
-		pause(1500 * time.Millisecond) // for the old members to contact the new node
+		d.until(t, 3, keysPath+"counter", isOK)
+		time.Sleep(1500 * time.Millisecond) // for the old members to contact the new node
 	})
 	wantText(t, warnings, "so its plain writes are lost if")
 
@@ -272,7 +246,7 @@ func TestRecoverLostRegion(t *testing.T) {
 	c.rollBack(t, 1, t.TempDir())
 	c.stop(0)
 	c.start(t, 1)
-	pause(2 * time.Second)
+	time.Sleep(2 * time.Second)
 	c.start(t, 0)
 	c.waitReady(t)
 	c.waitServing(t)
@@ -287,7 +261,7 @@ func TestRecoverVolumeSnapshots(t *testing.T) {
 	oldest := d.snapshot(t, 0)
 	d.write(t, 0, "DELETE", keysPath+"deleted-later?w=all", "")
 	d.values["deleted-later"] = "<nil>"
-	d.until(t, time.Minute, 2, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })
+	d.until(t, 2, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })
 	second := d.snapshot(t, 1)
 	d.put(t, 1, "latest", "?w=all")
 	newest := d.snapshot(t, 2)
@@ -299,7 +273,7 @@ func TestRecoverVolumeSnapshots(t *testing.T) {
 	for i := range 3 {
 		d.start(t, i)
 	}
-	waitFor(t, "two nodes have started over", func() bool { return d.hasSetAside(0) && d.hasSetAside(1) })
+	poll.Until(t, "two nodes have started over", func() bool { return d.hasSetAside(0) && d.hasSetAside(1) })
 	d.wantDisasterNoticed(t, "SequiturMajorityLost", "")
 	dirs := d.stop(0, 1, 2)
 
@@ -308,18 +282,18 @@ func TestRecoverVolumeSnapshots(t *testing.T) {
 	if saved := savedIn(t, file); saved["deleted-later"].Value == nil {
 		t.Errorf("the data that was set aside has only %v", slices.Collect(maps.Keys(saved)))
 	}
-	_, warnings := d.recoverAt(t, d.addresses, dirs, func() {})
-	wantText(t, warnings, "set-aside-incarnation-1: "+d.addresses[0], "lags behind another disk")
+	_, warnings := d.recoverAt(t, d.Addresses, dirs, func() {})
+	wantText(t, warnings, "set-aside-incarnation-1: "+d.Addresses[0], "lags behind another disk")
 }
 
 func TestRecoverAtNewAddresses(t *testing.T) {
 	tier.Slow(t)
 	d := newDisaster(t, 4, "SHARD_COUNT=2")
-	_, warning := command(t, exitOK, "backup", d.addresses[0], "-")
+	_, warning := command(t, exitOK, "backup", d.Addresses[0], "-")
 	wantText(t, warning, "not of the whole cluster")
 	ofNode, ofCluster := filepath.Join(t.TempDir(), "node"), filepath.Join(t.TempDir(), "cluster")
-	command(t, exitOK, "backup", d.addresses[0], ofNode)
-	command(t, exitOK, "backup", "--cluster", d.addresses[0], ofCluster)
+	command(t, exitOK, "backup", d.Addresses[0], ofNode)
+	command(t, exitOK, "backup", "--cluster", d.Addresses[0], ofCluster)
 	_, warning = command(t, exitOK, "restore", "--data-dir", t.TempDir(), ofNode)
 	wantText(t, warning, "this restore has only the keys of shard ")
 	_, warning = command(t, exitUsage, "restore", "--data-dir", t.TempDir(), ofNode, ofCluster)
@@ -347,11 +321,11 @@ func TestSetAsideUntilReplaced(t *testing.T) {
 	d.put(t, 0, "later", "?w=all")
 	d.rollBack(t, 0, snapshot)
 	d.start(t, 0)
-	d.until(t, time.Minute, 0, keysPath+"later", func(r api.Response) bool { return r.Status == 200 })
-	waitFor(t, "the old data is removed", func() bool { return !d.hasSetAside(0) })
+	d.until(t, 0, keysPath+"later", isOK)
+	poll.Until(t, "the old data is removed", func() bool { return !d.hasSetAside(0) })
 	d.wantValuesIn(t, d.cluster)
-	d.processes[0].terminate(t)
-	wantText(t, d.processes[0].stderr.String(), "is set aside until", "removed the data that was set aside")
+	terminate(t, d.Nodes[0])
+	wantText(t, d.Nodes[0].Log(), "is set aside until", "removed the data that was set aside")
 }
 
 // rollBackBehindDeletion leaves only node 0 running, in a snapshot with a key whose tombstone the others have dropped.
@@ -361,24 +335,23 @@ func (c *cluster) rollBackBehindDeletion(t *testing.T) {
 	snapshot := c.snapshot(t, 0)
 	c.write(t, 0, "DELETE", keysPath+"deleted?w=all", "")
 	for i := range 3 {
-		c.until(t, time.Minute, i, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })
+		c.until(t, i, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })
 	}
 	c.stop(1, 2)
 	c.rollBack(t, 0, snapshot)
 	c.start(t, 0)
-	waitFor(t, "the node serves", func() bool { r, err := c.try(0, "GET", keysPath+"deleted", ""); return err == nil && r.Status == 200 })
+	poll.Until(t, "the node serves", func() bool { r, err := c.try(0, "GET", keysPath+"deleted", ""); return err == nil && r.Status == 200 })
 }
 
 func TestDeletedKeysDoNotKeepDataAside(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
-	c.waitReady(t)
 	c.rollBackBehindDeletion(t)
 	c.start(t, 1)
 	c.start(t, 2)
-	waitFor(t, "the old data is set aside", func() bool { return c.hasSetAside(0) })
-	waitFor(t, "the old data is removed", func() bool { return !c.hasSetAside(0) })
+	poll.Until(t, "the old data is set aside", func() bool { return c.hasSetAside(0) })
+	poll.Until(t, "the old data is removed", func() bool { return !c.hasSetAside(0) })
 }
 
 // TestRecoverReleasedDirectories reads the directories of 0.1.0, also with damage and with wrong arguments.
@@ -417,12 +390,4 @@ func TestRecoverReleasedDirectories(t *testing.T) {
 		}
 	}
 	wantAll(dir(1) + " is corrupt")
-}
-
-// withArgs returns a launch function that adds command-line arguments.
-func withArgs(args []string) func(*exec.Cmd) error {
-	return func(command *exec.Cmd) error {
-		command.Args = append(command.Args, args...)
-		return command.Start()
-	}
 }

@@ -9,18 +9,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -88,7 +90,7 @@ func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 	if token != "" {
 		body = fmt.Sprintf(`{"causal-metadata":%q}`, token)
 	}
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		for n := range 60 {
 			key := fmt.Sprintf("key-%02d", n)
 			if n%10 == 0 {
@@ -106,22 +108,22 @@ func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 // TestReleasedDirectories starts a cluster from the data directories of 0.1.0, and uses a token from that release.
 func TestReleasedDirectories(t *testing.T) {
 	s := readReleased(t)
-	if !canListenOnAll(s.Addresses) {
-		t.Fatalf("%v are in use", s.Addresses)
-	}
-	c := &cluster{owner: t, addresses: s.Addresses, processes: make([]*process, len(s.Addresses)), data: t.TempDir(), client: newClient(t)}
-	c.variables = []string{"VIEW=" + strings.Join(c.addresses, ","), "SHARD_COUNT=2"}
-	extract(t, c.data)
-	for i := range c.addresses {
-		c.start(t, i)
-	}
-	c.waitServing(t)
+	// The directories determine the addresses. Concurrent runs of this test take turns, with a listener as their lock.
+	var lock net.Listener
+	poll.UntilNil(t, "the addresses of the released cluster", func() (err error) {
+		lock, err = net.Listen("tcp", "127.93.61.254:"+ports.Of(s.Addresses[0]))
+		return err
+	})
+	t.Cleanup(func() { lock.Close() })
+	c := newStoppedCluster(t, t.TempDir(), s.Addresses, "SHARD_COUNT=2")
+	extract(t, c.Data)
+	c.startAll(t)
 	c.wantReleased(t, &s, s.Token)
 	if a := c.request(t, 1, "PUT", keysPath+"key-07", fmt.Sprintf(`{"value":"again","causal-metadata":%q}`, s.Token)); a.Status != 201 {
 		t.Errorf("a deleted key is put again: %v", a)
 	}
-	for _, p := range c.processes {
-		p.terminate(t)
+	for _, p := range c.Nodes {
+		terminate(t, p)
 	}
 }
 
@@ -131,14 +133,14 @@ func TestReleasedBackups(t *testing.T) {
 	s := readReleased(t)
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})
-	for i := range c.addresses { // a read without a token does not wait for replication
-		c.until(t, time.Minute, i, shardsPath+"shard-id-key-count/1", func(a api.Response) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
+	for i := range c.Addresses { // a read without a token does not wait for replication
+		c.until(t, i, shardsPath+"shard-id-key-count/1", func(a api.Response) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
 	}
 	c.wantReleased(t, &s, "")
 }
 
-// releasedProgram returns a launch function that starts the released binary instead of the current one.
-func releasedProgram(t *testing.T) func(*exec.Cmd) error {
+// releasedProgram returns a launcher that starts the released binary instead of the current one.
+func releasedProgram(t *testing.T) nodeproc.Launcher {
 	t.Helper()
 	program := os.Getenv("RELEASED")
 	if program == "" {
@@ -160,14 +162,15 @@ func TestFilesOfTheRelease(t *testing.T) {
 		t.Skip("this release has no records of format 5")
 	}
 	recordings, backup := t.TempDir(), filepath.Join(t.TempDir(), "old.backup")
-	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t), launch: old}
+	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 1))
+	c.launch = old
 	c.start(t, 0, "RECORD="+recordings)
-	c.until(t, time.Minute, 0, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	c.waitReady(t, 0)
 	const transfer = `{"changes":[{"key":"from","add":-3},{"key":"to","add":3}]}`
-	c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
-	c.request(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
-	c.request(t, 0, "POST", keysPath+"set", `{"insert":["a","b"]}`)
-	lease := c.request(t, 0, "POST", keysPath+"lease", `{"lease":"ada","ttl":1000}`)
+	c.write(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
+	c.write(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
+	c.write(t, 0, "POST", keysPath+"set", `{"insert":["a","b"]}`)
+	lease := c.write(t, 0, "POST", keysPath+"lease", `{"lease":"ada","ttl":1000}`)
 	want := map[string]any{"from": -3.0, "to": 3.0, "plain": "text", "set": []any{"a", "b"}, "lease": lease.Members["value"]}
 	check := func(token string) {
 		t.Helper()
@@ -178,19 +181,19 @@ func TestFilesOfTheRelease(t *testing.T) {
 		}
 	}
 	check(lease.Token())
-	if output, err := exec.Command(os.Getenv("RELEASED"), "backup", c.addresses[0], backup).CombinedOutput(); err != nil {
+	if output, err := exec.Command(os.Getenv("RELEASED"), "backup", c.Addresses[0], backup).CombinedOutput(); err != nil {
 		t.Fatalf("backup: %v\n%s", err, output)
 	}
-	c.processes[0].terminate(t)
+	terminate(t, c.Nodes[0])
 	offline := filepath.Join(t.TempDir(), "offline.backup")
-	command(t, exitOK, "backup", "--data-dir", c.dataDir(0), offline)
+	command(t, exitOK, "backup", "--data-dir", c.DataDir(0), offline)
 
 	if inputs := countRecordedInputs(t, recordings); inputs < len(want) {
 		t.Errorf("the recording has %d inputs", inputs)
 	}
 	c.launch = nil
 	c.start(t, 0)
-	c.until(t, time.Minute, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).MinRelease == release.Formats.String() })
+	c.until(t, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).MinRelease == release.Formats.String() })
 	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}

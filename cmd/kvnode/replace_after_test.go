@@ -8,37 +8,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
-// untilStatusCommand runs kvnode status at node 0 until it exits with code, and prints text.
-func (c *cluster) untilStatusCommand(t *testing.T, code int, text string) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; pause(100 * time.Millisecond) {
-		got, stdout, _ := execute(t.Context(), nil, "status", c.addresses[0])
-		if got == code && strings.Contains(stdout, text) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("kvnode status exits with %d, want %d and %q:\n%s", got, code, text, stdout)
-		}
-	}
-}
-
 func TestDeadNodeIsReplaced(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	all := loopbackAddresses(t, 4)
-	c := &cluster{owner: t, addresses: all[:3], processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
-	c.variables = []string{"VIEW=" + strings.Join(c.addresses, ","), "REPLACE_AFTER=1s"}
-	for i := range c.addresses {
-		c.start(t, i)
-	}
-	c.waitReady(t)
+	c := newStoppedCluster(t, t.TempDir(), all[:3], "REPLACE_AFTER=1s")
+	c.startAll(t)
 	c.write(t, 2, http.MethodPut, keysPath+"kept", `{"value":1,"w":"all"}`)
 	c.write(t, 2, http.MethodPut, keysPath+"deleted", `{"value":1,"w":"all"}`)
 
@@ -46,47 +27,46 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 		t.Errorf("replace_after_seconds is %v, want 1", got)
 	}
 
-	c.processes[2].kill()
+	c.Nodes[2].Kill()
 	c.write(t, 0, http.MethodDelete, keysPath+"deleted", "")
-	c.untilStatusCommand(t, 1, "too few voters to survive the loss of a disk; start a spare")
+	wantStatus(t, c.Addresses[0], exitFailed, "too few voters to survive the loss of a disk; start a spare")
 
-	c.addresses = all
+	c.Addresses = all
 	c.start(t, 3)
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
-	c.until(t, 30*time.Second, 3, "/sequitur/status", func(a api.Response) bool { s := statusOf(t, a); return s.Shard == "1" && s.Keys == 1 })
-	c.untilStatusCommand(t, 0, all[3])
+	c.until(t, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
+	c.until(t, 3, "/sequitur/status", func(a api.Response) bool { s := statusOf(t, a); return s.Shard == "1" && s.Keys == 1 })
+	wantStatus(t, c.Addresses[0], exitOK, all[3])
 
 	c.start(t, 2)
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool {
+	c.until(t, 0, "/sequitur/status", func(a api.Response) bool {
 		return slices.ContainsFunc(statusOf(t, a).Members, func(m httpnode.MemberStatus) bool { return m.Address == all[2] && m.State == "unassigned" })
 	})
-	c.untilStatusCommand(t, 0, all[2])
+	wantStatus(t, c.Addresses[0], exitOK, all[2])
 	if a := c.request(t, 2, http.MethodGet, keysPath+"deleted", ""); a.Status != http.StatusNotFound {
 		t.Errorf("the deleted key is back: %v", a)
 	}
 	if !c.hasSetAside(2) {
 		t.Error("the node that returned has not kept its old data")
 	}
-	c.processes[0].terminate(t)
-	wantText(t, c.processes[0].stderr.String(), `"WARN","msg":"`+all[2]+" was removed from the view")
+	terminate(t, c.Nodes[0])
+	wantText(t, c.Nodes[0].Log(), `"WARN","msg":"`+all[2]+" was removed from the view")
 }
 
 func TestBlockedTombstonesFailStatus(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3, "MAX_MEMORY=96MiB")
-	c.waitReady(t)
-	c.processes[2].kill()
+	c.Nodes[2].Kill()
 	for i := range 5000 { // about an eighth of the threshold
 		c.write(t, 0, http.MethodPut, fmt.Sprint(keysPath, strings.Repeat("k", 1000), i), `{"value":1,"ttl":1}`)
 	}
-	c.untilStatusCommand(t, 1, "problem (tombstones-blocked): while "+c.addresses[2]+" is down")
+	wantStatus(t, c.Addresses[0], exitFailed, "problem (tombstones-blocked): while "+c.Addresses[2]+" is down")
 	if got := c.metrics(t, 0); got[`sequitur_problems{kind="tombstones-blocked"}`] != 1 {
 		t.Errorf("the metrics do not have the problem: %v", got)
 	}
 	c.write(t, 0, http.MethodPut, keysPath+"more", `{"value":1}`)
 	c.start(t, 2)
-	c.untilStatusCommand(t, 0, "")
+	wantStatus(t, c.Addresses[0], exitOK)
 }
 
 // TestSpareTooSmall lets a spare take over a shard that exceeds its memory.
@@ -99,8 +79,8 @@ func TestSpareTooSmall(t *testing.T) {
 	for i := range 250 {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), value)
 	}
-	start(t, d.spare, "SOCKET_ADDRESS="+d.spare, "VIEW="+d.addresses[0], "REPLACE_AFTER=1s", "MAX_MEMORY=64MiB")
-	wantStatus(t, d.addresses[0], exitOK, "warning: the spare "+d.spare+" has room for")
+	start(t, "SOCKET_ADDRESS="+d.spare, "VIEW="+d.Addresses[0], "REPLACE_AFTER=1s", "MAX_MEMORY=64MiB")
+	wantStatus(t, d.Addresses[0], exitOK, "warning: the spare "+d.spare+" has room for")
 	d.stop(2)
-	wantStatus(t, d.addresses[0], exitFailed, "problem (memory-full): shard 1 does not fit into the memory of "+d.spare)
+	wantStatus(t, d.Addresses[0], exitFailed, "problem (memory-full): shard 1 does not fit into the memory of "+d.spare)
 }

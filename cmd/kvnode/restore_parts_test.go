@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -26,12 +25,12 @@ import (
 // restoreInto kills node i, and replaces its data directory with a restored one, or without args with an empty one.
 func (c *cluster) restoreInto(t *testing.T, i int, args ...string) {
 	t.Helper()
-	c.processes[i].kill()
-	if err := os.RemoveAll(c.dataDir(i)); err != nil {
+	c.Nodes[i].Kill()
+	if err := os.RemoveAll(c.DataDir(i)); err != nil {
 		t.Fatal(err)
 	}
 	if len(args) > 0 {
-		command(t, exitOK, append([]string{"restore", "--data-dir", c.dataDir(i)}, args...)...)
+		command(t, exitOK, append([]string{"restore", "--data-dir", c.DataDir(i)}, args...)...)
 	}
 }
 
@@ -39,12 +38,12 @@ func (c *cluster) restoreInto(t *testing.T, i int, args ...string) {
 // keys, and returns the setting that kvnode status suggests.
 func (c *cluster) awaitIncompleteRestore(t *testing.T, text string) (setting string) {
 	t.Helper()
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(r api.Response) bool { return strings.Contains(r.Text, text) })
-	out, _ := command(t, exitFailed, "status", c.addresses[0])
+	c.until(t, 0, "/sequitur/status", func(r api.Response) bool { return strings.Contains(r.Text, text) })
+	out, _ := command(t, exitFailed, "status", c.Addresses[0])
 	if strings.Count(out, "problem (restore-incomplete)") != 1 {
 		t.Errorf("kvnode status does not print the problem once:\n%s", out)
 	}
-	_, refusal := command(t, exitFailed, "verify", c.addresses[0])
+	_, refusal := command(t, exitFailed, "verify", c.Addresses[0])
 	wantText(t, refusal, "during an incomplete restore")
 	metrics, err := http.Get(c.url(0) + "/metrics")
 	if err != nil {
@@ -65,10 +64,8 @@ func (c *cluster) awaitIncompleteRestore(t *testing.T, text string) (setting str
 // exportOnceReady waits until all nodes are ready, and returns the keys.
 func (c *cluster) exportOnceReady(t *testing.T) string {
 	t.Helper()
-	for i := range c.addresses {
-		c.until(t, 60*time.Second, i, "/readyz", func(r api.Response) bool { return r.Status == 200 })
-	}
-	c.until(t, 10*time.Second, 0, "/sequitur/status", func(r api.Response) bool { return !strings.Contains(r.Text, "restore-incomplete") })
+	c.waitReady(t)
+	c.until(t, 0, "/sequitur/status", func(r api.Response) bool { return !strings.Contains(r.Text, "restore-incomplete") })
 	keys, _ := command(t, exitOK, "export", c.url(0))
 	return keys
 }
@@ -80,23 +77,23 @@ func TestIncompleteRestore(t *testing.T) {
 	older, newer := filepath.Join(t.TempDir(), "older"), filepath.Join(t.TempDir(), "newer")
 	for version, path := range []string{older, newer} {
 		for i := range 30 { // each backup has keys that the other one does not
-			c.request(t, 0, "DELETE", fmt.Sprint(keysPath, "k", i+30*(1-version), "?w=all"), "")
-			c.request(t, 0, "PUT", fmt.Sprint(keysPath, "k", i+30*version, "?w=all"), `{"value":1}`)
+			c.write(t, 0, "DELETE", fmt.Sprint(keysPath, "k", i+30*(1-version), "?w=all"), "")
+			c.write(t, 0, "PUT", fmt.Sprint(keysPath, "k", i+30*version, "?w=all"), `{"value":1}`)
 		}
-		command(t, exitOK, "backup", "--cluster", c.addresses[0], path)
+		command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	}
 	want := c.exportOnceReady(t)
 	restore := func(args ...[]string) {
-		for i := range c.addresses {
+		for i := range c.Addresses {
 			c.restoreInto(t, i, args[i]...)
 		}
-		for i := range c.addresses {
+		for i := range c.Addresses {
 			c.start(t, i)
 		}
 	}
 
 	restore([]string{newer, "--part=1/3"}, []string{older, "--part=2/3"}, []string{newer, "--part=3/3"})
-	c.awaitIncompleteRestore(t, "is missing parts 1/3, 3/3 ("+c.addresses[1]+" has 2/3)")
+	c.awaitIncompleteRestore(t, "is missing parts 1/3, 3/3 ("+c.Addresses[1]+" has 2/3)")
 	c.restoreInto(t, 1, newer, "--part=2/3")
 	c.start(t, 1)
 	if got := c.exportOnceReady(t); got != want {
@@ -122,21 +119,20 @@ func TestRecoverInParts(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	old := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
-	old.exportOnceReady(t)
 	for i := range 30 {
-		old.request(t, 0, "POST", fmt.Sprint(keysPath, "k", i, "?w=all"), `{"add":1}`, "Idempotency-Key", "once")
+		old.write(t, 0, "POST", fmt.Sprint(keysPath, "k", i, "?w=all"), `{"add":1}`, "Idempotency-Key", "once")
 	}
-	for _, p := range old.processes {
-		p.kill()
+	for _, p := range old.Nodes {
+		p.Kill()
 	}
-	c := &cluster{owner: t, addresses: old.addresses[:2], processes: old.processes[:2], data: t.TempDir(), client: old.client}
-	for i := range c.addresses {
-		command(t, exitOK, "recover", old.dataDir(i), old.dataDir(1-i), "--allow-missing-shards", "--data-dir", c.dataDir(i), fmt.Sprintf("--part=%d/2", i+1))
-		c.start(t, i, "VIEW="+strings.Join(c.addresses, ","))
+	c := newStoppedCluster(t, t.TempDir(), old.Addresses[:2])
+	for i := range c.Addresses {
+		command(t, exitOK, "recover", old.DataDir(i), old.DataDir(1-i), "--allow-missing-shards", "--data-dir", c.DataDir(i), fmt.Sprintf("--part=%d/2", i+1))
+		c.start(t, i)
 	}
 	keys, replayed := strings.Count(c.exportOnceReady(t), "\n"), 0
 	for i := range 30 {
-		r := c.request(t, 0, "POST", fmt.Sprint(keysPath, "k", i), `{"add":1}`, "Idempotency-Key", "once")
+		r := c.retry(t, 0, "POST", fmt.Sprint(keysPath, "k", i), `{"add":1}`, "Idempotency-Key", "once")
 		if r.Header.Get("Idempotent-Replayed") == "true" {
 			replayed++
 		}
@@ -152,7 +148,6 @@ func TestRetriesAfterRestore(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c, path := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2"), filepath.Join(t.TempDir(), "backup")
-	c.exportOnceReady(t)
 	// Each writer has its own counters. The odd ones use transactions, and the last two use streams.
 	var calls [4]atomic.Int64
 	counters := func(writer int) []string {
@@ -185,7 +180,7 @@ func TestRetriesAfterRestore(t *testing.T) {
 		})
 	}
 	begun.Wait()
-	command(t, exitOK, "backup", "--cluster", c.addresses[0], path)
+	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	stop.Store(true)
 	writers.Wait()
 
@@ -212,7 +207,7 @@ func TestRecordsNeedPreferenceAndAllKeys(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 1)
-	c.request(t, 0, "POST", keysPath+"k", `{"add":1}`, "Idempotency-Key", "once")
+	c.write(t, 0, "POST", keysPath+"k", `{"add":1}`, "Idempotency-Key", "once")
 	for _, test := range []struct {
 		prefix, prefer string
 		want           bool

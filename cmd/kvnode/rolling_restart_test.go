@@ -4,16 +4,16 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"strings"
+	"net/http/httptrace"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -26,14 +26,12 @@ func TestRestartsInTurns(t *testing.T) {
 	const keys = 400
 	path := func(i int) string { return fmt.Sprintf("%sturn-%d", keysPath, i) }
 	for i := range keys {
-		if a := c.request(t, i%4, "PUT", path(i), `{"value":0}`); a.Status != 201 {
-			t.Fatalf("key %d: %v", i, a)
-		}
+		c.write(t, i%4, "PUT", path(i), `{"value":0}`)
 	}
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		ctx, end := context.WithCancel(t.Context())
 		var clients sync.WaitGroup
-		for other := range c.addresses {
+		for other := range c.Addresses {
 			if other == i {
 				continue
 			}
@@ -46,9 +44,9 @@ func TestRestartsInTurns(t *testing.T) {
 				}
 			})
 		}
-		c.processes[i].terminate(t)
+		terminate(t, c.Nodes[i])
 		c.start(t, i)
-		c.until(t, 30*time.Second, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+		c.waitReady(t, i)
 		end()
 		clients.Wait()
 	}
@@ -64,48 +62,47 @@ func TestRestartsInTurns(t *testing.T) {
 func TestAbandonedWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
-	first, second := keysIn(t, c, "given-up-")
-	shard := c.request(t, 3, "GET", shardsPath+"node-shard-id", "").Members["shard-id"]
-	key, other := second, 0
-	if shard == "1" {
-		key = first
-	}
-	for c.request(t, other, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] == shard {
-		other++
-	}
-	sibling := 0
-	for sibling == other || c.request(t, sibling, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] != shard {
-		sibling++
-	}
-	c.processes[3].signal(t, syscall.SIGSTOP)
-	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
-	defer cancel()
+	const other, sibling, paused = 0, 2, 3 // nodes 2 and 3 are shard 2
+	const writes = 8                       // a forwarded write goes to one of two replicas
+	_, key := keysIn(t, c, "given-up-")
+	waiting := func() int { return statusOf(t, c.request(t, other, "GET", "/sequitur/status", "")).Waiting }
+	sendSignal(t, c.Nodes[paused], syscall.SIGSTOP)
+
+	ctx, abandon := context.WithCancel(t.Context())
+	defer abandon()
 	var clients sync.WaitGroup
-	for range 8 { // a forwarded write goes to one of two replicas
-		for _, at := range []int{3, other} {
+	var sent, answered atomic.Int64
+	trace := &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { sent.Add(1) }}
+	transport := new(http.Transport)
+	client := api.NewClient(httptrace.WithClientTrace(ctx, trace), transport)
+	for range writes {
+		for _, at := range []int{paused, other} {
 			clients.Go(func() {
-				request, err := http.NewRequestWithContext(ctx, http.MethodPut, c.url(at)+keysPath+key, strings.NewReader(`{"value":"old"}`))
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				answer, err := http.DefaultClient.Do(request)
-				if err == nil {
-					answer.Body.Close()
-				} else if !errors.Is(err, context.DeadlineExceeded) {
+				if _, err := client.Send(c.url(at), "PUT", keysPath+key, `{"value":"old"}`); err == nil {
+					answered.Add(1)
+				} else if ctx.Err() == nil {
 					t.Error(err)
 				}
 			})
 		}
 	}
+	poll.Until(t, "all writes are sent, and forwarded", func() bool {
+		return sent.Load() == 2*writes && int(answered.Load())+waiting() >= writes
+	})
+	abandon()
 	clients.Wait()
-	http.DefaultClient.CloseIdleConnections()
-	put := c.request(t, sibling, "PUT", keysPath+key, `{"value":"new"}`)
-	c.untilView(t, sibling, c.viewWithout(3))
-	c.processes[3].signal(t, syscall.SIGCONT)
-	c.untilView(t, sibling, c.viewWithout())
-	for i := range c.addresses {
-		if got := c.request(t, i, "GET", keysPath+key, "", api.TokenHeader, put.Token()); got.Members["value"] != "new" {
+	transport.CloseIdleConnections()
+
+	// The running nodes may still execute an abandoned write. The new write follows them on the same link.
+	poll.Until(t, "no write waits at the forwarding node", func() bool { return waiting() == 0 })
+	for _, i := range []int{other, sibling} {
+		c.untilView(t, i, c.viewWithout(paused))
+	}
+	put := c.write(t, other, "PUT", keysPath+key, `{"value":"new"}`)
+	sendSignal(t, c.Nodes[paused], syscall.SIGCONT)
+	c.waitServing(t)
+	for i := range c.Addresses {
+		if got := c.retry(t, i, "GET", keysPath+key, "", api.TokenHeader, put.Token()); got.Members["value"] != "new" {
 			t.Errorf("GET at node %d: %v", i+1, got)
 		}
 	}

@@ -26,6 +26,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
 func drillNodeDown(t *testing.T, d *drill) {
@@ -33,7 +35,7 @@ func drillNodeDown(t *testing.T, d *drill) {
 	d.stop(2)
 	d.wantNoticed(t, "problem (replacement-blocked)", "SequiturReplacementBlocked")
 	d.start(t, 2)
-	wantStatus(t, d.addresses[0], exitOK)
+	wantStatus(t, d.Addresses[0], exitOK)
 	d.stop(0, 1, 2, 3)
 
 	d.begin(t, 3, "MAX_MEMORY=96MiB")
@@ -44,11 +46,11 @@ func drillNodeDown(t *testing.T, d *drill) {
 	d.wantNoticed(t, "problem (tombstones-blocked)", "SequiturNodeDown", "SequiturMemberDown", "SequiturTombstonesBlocked")
 	d.run(t, exitFailed, "down ")
 	d.restart(t, 2)
-	wantStatus(t, d.addresses[0], exitOK)
+	wantStatus(t, d.Addresses[0], exitOK)
 	d.stop(2)
-	wantStatus(t, d.addresses[0], exitFailed, "down ")
+	wantStatus(t, d.Addresses[0], exitFailed, "down ")
 	d.run(t, exitOK)
-	d.addresses = d.addresses[:2]
+	d.Addresses = d.Addresses[:2]
 }
 
 func drillMissingReplica(t *testing.T, d *drill) {
@@ -56,8 +58,8 @@ func drillMissingReplica(t *testing.T, d *drill) {
 	d.stop(2)
 	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
 	d.run(t, exitFailed, "no suitable spare")
-	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
-	d.addresses[2] = d.spare
+	d.startSpare(t)
+	d.Addresses[2] = d.spare
 }
 
 func drillNodeNotReady(t *testing.T, d *drill) {
@@ -71,36 +73,28 @@ func drillNodeNotReady(t *testing.T, d *drill) {
 func drillNoQuorum(t *testing.T, d *drill) {
 	d.begin(t, 2)
 	d.stop(1)
-	waitFor(t, "the node reports failing commands", func() bool {
+	poll.Until(t, "the node reports failing commands", func() bool {
 		d.request(t, 0, "PUT", keysPath+"k?quorum=true", `{"value":1}`)
-		s := scrapeNodes(t, d.addresses) // at once, because the problem ends soon after the last command
-		return s[`sequitur_problems{job="sequitur",instance="`+d.addresses[0]+`",kind="failing-commands"}`] > 0 &&
+		s := scrapeNodes(t, d.Addresses) // at once, because the problem ends soon after the last command
+		return s[`sequitur_problems{job="sequitur",instance="`+d.Addresses[0]+`",kind="failing-commands"}`] > 0 &&
 			evaluateAlerts(t, []scrape{s}, "SequiturCommandsFailing") == nil
 	})
 	d.wantNoticed(t, "problem (no-quorum)", "SequiturNoQuorum")
-	d.run(t, exitFailed, "unavailable: "+d.addresses[1])
+	d.run(t, exitFailed, "unavailable: "+d.Addresses[1])
 	d.start(t, 1)
 	d.waitReady(t)
-	waitFor(t, "a command succeeds", func() bool {
+	poll.Until(t, "a command succeeds", func() bool {
 		return d.request(t, 0, "PUT", keysPath+"k?quorum=true", `{"value":1}`).Status/100 == 2
 	})
 }
 
-// beginInProcess starts nodes in this process, so that their connections and disks can fail.
-func (d *drill) beginInProcess(t *testing.T, nodes int, config httpnode.Config) {
-	config.Machine, config.Stop.Within = core.Config{ShardCount: 1}, 50*time.Millisecond
-	d.cluster = &cluster{client: newClient(t)}
-	_, d.addresses = startConfiguredCluster(t, nodes, config)
-}
-
 func drillBadLink(t *testing.T, d *drill) {
-	network := new(firewall)
-	d.beginInProcess(t, 3, httpnode.Config{Dialer: network})
-	network.blocked.Store(d.addresses[0])
-	wantStatus(t, d.addresses[1], exitFailed, "problem (one-way-link)")
-	wantAlerts(t, d.addresses, "SequiturBadLink")
-	d.run(t, exitFailed, "to "+d.addresses[0]+" is down")
-	network.blocked.Store("")
+	var network *relay.Network
+	d.cluster, network = newDeafCluster(t)
+	wantStatus(t, d.Addresses[1], exitFailed, "problem (one-way-link)")
+	wantAlerts(t, d.Addresses, "SequiturBadLink")
+	d.run(t, exitFailed, "to "+d.Addresses[0]+" is down")
+	network.Unblock()
 	d.run(t, exitOK, "OK")
 }
 
@@ -115,7 +109,8 @@ func drillSlowDisk(t *testing.T, d *drill) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.beginInProcess(t, 1, httpnode.Config{Log: log})
+	config := httpnode.Config{Machine: core.Config{ShardCount: 1}, Log: log}
+	d.cluster = newStoppedCluster(t, "", startLocalCluster(t, 1, config)) // the node runs in this process
 	delay.Store(int64(300 * time.Millisecond))
 	for range 5 {
 		d.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)
@@ -155,13 +150,13 @@ func drillDiskFull(t *testing.T, d *drill) {
 	if r := d.request(t, 0, "PUT", keysPath+"k", `{"value":1}`); r.Status != 503 || !strings.Contains(r.Text, "delete keys, or enlarge the disk") {
 		t.Errorf("a new value: %v", r)
 	}
-	waitFor(t, "a command deletes a key", func() bool {
+	poll.Until(t, "a command deletes a key", func() bool {
 		return d.request(t, 1, "DELETE", keysPath+"cache/0?quorum=true", "", "Idempotency-Key", "once").Status == 200
 	})
-	d.run(t, exitOK, d.dataDir(0))
+	d.run(t, exitOK, d.DataDir(0))
 	d.run(t, exitOK)
 	for i := range 3 {
-		d.until(t, time.Minute, i, "/sequitur/status", func(r api.Response) bool { s := statusOf(t, r); return s.Keys+s.Tombstones == 0 })
+		d.until(t, i, "/sequitur/status", func(r api.Response) bool { s := statusOf(t, r); return s.Keys+s.Tombstones == 0 })
 	}
 	d.restart(t, 0, 1, 2)
 }
@@ -182,7 +177,7 @@ func drillMemoryFull(t *testing.T, d *drill) {
 	d.wantNoticed(t, "problem (memory-full)", "SequiturMemoryFull")
 	d.run(t, exitFailed, "memory full")
 	d.run(t, exitOK)
-	wantStatus(t, d.addresses[0], exitOK)
+	wantStatus(t, d.Addresses[0], exitOK)
 	d.restart(t, 0)
 }
 
@@ -190,9 +185,9 @@ func drillRestoreTooLarge(t *testing.T, d *drill) {
 	d.begin(t, 1)
 	d.fillCache(t)
 	path := filepath.Join(d.dir, "backup")
-	command(t, exitOK, "backup", "--cluster", d.addresses[0], path)
-	d.data = t.TempDir()
-	command(t, exitOK, "restore", "--data-dir", d.dataDir(0), path)
+	command(t, exitOK, "backup", "--cluster", d.Addresses[0], path)
+	d.Data = t.TempDir()
+	command(t, exitOK, "restore", "--data-dir", d.DataDir(0), path)
 	d.restartWith(t, 0, "MAX_MEMORY=64MiB")
 	d.wantNoticed(t, "problem (restore-too-large)", "SequiturRestoreTooLarge")
 	d.run(t, exitFailed, "--max-memory")
@@ -203,7 +198,7 @@ func drillRestoreTooLarge(t *testing.T, d *drill) {
 func drillRestoreIncomplete(t *testing.T, d *drill) {
 	d.begin(t, 3)
 	path := filepath.Join(d.dir, "saved.backup")
-	command(t, exitOK, "backup", "--cluster", d.addresses[0], path)
+	command(t, exitOK, "backup", "--cluster", d.Addresses[0], path)
 	restoreHalf := func() (id string) {
 		d.restoreInto(t, 0, path, "--part=1/2")
 		d.restoreInto(t, 1)
@@ -218,7 +213,7 @@ func drillRestoreIncomplete(t *testing.T, d *drill) {
 	d.run(t, exitFailed, "is missing part 2/2")
 	d.run(t, exitOK)
 	d.restart(t, 1)
-	wantStatus(t, d.addresses[0], exitOK)
+	wantStatus(t, d.Addresses[0], exitOK)
 	d.commands[0] = strings.Replace(d.commands[0], "ID", restoreHalf(), 1)
 	d.restart(t, 2)
 }
@@ -233,13 +228,13 @@ func drillDataSetAside(t *testing.T, d *drill) {
 	d.wantNoticed(t, "problem (data-set-aside)", "SequiturDataSetAside")
 	d.run(t, exitOK)
 	d.run(t, exitOK)
-	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
-	d.client.PollUntil(t, time.Minute, "http://"+d.spare, "/readyz", func(r api.Response) bool { return r.Status == 200 })
+	d.startSpare(t)
+	d.client.PollUntil(t, "http://"+d.spare, "/readyz", isOK)
 	d.run(t, exitOK)
 	d.run(t, exitOK)
-	d.until(t, time.Minute, 0, keysPath+"old", func(r api.Response) bool { return r.Status == 200 })
-	d.processes[0].terminate(t)
-	if logged := d.processes[0].stderr.String(); !strings.Contains(logged, `"first-keys":["old"]`) || strings.Contains(logged, "rejoins: try again") {
+	d.until(t, 0, keysPath+"old", isOK)
+	terminate(t, d.Nodes[0])
+	if logged := d.Nodes[0].Log(); !strings.Contains(logged, `"first-keys":["old"]`) || strings.Contains(logged, "rejoins: try again") {
 		t.Errorf("the log must name the key, and must not ask for a retry:\n%s", logged)
 	}
 	d.start(t, 0)
@@ -252,7 +247,7 @@ func drillDataLost(t *testing.T, d *drill) {
 	for i := range 30 {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i, "?w=all"), `{"value":1}`)
 	}
-	command(t, exitOK, "backup", "--cluster", d.addresses[0], filepath.Join(d.dir, "saved.backup"))
+	command(t, exitOK, "backup", "--cluster", d.Addresses[0], filepath.Join(d.dir, "saved.backup"))
 	shardOf := func(i int) any { return d.request(t, i, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] }
 	sibling := 1
 	for shardOf(sibling) != shardOf(0) {
@@ -267,8 +262,8 @@ func drillDataLost(t *testing.T, d *drill) {
 	d.start(t, sibling)
 	d.wantNoticed(t, "problem (data-lost)", "SequiturDataLost")
 	d.run(t, exitOK)
-	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
-	d.client.PollUntil(t, time.Minute, "http://"+d.spare, "/readyz", func(r api.Response) bool { return r.Status == 200 })
+	d.startSpare(t)
+	d.client.PollUntil(t, "http://"+d.spare, "/readyz", isOK)
 	d.run(t, exitOK)
 	d.restart(t, 0)
 	d.restartWith(t, sibling)
@@ -289,12 +284,12 @@ func drillMixedSettings(t *testing.T, d *drill) {
 	d.begin(t, 2)
 	d.restartWith(t, 1, "REQUIRE_QUORUM=true")
 	d.wantNoticed(t, "problem (mixed-settings)", "SequiturMixedSettings")
-	d.run(t, exitFailed, "but not on "+d.addresses[0])
+	d.run(t, exitFailed, "but not on "+d.Addresses[0])
 	d.restart(t, 0)
-	wantStatus(t, d.addresses[0], exitOK)
+	wantStatus(t, d.Addresses[0], exitOK)
 	d.restartWith(t, 0)
 	d.restartWith(t, 1, "REPLACE_AFTER=10m")
-	d.wantNoticed(t, "--replace-after is set on "+d.addresses[1], "SequiturMixedSettings")
+	d.wantNoticed(t, "--replace-after is set on "+d.Addresses[1], "SequiturMixedSettings")
 	d.restart(t, 0)
 }
 
@@ -313,10 +308,10 @@ func drillWrongClock(t *testing.T, d *drill) {
 	d.restoreInto(t, 0, file(t, "backup", content.String()))
 	d.start(t, 0)
 	d.run(t, exitFailed, "problem (clock-lead)", "behind the newest write")
-	wantAlerts(t, d.addresses, "SequiturClockBehindWrites")
+	wantAlerts(t, d.Addresses, "SequiturClockBehindWrites")
 	d.run(t, exitOK)
 	d.begin(t, 1)
-	d.spare = d.addresses[0]
+	d.spare = d.Addresses[0]
 	d.run(t, exitOK)
 	d.write(t, 0, "GET", keysPath+"k", "")
 }
@@ -324,13 +319,13 @@ func drillWrongClock(t *testing.T, d *drill) {
 func drillPlacementRisk(t *testing.T, d *drill) {
 	d.begin(t, 3, "ZONE=north")
 	d.restartWith(t, 2, "ZONE=south")
-	wantStatus(t, d.addresses[0], exitOK, "warning: ")
-	wantAlerts(t, d.addresses, "SequiturPlacementRisk")
+	wantStatus(t, d.Addresses[0], exitOK, "warning: ")
+	wantAlerts(t, d.Addresses, "SequiturPlacementRisk")
 	d.restartWith(t, 1, "ZONE=North")
 	d.wantNoticed(t, "problem (misspelled-location)", "SequiturMisspelledLocation")
 	d.run(t, exitFailed, "differ only in case")
 	d.restart(t, 1)
-	wantStatus(t, d.addresses[0], exitOK, "west")
+	wantStatus(t, d.Addresses[0], exitOK, "west")
 	d.run(t, exitOK)
 }
 
@@ -372,27 +367,26 @@ func drillClone(t *testing.T, d *drill) {
 	d.begin(t, 3)
 	d.runClone(t, 2)
 	d.wantNoticed(t, "problem (clone)", "SequiturClone")
-	d.run(t, exitFailed, "ran as "+d.addresses[2])
-	startBy(t, withArgs(strings.Fields(d.next(t))[1:]), d.spare, "DATA_DIR=")
-	d.addresses = append(d.addresses, d.spare)
-	pause(30 * time.Second) // the problem lasts for a minute
+	d.run(t, exitFailed, "ran as "+d.Addresses[2])
+	d.startSpare(t)
+	d.Addresses = append(d.Addresses, d.spare)
 }
 
 // drillDirectoryRemoved removes the directory of the only replica, so its memory has the last copy.
 func drillDirectoryRemoved(t *testing.T, d *drill) {
 	d.begin(t, 1)
 	d.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)
-	if err := os.RemoveAll(d.dataDir(0)); err != nil {
+	if err := os.RemoveAll(d.DataDir(0)); err != nil {
 		t.Fatal(err)
 	}
 	d.wantNoticed(t, "problem (directory-removed)", "SequiturDirectoryRemoved")
 	if r := d.request(t, 0, "PUT", keysPath+"new", `{"value":1}`); r.Status != 503 {
 		t.Errorf("a write: %v", r)
 	}
-	if code, stdout, stderr := execute(t.Context(), nil, "list", "--no-session", "--endpoints", d.addresses[0]); code != exitOK || !strings.Contains(stdout, "k") {
+	if code, stdout, stderr := execute(t.Context(), nil, "list", "--no-session", "--endpoints", d.Addresses[0]); code != exitOK || !strings.Contains(stdout, "k") {
 		t.Errorf("kvnode list exits with %d: %s%s", code, stdout, stderr)
 	}
-	d.run(t, exitFailed, d.dataDir(0))
+	d.run(t, exitFailed, d.DataDir(0))
 	d.run(t, exitOK)
 	d.restart(t, 0)
 	d.run(t, exitOK)

@@ -10,9 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -40,8 +39,8 @@ func TestRunbook(t *testing.T) {
 			if run(t, d); len(d.commands) > 0 {
 				t.Errorf("these commands were not run: %q", d.commands)
 			}
-			wantStatus(t, d.addresses[0], exitOK)
-			wantAlerts(t, d.addresses)
+			wantStatus(t, d.Addresses[0], exitOK)
+			wantAlerts(t, d.Addresses)
 		})
 	}
 }
@@ -64,7 +63,6 @@ type drill struct {
 // begin starts a healthy cluster of one shard.
 func (d *drill) begin(t *testing.T, nodes int, variables ...string) {
 	d.cluster, d.spare = newClusterIn(t, t.TempDir(), nodes, variables...), loopbackAddresses(t, 1)[0]
-	d.waitReady(t)
 }
 
 // next returns the next command, with the drill's addresses and directories.
@@ -73,8 +71,8 @@ func (d *drill) next(t *testing.T) string {
 	if len(d.commands) == 0 {
 		t.Fatal("the entry has no further command")
 	}
-	names := []string{"/srv/node1", d.dataDir(0), "/srv/new", d.dir + "/new", "/etc/sequitur", d.dir, "spare:8085", d.spare}
-	for i, address := range d.addresses {
+	names := []string{"/srv/node1", d.DataDir(0), "/srv/new", d.dir + "/new", "/etc/sequitur", d.dir, "spare:8085", d.spare}
+	for i, address := range d.Addresses {
 		names = append(names, fmt.Sprintf("node%d:8085", i+1), address)
 	}
 	line := strings.NewReplacer(names...).Replace(d.commands[0])
@@ -88,22 +86,26 @@ func (d *drill) next(t *testing.T) string {
 // right, because a busy test machine causes brief problems of its own.
 func (d *drill) run(t *testing.T, code int, want ...string) {
 	t.Helper()
-	path, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
 	line := d.next(t)
-	for begin := time.Now(); ; pause(200 * time.Millisecond) {
+	poll.UntilNil(t, line, func() error {
 		shell := exec.CommandContext(t.Context(), "sh", "-c", line)
-		shell.Dir, shell.Env = d.dir, []string{"HOME=" + d.dir, "PATH=" + filepath.Dir(path) + ":" + os.Getenv("PATH")}
-		output, err := shell.CombinedOutput()
+		shell.Dir, shell.Env = d.dir, []string{"HOME=" + d.dir, "PATH=" + filepath.Dir(kvnodePath(t)) + ":" + os.Getenv("PATH")}
+		output, _ := shell.CombinedOutput() // ProcessState has the result
 		if shell.ProcessState.ExitCode() == code && containsAll(string(output), want) {
-			return
+			return nil
 		}
-		if !strings.HasPrefix(line, "kvnode status ") || time.Since(begin) > time.Minute {
-			t.Fatalf("%s: %v, want exit code %d and %q\n%s", line, err, code, want, output)
+		err := fmt.Errorf("%v, want exit code %d and %q\n%s", shell.ProcessState, code, want, output)
+		if !strings.HasPrefix(line, "kvnode status ") {
+			t.Fatalf("%s: %v", line, err)
 		}
-	}
+		return err
+	})
+}
+
+// startSpare starts a node at the spare address with the next command.
+func (d *drill) startSpare(t *testing.T) {
+	t.Helper()
+	startBy(t, withArgs(strings.Fields(d.next(t))[1:]))
 }
 
 // restart stops the nodes in turn, and starts each with the next command and its usual settings.
@@ -119,15 +121,15 @@ func (d *drill) restart(t *testing.T, nodes ...int) {
 func (d *drill) restartWith(t *testing.T, i int, variables ...string) {
 	d.stop(i)
 	d.start(t, i, variables...)
-	d.until(t, time.Minute, i, "/healthz", func(r api.Response) bool { return r.Status == 200 })
+	d.until(t, i, "/healthz", isOK)
 }
 
 // wantNoticed waits until kvnode status fails with the text, and the alerts fire.
 func (d *drill) wantNoticed(t *testing.T, text string, alerts ...string) {
 	t.Helper()
-	wantStatus(t, d.addresses[0], exitFailed, text)
+	wantStatus(t, d.Addresses[0], exitFailed, text)
 	if hasPromtool() {
-		wantAlerts(t, d.addresses, alerts...)
+		wantAlerts(t, d.Addresses, alerts...)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -55,7 +56,7 @@ func TestSecureWithRollingRestart(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	dir := filepath.Join(t.TempDir(), "certs")
 	hosts := []string{}
-	for _, address := range c.addresses {
+	for _, address := range c.Addresses {
 		hosts = append(hosts, address[:strings.LastIndex(address, ":")])
 	}
 	if code, _, said := runWithEnv(t, nil, append([]string{"certs", dir}, hosts...)...); code != exitOK {
@@ -70,13 +71,13 @@ func TestSecureWithRollingRestart(t *testing.T) {
 		return c.client.Send(c.url(i), method, path, `{"value":1}`, header...)
 	}
 	secure := func(i int, method, path string) (api.Response, error) {
-		return client.Send("https://"+c.addresses[i], method, path, `{"value":1}`, header...)
+		return client.Send("https://"+c.Addresses[i], method, path, `{"value":1}`, header...)
 	}
-	turn := func(i int, ask func(int, string, string) (api.Response, error), after func(int, string, string) (api.Response, error), variables ...string) {
+	turn := func(i int, ask func(int, string, string) (api.Response, error), variables ...string) {
 		t.Helper()
 		ctx, end := context.WithCancel(t.Context())
 		var clients sync.WaitGroup
-		for other := range c.addresses {
+		for other := range c.Addresses {
 			if other == i {
 				continue
 			}
@@ -90,26 +91,21 @@ func TestSecureWithRollingRestart(t *testing.T) {
 				}
 			})
 		}
-		c.processes[i].signal(t, os.Interrupt)
-		<-c.processes[i].ended
-		c.start(t, i, variables...)
-		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-			if a, err := after(i, "GET", "/readyz"); err == nil && a.Status == 200 {
-				break
-			} else if time.Now().After(deadline) {
-				t.Fatalf("node %d is not ready: %v, %v", i+1, a, err)
-			}
+		if err := c.Nodes[i].Stop(os.Interrupt); err != nil {
+			t.Error(err)
 		}
+		c.start(t, i, variables...)
+		c.waitReady(t, i)
 		end()
 		clients.Wait()
 	}
-	for i := range c.addresses {
-		turn(i, plain, plain, "CERTS_DIR="+dir, "TLS_OPTIONAL=true", "CLUSTER_SECRET=open "+string(secret))
+	for i := range c.Addresses {
+		turn(i, plain, "CERTS_DIR="+dir, "TLS_OPTIONAL=true", "CLUSTER_SECRET=open "+string(secret))
 	}
-	for i := range c.addresses {
-		turn(i, secure, secure, "CERTS_DIR="+dir)
+	for i := range c.Addresses {
+		turn(i, secure, "CERTS_DIR="+dir)
 	}
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		if a, err := plain(i, "GET", keysPath+"turn-a"); err != nil || a.Status != 400 {
 			t.Errorf("without TLS node %d answers %v, %v", i+1, a, err)
 		}
@@ -120,7 +116,7 @@ func TestSecureWithRollingRestart(t *testing.T) {
 // testSecuredCommands checks that every command works with the security directory, given as a flag or a variable, and
 // is denied without it.
 func testSecuredCommands(t *testing.T, c *cluster, dir string) {
-	address, out := c.addresses[0], t.TempDir()
+	address, out := c.Addresses[0], t.TempDir()
 	lines := filepath.Join(out, "lines")
 	if err := os.WriteFile(lines, []byte(`{"key":"imported","value":1}`), 0o600); err != nil {
 		t.Fatal(err)
@@ -156,11 +152,8 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 // TestCommandsWithBadCredentials runs commands with missing or wrong credentials. Each error must name the fix. No
 // command may blame the input file or send a secret without TLS.
 func TestCommandsWithBadCredentials(t *testing.T) {
-	addresses, err := freeAddresses(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	address, parent := addresses[0], t.TempDir()
+	t.Parallel()
+	address, parent := ports.For(t, 1)[0], t.TempDir()
 	dir, keys, secret := filepath.Join(parent, "certs"), filepath.Join(parent, "keys"), filepath.Join(parent, "secret")
 	if code, _, said := runWithEnv(t, nil, "certs", dir, "127.0.0.1"); code != exitOK {
 		t.Fatal(said)
@@ -180,22 +173,9 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan int, 1)
-	go func() {
-		ended <- run(ctx, []string{"--socket-address", address, "--in-memory", "--certs-dir", dir}, environment{func(string) string { return "" }, io.Discard, io.Discard})
-	}()
-	defer func() {
-		stop()
-		<-ended
-	}()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if code, _, said := runWithEnv(t, nil, "healthcheck", address); code == exitOK {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatal(said)
-		}
-	}
+	c := newStoppedCluster(t, "", []string{address}, "CERTS_DIR="+dir)
+	c.start(t, 0)
+	c.waitReady(t)
 	for _, test := range []struct {
 		args []string
 		code int
@@ -223,44 +203,20 @@ func TestLocalSecured(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl")
 	}
-	addresses, err := freeAddresses(2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(t.TempDir(), "the certs")
-	ctx, stop := context.WithCancel(t.Context())
-	out := lineWriter{make(chan string, 100)}
-	ended := make(chan int, 1)
-	go func() {
-		ended <- run(ctx, []string{"--local", "2", "--port", addresses[0][strings.LastIndex(addresses[0], ":")+1:], "--certs-dir", dir},
-			environment{func(string) string { return "" }, out, io.Discard})
-	}()
-	defer func() {
-		stop()
-		if code := <-ended; code != exitOK {
-			t.Errorf("exit code %d", code)
+	addresses := ports.For(t, 2)
+	banner, _ := runLocal(t, addresses, "--certs-dir", filepath.Join(t.TempDir(), "the certs"))
+	for line := range strings.Lines(banner) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "curl") {
+			continue
 		}
-	}()
-	var text string
-	for strings.Count(text, "https://") < 2 {
-		select {
-		case more := <-out.text:
-			text += more
-		case <-time.After(20 * time.Second):
-			t.Fatalf("it printed only %q", text)
-		}
-	}
-	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); strings.HasPrefix(line, "curl") {
-			answer, err := exec.CommandContext(t.Context(), "sh", "-c", line).Output()
-			// The read goes to another node without a token, so it may overtake the write.
-			for begin := time.Now(); strings.Contains(string(answer), "Key does not exist") && time.Since(begin) < 20*time.Second; {
-				pause(20 * time.Millisecond)
-				answer, err = exec.CommandContext(t.Context(), "sh", "-c", line).Output()
-			}
-			if err != nil || !strings.Contains(string(answer), " successfully") {
-				t.Errorf("%s\n%s, %v", line, answer, err)
-			}
+		var answer []byte
+		var err error
+		poll.Until(t, "the write reaches the node that is read", func() bool { // the read has no token
+			answer, err = exec.CommandContext(t.Context(), "sh", "-c", line).Output()
+			return !strings.Contains(string(answer), "Key does not exist")
+		})
+		if err != nil || !strings.Contains(string(answer), " successfully") {
+			t.Errorf("%s\n%s, %v", line, answer, err)
 		}
 	}
 	if a, err := newClient(t).Send("http://"+addresses[0], "GET", keysPath+"greeting", ""); err != nil || a.Status != 400 {

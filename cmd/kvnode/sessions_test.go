@@ -23,7 +23,7 @@ func testSessions(t *testing.T, c *cluster) {
 			var seen [shared][sessions]int // by key and writer
 			token := ""
 			for count := 1; count <= operations; count++ {
-				key, node := random.IntN(shared), random.IntN(len(c.addresses))
+				key, node := random.IntN(shared), random.IntN(len(c.Addresses))
 				path := fmt.Sprintf("%ssession-%d", keysPath, key)
 				if random.IntN(3) == 0 {
 					r, err := c.try(node, "PUT", path, fmt.Sprintf(`{"value":{"session":%d,"count":%d},"causal-metadata":"%s"}`, session, count, token))
@@ -66,10 +66,10 @@ func (c *cluster) freezeInTurn(t *testing.T, stop <-chan struct{}) {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
 	for i := 0; ; i++ {
-		p := c.processes[i%len(c.processes)]
-		p.signal(t, syscall.SIGSTOP)
+		p := c.Nodes[i%len(c.Nodes)]
+		sendSignal(t, p, syscall.SIGSTOP)
 		<-ticker.C
-		p.signal(t, syscall.SIGCONT)
+		sendSignal(t, p, syscall.SIGCONT)
 		select {
 		case <-ticker.C:
 		case <-stop:

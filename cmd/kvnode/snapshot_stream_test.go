@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // TestClusterBackupStreams serves a snapshot that fails once its first block has reached the output. The second attempt
@@ -101,12 +103,14 @@ func TestRestoreNamesItsPart(t *testing.T) {
 }
 
 func awaitFileSize(path string, size int64) error {
-	for begin := time.Now(); time.Since(begin) < 20*time.Second; time.Sleep(5 * time.Millisecond) {
-		if info, err := os.Stat(path); err == nil && info.Size() >= size {
-			return nil
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout)
+	defer cancel()
+	return poll.Wait(ctx, func() error {
+		if info, err := os.Stat(path); err != nil || info.Size() < size {
+			return errors.New("nothing was written during the download")
 		}
-	}
-	return errors.New("nothing was written during the download")
+		return nil
+	})
 }
 
 // restoredValues restores a backup, and returns the values that a node would import, as key=value.

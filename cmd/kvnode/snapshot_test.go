@@ -21,6 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -99,11 +100,8 @@ func TestClusterBackupUnderFaults(t *testing.T) {
 	const backupsPerFault = 3
 	path := filepath.Join(t.TempDir(), "backup")
 	for round := 0; round*backupsPerFault < *backupCount && !t.Failed(); round++ {
-		for before, begin := b.counts(), time.Now(); b.counts() == before; time.Sleep(time.Millisecond) {
-			if time.Since(begin) > time.Minute {
-				t.Fatal("the transfers have stopped")
-			}
-		}
+		before := b.counts()
+		poll.Until(t, "the transfers continue", func() bool { return b.counts() != before })
 		nodes := rand.Perm(len(c.Nodes))
 		var fault sync.WaitGroup
 		fault.Go(func() { faults[round%len(faults)](c.Nodes[nodes[0]]) })
@@ -175,7 +173,7 @@ func TestClusterRestore(t *testing.T) {
 	}
 	before, _ := command(t, exitOK, "export", c.url(1))
 	expires := c.request(t, 0, "GET", keysPath+"window", "").Members["expires"]
-	content, summary := command(t, exitOK, "backup", "--cluster", c.addresses[1], "-")
+	content, summary := command(t, exitOK, "backup", "--cluster", c.Addresses[1], "-")
 	if !strings.Contains(summary, "6 values of cluster") {
 		t.Errorf("the summary is %q", summary)
 	}
@@ -192,7 +190,7 @@ func TestClusterRestore(t *testing.T) {
 	command(t, exitUsage, "restore", "--data-dir", dir, path, file(t, "second", content))
 
 	c.restoreAll(t, 2, map[int][]string{0: {path, "--part=1/2"}, 3: {path, "--part=2/2"}})
-	for i := range c.addresses {
+	for i := range c.Addresses {
 		if after, _ := command(t, exitOK, "export", c.url(i)); after != before {
 			t.Errorf("node %d is ready with\n%swant\n%s", i+1, after, before)
 		}
@@ -217,7 +215,7 @@ func TestFencingTokensAfterRestore(t *testing.T) {
 	path := emptyBackup(t, backup.Header{Scope: backup.ScopeCluster, Clock: uint64(ahead)})
 	for range 2 {
 		c.restoreAll(t, 2, map[int][]string{0: {path}})
-		store, err := client.New(client.Config{Nodes: c.addresses})
+		store, err := client.New(client.Config{Nodes: c.Addresses})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -233,7 +231,7 @@ func TestFencingTokensAfterRestore(t *testing.T) {
 			last = max(last, lease.FencingToken())
 		}
 		store.Close()
-		command(t, exitOK, "backup", "--cluster", "--overwrite", c.addresses[0], path)
+		command(t, exitOK, "backup", "--cluster", "--overwrite", c.Addresses[0], path)
 	}
 }
 

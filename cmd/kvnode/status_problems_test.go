@@ -1,15 +1,9 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
@@ -58,67 +52,6 @@ problem (slow-disk): disk at b
 	}
 	if err := s.err(); !s.Serving || err == nil || err.Error() != "the cluster has 7 problems" {
 		t.Errorf("serving: %t, error: %v", s.Serving, err)
-	}
-}
-
-// firewall is a Dialer that can block the peers' connections to one address. Like a proxy that supports no upgrades,
-// it never lets them reverse a connection.
-type firewall struct{ blocked atomic.Value }
-
-func (f *firewall) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return firewalledConn{conn, f, address}, nil
-}
-
-type firewalledConn struct {
-	net.Conn
-	firewall *firewall
-	to       string
-}
-
-func (c firewalledConn) Write(p []byte) (int, error) {
-	if c.firewall.blocked.Load() == c.to || strings.Contains(string(p), "Sequitur-Query: reverse") {
-		return 0, errors.New("blocked by the firewall")
-	}
-	return c.Conn.Write(p)
-}
-
-// TestStatusNamesDeafNode asks each node of a cluster in which one node receives nothing from its peers.
-func TestStatusNamesDeafNode(t *testing.T) {
-	t.Parallel()
-	network := new(firewall)
-	_, addresses := startConfiguredCluster(t, 3, httpnode.Config{
-		Machine: core.Config{ShardCount: 1, HeartbeatInterval: 100 * time.Millisecond, SuspectAfter: 400 * time.Millisecond},
-		Stop:    httpnode.ShutdownConfig{Within: 50 * time.Millisecond}, Dialer: network,
-	})
-	deaf := addresses[0]
-	network.blocked.Store(deaf)
-	lines := []string{
-		"\nproblem (no-quorum): " + deaf + " has no quorum of shard 1",
-		"\nproblem (one-way-link): the link from " + addresses[1] + " to " + deaf + " is down",
-		"\nproblem (one-way-link): the link from " + addresses[2] + " to " + deaf + " is down",
-	}
-	for _, address := range addresses {
-		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-			code, stdout, stderr := execute(t.Context(), nil, "status", address)
-			if code == exitFailed && strings.Contains(stderr, "the cluster has 3 problems") &&
-				!slices.ContainsFunc(lines, func(line string) bool { return !strings.Contains(stdout, line) }) {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("exit code %d at %s\n%s%s", code, address, stdout, stderr)
-			}
-		}
-	}
-	code, stdout, _ := execute(t.Context(), nil, "status", "--json", deaf)
-	var report struct{ Problems []map[string]any }
-	if err := json.Unmarshal([]byte(stdout), &report); err != nil || code != exitFailed || !slices.ContainsFunc(report.Problems, func(p map[string]any) bool {
-		return p["kind"] == "no-quorum" && p["shard-id"] == "1" && slices.Equal(p["observed-by"].([]any), []any{deaf})
-	}) {
-		t.Errorf("exit code %d, %v\n%s", code, err, stdout)
 	}
 }
 

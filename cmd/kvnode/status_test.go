@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -16,38 +14,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
-// startLocalCluster starts a cluster in this process.
-func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string) {
+// startLocalCluster starts a cluster as kvnode --local does, and returns its addresses.
+func startLocalCluster(t *testing.T, nodes int, config httpnode.Config) []string {
 	t.Helper()
-	return startConfiguredCluster(t, nodes, httpnode.Config{Machine: core.Config{ShardCount: shards}})
-}
-
-// clusterOnFreePorts creates a cluster. It looks for other ports if a parallel test has taken one first.
-func clusterOnFreePorts(t *testing.T, nodes int, config httpnode.Config) (*localCluster, []string) {
-	t.Helper()
-	for attempt := 1; ; attempt++ {
-		addresses, err := freeAddresses(nodes)
-		if err != nil {
-			t.Fatal(err)
-		}
-		store, err := newLocalCluster(config, addresses)
-		if err == nil {
-			return store, addresses
-		}
-		if !errors.Is(err, syscall.EADDRINUSE) || attempt == 20 {
-			t.Fatal(err)
-		}
+	addresses := ports.For(t, nodes)
+	store, err := newLocalCluster(config, addresses)
+	if err != nil {
+		t.Fatal(err)
 	}
-}
-
-func startConfiguredCluster(t *testing.T, nodes int, config httpnode.Config) (*localCluster, []string) {
-	t.Helper()
-	store, addresses := clusterOnFreePorts(t, nodes, config)
 	ctx, stop := context.WithCancel(context.Background())
 	store.startNodes(ctx)
 	t.Cleanup(func() {
@@ -56,62 +35,15 @@ func startConfiguredCluster(t *testing.T, nodes int, config httpnode.Config) (*l
 			t.Error(err)
 		}
 	})
+	defer time.AfterFunc(poll.Timeout, stop).Stop()
 	if !store.waitReady(ctx) {
-		t.Fatal("the store does not form")
+		t.Fatalf("the cluster is not ready: %s", store.nodes[0].Status().Unready)
 	}
-	return store, addresses
-}
-
-// TestStatus checks the status of a healthy cluster, and of one that lost a node.
-func TestStatus(t *testing.T) {
-	store, addresses := startLocalCluster(t, 4, 2)
-	var code int
-	var stdout, stderr string
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(stdout, ", leader ") && time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		code, stdout, stderr = execute(context.Background(), nil, "status", addresses[1]) // the leader is elected after bootstrap
-	}
-	lines := strings.Split(strings.TrimSuffix(stdout, "\n"), "\n")
-	if code != exitOK || stderr != "" || len(lines) != 6 || !strings.Contains(lines[0], " epoch 1, 4 nodes, 2 shards, in memory, leader 127.0.0.1:") {
-		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
-	}
-	if want := "  shard  node            up   keys  replicas behind  waiting  release  note"; lines[1] != want {
-		t.Errorf("%q\nwant\n%q", lines[1], want)
-	}
-	for i, shard := range []string{"1", "1", "2", "2"} {
-		if want := "  " + shard + "      " + addresses[i] + "  yes  0     0                0        " + release.Current.String(); strings.TrimSuffix(lines[i+2], "    leader") != want {
-			t.Errorf("%q\nwant\n%q", lines[i+2], want)
-		}
-	}
-
-	if err := store.stopNode(3); err != nil {
-		t.Fatal(err)
-	}
-	var report clusterStatus
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		code, stdout, stderr = execute(context.Background(), nil, "status", "--json", addresses[0])
-		if err := json.Unmarshal([]byte(stdout), &report); err != nil {
-			t.Fatalf("%v: %s", err, stdout)
-		}
-		if code != exitFailed || report.Serving || report.Nodes[3].Status != nil || !strings.Contains(stderr, "not every node is ready") {
-			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
-		}
-		if !report.Nodes[3].Up {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the node is still up: %s", stdout)
-		}
-	}
-	if _, stdout, _ = execute(context.Background(), nil, "status", addresses[0]); !strings.Contains(stdout, addresses[3]+"  no   –     –                –        "+release.Current.String()+"    down ") {
-		t.Errorf("the lost node is not shown as down:\n%s", stdout)
-	}
+	return addresses
 }
 
 func TestStatusNoNode(t *testing.T) {
-	addresses, err := freeAddresses(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	addresses := ports.For(t, 1)
 	if code, _, stderr := execute(context.Background(), nil, "status", addresses[0]); code != exitFailed || !strings.Contains(stderr, addresses[0]+" did not respond: connection refused; check that the node is running\n") {
 		t.Errorf("%d %s", code, stderr)
 	}
@@ -204,10 +136,7 @@ func TestStatusNamesOutdatedNodes(t *testing.T) {
 
 // TestDebugAddress fetches profiles, and checks the warning for an address that is not on the loopback.
 func TestDebugAddress(t *testing.T) {
-	addresses, err := freeAddresses(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	addresses := ports.For(t, 1)
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
 	stop, err := startPprofServer(addresses[0], logger)
@@ -231,8 +160,7 @@ func TestDebugAddress(t *testing.T) {
 	if strings.Contains(log.String(), "WARN") {
 		t.Errorf("a warning about loopback: %s", &log)
 	}
-	_, port, _ := strings.Cut(addresses[0], ":")
-	if stop, err = startPprofServer("0.0.0.0:"+port, logger); err != nil {
+	if stop, err = startPprofServer("0.0.0.0:"+ports.Of(addresses[0]), logger); err != nil {
 		t.Fatal(err)
 	}
 	stop()

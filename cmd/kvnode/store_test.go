@@ -5,7 +5,6 @@ package main
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -14,7 +13,7 @@ import (
 // limits are smaller than a node's defaults.
 var limits = api.SizeLimits{KeyLength: 50, ValueSize: 10_000}
 
-// TestStore takes six processes on 127.x.y.z through the API, and then through failures.
+// TestStore takes six processes through the API, and then through failures.
 func TestStore(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -39,7 +38,7 @@ func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 	t.Helper()
 	for i := 0; first == "" || second == ""; i++ {
 		key := fmt.Sprintf("%s%d", prefix, i)
-		switch c.request(t, 0, "PUT", keysPath+key+"?w=all", `{"value":0}`).Members["shard-id"] {
+		switch c.write(t, 0, "PUT", keysPath+key+"?w=all", `{"value":0}`).Members["shard-id"] {
 		case "1":
 			first = key
 		case "2":
@@ -55,7 +54,7 @@ func testAPI(t *testing.T, c *cluster) {
 	for _, i := range []int{0, 5} {
 		for _, s := range api.SequencesForEveryNode() {
 			t.Run(fmt.Sprintf("%s at node %d", s.Name, i+1), func(t *testing.T) {
-				api.RunCases(t, c.client, urls[i:i+1], api.NodeVariables(c.addresses, i), s.Cases)
+				api.RunCases(t, c.client, urls[i:i+1], api.NodeVariables(c.Addresses, i), s.Cases)
 			})
 		}
 	}
@@ -81,9 +80,9 @@ func testKeyBytes(t *testing.T, c *cluster) {
 func testTokens(t *testing.T, c *cluster) {
 	for _, via := range []int{0, 5} {
 		path := fmt.Sprintf("%stoken-%d", keysPath, via)
-		put := c.request(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
-		for i := range c.addresses {
-			c.until(t, 10*time.Second, i, path, func(r api.Response) bool { return r.Status == 200 })
+		put := c.write(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
+		for i := range c.Addresses {
+			c.until(t, i, path, isOK)
 			for _, body := range []string{"", `{"causal-metadata":"` + put.Token() + `"}`, `{}`} {
 				if got := c.request(t, i, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at node %d: token %q, the PUT's is %q", body, i+1, got.Token(), put.Token())
@@ -92,7 +91,7 @@ func testTokens(t *testing.T, c *cluster) {
 		}
 	}
 	first, second := keysIn(t, c, "union-")
-	a, b := c.request(t, 1, "PUT", keysPath+first, `{"value":1}`), c.request(t, 2, "PUT", keysPath+second, `{"value":2}`)
+	a, b := c.write(t, 1, "PUT", keysPath+first, `{"value":1}`), c.write(t, 2, "PUT", keysPath+second, `{"value":2}`)
 	one := c.request(t, 3, "GET", keysPath+first, "", api.TokenHeader, a.Token()+", "+b.Token())
 	two := c.request(t, 4, "GET", keysPath+first, "", api.TokenHeader, b.Token(), api.TokenHeader, a.Token())
 	if one.Status != 200 || one.Token() != two.Token() || one.Token() == a.Token() || one.Token() == b.Token() {
@@ -132,7 +131,7 @@ func testCausalReads(t *testing.T, c *cluster) {
 func testKeyCounts(t *testing.T, c *cluster) {
 	var keys [3]int
 	for i := range 50 {
-		put := c.request(t, i%6, "PUT", fmt.Sprintf("%scount-%d", keysPath, i), `{"value":1}`)
+		put := c.write(t, i%6, "PUT", fmt.Sprintf("%scount-%d", keysPath, i), `{"value":1}`)
 		keys[int(put.Members["shard-id"].(string)[0]-'0')]++
 	}
 	count := func(i, shard int) float64 {
@@ -145,9 +144,9 @@ func testKeyCounts(t *testing.T, c *cluster) {
 	}
 	// All nodes, in either shard, must converge on one count that includes the new keys.
 	for shard := 1; shard <= 2; shard++ {
-		c.until(t, 10*time.Second, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(api.Response) bool {
+		c.until(t, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(api.Response) bool {
 			first := count(0, shard)
-			for i := range c.addresses {
+			for i := range c.Addresses {
 				if count(i, shard) != first {
 					return false
 				}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
@@ -46,7 +45,7 @@ func TestTombstonesAreDropped(t *testing.T) {
 	noTombstones := func(nodes ...int) {
 		t.Helper()
 		for _, i := range nodes {
-			c.until(t, 30*time.Second, i, "/sequitur/status", func(a api.Response) bool {
+			c.until(t, i, "/sequitur/status", func(a api.Response) bool {
 				s := statusOf(t, a)
 				return s.Tombstones == 0 && s.KeptFor == ""
 			})
@@ -60,17 +59,17 @@ func TestTombstonesAreDropped(t *testing.T) {
 	noTombstones(0, 1, 2, 3)
 	ask(2, http.MethodGet, 7, 404)
 
-	c.processes[3].kill()
+	c.Nodes[3].Kill()
 	ask(0, http.MethodPut, 7, 201)
 	ask(1, http.MethodDelete, 7, 200)
 	kept := false
 	waits := func(a api.Response) bool {
 		s := statusOf(t, a)
-		kept = kept || s.KeptFor == c.addresses[3] && s.KeptWhy == "is down"
-		return s.Tombstones == 0 || s.KeptFor == c.addresses[3] && s.KeptWhy == "is down"
+		kept = kept || s.KeptFor == c.Addresses[3] && s.KeptWhy == "is down"
+		return s.Tombstones == 0 || s.KeptFor == c.Addresses[3] && s.KeptWhy == "is down"
 	}
 	for i := range 3 {
-		c.until(t, 30*time.Second, i, "/sequitur/status", waits)
+		c.until(t, i, "/sequitur/status", waits)
 	}
 	if !kept {
 		t.Error("no node keeps the tombstone for the member that is down")
@@ -79,9 +78,9 @@ func TestTombstonesAreDropped(t *testing.T) {
 	noTombstones(0, 1, 2, 3)
 
 	// The tombstones do not return after a restart.
-	c.processes[0].terminate(t)
+	terminate(t, c.Nodes[0])
 	c.start(t, 0)
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Serving })
+	c.until(t, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Serving })
 	if s := statusOf(t, c.request(t, 0, "GET", "/sequitur/status", "")); s.Tombstones != 0 || s.Keys != 0 {
 		t.Errorf("%d keys and %d tombstones after a restart", s.Keys, s.Tombstones)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -27,11 +26,7 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 		if id != "" {
 			header = append(header, "Idempotency-Key", id)
 		}
-		a := c.request(t, 0, method, path, body, header...)
-		for deadline := time.Now().Add(30 * time.Second); a.Members["code"] == "unavailable" && time.Now().Before(deadline); {
-			pause(50 * time.Millisecond)
-			a = c.request(t, 0, method, path, body, header...)
-		}
+		a := c.retry(t, 0, method, path, body, header...)
 		if token = a.Token(); a.Status != status || value != "" && fmt.Sprint(a.Members["value"]) != value {
 			t.Fatalf("%s %s %s: %v; want %d %s", method, path, body, a, status, value)
 		}
@@ -41,8 +36,8 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 	ask("POST", "/key-value-store-keys", `{"changes":[{"key":"counter","add":2},{"key":"set","insert":["tea","milk"]}]}`, "both", 200, "")
 	lease := ask("POST", keysPath+"lease", `{"lease":"ada","ttl":600}`, "", 201, "").Members["value"].(map[string]any)
 
-	for i, p := range c.processes {
-		p.kill()
+	for i, p := range c.Nodes {
+		p.Kill()
 		c.start(t, i)
 	}
 	c.waitServing(t)
@@ -50,7 +45,7 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 	ask("GET", keysPath+"counter", "", "", 200, "7")
 
 	file := filepath.Join(t.TempDir(), "backup")
-	command(t, exitOK, "backup", c.addresses[0], file)
+	command(t, exitOK, "backup", c.Addresses[0], file)
 	if saved := savedIn(t, file); len(saved) != 3 {
 		t.Errorf("the backup has %d keys; clients have written 3", len(saved))
 	}

@@ -16,7 +16,7 @@ import (
 func (l *upgradeLoad) startDefaultClient() {
 	l.t.Helper()
 	store, err := client.New(client.Config{
-		Nodes: l.addresses, Patience: time.Minute,
+		Nodes: l.Addresses, Patience: time.Minute,
 		OnFallback: func(key string) { l.t.Errorf("the write of %s found no quorum", key) },
 	})
 	if err != nil {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 const transactionsPath = "/key-value-store-keys"
@@ -56,7 +58,7 @@ func newUpgradeLoad(t *testing.T, m *mixedCluster) *upgradeLoad {
 // send sends a request to the next node that is not being restarted.
 func (l *upgradeLoad) send(method, path, body string, header ...string) (api.Response, error) {
 	for {
-		i := int(l.turn.Add(1)) % len(l.addresses)
+		i := int(l.turn.Add(1)) % len(l.Addresses)
 		if l.restarting[i].TryRLock() {
 			defer l.restarting[i].RUnlock()
 			return l.try(i, method, path, body, header...)
@@ -65,15 +67,17 @@ func (l *upgradeLoad) send(method, path, body string, header ...string) (api.Res
 }
 
 // retry sends a request until it gets a response other than 503, or the test ends.
-func (l *upgradeLoad) retry(method, path, body string, header ...string) api.Response {
-	ctx, cancel := context.WithTimeout(l.t.Context(), 3*time.Minute)
+func (l *upgradeLoad) retry(method, path, body string, header ...string) (a api.Response) {
+	ctx, cancel := context.WithTimeout(l.t.Context(), poll.Timeout)
 	defer cancel()
 	defer l.measure(time.Now())
-	for pace := time.Tick(20 * time.Millisecond); ; <-pace {
-		if a, err := l.send(method, path, body, header...); err == nil && a.Status != 503 || ctx.Err() != nil {
-			return a
+	_ = poll.Wait(ctx, func() (err error) { // the caller rejects the last response
+		if a, err = l.send(method, path, body, header...); a.Status == 503 {
+			return errors.New(a.Text)
 		}
-	}
+		return err
+	})
+	return a
 }
 
 // measure records the duration of a request, including its retries.
@@ -173,13 +177,14 @@ func (l *upgradeLoad) awaitQuorumClients() {
 // awaitProgress waits until each of the clients has completed a few more operations.
 func (l *upgradeLoad) awaitProgress(counts ...*atomic.Int64) {
 	l.t.Helper()
-	deadline := time.Now().Add(time.Minute)
 	for i, count := range counts {
-		for goal, pace := count.Load()+10, time.Tick(10*time.Millisecond); count.Load() < goal; <-pace {
-			if l.t.Failed() || time.Now().After(deadline) {
-				l.t.Fatalf("client %d of %d makes no progress", i+1, len(counts))
+		goal := count.Load() + 10
+		poll.Until(l.t, fmt.Sprintf("client %d of %d makes progress", i+1, len(counts)), func() bool {
+			if l.t.Failed() {
+				l.t.FailNow()
 			}
-		}
+			return count.Load() >= goal
+		})
 	}
 }
 
@@ -203,7 +208,7 @@ func (l *upgradeLoad) finish() {
 	}
 	for key, sum := range sums {
 		a := l.retry("POST", keysPath+key, `{"add":0}`, "Idempotency-Key", "total") // its token covers all additions
-		for i := range l.addresses {
+		for i := range l.Addresses {
 			if got := l.request(l.t, i, "GET", keysPath+key, "", api.TokenHeader, a.Token()); got.Members["value"] != float64(sum) {
 				l.t.Errorf("%s at node %d: %v, want %d", key, i+1, got, sum)
 			}

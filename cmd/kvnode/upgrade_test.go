@@ -4,8 +4,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // These tests need the binary of an earlier release in RELEASED, and its number in RELEASED_NUMBER.
@@ -26,7 +26,7 @@ import (
 // session. The first half of the nodes serves shard 1.
 type mixedCluster struct {
 	*cluster
-	released   func(*exec.Cmd) error
+	released   nodeproc.Launcher
 	restarting []sync.RWMutex // by node; clients hold a read lock during a request
 	token      string
 	written    int
@@ -36,8 +36,7 @@ type mixedCluster struct {
 // newMixedCluster returns a cluster whose nodes are not started yet.
 func newMixedCluster(t *testing.T, nodes int) *mixedCluster {
 	m := &mixedCluster{released: releasedProgram(t), restarting: make([]sync.RWMutex, nodes)}
-	m.cluster = &cluster{owner: t, addresses: loopbackAddresses(t, nodes), processes: make([]*process, nodes), data: t.TempDir(), client: newClient(t)}
-	m.variables = []string{"VIEW=" + strings.Join(m.addresses, ","), "SHARD_COUNT=2"}
+	m.cluster = newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, nodes), "SHARD_COUNT=2")
 	return m
 }
 
@@ -89,7 +88,7 @@ func TestNoOutageBesideTheRelease(t *testing.T) {
 	if load.longest > maxDelay {
 		t.Errorf("a command took %v, want at most %v", load.longest, maxDelay)
 	}
-	for i := range m.addresses {
+	for i := range m.Addresses {
 		m.stop(t, i)
 	}
 }
@@ -112,7 +111,7 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 		load.awaitProgress(&load.plain)
 	}
 	m.awaitStatus(t, 0, func(s httpnode.Status) bool {
-		return s.MinRelease == "0.4.0" && slices.Equal(s.UpgradeWaitsFor, m.addresses[3:4])
+		return s.MinRelease == "0.4.0" && slices.Equal(s.UpgradeWaitsFor, m.Addresses[3:4])
 	})
 	m.replace(t, 3, false)
 	m.awaitUpgrade(t)
@@ -121,7 +120,7 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	})
 	load.finish()
 	m.use(t, true)
-	for i := range m.addresses {
+	for i := range m.Addresses {
 		m.stop(t, i)
 	}
 }
@@ -135,11 +134,11 @@ func TestCrashOfTheRelease(t *testing.T) {
 	m := newOldCluster(t, 6)
 	load := newUpgradeLoad(t, m)
 	load.startQuorumClients()
-	for _, p := range m.processes {
-		p.signal(t, syscall.SIGKILL)
+	for _, p := range m.Nodes {
+		sendSignal(t, p, syscall.SIGKILL)
 	}
-	for i, p := range m.processes {
-		p.kill()
+	for i, p := range m.Nodes {
+		p.Kill()
 		m.run(t, i, false)
 	}
 	m.awaitUpgrade(t)
@@ -167,16 +166,16 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 	}
 	before := writes(statusOf(t, m.request(t, 4, "GET", "/sequitur/status", "")))
 	paused := time.Now()
-	for _, p := range m.processes[:3] {
-		p.signal(t, syscall.SIGSTOP)
+	for _, p := range m.Nodes[:3] {
+		sendSignal(t, p, syscall.SIGSTOP)
 	}
 	load.clients.Go(func() { _, _ = m.try(3, "POST", transactionsPath, transfer, "Idempotency-Key", "open") }) // ends with its node
 	m.awaitStatus(t, 4, func(s httpnode.Status) bool { return writes(s) > before })
-	m.processes[3].kill()
+	m.Nodes[3].Kill()
 	inTime := time.Since(paused) < time.Second // later, the coordinator may have suspected shard 1 and aborted
 	m.run(t, 3, false)
-	for _, p := range m.processes[:3] {
-		p.signal(t, syscall.SIGCONT)
+	for _, p := range m.Nodes[:3] {
+		sendSignal(t, p, syscall.SIGCONT)
 	}
 	for _, i := range []int{2, 4, 5} {
 		m.replace(t, i, false)
@@ -209,10 +208,10 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 func TestRestartAfterTheRelease(t *testing.T) {
 	m := newOldCluster(t, 4)
 	m.use(t, false)
-	for i := range m.addresses {
+	for i := range m.Addresses {
 		m.stop(t, i)
 	}
-	for i := range m.addresses {
+	for i := range m.Addresses {
 		m.run(t, i, false)
 	}
 	m.awaitUpgrade(t)
@@ -242,7 +241,7 @@ func TestRestartAfterTheRelease(t *testing.T) {
 // and otherwise only once all are upgraded.
 func TestBootstrapBesideTheRelease(t *testing.T) {
 	m := newMixedCluster(t, 2)
-	m.variables = append(m.variables, "SHARD_COUNT=1")
+	m.Env = append(m.Env, "SHARD_COUNT=1")
 	m.run(t, 0, false)
 	m.run(t, 1, true)
 	switch {
@@ -257,9 +256,9 @@ func TestBootstrapBesideTheRelease(t *testing.T) {
 		m.run(t, 0, false)
 	default:
 		m.awaitStatus(t, 0, func(s httpnode.Status) bool {
-			return strings.Contains(s.Obstacle, m.addresses[1]+" runs a release before 0.5.0")
+			return strings.Contains(s.Obstacle, m.Addresses[1]+" runs a release before 0.5.0")
 		})
-		m.processes[1].kill()
+		m.Nodes[1].Kill()
 	}
 	m.run(t, 1, false)
 	m.awaitUpgrade(t)
@@ -272,23 +271,12 @@ func (m *mixedCluster) wantRejected(t *testing.T, old, current int) {
 	if releasedNumber() < release.V040 {
 		advice = "stop all nodes"
 	}
-	m.processes[current].kill()
-	log, err := os.Create(t.TempDir() + "/log")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	m.launch = func(command *exec.Cmd) error {
-		command.Stderr = log
-		return command.Start()
-	}
+	m.Nodes[current].Kill()
+	m.launch = nil
 	m.start(t, current)
-	m.awaitStatus(t, current, func(httpnode.Status) bool {
-		text, _ := os.ReadFile(log.Name())
-		return strings.Contains(string(text), advice)
-	})
-	m.processes[current].kill()
-	m.processes[old].kill()
+	poll.Until(t, "the node logs "+advice, func() bool { return strings.Contains(m.Nodes[current].Log(), advice) })
+	m.Nodes[current].Kill()
+	m.Nodes[old].Kill()
 }
 
 func (m *mixedCluster) run(t *testing.T, i int, old bool) {
@@ -306,8 +294,8 @@ func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 // stop stops a node, and checks that no peer rejected its messages.
 func (m *mixedCluster) stop(t *testing.T, i int) {
 	t.Helper()
-	m.processes[i].terminate(t)
-	if log := m.processes[i].stderr.String(); strings.Contains(log, "refuses the messages") || strings.Contains(log, "rejects this node's messages") {
+	terminate(t, m.Nodes[i])
+	if log := m.Nodes[i].Log(); strings.Contains(log, "refuses the messages") || strings.Contains(log, "rejects this node's messages") {
 		t.Errorf("node %d:\n%s", i+1, log)
 	}
 }
@@ -326,12 +314,12 @@ func (m *mixedCluster) replaceAfter(t *testing.T, i int, old bool, whileDown fun
 	m.stop(t, i)
 	whileDown()
 	m.run(t, i, old)
-	m.until(t, time.Minute, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	m.waitReady(t, i)
 }
 
 func (m *mixedCluster) awaitStatus(t *testing.T, i int, ok func(httpnode.Status) bool) {
 	t.Helper()
-	m.until(t, time.Minute, i, "/sequitur/status", func(a api.Response) bool { return ok(statusOf(t, a)) })
+	m.until(t, i, "/sequitur/status", func(a api.Response) bool { return ok(statusOf(t, a)) })
 }
 
 // awaitUpgrade waits until all nodes are ready, see each other, and report the new minimum release.
@@ -340,7 +328,7 @@ func (m *mixedCluster) awaitUpgrade(t *testing.T) {
 	isMissing := func(member httpnode.MemberStatus) bool {
 		return !member.Up || member.Release != release.Current.String()
 	}
-	for i := range m.addresses {
+	for i := range m.Addresses {
 		m.awaitStatus(t, i, func(s httpnode.Status) bool {
 			return s.MinRelease == release.Formats.String() && s.Unready == "" && len(s.UpgradeWaitsFor) == 0 && !slices.ContainsFunc(s.Members, isMissing)
 		})
@@ -362,17 +350,17 @@ func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, sta
 // after 0.1.0 and need no quorum.
 func (m *mixedCluster) use(t *testing.T, recent bool) {
 	t.Helper()
-	for i := range m.addresses {
+	for i := range m.Addresses {
 		m.do(t, i, "PUT", fmt.Sprint(keysPath, "k", m.written), fmt.Sprintf(`"value":%d,`, m.written), 201)
 		m.written++
 	}
 	for n := range m.written {
-		if a := m.do(t, (n+1)%len(m.addresses), "GET", fmt.Sprint(keysPath, "k", n), "", 200); a.Members["value"] != float64(n) {
+		if a := m.do(t, (n+1)%len(m.Addresses), "GET", fmt.Sprint(keysPath, "k", n), "", 200); a.Members["value"] != float64(n) {
 			t.Fatalf("k%d: %v", n, a)
 		}
 	}
-	for i := 0; recent && i < len(m.addresses); i++ {
-		other, key := (i+1)%len(m.addresses), fmt.Sprint(keysPath, m.written, "-", i)
+	for i := 0; recent && i < len(m.Addresses); i++ {
+		other, key := (i+1)%len(m.Addresses), fmt.Sprint(keysPath, m.written, "-", i)
 		if keys, _ := m.do(t, i, "GET", "/key-value-store-keys?prefix=k", "", 200).Members["keys"].([]any); len(keys) != m.written {
 			t.Errorf("node %d lists %v, want %d keys", i+1, keys, m.written)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -28,7 +29,6 @@ func TestVerifyAfterRollback(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 3)
-	c.waitReady(t)
 	c.write(t, 0, "PUT", keysPath+"first?w=all", `{"value":1}`)
 	snapshot := c.snapshot(t, 0)
 	for i := range 5 {
@@ -37,24 +37,24 @@ func TestVerifyAfterRollback(t *testing.T) {
 	c.stop(1, 2)
 	c.rollBack(t, 0, snapshot)
 	c.start(t, 0)
-	waitFor(t, "the node serves", func() bool { r, err := c.try(0, "GET", keysPath+"first", ""); return err == nil && r.Status == 200 })
+	poll.Until(t, "the node serves", func() bool { r, err := c.try(0, "GET", keysPath+"first", ""); return err == nil && r.Status == 200 })
 	for i := range 6 {
 		c.write(t, 0, "PUT", fmt.Sprint(keysPath, "after", i), `{"value":2}`)
 	}
-	stdout, _ := command(t, exitFailed, "verify", c.addresses[0])
-	wantText(t, stdout, c.addresses[1]+" did not respond", c.addresses[0]+" cannot reach")
+	stdout, _ := command(t, exitFailed, "verify", c.Addresses[0])
+	wantText(t, stdout, c.Addresses[1]+" did not respond", c.Addresses[0]+" cannot reach")
 
 	c.start(t, 1)
 	c.start(t, 2)
-	waitFor(t, "each node has repaired five keys", func() bool {
+	poll.Until(t, "each node has repaired five keys", func() bool {
 		c.waitReady(t)
 		return c.metrics(t, 0)["sequitur_repaired_keys_total"]+c.metrics(t, 1)["sequitur_repaired_keys_total"]+c.metrics(t, 2)["sequitur_repaired_keys_total"] == 15
 	})
-	wantStatus(t, c.addresses[0], exitFailed, "problem (replicas-differed)")
-	stdout, _ = command(t, exitOK, "verify", c.addresses[1])
+	wantStatus(t, c.Addresses[0], exitFailed, "problem (replicas-differed)")
+	stdout, _ = command(t, exitOK, "verify", c.Addresses[1])
 	wantText(t, stdout, "in the background: 5 keys\n    before0\n", "in the background: 5 keys\n    after0\n", "all replicas agree")
-	wantStatus(t, c.addresses[0], exitOK)
-	for i := range c.addresses {
+	wantStatus(t, c.Addresses[0], exitOK)
+	for i := range c.Addresses {
 		c.want(t, i, "GET", keysPath+"before4", "", 200, api.FoundBody("*", "1", "1"))
 		c.want(t, i, "GET", keysPath+"after0", "", 200, api.FoundBody("*", "2", "1"))
 	}
@@ -64,10 +64,9 @@ func TestVerifyUnderLoad(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
-	c.waitReady(t)
 	l := c.load(t, "load", false, 0, 1, 2, 3)
 	for range 10 {
-		if stdout, _ := command(t, exitOK, "verify", c.addresses[0]); strings.Count(stdout, "agrees with 1 other replica\n") != 4 || strings.Contains(stdout, "repaired") {
+		if stdout, _ := command(t, exitOK, "verify", c.Addresses[0]); strings.Count(stdout, "agrees with 1 other replica\n") != 4 || strings.Contains(stdout, "repaired") {
 			t.Fatal(stdout)
 		}
 	}

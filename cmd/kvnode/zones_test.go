@@ -7,36 +7,34 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // TestZones gives zones to a running cluster, repairs its placement, and then kills each zone in turn during a reshard.
 func TestZones(t *testing.T) {
 	tier.Long(t)
-	const zoneSize, limit, reshard = 3, time.Minute, "/key-value-store-shard/reshard"
+	const zoneSize, reshard = 3, "/key-value-store-shard/reshard"
 	c := newClusterIn(t, t.TempDir(), 3*zoneSize, "SHARD_COUNT=3")
 	startInZone := func(i int) { c.start(t, i, fmt.Sprint("ZONE=z", i/zoneSize)) }
 	awaitStatus := func(text string, count int) {
 		t.Helper()
-		c.until(t, limit, 0, "/sequitur/status", func(r api.Response) bool { return strings.Count(r.Text, text) == count })
+		c.until(t, 0, "/sequitur/status", func(r api.Response) bool { return strings.Count(r.Text, text) == count })
 	}
 	awaitReady := func() {
 		t.Helper()
 		c.waitServing(t)
-		for i := range c.addresses {
-			c.until(t, limit, i, "/readyz", func(r api.Response) bool { return r.Status == 200 })
-		}
-		c.until(t, limit, 0, reshard, func(r api.Response) bool { return r.Members["phase"] == "idle" })
+		c.waitReady(t)
+		c.until(t, 0, reshard, func(r api.Response) bool { return r.Members["phase"] == "idle" })
 	}
 	awaitStatus(`"placement-risks":[]`, 1)
-	for i := range c.addresses {
-		c.processes[i].kill()
+	for i := range c.Addresses {
+		c.Nodes[i].Kill()
 		startInZone(i)
 	}
-	awaitStatus(`"zone":`, len(c.addresses))
+	awaitStatus(`"zone":`, len(c.Addresses))
 	awaitStatus("would make the shard unavailable", 3)
 	awaitReady()
 	if r := c.request(t, 0, "PUT", reshard, `{"shard-count":3}`); r.Status != 200 {
@@ -51,17 +49,13 @@ func TestZones(t *testing.T) {
 			defer close(resharded)
 			_, _ = c.try(survivor, "PUT", reshard, fmt.Sprintf(`{"shard-count":%d}`, 1+zone%2*2)) // it may be rolled back
 		}()
-		c.until(t, limit, survivor, "/sequitur/status", func(r api.Response) bool { return r.Members["epoch"] != epoch })
+		c.until(t, survivor, "/sequitur/status", func(r api.Response) bool { return r.Members["epoch"] != epoch })
 		for i := range zoneSize {
-			c.processes[zone*zoneSize+i].kill()
+			c.Nodes[zone*zoneSize+i].Kill()
 		}
-		for key, deadline := 0, time.Now().Add(limit); key < 30; {
-			r := c.request(t, survivor, "POST", fmt.Sprint(api.KeysPath, key), `{"add":1}`, "Idempotency-Key", fmt.Sprint(zone))
-			if r.Status == 503 && time.Now().Before(deadline) {
-				pause(20 * time.Millisecond)
-				continue
-			}
-			if key++; fmt.Sprint(r.Members["value"]) != fmt.Sprint(zone+1) {
+		for key := range 30 {
+			r := c.retry(t, survivor, "POST", fmt.Sprint(api.KeysPath, key), `{"add":1}`, "Idempotency-Key", fmt.Sprint(zone))
+			if fmt.Sprint(r.Members["value"]) != fmt.Sprint(zone+1) {
 				t.Fatalf("without zone %d, an addition got %v", zone, r)
 			}
 		}
@@ -77,33 +71,21 @@ func TestMistakesAreReported(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	addresses := loopbackAddresses(t, 3)
-	var nodes []*process
+	c := newStoppedCluster(t, "", addresses, "REGION=eu")
 	for i, own := range []string{"ZONE=a DATADIR=x", "ZONE=A", "ZONE=b LEADER_REGION=ue"} {
-		shared := []string{"SOCKET_ADDRESS=" + addresses[i], "VIEW=" + strings.Join(addresses, ","), "REGION=eu"}
-		nodes = append(nodes, start(t, addresses[i], append(shared, strings.Fields(own)...)...))
+		c.start(t, i, strings.Fields(own)...)
 	}
 	want := []string{
 		`problem (misspelled-location): the zones "a"`, `problem (misspelled-location): LEADER_REGION is "ue"`,
 		"warning: the variable DATADIR is ignored, but resembles DATA_DIR (" + addresses[0] + ")",
 	}
-	for deadline := time.Now().Add(30 * time.Second); ; pause(100 * time.Millisecond) {
-		code, stdout, stderr := execute(t.Context(), nil, "status", addresses[0])
-		if code == exitFailed && strings.Count(stdout, "differ only in case") == 1 && containsAll(stdout, want) {
-			if strings.Contains(stdout, "To survive") {
-				t.Errorf("the advice is for another risk:\n%s", stdout)
-			}
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
-		}
+	output := wantStatus(t, addresses[0], exitFailed, want...)
+	if strings.Count(output, "differ only in case") != 1 || strings.Contains(output, "To survive") {
+		t.Errorf("want one line about the zones, and no advice for another risk:\n%s", output)
 	}
-	_, metrics, _, err := new(nodeClient).get(t.Context(), addresses[2], "/metrics", 10*time.Second)
-	if err != nil || !strings.Contains(string(metrics), `sequitur_problems{kind="misspelled-location"} 2`) {
-		t.Errorf("the metrics do not count both mistakes: %v\n%s", err, metrics)
-	}
-	nodes[0].terminate(t)
-	if log := nodes[0].stderr.String(); !strings.Contains(log, `"variable":"DATADIR"`) {
+	poll.Until(t, "the metrics count both mistakes", func() bool { return c.metrics(t, 2)[`sequitur_problems{kind="misspelled-location"}`] == 2 })
+	terminate(t, c.Nodes[0])
+	if log := c.Nodes[0].Log(); !strings.Contains(log, `"variable":"DATADIR"`) {
 		t.Errorf("the log lacks the misspelled variable:\n%s", log)
 	}
 }

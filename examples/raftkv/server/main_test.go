@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -21,6 +20,9 @@ import (
 
 	"github.com/sequitur-kv/sequitur/examples/raftkv"
 	"github.com/sequitur-kv/sequitur/examples/raftkv/model"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -41,7 +43,7 @@ type cluster struct {
 	t         *testing.T
 	dir       string
 	addresses []string // for peers, then for clients
-	processes [raftkv.Replicas]*exec.Cmd
+	processes [raftkv.Replicas]*nodeproc.Process
 	began     time.Time
 
 	mu       sync.Mutex
@@ -49,35 +51,17 @@ type cluster struct {
 	answered int
 }
 
-func freeAddresses(t *testing.T, count int) (addresses []string) {
-	for range count {
-		listener, err := net.Listen("tcp", "127.0.0.85:0") // outgoing connections take their ports at another address
-		if err != nil {
-			listener, err = net.Listen("tcp", "127.0.0.1:0")
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer listener.Close()
-		addresses = append(addresses, listener.Addr().String())
-	}
-	return addresses
-}
-
 func (c *cluster) start(i int) {
 	p := exec.CommandContext(c.t.Context(), os.Args[0], "-id", strconv.Itoa(i+1), "-dir", filepath.Join(c.dir, strconv.Itoa(i)),
 		"-peers", strings.Join(c.addresses[:raftkv.Replicas], ","), "-http", c.addresses[raftkv.Replicas+i])
 	p.Env, p.Stderr = append(os.Environ(), serverVariable+"=1"), c.t.Output()
-	if err := p.Start(); err != nil {
+	var err error
+	if c.processes[i], err = nodeproc.Start(p, nil); err != nil {
 		c.t.Fatal(err)
 	}
-	c.processes[i] = p
 }
 
-func (c *cluster) kill(i int) {
-	_ = c.processes[i].Process.Kill() // it may have exited
-	_ = c.processes[i].Wait()
-}
+func (c *cluster) kill(i int) { c.processes[i].Kill() }
 
 // call sends a request to a node, and adds it to the history unless it has certainly had no effect.
 func (c *cluster) call(client, node int, request raftkv.Message) (response raftkv.Message, ok bool) {
@@ -124,18 +108,14 @@ func (c *cluster) awaitProgress() {
 		defer c.mu.Unlock()
 		return c.answered
 	}
-	poll, deadline := time.Tick(10*time.Millisecond), time.Now().Add(time.Minute)
-	for want := answered() + 200; answered() < want; {
-		if now := <-poll; now.After(deadline) {
-			c.t.Fatal("the cluster has stopped responding")
-		}
-	}
+	want := answered() + 200
+	poll.Until(c.t, "the cluster responds", func() bool { return answered() >= want })
 }
 
 // TestProcesses kills each of three processes under load, and then all at once.
 func TestProcesses(t *testing.T) {
 	tier.Slow(t)
-	c := &cluster{t: t, dir: t.TempDir(), addresses: freeAddresses(t, 2*raftkv.Replicas), began: time.Now()}
+	c := &cluster{t: t, dir: t.TempDir(), addresses: ports.For(t, 2*raftkv.Replicas), began: time.Now()}
 	everyNode := func(do func(int)) {
 		for i := range raftkv.Replicas {
 			do(i)
@@ -163,17 +143,16 @@ func TestProcesses(t *testing.T) {
 	everyNode(c.start)
 	c.awaitProgress()
 	stopClients()
-	for begin, up := time.Now(), false; !up; time.Sleep(10 * time.Millisecond) { // a process that is starting cannot handle a signal
-		if _, up = c.call(0, 0, raftkv.Message{Op: raftkv.Get, Key: "k0"}); !up && time.Since(begin) > time.Minute {
-			t.Fatal("the first process does not respond")
-		}
-	}
+	poll.Until(t, "the first process responds", func() bool { // a process that is starting cannot handle a signal
+		_, ok := c.call(0, 0, raftkv.Message{Op: raftkv.Get, Key: "k0"})
+		return ok
+	})
 
 	t.Logf("%d requests, %d with a response", len(c.calls), c.answered)
 	if f := lab.Linearizable(model.Store)(&lab.History{Calls: c.calls, Clients: names, End: netsim.Time(time.Since(c.began))}); f != nil {
 		t.Error(f.Explanation)
 	}
-	if err := errors.Join(c.processes[0].Process.Signal(syscall.SIGTERM), c.processes[0].Wait()); err != nil {
+	if err := c.processes[0].Stop(syscall.SIGTERM); err != nil {
 		t.Errorf("a graceful shutdown: %v", err)
 	}
 }

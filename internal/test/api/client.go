@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // A Client sends requests to nodes, which are identified by their base URLs. Create one with NewClient.
@@ -82,20 +84,14 @@ func (c Client) MustSend(t *testing.T, url, method, path, body string, headerPai
 	return a
 }
 
-// PollUntil repeats a GET until accept returns true for the response. It fails the test after timeout.
-func (c Client) PollUntil(t *testing.T, timeout time.Duration, url, path string, accept func(Response) bool) {
+// PollUntil repeats a GET until accept returns true for the response. It fails the test after [poll.Timeout].
+func (c Client) PollUntil(t *testing.T, url, path string, accept func(Response) bool) {
 	t.Helper()
-	deadline, ticker := time.After(timeout), time.NewTicker(20*time.Millisecond)
-	defer ticker.Stop()
-	for {
+	poll.UntilNil(t, "GET "+url+path, func() error {
 		a, err := c.Send(url, http.MethodGet, path, "")
-		if err == nil && accept(a) {
-			return
+		if err == nil && !accept(a) {
+			return fmt.Errorf("it still returns %v", a)
 		}
-		select {
-		case <-ticker.C:
-		case <-deadline:
-			t.Fatalf("GET %s%s still returns %v (error: %v) after %v", url, path, a, err, timeout)
-		}
-	}
+		return err
+	})
 }

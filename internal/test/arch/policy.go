@@ -82,6 +82,7 @@ var (
 		"./internal/test/poll",
 		"./internal/test/faultnet",
 		"./internal/test/inproc",
+		"./internal/test/ports",
 		"./internal/test/tier",
 		"github.com/cockroachdb/datadriven",
 		"github.com/google/go-cmp/cmp/...",

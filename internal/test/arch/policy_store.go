@@ -81,7 +81,7 @@ var storePolicies = []packagePolicy{
 		packages: "./cmd/kvnode/...",
 		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
-		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
+		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
 	},
 	{packages: "./internal/auth"},
 	{

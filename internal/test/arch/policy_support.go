@@ -22,7 +22,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/timestamp"},
 	{packages: "./internal/base/logbuf"},
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
-	{packages: "./examples/raftkv/server", allow: []string{"./examples/raftkv", "./netsim/serve"}, testAllow: []string{"./examples/raftkv/model", "./netsim", "./netsim/lab"}},
+	{packages: "./examples/raftkv/server", allow: []string{"./examples/raftkv", "./netsim/serve"}, testAllow: []string{"./examples/raftkv/model", "./internal/test/nodeproc", "./netsim", "./netsim/lab"}},
 	{packages: "./examples/raftkv/model", allow: []string{"./examples/raftkv", porcupine}},
 	{packages: "./examples/raftkv", allow: []string{"./netsim", raft}, testAllow: []string{"./netsim/lab", "./netsim/netsimtest", "./examples/raftkv/..."}},
 	{packages: "./examples", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./examples"}},
@@ -37,7 +37,10 @@ var supportPolicies = []packagePolicy{
 		// responses, and client for YCSB, leases and the soak test. Only the module in bench/peers imports etcd and
 		// NATS.
 		packages: "./internal/tools/bench/...",
-		allow:    []string{"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/bench/suite", "./internal/tools/checkout", "./internal/base/words", router, "golang.org/x/sys/unix"},
+		allow: []string{
+			"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/bench/suite", "./internal/tools/checkout", "./internal/base/words",
+			"./internal/test/nodeproc", "./internal/test/poll", "./internal/test/ports", "./internal/test/relay", router, "golang.org/x/sys/unix",
+		},
 	},
 	{packages: "./internal/tools/stack", allow: []string{"./internal/tools/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
 	{packages: "./internal/tools/gosource"},
@@ -47,6 +50,7 @@ var supportPolicies = []packagePolicy{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
 		// receives.
 		packages:  "./internal/test/api",
+		allow:     []string{"./internal/test/poll"},
 		testAllow: []string{"./core/...", "./httpnode", "./internal/test/api", "./internal/kvsim/...", "./internal/recording"},
 	},
 	{
@@ -62,12 +66,15 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api", "./internal/test/transcript"}},
 	{
 		packages:  "./internal/test/browser",
-		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
+		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./internal/test/nodeproc", "./client/..."},
 	},
 	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
+	{packages: "./internal/test/nodeproc", allow: []string{"./internal/test/poll"}},
 	{packages: "./internal/test/poll"},
 	{packages: "./internal/test/faultnet"},
 	{packages: "./internal/test/inproc", allow: []string{"./internal/test/faultnet", "./internal/test/poll"}},
+	{packages: "./internal/test/ports"},
+	{packages: "./internal/test/relay"},
 	{packages: "./internal/test/tier"},
 }

@@ -13,10 +13,9 @@ import (
 	"sync"
 	"testing"
 	"time"
-)
 
-// timeout bounds the wait for each response from the browser and for each condition. It only detects hangs.
-const timeout = 2 * time.Minute
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+)
 
 // browser is a page in Chromium, driven by the DevTools protocol over a pair of
 // pipes: messages are JSON and end with a zero byte.
@@ -190,8 +189,8 @@ func (b *browser) call(method string, params map[string]any, result any) {
 		if err := json.Unmarshal(a.Result, result); err != nil {
 			b.t.Fatalf("%s: %v", method, err)
 		}
-	case <-time.After(timeout):
-		b.t.Fatalf("%s: no answer within %v", method, timeout)
+	case <-time.After(poll.Timeout):
+		b.t.Fatalf("%s: no answer within %v", method, poll.Timeout)
 	}
 }
 
@@ -219,11 +218,13 @@ func (b *browser) errorLog() string {
 // until waits for a condition in the page.
 func (b *browser) until(condition string) {
 	b.t.Helper()
-	for begin := time.Now(); !eval[bool](b, "!!("+condition+")"); time.Sleep(20 * time.Millisecond) {
-		if pageErrors := b.errorLog(); pageErrors != "" || time.Since(begin) > timeout {
-			b.t.Fatalf("after %v still not: %s\n%s", time.Since(begin), condition, pageErrors)
+	poll.Until(b.t, condition, func() bool {
+		holds := eval[bool](b, "!!("+condition+")")
+		if pageErrors := b.errorLog(); !holds && pageErrors != "" {
+			b.t.Fatalf("while waiting for %s:\n%s", condition, pageErrors)
 		}
-	}
+		return holds
+	})
 }
 
 // press presses and releases a key. A single character is also typed as text.
@@ -261,7 +262,7 @@ func (b *browser) click(at point) {
 // that lands elsewhere is suppressed and repeated.
 func (b *browser) clickOn(selector string) {
 	b.t.Helper()
-	for begin := time.Now(); time.Since(begin) < timeout; {
+	poll.UntilNil(b.t, "a click on "+selector, func() error {
 		eval[any](b, fmt.Sprintf(`globalThis.clickGuard = {
 			hit: false,
 			handleEvent(event) {
@@ -274,10 +275,10 @@ func (b *browser) clickOn(selector string) {
 		addEventListener("click", clickGuard, true)`, selector))
 		b.click(b.center(selector))
 		if eval[bool](b, `removeEventListener("click", clickGuard, true); clickGuard.hit`) {
-			return
+			return nil
 		}
-	}
-	b.t.Fatalf("no click reached %s within %v\n%s", selector, timeout, b.errorLog())
+		return fmt.Errorf("it has landed elsewhere\n%s", b.errorLog())
+	})
 }
 
 // center returns the center of an element.

@@ -3,36 +3,32 @@
 package browser
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 // site is three kvnode processes, and optionally a reverse proxy in front of them.
 type site struct {
+	nodeproc.Cluster
 	t       *testing.T
-	kvnode  string
 	dir     string
 	secured bool
-	first   int // the proxy's port; the nodes use the following ones
-	stops   [3]func()
+	front   string // the proxy's address
 }
-
-// sites counts the sites, so that no two try the same ports.
-var sites atomic.Int32
 
 func newSite(t *testing.T, kvnode string, secured bool) *site {
 	t.Parallel()                         // the test mostly waits
@@ -40,12 +36,14 @@ func newSite(t *testing.T, kvnode string, secured bool) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{t: t, kvnode: kvnode, dir: dir, secured: secured}
+	addresses := ports.For(t, 4)
+	s := &site{t: t, dir: dir, secured: secured, front: addresses[3]}
+	s.Cluster = nodeproc.Cluster{Program: kvnode, Addresses: addresses[:3], Data: filepath.Join(dir, "data")}
+	if secured {
+		s.Env = []string{"CERTS_DIR=" + filepath.Join(dir, "certs")}
+	}
 	t.Cleanup(func() { s.must(os.RemoveAll(dir)) })
 	s.must(os.Chmod(dir, 0o777))
-	for s.first == 0 || slices.ContainsFunc([]int{-1, 0, 1, 2}, s.listens) {
-		s.first = 9000 + 4*((os.Getpid()+int(sites.Add(1)))%250) // below the ephemeral port range
-	}
 	s.command("certs", "certs", "127.0.0.1")
 	s.write("site.pem", s.read("certs/tls.crt")+s.read("certs/tls.key"))
 	return s
@@ -70,56 +68,36 @@ func (s *site) write(name, text string) string {
 	return path
 }
 
-// address returns the address of a node, or of the proxy for -1.
-func (s *site) address(node int) string { return fmt.Sprint("127.0.0.1:", s.first+1+node) }
-
-func (s *site) listens(node int) bool {
-	listener, err := net.Listen("tcp", s.address(node))
-	if err == nil {
-		listener.Close()
-	}
-	return err != nil
-}
-
-func (s *site) prepare(program string, args ...string) *exec.Cmd {
-	command := exec.Command(program, args...)
-	if command.Dir = s.dir; s.secured {
-		command.Env = []string{"CERTS_DIR=certs"}
-	}
-	return command
-}
-
 // command runs a kvnode command and waits for it.
 func (s *site) command(args ...string) {
 	s.t.Helper()
-	if out, err := s.prepare(s.kvnode, args...).CombinedOutput(); err != nil {
+	command := exec.Command(s.Program, args...)
+	command.Dir, command.Env = s.dir, s.Env
+	if out, err := command.CombinedOutput(); err != nil {
 		s.t.Fatalf("kvnode %q: %v\n%s", args, err, out)
 	}
 }
 
-// serve starts a program. It is shut down gracefully by stop or when the test ends.
-func (s *site) serve(program string, args ...string) (stop func()) {
-	command, said := s.prepare(program, args...), new(strings.Builder)
-	command.Stderr, command.WaitDelay = said, time.Second
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM} // Apache signals its whole group
-	s.must(command.Start())
-	stop = sync.OnceFunc(func() {
-		_ = command.Process.Signal(syscall.SIGTERM) // fails only if it has already exited
-		if err := command.Wait(); s.t.Failed() {
-			s.t.Logf("%s: %v\n%.2000s", program, err, said)
-		}
+// serve starts a proxy.
+func (s *site) serve(program string, args ...string) {
+	command := exec.Command(program, args...)
+	command.Dir = s.dir
+	p, err := nodeproc.Start(command, func(command *exec.Cmd) error {
+		// Apache signals its whole group, and only SIGTERM also ends a proxy's workers.
+		command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+		return command.Start()
 	})
-	s.t.Cleanup(stop)
-	return stop
+	s.must(err)
+	s.stopAtEnd(p)
 }
 
-func (s *site) until(what string, is func() bool) {
-	s.t.Helper()
-	for begin := time.Now(); !is(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begin) > timeout {
-			s.t.Fatalf("waited in vain for %s", what)
+// stopAtEnd shuts a process down gracefully when the test ends.
+func (s *site) stopAtEnd(p *nodeproc.Process) {
+	s.t.Cleanup(func() {
+		if err := p.Stop(syscall.SIGTERM); s.t.Failed() {
+			s.t.Logf("a process has ended with the error %v:\n%.2000s", err, p.Log())
 		}
-	}
+	})
 }
 
 // tlsConfig returns a client configuration that trusts the site's CA.
@@ -131,8 +109,8 @@ func (s *site) tlsConfig() *tls.Config {
 
 func (s *site) untilReady(url string) {
 	s.t.Helper()
-	httpClient := http.Client{Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DisableKeepAlives: true}, Timeout: timeout}
-	s.until(url, func() bool {
+	httpClient := http.Client{Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DisableKeepAlives: true}, Timeout: poll.Timeout}
+	poll.Until(s.t, url, func() bool {
 		r, err := httpClient.Get(url + "/readyz")
 		return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 	})
@@ -140,12 +118,18 @@ func (s *site) untilReady(url string) {
 
 // start starts nodes, and waits until they are ready.
 func (s *site) start(nodes ...int) {
+	args := []string{"--shard-count", "1", "--stop-after", "200ms", "--log-level", "warn"}
 	for _, i := range nodes {
-		s.stops[i] = s.serve(s.kvnode, "--socket-address", s.address(i), "--view", s.address(0)+","+s.address(1)+","+s.address(2),
-			"--shard-count", "1", "--data-dir", fmt.Sprint("data/", i), "--stop-after", "200ms", "--log-level", "warn")
+		s.must(s.Start(context.Background(), i, nodeproc.Options{Args: args}))
+		s.stopAtEnd(s.Nodes[i])
 	}
+	s.must(s.WaitReady(s.t.Context(), nodes...))
+}
+
+// stop shuts nodes down gracefully.
+func (s *site) stop(nodes ...int) {
 	for _, i := range nodes {
-		s.untilReady("http://" + s.address(i))
+		s.must(s.Nodes[i].Stop(syscall.SIGTERM))
 	}
 }
 
@@ -154,8 +138,8 @@ func (s *site) proxy(program string) {
 	shipped := func(name string) string {
 		text, err := os.ReadFile("../../../deploy/proxies/" + name)
 		s.must(err)
-		return strings.NewReplacer("node1:8085", s.address(0), "node2:8085", s.address(1), "node3:8085", s.address(2),
-			"*:443", s.address(-1), ":443", s.address(-1), "443", s.address(-1), "/etc/sequitur", s.dir).Replace(string(text))
+		return strings.NewReplacer("node1:8085", s.Addresses[0], "node2:8085", s.Addresses[1], "node3:8085", s.Addresses[2],
+			"*:443", s.front, ":443", s.front, "443", s.front, "/etc/sequitur", s.dir).Replace(string(text))
 	}
 	switch program {
 	case "nginx":
@@ -170,7 +154,7 @@ func (s *site) proxy(program string) {
 	case "apache2":
 		site := shipped("apache.conf")
 		modules := regexp.MustCompile(`# Modules: (.*)`).FindStringSubmatch(site)[1]
-		text := "ServerName 127.0.0.1\nPidFile pid\nDefaultRuntimeDir .\nErrorLog log\nUser nobody\nGroup nogroup\nListen " + s.address(-1) + "\n"
+		text := "ServerName 127.0.0.1\nPidFile pid\nDefaultRuntimeDir .\nErrorLog log\nUser nobody\nGroup nogroup\nListen " + s.front + "\n"
 		for name := range strings.FieldsSeq("mpm_event authz_core cache cache_disk " + modules) {
 			text += fmt.Sprintf("LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", name)
 		}

@@ -21,6 +21,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 var tabCount = flag.Int("tabs", 20, "how many tabs TestTabs opens; more than six need HTTP/2")
@@ -32,11 +34,11 @@ func TestTabs(t *testing.T) {
 	t.Run("closed", func(t *testing.T) {
 		s := newSite(t, kvnode, true)
 		s.start(0, 1, 2)
-		useTabs(s, "https://"+s.address(0), strings.TrimSpace(s.read("certs/client-secret")))
+		useTabs(s, "https://"+s.Addresses[0], strings.TrimSpace(s.read("certs/client-secret")))
 	})
 	behindProxies(t, kvnode, func(s *site) {
 		s.start(0, 1, 2)
-		useTabs(s, "https://"+s.address(-1), "")
+		useTabs(s, "https://"+s.front, "")
 	})
 }
 
@@ -44,8 +46,8 @@ func TestTabs(t *testing.T) {
 func program(t *testing.T) string {
 	skipUnlessRequested(t)
 	kvnode := filepath.Join(t.TempDir(), "kvnode")
-	if out, err := exec.Command("go", "build", "-o", kvnode, "../../../cmd/kvnode").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if err := nodeproc.Build(kvnode); err != nil {
+		t.Fatal(err)
 	}
 	return kvnode
 }
@@ -99,7 +101,7 @@ func useTabs(s *site, url, secret string) {
 	for i := range tabs {
 		tabs[i] = b.newTab()
 		b.call("Page.navigate", map[string]any{"url": url + "/healthz"}, nil)
-		s.until("a page", func() bool {
+		poll.Until(s.t, "a page", func() bool {
 			return eval[bool](b, `location.protocol === "https:" && document.readyState === "complete"`)
 		})
 		eval[any](b, fmt.Sprintf("%s; secret = %q; follow()", page, secret))
@@ -107,7 +109,7 @@ func useTabs(s *site, url, secret string) {
 	inAll := func(condition string) {
 		s.t.Helper()
 		for _, b.session = range tabs {
-			s.until(condition, func() bool { return eval[bool](b, "wrong.length > 0 || "+condition) })
+			poll.Until(s.t, condition, func() bool { return eval[bool](b, "wrong.length > 0 || "+condition) })
 			if wrong := eval[[]string](b, "wrong"); len(wrong) > 0 {
 				s.t.Fatalf("before %s: %q", condition, wrong)
 			}
@@ -121,25 +123,24 @@ func useTabs(s *site, url, secret string) {
 		inAll(fmt.Sprintf("told === %d && read().then(() => true)", n))
 	}
 	count()
-	for i, stop := range s.stops {
-		if stop(); i > 0 || !s.secured { // otherwise the tabs' only node is down
+	for i := range s.Addresses {
+		s.stop(i)
+		if i > 0 || !s.secured { // otherwise the tabs' only node is down
 			count()
 		}
 		s.start(i)
 		count()
 	}
 
-	for i := range s.stops {
-		s.command("backup", s.address(i), fmt.Sprint("backup", i))
+	for i := range s.Addresses {
+		s.command("backup", s.Addresses[i], fmt.Sprint("backup", i))
 	}
-	for _, stop := range s.stops {
-		stop()
-	}
+	s.stop(0, 1, 2)
 	inAll("(failures = 0) === 0")
 	inAll("failures > 0") // each tab has sent a request while all nodes were down
-	s.must(os.RemoveAll(filepath.Join(s.dir, "data")))
-	for i := range s.stops {
-		s.command("restore", fmt.Sprint("backup", i), "--data-dir", fmt.Sprint("data/", i))
+	s.must(os.RemoveAll(s.Data))
+	for i := range s.Addresses {
+		s.command("restore", fmt.Sprint("backup", i), "--data-dir", s.DataDir(i))
 	}
 	s.start(0, 1, 2)
 	count()
@@ -150,8 +151,8 @@ func useTabs(s *site, url, secret string) {
 func TestProxiesWriteOnce(t *testing.T) {
 	behindProxies(t, program(t), func(s *site) {
 		var writes atomic.Int32
-		for i := range s.stops {
-			listener, err := net.Listen("tcp", s.address(i))
+		for i := range s.Addresses {
+			listener, err := net.Listen("tcp", s.Addresses[i])
 			s.must(err)
 			server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if _, err := io.ReadAll(r.Body); err == nil && r.Method != http.MethodGet {
@@ -165,9 +166,9 @@ func TestProxiesWriteOnce(t *testing.T) {
 		httpClient := http.Client{Transport: &http.Transport{TLSClientConfig: s.tlsConfig(), DisableKeepAlives: true}}
 		for _, method := range []string{"PUT", "DELETE"} {
 			for range 6 { // leave idle connections to the nodes
-				s.untilReady("https://" + s.address(-1))
+				s.untilReady("https://" + s.front)
 			}
-			r, err := http.NewRequest(method, "https://"+s.address(-1)+"/key-value-store/x", strings.NewReader(map[string]string{"PUT": "{}"}[method]))
+			r, err := http.NewRequest(method, "https://"+s.front+"/key-value-store/x", strings.NewReader(map[string]string{"PUT": "{}"}[method]))
 			s.must(err)
 			if answer, err := httpClient.Do(r); err == nil {
 				answer.Body.Close()

@@ -7,8 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"iter"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,22 +18,21 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 var only = flag.String("release", "", "with -write, record only the results of this `release`")
 
 // TestCommands runs the sessions in testdata/commands, and compares their results with each release's.
 func TestCommands(t *testing.T) {
-	// The ports are below those of package storetest and the ephemeral range, so that no other test takes one.
-	port := 10_000 + rand.IntN(1_500)
 	for _, s := range sessions(t) {
-		port = freePorts(t, port+portsPerSession)
 		t.Run(strings.TrimSuffix(filepath.Base(s.path), ".txt"), func(t *testing.T) {
+			port, _ := strconv.Atoi(ports.Of(ports.For(t, portsPerSession)[0])) // it consists of digits
 			if *write {
 				s.record(t, port)
 				return
 			}
-			bin, port := programs(t, ""), port
+			bin := programs(t, "")
 			t.Parallel()
 			for l, o := range s.run(t, release.Current, bin, today, port) {
 				if differences := l.compare(o.result); differences != nil {
@@ -169,20 +166,6 @@ func runShell(t *testing.T, dir, script string, env []string) string {
 func lastBytes(text string) string { return text[max(0, len(text)-1500):] }
 
 const portsPerSession = 9
-
-// freePorts returns the first of portsPerSession consecutive free ports, from first on.
-func freePorts(t *testing.T, first int) int {
-	t.Helper()
-	for port := first; port < first+portsPerSession; port++ {
-		listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
-		if err == nil {
-			listener.Close()
-		} else if first = port + 1; first > 30_000 {
-			t.Fatal(err)
-		}
-	}
-	return first
-}
 
 // TestCompare checks that a changed result is reported, unless it is an added field or a listed exception.
 func TestCompare(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 const seventh = nodes
@@ -32,11 +34,11 @@ func (c *cluster) administer(t *testing.T, url, method, path, body string, statu
 func testSeventh(t *testing.T, c *cluster) {
 	prefix, _, _ := strings.Cut(c.addresses[0], ".0.")
 	c.addresses = append(c.addresses, fmt.Sprintf("%s.0.%d:8085", prefix, seventh+2))
-	c.urls = append(c.urls, fmt.Sprintf("http://127.0.0.1:%d", freePort(t)))
+	c.urls = append(c.urls, "http://"+ports.For(t, 1)[0])
 	first, second := c.keys(t, c.urls[0], "seventh")
 	token := c.write(t, c.urls[1], second, "before it", c.write(t, c.urls[0], first, "before it", ""))
 	c.startWith(t, seventh, "-e", "VIEW="+strings.Join(c.addresses, ","))
-	c.PollUntil(t, waitTimeout, c.urls[0], api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
+	c.PollUntil(t, c.urls[0], api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
 	c.since = time.Now()
 	c.everyView(t, "the start of a seventh node")
 	c.read(t, c.urls[seventh], first, "before it", token)
@@ -121,24 +123,26 @@ func (c *cluster) total(t *testing.T, shards int) (total int) {
 func (c *cluster) keyCount(t *testing.T, shard int) float64 {
 	t.Helper()
 	path := fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard)
-	for begin := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		var counts []float64
+	var counts []float64
+	poll.UntilNil(t, fmt.Sprint("the key count of shard ", shard), func() error {
+		counts = nil
 		for _, url := range c.urls {
 			a := c.MustSend(t, url, "GET", path, "")
 			count, ok := a.Members["shard-id-key-count"].(float64)
 			if a.Status == 200 && ok && a.Members["message"] == "Key count of shard ID retrieved successfully" {
 				counts = append(counts, count)
-			} else if url == c.urls[0] || time.Since(begin) > waitTimeout {
+			} else if url == c.urls[0] {
 				t.Fatalf("key count of shard %d at %s: %v", shard, url, a)
+			} else {
+				return fmt.Errorf("%s returns %v", url, a)
 			}
 		}
-		if len(counts) == len(c.urls) && slices.Min(counts) == slices.Max(counts) {
-			return counts[0]
+		if slices.Min(counts) != slices.Max(counts) {
+			return fmt.Errorf("the nodes report %v", counts)
 		}
-		if time.Since(begin) > waitTimeout {
-			t.Fatalf("the key counts of shard %d still differ after %v: %v", shard, waitTimeout, counts)
-		}
-	}
+		return nil
+	})
+	return counts[0]
 }
 
 // testDeleted removes a running node from the cluster, adds it back, and removes it again after it has stopped.
@@ -149,7 +153,7 @@ func testDeleted(t *testing.T, c *cluster) {
 	c.since = time.Now()
 	c.everyView(t, "the deletion", seventh)
 	// The node learns of its removal asynchronously. /readyz does not show that, since it has other reasons to fail.
-	c.PollUntil(t, waitTimeout, c.urls[seventh], api.ViewPath, func(a api.Response) bool { return a.Status == 503 })
+	c.PollUntil(t, c.urls[seventh], api.ViewPath, func(a api.Response) bool { return a.Status == 503 })
 	api.RunCases(t, c.Client, c.urls[seventh:], nil, api.RemovedNodeCases())
 	for _, url := range c.urls[:seventh] {
 		c.read(t, url, first, "last words", token)
@@ -157,7 +161,7 @@ func testDeleted(t *testing.T, c *cluster) {
 	}
 	c.administer(t, c.urls[2], "PUT", api.ViewPath, c.member(seventh), 201, "Replica added successfully to the view")
 	c.since = time.Now()
-	c.PollUntil(t, viewTime, c.urls[seventh], "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	wantInTime(t, c.Client, time.Now(), c.urls[seventh], "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	c.everyView(t, "its addition")
 	c.read(t, c.urls[seventh], first, "last words", token)
 

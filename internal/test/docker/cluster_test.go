@@ -4,8 +4,6 @@ package docker
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 // nodes is the size of a cluster; its first half is shard 1.
@@ -36,31 +35,13 @@ func newCluster(t *testing.T) *cluster {
 	subnet := rig.network(t, "mynet")
 	for i := range nodes {
 		c.addresses = append(c.addresses, fmt.Sprintf("%s.0.%d:8085", subnet, i+2))
-		c.urls = append(c.urls, fmt.Sprintf("http://127.0.0.1:%d", freePort(t)))
+		c.urls = append(c.urls, "http://"+ports.For(t, 1)[0])
 	}
 	return c
 }
 
-// The tests publish ports below the ephemeral range. Otherwise the kernel could assign a port to another socket while
-// its container is not running.
-const firstPort, portCount = 7000, 1000
-
-// portOffset is the offset of the last port that freePort tried.
-var portOffset = rand.IntN(portCount)
-
-// freePort returns an unused port on the host, a different one on each call.
-func freePort(t *testing.T) int {
-	t.Helper()
-	for range portCount {
-		portOffset = (portOffset + 1) % portCount
-		if listener, err := net.Listen("tcp", ":"+strconv.Itoa(firstPort+portOffset)); err == nil {
-			listener.Close()
-			return firstPort + portOffset
-		}
-	}
-	t.Fatalf("no free port from %d to %d", firstPort, firstPort+portCount-1)
-	return 0
-}
+// reservePort returns a port of the host on which the test can publish that of a container.
+func reservePort(t *testing.T) string { return ports.Of(ports.For(t, 1)[0]) }
 
 // short returns the name of node i, counted from 0, without the prefix.
 func short(i int) string { return "node" + strconv.Itoa(i+1) }
@@ -97,17 +78,23 @@ func (c *cluster) view(without ...int) string {
 	return strings.Join(up, ",")
 }
 
-// waitTimeout bounds the wait for a condition that has no required time limit. It only detects hangs.
-const waitTimeout = time.Minute
-
 // viewTime is how long a change may take to appear in the view.
 const viewTime = 10 * time.Second
+
+// wantInTime waits until accept returns true for the response to a GET, and checks that this happens within viewTime.
+func wantInTime(t *testing.T, c api.Client, since time.Time, url, path string, accept func(api.Response) bool) {
+	t.Helper()
+	c.PollUntil(t, url, path, accept)
+	if took := time.Since(since); took > viewTime {
+		t.Errorf("GET %s%s was right after %v, want at most %v", url, path, took, viewTime)
+	}
+}
 
 // untilView waits until the view of the node at url has all nodes except the given ones.
 func (c *cluster) untilView(t *testing.T, url string, without ...int) {
 	t.Helper()
 	want := c.view(without...)
-	c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == want })
+	wantInTime(t, c.Client, time.Now(), url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == want })
 }
 
 // fault runs a Docker command that starts or ends a fault, and records when it returned. The command's own duration is

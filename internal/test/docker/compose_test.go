@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
@@ -32,9 +33,9 @@ func TestCompose(t *testing.T) {
 	variables := []string{"KV_IMAGE=" + rig.image, "DOCKER_BUILDKIT=0", "COMPOSE_DOCKER_CLI_BUILD=0"}
 	var urls []string
 	for i := range nodes {
-		port := freePort(t)
-		urls = append(urls, fmt.Sprintf("http://127.0.0.1:%d", port))
-		variables = append(variables, fmt.Sprintf("NODE%d_PORT=%d", i+1, port))
+		port := reservePort(t)
+		urls = append(urls, "http://127.0.0.1:"+port)
+		variables = append(variables, fmt.Sprintf("NODE%d_PORT=%s", i+1, port))
 	}
 	run := func(ctx context.Context, args ...string) (string, error) {
 		args = append(append(compose[1:len(compose):len(compose)], "--project-name", rig.prefix), args...)
@@ -67,7 +68,7 @@ func TestCompose(t *testing.T) {
 	const all = "node1:8085,node2:8085,node3:8085,node4:8085,node5:8085,node6:8085"
 	c := newClient(rig.ctx)
 	for _, url := range urls {
-		c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
+		c.PollUntil(t, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
 	}
 	put := c.MustSend(t, urls[0], "PUT", api.KeysPath+"greeting", `{"value":"hello","causal-metadata":""}`)
 	for _, url := range urls {
@@ -80,7 +81,7 @@ func TestCompose(t *testing.T) {
 	left := strings.Replace(all, "node3:8085,", "", 1)
 	for i, url := range urls {
 		if i != 2 {
-			c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == left })
+			wantInTime(t, c, time.Now(), url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == left })
 		}
 	}
 	put = c.MustSend(t, urls[1], "PUT", api.KeysPath+"greeting", `{"value":"hello again"}`, api.TokenHeader, put.Token())
@@ -91,7 +92,7 @@ func TestCompose(t *testing.T) {
 	must("stop")
 	must("start")
 	for _, url := range urls {
-		c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
+		c.PollUntil(t, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
 		if a := c.MustSend(t, url, "GET", api.KeysPath+"greeting", "", api.TokenHeader, put.Token()); a.Members["value"] != "hello again" {
 			t.Errorf("GET at %s after all were stopped: %v", url, a)
 		}

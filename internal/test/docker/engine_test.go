@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // engine is a Docker engine and the resources that the tests created on it.
@@ -43,7 +45,7 @@ func newEngine(ctx context.Context) (*engine, error) {
 	if _, err := exec.LookPath("docker"); err != nil {
 		return nil, errors.New("the program docker is not installed; these tests need it and an engine")
 	}
-	patience, cancel := context.WithTimeout(ctx, waitTimeout)
+	patience, cancel := context.WithTimeout(ctx, poll.Timeout)
 	defer cancel()
 	if _, err := command(patience, "docker", "version", "--format", "{{.Server.Version}}"); err != nil {
 		return nil, fmt.Errorf("no Docker engine answers; start one, or set DOCKER_HOST to where one listens: %w", err)

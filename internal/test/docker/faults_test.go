@@ -10,28 +10,15 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // testHealth waits for the first health check of every container.
 func testHealth(t *testing.T, c *cluster) {
 	for i := range c.urls {
-		eventually(t, waitTimeout, "healthy", func() string {
-			return c.docker(t, "inspect", "--format", "{{.State.Health.Status}}", c.node(i))
+		poll.Until(t, short(i)+" is healthy", func() bool {
+			return c.docker(t, "inspect", "--format", "{{.State.Health.Status}}", c.node(i)) == "healthy"
 		})
-	}
-}
-
-// eventually polls until look returns want.
-func eventually(t *testing.T, limit time.Duration, want string, look func() string) {
-	t.Helper()
-	deadline, ticker := time.After(limit), time.NewTicker(200*time.Millisecond)
-	defer ticker.Stop()
-	for got := look(); got != want; got = look() {
-		select {
-		case <-ticker.C:
-		case <-deadline:
-			t.Fatalf("it is still %q, not %q, after %v", got, want, limit)
-		}
 	}
 }
 
@@ -106,7 +93,7 @@ func testTwoSides(t *testing.T, c *cluster) {
 
 	c.fault(t, "network", "connect", "--ip", c.ip(cut), c.network, c.node(cut))
 	// A token for a write that only the isolated node has makes the others wait and fetch it.
-	c.PollUntil(t, viewTime, c.urls[3], api.ViewPath, func(a api.Response) bool { return strings.Contains(a.Text, c.addresses[cut]) })
+	wantInTime(t, c.Client, time.Now(), c.urls[3], api.ViewPath, func(a api.Response) bool { return strings.Contains(a.Text, c.addresses[cut]) })
 	c.read(t, c.urls[3], private, "of the lonely", lonely)
 	c.everyView(t, "the end of the cut")
 	union := ours + "," + theirs
@@ -142,7 +129,7 @@ const stopTime = 2 * time.Second
 // timestamps of the signal and the exit, because "docker wait" also waits until the container has been torn down.
 func (e *engine) stop(t *testing.T, name string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(e.ctx, waitTimeout)
+	ctx, cancel := context.WithTimeout(e.ctx, poll.Timeout)
 	defer cancel()
 	e.docker(t, "kill", "--signal=TERM", name)
 	code, err := command(ctx, "docker", "wait", name)
@@ -192,7 +179,7 @@ func testStopped(t *testing.T, c *cluster) {
 // wantBack checks that a node owns its shard again within viewTime of the last fault.
 func (c *cluster) wantBack(t *testing.T, i int, shard string) {
 	t.Helper()
-	c.PollUntil(t, viewTime-time.Since(c.since), c.urls[i], api.ShardsPath+"node-shard-id", func(a api.Response) bool { return a.Members["shard-id"] == shard })
+	wantInTime(t, c.Client, c.since, c.urls[i], api.ShardsPath+"node-shard-id", func(a api.Response) bool { return a.Members["shard-id"] == shard })
 	t.Logf("%s was back in shard %s after %.1f s", short(i), shard, time.Since(c.since).Seconds())
 }
 
@@ -235,7 +222,7 @@ func testAlone(t *testing.T, c *cluster) {
 	for _, method := range []string{"GET", "PUT", "DELETE"} {
 		// A node that waits for the shard is slow on every attempt, whereas a busy machine delays only some.
 		const limit, attempts = 100 * time.Millisecond, 20
-		fastest := waitTimeout
+		fastest := poll.Timeout
 		for i := 0; i < attempts && fastest > limit; i++ {
 			begin := time.Now()
 			a := c.MustSend(t, c.urls[0], method, api.KeysPath+second, `{"value":1}`)

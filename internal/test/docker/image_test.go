@@ -83,10 +83,10 @@ func TestFiles(t *testing.T) {
 // TestOneNode runs a container with default settings, no privileges, and a file system that is read-only except for
 // its data. It then kills and restarts the container.
 func TestOneNode(t *testing.T) {
-	port := strconv.Itoa(freePort(t))
+	port := reservePort(t)
 	rig.run(t, t, "one", "-p", port+":8085", "--read-only", "-v", "/data", "--cap-drop=ALL", "--security-opt=no-new-privileges", rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
-	c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
+	c.PollUntil(t, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
 	const key = api.KeysPath + "x"
 	api.RunCases(t, c, []string{url}, nil, []api.Case{
 		{Method: "PUT", Path: key, Body: `{"value":"1"}`, Status: 201, Want: api.AddedBody, Save: "a"},
@@ -100,14 +100,14 @@ func TestOneNode(t *testing.T) {
 	rig.docker(t, "exec", rig.name("one"), "/kvnode", "healthcheck")
 	rig.docker(t, "kill", rig.name("one"))
 	rig.docker(t, "start", rig.name("one"))
-	c.PollUntil(t, waitTimeout, url, key, func(a api.Response) bool { return a.Members["value"] == "1" })
+	c.PollUntil(t, url, key, func(a api.Response) bool { return a.Members["value"] == "1" })
 	rig.stop(t, rig.name("one"))
 }
 
 // TestSecuredNode checks that a secured container speaks HTTP/2, and passes its health check although its certificate
 // lacks its host name.
 func TestSecuredNode(t *testing.T) {
-	port := strconv.Itoa(freePort(t))
+	port := reservePort(t)
 	rig.run(t, t, "doors", "-v", "/doors", rig.image, "certs", "/doors", "127.0.0.1")
 	rig.docker(t, "wait", rig.name("doors"))
 	rig.run(t, t, "closed", "-p", port+":8085", "--volumes-from", rig.name("doors"), "-e", "CERTS_DIR=/doors", rig.image)
@@ -120,7 +120,7 @@ func TestSecuredNode(t *testing.T) {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, Protocols: new(http.Protocols)}
 	transport.Protocols.SetHTTP2(true)
 	defer transport.CloseIdleConnections()
-	api.NewClient(rig.ctx, transport).PollUntil(t, waitTimeout, "https://127.0.0.1:"+port, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+	api.NewClient(rig.ctx, transport).PollUntil(t, "https://127.0.0.1:"+port, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	rig.docker(t, "exec", rig.name("closed"), "/kvnode", "healthcheck")
 }
 
@@ -128,10 +128,10 @@ func TestSecuredNode(t *testing.T) {
 // then make room for new values.
 func TestFullDisk(t *testing.T) {
 	const room, reserve = 128 << 20, 48 << 20
-	port := strconv.Itoa(freePort(t))
+	port := reservePort(t)
 	rig.run(t, t, "full", "-p", port+":8085", "-e", fmt.Sprintf("MIN_FREE=%d", reserve), "--tmpfs", fmt.Sprintf("/data:size=%d,uid=%d,gid=%d", room, user, user), rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
-	c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
+	c.PollUntil(t, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
 	random := make([]byte, 48<<10) // the node would compress a regular value
 	_, _ = rand.Read(random)       // never fails
 	value := `{"value":"` + base64.StdEncoding.EncodeToString(random) + `"}`
@@ -161,7 +161,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatalf("deleting value %d of %d: %v %v", i, written, a, err)
 		}
 	}
-	c.PollUntil(t, waitTimeout, url, "/sequitur/status", func(a api.Response) bool { return a.Members["disk-full"] == false })
+	c.PollUntil(t, url, "/sequitur/status", func(a api.Response) bool { return a.Members["disk-full"] == false })
 	if a, err := c.Send(url, "PUT", path(0), value); err != nil || a.Status != 201 {
 		t.Errorf("a new value after the deletions: %v %v", a, err)
 	}

@@ -5,7 +5,6 @@ package docker
 import (
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,22 +12,23 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // TestLittleMemory fills a container limited to 96 MiB with small and large values, and kills it repeatedly. The node
 // must never be OOM-killed, and must serve reads and deletions throughout.
 func TestLittleMemory(t *testing.T) {
 	const memory, rounds, writers, roundTime = "96m", 3, 16, 4 * time.Second
-	port := strconv.Itoa(freePort(t))
+	port := reservePort(t)
 	rig.run(t, t, "little", "-p", port+":8085", "--memory", memory, "--memory-swap", memory, rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
 	var written, refused atomic.Int64
 	for round := range rounds {
-		c.PollUntil(t, waitTimeout, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
+		c.PollUntil(t, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 		end := time.Now().Add(roundTime)
 		// A slow machine needs longer to fill the memory, so a round continues until a write has been rejected.
 		writing := func() bool {
-			return time.Now().Before(end) || refused.Load() == 0 && time.Since(end) < waitTimeout
+			return time.Now().Before(end) || refused.Load() == 0 && time.Since(end) < poll.Timeout
 		}
 		var all sync.WaitGroup
 		for w := range writers {
@@ -66,7 +66,7 @@ func TestLittleMemory(t *testing.T) {
 		rig.docker(t, "kill", rig.name("little"))
 		rig.docker(t, "start", rig.name("little"))
 	}
-	c.PollUntil(t, waitTimeout, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
+	c.PollUntil(t, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 	t.Logf("%d values were taken, %d refused", written.Load(), refused.Load())
 	if refused.Load() == 0 {
 		t.Error("its memory was never full")

@@ -22,9 +22,9 @@ func TestReadme(t *testing.T) {
 	variables := []string{"KV_IMAGE=" + name, "COMPOSE_PROJECT_NAME=" + name}
 	replacements := []string{"docker compose", compose}
 	for i := range nodes {
-		port := freePort(t)
-		variables = append(variables, fmt.Sprintf("NODE%d_PORT=%d", i+1, port))
-		replacements = append(replacements, fmt.Sprintf("localhost:%d", 8081+i), fmt.Sprintf("localhost:%d", port))
+		port := reservePort(t)
+		variables = append(variables, fmt.Sprintf("NODE%d_PORT=%s", i+1, port))
+		replacements = append(replacements, fmt.Sprintf("localhost:%d", 8081+i), "localhost:"+port)
 	}
 	commands := slices.DeleteFunc(transcript.Read(t, filepath.Join(rig.root, "README.md")), func(c transcript.Command) bool {
 		return !strings.Contains(c.Section, "Docker")

@@ -40,7 +40,7 @@ func testForming(t *testing.T, c *cluster) {
 	}
 	sentence := "Cluster is forming: 4 of 6 nodes seen; missing " + strings.Join(c.addresses[first:], ", ")
 	for i := range first {
-		c.PollUntil(t, waitTimeout, c.urls[i], api.ViewPath, func(a api.Response) bool { return a.Members["error"] == sentence })
+		c.PollUntil(t, c.urls[i], api.ViewPath, func(a api.Response) bool { return a.Members["error"] == sentence })
 	}
 	api.RunCases(t, c.Client, c.urls[:1], nil, api.BeforeBootstrapCases(sentence))
 	begin := time.Now()
@@ -48,11 +48,11 @@ func testForming(t *testing.T, c *cluster) {
 		c.start(t, i)
 	}
 	for _, url := range c.urls {
-		c.PollUntil(t, waitTimeout, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
+		c.PollUntil(t, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
 	}
 	t.Logf("formed %.1f s after the last nodes were started", time.Since(begin).Seconds())
 	for _, url := range c.urls {
-		c.PollUntil(t, waitTimeout, url, "/readyz", func(a api.Response) bool { return a.Status == 200 })
+		c.PollUntil(t, url, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	}
 }
 
@@ -91,7 +91,7 @@ func testTokens(t *testing.T, c *cluster) {
 		path := fmt.Sprintf("%stoken-%d", api.KeysPath, i)
 		put := c.MustSend(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
 		for _, url := range c.urls {
-			c.PollUntil(t, waitTimeout, url, path, func(a api.Response) bool { return a.Status == 200 && a.Token() == put.Token() })
+			c.PollUntil(t, url, path, func(a api.Response) bool { return a.Status == 200 && a.Token() == put.Token() })
 			for _, body := range []string{`{}`, `{"causal-metadata":"` + put.Token() + `"}`} {
 				if got := c.MustSend(t, url, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at %s: token %q, the PUT's is %q", body, url, got.Token(), put.Token())
@@ -141,7 +141,7 @@ func testKeyCounts(t *testing.T, c *cluster) {
 			t.Errorf("%v of %d keys are in shard %d", n, keys, shard)
 		}
 		for _, url := range c.urls {
-			c.PollUntil(t, waitTimeout, url, fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard),
+			c.PollUntil(t, url, fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard),
 				func(a api.Response) bool { return a.Members["shard-id-key-count"] == before[shard]+written[shard] })
 		}
 	}

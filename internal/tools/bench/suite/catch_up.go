@@ -38,11 +38,9 @@ func measureReturn(sys *systemUnderTest) ([]float64, error) {
 		}
 		clients = append(clients, more...)
 	}
-	s.network.connect(regionLink)
-	if err := killProcess(s.nodes[far]); err != nil {
-		return nil, err
-	}
-	rate := writerShare * regionLink.rate / keys.sizeOfKeys(1e5, 1e5+1)
+	s.network.Connect(regionLink)
+	s.Nodes[far].Kill()
+	rate := writerShare * regionLink.Rate / keys.sizeOfKeys(1e5, 1e5+1)
 	var written atomic.Int64
 	load := newSessions(keys, clients, int(rate), os.Stderr)
 	load.start(func(i int, _ *rand.Rand) (bool, error) {
@@ -73,7 +71,7 @@ func measureReturn(sys *systemUnderTest) ([]float64, error) {
 	case sys.scale >= 1 && float64(total) < 0.9*due:
 		return nil, fmt.Errorf("the writers sent only %d of %.0f writes", total, due)
 	}
-	allowed := keys.sizeOfKeys(0, missed) / (regionLink.rate - keys.sizeOfKeys(missed, total)/took)
+	allowed := keys.sizeOfKeys(0, missed) / (regionLink.Rate - keys.sizeOfKeys(missed, total)/took)
 	slowest := func(from, to time.Duration) float64 {
 		return latenciesBetween(samples, from, to, true).quantile(0.99).Seconds() * 1000
 	}
@@ -106,7 +104,7 @@ func measureMemoryOfCatchUp(sys *systemUnderTest, count int) (extra float64, err
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = cmp.Or(err, s.stop()) }()
+	defer s.stop()
 	if err := s.overwriteWhileCut(keys, clients); err != nil {
 		return 0, err
 	}
@@ -119,7 +117,7 @@ func measureMemoryOfCatchUp(sys *systemUnderTest, count int) (extra float64, err
 	if err := runConcurrently(len(data), measureData); err != nil {
 		return 0, err
 	}
-	s.network.connect(regionLink)
+	s.network.Connect(regionLink)
 	var over atomic.Bool
 	sampled := make(chan error, 1)
 	go func() {

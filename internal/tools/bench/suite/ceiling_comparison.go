@@ -26,7 +26,7 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 	if err != nil {
 		return nil, err
 	}
-	node, err := dialLoadGenerator(s.addresses[0], o.connections, nil)
+	node, err := dialLoadGenerator(s.Addresses[0], o.connections, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 	for round := -1; round < o.rounds; round++ { // round -1 is the warm-up
 		for i := range results {
 			r := &results[i]
-			before, ceilingBefore := s.cpuTime(), cpuTimeOf(s.ceiling.Process.Pid)
+			before, ceilingBefore := s.cpuTime(), cpuTimeOf(s.ceiling.PID())
 			top, err := ceiling.measureRate(constant, o.roundTime)
 			if err != nil {
 				return nil, fmt.Errorf("cannot measure the trivial reference server: %w", err)
@@ -71,7 +71,7 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 					return nil, err
 				}
 			}
-			after, ceilingAfter := s.cpuTime(), cpuTimeOf(s.ceiling.Process.Pid)
+			after, ceilingAfter := s.cpuTime(), cpuTimeOf(s.ceiling.PID())
 			if round >= 0 {
 				r.count, r.cpu = r.count+rate, r.cpu+after-before
 				r.ceilingCount, r.ceilingCPU = r.ceilingCount+top, r.ceilingCPU+ceilingAfter-ceilingBefore

@@ -2,19 +2,18 @@ package suite
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 const (
@@ -26,43 +25,60 @@ const (
 // cluster is a set of running kvnode processes. It may also include a trivial HTTP server, whose throughput is the
 // reference for the nodes' throughput.
 type cluster struct {
-	ctx       context.Context // canceling it kills the processes
-	kvnode    string
-	env       []string // additional environment variables of the nodes
-	data      string   // data directory, or "" for in-memory nodes
-	record    string   // directory for recordings, or ""
-	addresses []string // addresses of the nodes
-	relays    []string // the addresses at which peers reach the nodes, if those differ
-	nodes     []*exec.Cmd
-	ceiling   *exec.Cmd // nil if not started
-	debug     string    // the first node's pprof address, or ""
-	client    http.Client
-	security  credentials
+	nodeproc.Cluster
+	ctx      context.Context   // canceling it kills the processes
+	record   string            // directory for recordings, or ""
+	ceiling  *nodeproc.Process // nil if not started
+	debug    string            // the first node's pprof address, or ""
+	client   http.Client
+	security credentials
+	releases []func() // of the reserved ports
 }
 
-// startCluster starts a cluster and waits until it serves.
-func startCluster(o options, nodes, shards int) (*cluster, error) {
-	addresses, err := freeAddresses(nodes + 1)
-	if err != nil {
-		return nil, err
+// newCluster returns a cluster that has no nodes yet.
+func newCluster(o options) *cluster {
+	s := &cluster{
+		Cluster:  nodeproc.Cluster{Program: o.kvnode, Env: append(os.Environ(), o.env...), Data: o.data},
+		ctx:      o.ctx,
+		record:   o.record,
+		security: o.security,
 	}
-	s := &cluster{ctx: o.ctx, kvnode: o.kvnode, env: o.env, data: o.data, record: o.record, security: o.security, addresses: addresses[:nodes]}
 	s.client.Timeout = time.Minute // some responses wait for a state transfer
 	if o.security.tlsConfig != nil {
 		s.client.Transport = &http.Transport{TLSClientConfig: o.security.tlsConfig}
 	}
+	return s
+}
+
+// reserveAddresses returns n addresses that stay reserved until the cluster stops.
+func (s *cluster) reserveAddresses(n int) ([]string, error) {
+	addresses, release, err := ports.Reserve(n)
+	if err == nil {
+		s.releases = append(s.releases, release)
+	}
+	return addresses, err
+}
+
+// startCluster starts a cluster and waits until it serves.
+func startCluster(o options, nodes, shards int) (*cluster, error) {
+	s := newCluster(o)
+	addresses, err := s.reserveAddresses(nodes + 1)
+	if err != nil {
+		return nil, err
+	}
+	s.Addresses = addresses[:nodes]
 	if o.profile != "" || o.heap {
 		s.debug = addresses[nodes]
 	}
-	for i := range nodes {
-		node, err := s.startNode(i, "--shard-count", fmt.Sprint(shards))
-		if err != nil {
-			return nil, errors.Join(err, s.stop())
-		}
-		s.nodes = append(s.nodes, node)
+	for i := 0; i < nodes && err == nil; i++ {
+		err = s.startNode(i, "--shard-count", fmt.Sprint(shards))
 	}
-	if err := s.waitUntilServing(s.addresses...); err != nil {
-		return nil, errors.Join(err, s.stop())
+	if err == nil {
+		err = s.waitUntilServing(s.Addresses...)
+	}
+	if err != nil {
+		s.stop()
+		return nil, err
 	}
 	return s, nil
 }
@@ -73,8 +89,8 @@ func withCluster(o options, nodes, shards int, fn func(*cluster) error) error {
 	if err != nil {
 		return err
 	}
-	err = fn(s)
-	return cmp.Or(s.stop(), err)
+	defer s.stop()
+	return fn(s)
 }
 
 // withPopulatedCluster is like withCluster, but before calling fn it connects clients to all nodes, writes o.keys keys,
@@ -84,7 +100,7 @@ func withPopulatedCluster(o options, nodes, shards int, fn func(*cluster, *keysp
 		var clients loadGenerator
 		defer clients.close()
 		for i := range keyClients {
-			c, err := connect(s.addresses[i%nodes], nil)
+			c, err := connect(s.Addresses[i%nodes], nil)
 			if err != nil {
 				return err
 			}
@@ -101,23 +117,9 @@ func withPopulatedCluster(o options, nodes, shards int, fn func(*cluster, *keysp
 	})
 }
 
-// startNode starts the process of the node at s.addresses[i], with args as additional arguments.
-func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
-	return startServerProcess(s.ctx, s.env, s.kvnode, s.nodeArgs(i, append(args, "--log-level", "error")...)...)
-}
-
-// nodeArgs appends the arguments of the node at s.addresses[i] to args.
-func (s *cluster) nodeArgs(i int, args ...string) []string {
-	view := s.addresses
-	if s.relays != nil {
-		view, args = s.relays, append(args, "--listen-address", s.addresses[i])
-	}
-	args = append(args, "--socket-address", view[i], "--view", strings.Join(view, ","))
-	if s.data == "" {
-		args = append(args, "--in-memory")
-	} else {
-		args = append(args, "--data-dir", s.dataDir(i))
-	}
+// startNode starts node i, with args as additional arguments.
+func (s *cluster) startNode(i int, args ...string) error {
+	args = append(args, "--log-level", "error")
 	if s.security.dir != "" {
 		args = append(args, "--doors", s.security.dir) // the older name of --certs-dir, which earlier releases also accept
 	}
@@ -127,15 +129,13 @@ func (s *cluster) nodeArgs(i int, args ...string) []string {
 	if i == 0 && s.debug != "" {
 		args = append(args, "--debug-address", s.debug)
 	}
-	return args
+	return s.Start(s.ctx, i, nodeproc.Options{Args: args, Log: os.Stderr})
 }
-
-func (s *cluster) dataDir(i int) string { return filepath.Join(s.data, fmt.Sprint(i)) }
 
 // startTrivialHTTPServer starts the trivial HTTP server whose throughput is the reference for the nodes' throughput,
 // and returns its address.
 func (s *cluster) startTrivialHTTPServer() (address string, err error) {
-	addresses, err := freeAddresses(1)
+	addresses, err := s.reserveAddresses(1)
 	if err != nil {
 		return "", err
 	}
@@ -143,32 +143,23 @@ func (s *cluster) startTrivialHTTPServer() (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if s.ceiling, err = startServerProcess(s.ctx, nil, self, ceilingCommand, addresses[0]); err != nil {
+	if s.ceiling, err = startServerProcess(s.ctx, "", self, ceilingCommand, addresses[0]); err != nil {
 		return "", err
 	}
 	return addresses[0], s.waitUntilServing(addresses[0])
 }
 
 // stop kills all processes of the cluster.
-func (s *cluster) stop() (err error) {
-	for _, p := range append(s.nodes, s.ceiling) {
-		if p != nil {
-			err = errors.Join(err, killProcess(p))
-		}
+func (s *cluster) stop() {
+	s.Kill()
+	if s.ceiling != nil {
+		s.ceiling.Kill()
 	}
 	s.client.CloseIdleConnections()
-	return err
-}
-
-// signalAndWait sends a signal to node i and waits for it to exit. A graceful shutdown must succeed.
-func (s *cluster) signalAndWait(i int, signal os.Signal) error {
-	if err := s.nodes[i].Process.Signal(signal); err != nil {
-		return err
+	for _, release := range s.releases {
+		release()
 	}
-	if err := s.nodes[i].Wait(); err != nil && signal != os.Kill {
-		return fmt.Errorf("stopping node %d: %w", i+1, err)
-	}
-	return nil
+	s.releases = nil
 }
 
 // waitUntilServing blocks until all addresses serve requests.
@@ -217,32 +208,4 @@ func (s *cluster) requestJSON(into any, method, address, path, body string) erro
 		return fmt.Errorf("%s %s at %s: %w", method, path, address, err)
 	}
 	return nil
-}
-
-// freeAddresses returns n unused addresses on 127.0.0.1.
-func freeAddresses(n int) ([]string, error) {
-	addresses, release, err := reserveAddresses(n)
-	if err == nil {
-		release()
-	}
-	return addresses, err
-}
-
-// reserveAddresses is like freeAddresses, but keeps the addresses in use until release is called.
-func reserveAddresses(n int) (addresses []string, release func(), err error) {
-	var listeners []net.Listener
-	release = func() {
-		for _, listener := range listeners {
-			listener.Close()
-		}
-	}
-	for range n {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			release()
-			return nil, nil, err
-		}
-		listeners, addresses = append(listeners, listener), append(addresses, listener.Addr().String())
-	}
-	return addresses, release, nil
 }

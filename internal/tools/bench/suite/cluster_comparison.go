@@ -45,7 +45,7 @@ func (p *clusterComparison) compareWorkloads(o options, w io.Writer) (missed boo
 		}
 	}
 	for i, s := range p.clusters { // dial only now, because nodes close idle connections
-		if p.clients[i], err = dialLoadGenerator(s.addresses[0], o.connections, s.security.tlsConfig); err != nil {
+		if p.clients[i], err = dialLoadGenerator(s.Addresses[0], o.connections, s.security.tlsConfig); err != nil {
 			return false, err
 		}
 		defer p.clients[i].close()

@@ -64,7 +64,7 @@ func (c compareAndSwapBench) setupSequitur(sys *systemUnderTest, counterAt func(
 		return nil, err
 	}
 	for i := range c.clients {
-		conn, err := sys.connect(s.addresses[i%replicas])
+		conn, err := sys.connect(s.Addresses[i%replicas])
 		if err != nil {
 			return nil, err
 		}

@@ -53,7 +53,7 @@ func (s *cluster) waitForConvergence() (time.Duration, error) {
 }
 
 // pollUntil calls done repeatedly until it returns true or an error, or timeout has passed. It returns the elapsed
-// time.
+// time. Its interval is short and constant, unlike that of package poll, because the wait is often part of a result.
 func pollUntil(timeout time.Duration, timeoutMessage string, done func() (bool, error)) (time.Duration, error) {
 	begin := time.Now()
 	for {
@@ -71,7 +71,7 @@ func pollUntil(timeout time.Duration, timeoutMessage string, done func() (bool, 
 
 func (s *cluster) hasConverged() (bool, error) {
 	have := make(map[string]map[string]uint64)
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses {
 		st, err := s.fetchStatus(address)
 		if err != nil {
 			return false, err

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // TestAdditionsAreExact tests a server that applies its first addition but responds with an error.
@@ -83,6 +85,6 @@ func TestTransfersMustBeMade(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		expect(t, b.verifyBalances(&cluster{ctx: e.ctx, addresses: []string{address}}), want)
+		expect(t, b.verifyBalances(&cluster{ctx: e.ctx, Cluster: nodeproc.Cluster{Addresses: []string{address}}}), want)
 	}
 }

@@ -3,19 +3,20 @@ package suite
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // cpuTime returns the CPU time that the nodes have used so far, or zero if the OS does not report it. On a shared
 // machine, CPU time varies less between runs than throughput does.
-func (s *cluster) cpuTime() time.Duration { return cpuTimeOfAll(s.nodes) }
+func (s *cluster) cpuTime() time.Duration { return cpuTimeOfAll(s.Nodes) }
 
-func cpuTimeOfAll(processes []*exec.Cmd) (used time.Duration) {
+func cpuTimeOfAll(processes []*nodeproc.Process) (used time.Duration) {
 	for _, p := range processes {
-		used += cpuTimeOf(p.Process.Pid)
+		used += cpuTimeOf(p.PID())
 	}
 	return used
 }
@@ -60,8 +61,8 @@ func (m memoryUsage) String() string {
 
 // memoryUsage returns the nodes' memory use, or zero if the OS does not report it.
 func (s *cluster) memoryUsage() (m memoryUsage) {
-	for i, p := range s.nodes {
-		now, peak := residentMemoryOf(p.Process.Pid)
+	for i, p := range s.Nodes {
+		now, peak := residentMemoryOf(p.PID())
 		m.most, m.peak = max(m.most, now), max(m.peak, peak)
 		if i == 0 || now < m.least {
 			m.least = now

@@ -32,7 +32,7 @@
 //	shard_scaling.go         processor time per request with 1 to 8 shards
 //	simulator.go             simulator seeds per second; simulated_programs.go measures ordinary programs in it
 //	memory_per_key.go        memory overhead per key
-//	relay.go                 links with delay and limited bandwidth; relayed_cluster.go runs nodes behind them
+//	relayed_cluster.go       nodes behind links with delay and limited bandwidth
 //	replacement.go           replacing a node in another region
 //	catch_up.go              time and memory for a node to catch up on missed writes
 //	restore_delay.go         how much a delay slows down a restore

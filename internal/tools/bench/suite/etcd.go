@@ -66,7 +66,7 @@ func (sys *systemUnderTest) startEtcd() ([]etcdConnection, error) {
 }
 
 func (sys *systemUnderTest) newEtcdMembers() (all []EtcdMember, err error) {
-	addresses, err := freeAddresses(2 * replicas)
+	addresses, err := sys.reserveAddresses(2 * replicas)
 	for pair := range slices.Chunk(addresses, 2) {
 		name := fmt.Sprint("etcd-", len(all))
 		all = append(all, EtcdMember{Name: name, Dir: filepath.Join(sys.scratch, name), ClientAddress: pair[0], PeerAddress: pair[1], AdvertisedPeerAddress: pair[1]})

@@ -18,30 +18,26 @@ const (
 // measureJoinAndRecovery measures how long a new node takes to join the cluster, to join a shard, and to recover from
 // data loss. It returns errTargetMissed if the recovery is too slow.
 func measureJoinAndRecovery(s *cluster, keys int, w io.Writer) error {
-	addresses, err := freeAddresses(1)
+	addresses, err := s.reserveAddresses(1)
 	if err != nil {
 		return err
 	}
-	i, address := len(s.addresses), addresses[0]
-	s.addresses = append(s.addresses, address)
-	node, err := s.startNode(i)
-	if err != nil {
+	i, address := len(s.Addresses), addresses[0]
+	s.Addresses = append(s.Addresses, address)
+	if err := s.startNode(i); err != nil {
 		return err
 	}
-	s.nodes = append(s.nodes, node)
-	joined, err := s.waitUntilClusterMember(s.addresses[0], address)
+	joined, err := s.waitUntilClusterMember(s.Addresses[0], address)
 	if err != nil {
 		return err
 	}
 	begin := time.Now()
-	if err := s.requestJSON(nil, http.MethodPut, s.addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
+	if err := s.requestJSON(nil, http.MethodPut, s.Addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
 		return err
 	}
 	added := time.Since(begin)
-	if err := killProcess(node); err != nil {
-		return err
-	}
-	if s.nodes[i], err = s.startNode(i); err != nil {
+	s.Nodes[i].Kill()
+	if err := s.startNode(i); err != nil {
 		return err
 	}
 	recovered, err := pollUntil(memberTimeout, "the node has not rejoined its shard", func() (bool, error) {

@@ -53,7 +53,7 @@ func startSequiturLocks(sys *systemUnderTest) (locks []lockFunc, victim int, err
 	ctx, cancel := context.WithTimeout(sys.ctx, sys.period+time.Minute)
 	sys.onCleanup(cancel)
 	for worker := range leaseWorkers {
-		store, err := client.New(client.Config{Nodes: nodes.addresses})
+		store, err := client.New(client.Config{Nodes: nodes.Addresses})
 		if err != nil {
 			return nil, 0, err
 		}
@@ -66,7 +66,7 @@ func startSequiturLocks(sys *systemUnderTest) (locks []lockFunc, victim int, err
 			return func() error { return lease.Release(ctx) }, err
 		})
 	}
-	for i, address := range nodes.addresses {
+	for i, address := range nodes.Addresses {
 		var status struct {
 			Leads bool `json:"shard-leader"`
 		}
@@ -124,7 +124,7 @@ func measureLock(o options, start func(*systemUnderTest) ([]lockFunc, int, error
 	err = runConcurrently(leaseWorkers+1, func(worker int) (err error) {
 		if worker == leaseWorkers {
 			time.Sleep(o.period / 2)
-			return sys.processes[victim].Process.Signal(os.Kill)
+			return sys.processes[victim].Signal(os.Kill)
 		}
 		for err == nil && time.Now().Before(end) {
 			err = r.takeTurn(worker, locks[worker])

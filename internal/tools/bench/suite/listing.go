@@ -119,7 +119,7 @@ func (s *cluster) listAllKeys(wantKeys int, afterPage func(last bool)) error {
 			Keys []string `json:"keys"`
 			Next string   `json:"next"`
 		}
-		if err := s.requestJSON(&page, http.MethodGet, s.addresses[0], next, ""); err != nil {
+		if err := s.requestJSON(&page, http.MethodGet, s.Addresses[0], next, ""); err != nil {
 			return err
 		}
 		for _, key := range page.Keys {

@@ -10,6 +10,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
 // stepKeys is the number of keys in the rows that measure the longest step.
@@ -29,14 +31,15 @@ func (w *stepWatch) follow(ctx context.Context, s *relayedCluster, i int) error 
 		return err
 	}
 	var response *http.Response
-	if _, err := pollUntil(startTimeout, "a node does not measure its steps", func() (bool, error) {
+	if err := waitUntilNil(ctx, func() error {
 		if response, err = http.DefaultClient.Do(request); err != nil { //nolint:bodyclose // closed below
-			return false, ctx.Err()
+			return err
 		}
 		if response.StatusCode != http.StatusOK { // an earlier watch may still be ending
-			return false, response.Body.Close()
+			response.Body.Close()
+			return fmt.Errorf("a node does not measure its steps: %s", response.Status)
 		}
-		return true, nil
+		return nil
 	}); err != nil {
 		return err
 	}
@@ -60,7 +63,7 @@ func (s *relayedCluster) longestStepDuring(name string, phase func() error) (flo
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	var w stepWatch
-	if err := runConcurrently(len(s.nodes), func(i int) error { return w.follow(ctx, s, i) }); err != nil {
+	if err := runConcurrently(len(s.Nodes), func(i int) error { return w.follow(ctx, s, i) }); err != nil {
 		return 0, err
 	}
 	begin := time.Now()
@@ -105,18 +108,18 @@ func measureTransferSteps(sys *systemUnderTest) (millis []float64, err error) {
 		prepare, run func() error
 	}{
 		{"catch-up", func() error { return s.overwriteWhileCut(keys, clients) }, func() error {
-			s.network.connect(linkShape{})
+			s.network.Connect(relay.Shape{})
 			return settle()
 		}},
 		{"replacement", func() error {
-			s.network.disconnect() // until its steps are measured
+			s.network.Disconnect() // until its steps are measured
 			return cmp.Or(s.wipe(far), s.start(far))
 		}, func() error {
-			s.network.connect(linkShape{})
+			s.network.Connect(relay.Shape{})
 			return settle()
 		}},
 		{"reshard", s.addUnassignedNode, func() error {
-			if err := s.requestJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", `{"shard-count":2}`); err != nil {
+			if err := s.requestJSON(nil, http.MethodPut, s.Addresses[0], shardPath+"reshard", `{"shard-count":2}`); err != nil {
 				return err
 			}
 			return settle() // the counts add up only when the surplus keys are gone
@@ -124,7 +127,7 @@ func measureTransferSteps(sys *systemUnderTest) (millis []float64, err error) {
 		{"restore", func() error {
 			file, err := s.backUpAndStop()
 			if err == nil {
-				s, err = sys.startRestore(file, linkShape{})
+				s, err = sys.startRestore(file, relay.Shape{})
 			}
 			return err
 		}, settle},
@@ -143,14 +146,14 @@ func measureTransferSteps(sys *systemUnderTest) (millis []float64, err error) {
 
 // addUnassignedNode starts another node, and waits until it has joined the cluster.
 func (s *relayedCluster) addUnassignedNode() error {
-	i := len(s.nodes)
+	i := len(s.Nodes)
 	if err := s.addNodes(0); err != nil {
 		return err
 	}
 	if err := s.start(i); err != nil {
 		return err
 	}
-	_, err := s.waitUntilClusterMember(s.addresses[0], s.relays[i])
+	_, err := s.waitUntilClusterMember(s.Addresses[0], s.Advertised[i])
 	return err
 }
 

@@ -26,7 +26,7 @@ func benchWatchers(o options, w io.Writer) error {
 
 func (p *clusterComparison) compareWithWatchers(o options, w io.Writer) error {
 	s := p.clusters[1]
-	watchers, err := dialLoadGenerator(s.addresses[0], o.keys, nil)
+	watchers, err := dialLoadGenerator(s.Addresses[0], o.keys, nil)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func writeWatchedKeys(stores [2]*cluster, watchers []*rawClient, ticks <-chan ti
 		}
 		k := i % len(watchers)
 		for _, s := range stores {
-			if err := s.requestJSON(nil, "PUT", s.addresses[0], keysPath+watchedKey(k)+"x", fmt.Sprintf(`{"value":%d}`, i)); err != nil {
+			if err := s.requestJSON(nil, "PUT", s.Addresses[0], keysPath+watchedKey(k)+"x", fmt.Sprintf(`{"value":%d}`, i)); err != nil {
 				return err
 			}
 		}

@@ -30,7 +30,7 @@ func measureSequiturHeapGrowth(sys *systemUnderTest) (float64, error) {
 		return 0, err
 	}
 	var clients []*rawClient
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses {
 		c, err := sys.connect(address)
 		if err != nil {
 			return 0, err

@@ -60,7 +60,7 @@ func (sys *systemUnderTest) startPeerServer(command string, config any) error {
 
 // startNATS starts a cluster, and returns a client once its bucket accepts writes.
 func (sys *systemUnderTest) startNATS() (client RecordClient, err error) {
-	addresses, err := freeAddresses(2 * replicas)
+	addresses, err := sys.reserveAddresses(2 * replicas)
 	if err != nil {
 		return nil, err
 	}

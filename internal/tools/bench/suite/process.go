@@ -10,22 +10,16 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
-// startServerProcess starts a server, which is killed when ctx is done. env holds additional environment variables.
-func startServerProcess(ctx context.Context, env []string, program string, args ...string) (*exec.Cmd, error) {
-	p := exec.CommandContext(ctx, program, args...)
-	p.Env, p.Stderr = append(os.Environ(), env...), os.Stderr
-	return p, p.Start()
-}
-
-func killProcess(p *exec.Cmd) error {
-	if p.Process == nil || p.ProcessState != nil {
-		return nil // never started, or already exited
-	}
-	err := p.Process.Kill()
-	_ = p.Wait() // the error only reports the kill
-	return err
+// startServerProcess starts a server in the directory dir, and discards its standard output. The server is killed when
+// ctx is done.
+func startServerProcess(ctx context.Context, dir, program string, args ...string) (*nodeproc.Process, error) {
+	c := exec.CommandContext(ctx, program, args...)
+	c.Dir, c.Stderr = dir, os.Stderr
+	return nodeproc.Start(c, nil)
 }
 
 // newInterruptibleCommand returns a command for a program that exits by itself, unlike a server. When ctx is done, the

@@ -56,7 +56,7 @@ func connectToSequiturQuorum(sys *systemUnderTest) (clients []quorumClient, err 
 		return nil, err
 	}
 	for i := range defaultClients {
-		conn, err := sys.connect(s.addresses[i%replicas])
+		conn, err := sys.connect(s.Addresses[i%replicas])
 		if err != nil {
 			return nil, err
 		}

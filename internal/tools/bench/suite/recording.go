@@ -25,7 +25,7 @@ func benchRecordingOverhead(o options, w io.Writer) error {
 	p := clusterComparison{description: "records its inputs", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecordingThroughput, minRecordingThroughput}}
 	return p.withClusters(o, recorded, func() error {
 		missed, err := p.compareWorkloads(o, w)
-		if err = cmp.Or(err, p.clusters[1].signalAndWait(0, syscall.SIGTERM)); err != nil {
+		if err = cmp.Or(err, p.clusters[1].Nodes[0].Stop(syscall.SIGTERM)); err != nil {
 			return err
 		}
 		slow, err := measureReplaySpeed(o.ctx, filepath.Join(recorded.record, "0"), w)

@@ -60,7 +60,7 @@ func (p redisPrimary) waitForReplicas() error {
 // startRedis starts a Redis process and returns a connection to it. If durable is set, Redis syncs each write to disk
 // before it responds.
 func (sys *systemUnderTest) startRedis(durable bool, args ...string) (c *rawClient, address string, err error) {
-	addresses, err := freeAddresses(1)
+	addresses, err := sys.reserveAddresses(1)
 	if err != nil {
 		return nil, "", err
 	}
@@ -77,12 +77,12 @@ func (sys *systemUnderTest) startRedis(durable bool, args ...string) (c *rawClie
 	if err := sys.startProcess(redisProgram, args...); err != nil {
 		return nil, "", err
 	}
-	_, err = pollUntil(startTimeout, "Redis is not responding", func() (bool, error) {
+	err = waitUntilNil(sys.ctx, func() (err error) {
 		if c, err = sys.connect(address); err != nil {
-			return false, sys.ctx.Err() // not listening yet
+			return err
 		}
 		c.readResponse = readRedisReply
-		return c.roundTripWithTimeout(encodeRedisCommand("PING")) == nil, nil
+		return c.roundTripWithTimeout(encodeRedisCommand("PING"))
 	})
 	return c, address, err
 }

@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
 // regionLink is the link to another region in the rows about state transfer.
-var regionLink = linkShape{roundTrip: 80 * time.Millisecond, rate: 100e6 / 8}
+var regionLink = relay.Shape{RoundTrip: 80 * time.Millisecond, Rate: 100e6 / 8}
 
 // transferTimeout limits each wait in the rows about state transfer, so that a transfer that never ends fails its row.
 const transferTimeout = 90 * time.Second
@@ -21,60 +24,62 @@ func (sys *systemUnderTest) scaled(keys int) int {
 }
 
 // newRelayNetwork returns a network that ends with the benchmark.
-func (sys *systemUnderTest) newRelayNetwork() *relayNetwork {
+func (sys *systemUnderTest) newRelayNetwork() *relay.Network {
 	ctx, cancel := context.WithCancel(sys.ctx)
 	sys.onCleanup(cancel)
-	return newRelayNetwork(ctx)
+	return relay.New(ctx)
 }
 
-// relayedCluster is a cluster whose nodes reach each other through a relayNetwork. Clients connect to them directly.
+// relayedCluster is a cluster whose nodes reach each other through a relay network. Clients connect to them directly.
 type relayedCluster struct {
 	*cluster
 	sys      *systemUnderTest
-	network  *relayNetwork
+	network  *relay.Network
 	profiles []string // the debug address of each node
 }
 
 // newRelayedCluster returns a cluster with one node at each of the given sites. It does not start them.
 func (sys *systemUnderTest) newRelayedCluster(durable bool, sites ...int) (s *relayedCluster, err error) {
-	s = &relayedCluster{cluster: &cluster{ctx: sys.ctx, kvnode: sys.kvnode, env: sys.env}, sys: sys, network: sys.newRelayNetwork()}
+	s = &relayedCluster{
+		cluster: newCluster(options{ctx: sys.ctx, kvnode: sys.kvnode, env: sys.env}),
+		sys:     sys,
+		network: sys.newRelayNetwork(),
+	}
 	s.client.Timeout = transferTimeout
 	if durable {
-		if s.data, err = os.MkdirTemp(sys.scratch, "cluster"); err != nil {
+		if s.Data, err = os.MkdirTemp(sys.scratch, "cluster"); err != nil {
 			return nil, err
 		}
 	}
-	sys.onCleanup(func() { _ = s.stop() }) // fails only if a process has already exited
+	sys.onCleanup(s.stop)
 	return s, s.addNodes(sites...)
 }
 
 // addNodes chooses the addresses of further nodes.
 func (s *relayedCluster) addNodes(sites ...int) error {
-	addresses, release, err := reserveAddresses(2 * len(sites))
+	addresses, err := s.reserveAddresses(2 * len(sites))
 	if err != nil {
 		return err
 	}
-	defer release() // only now, or a relay might take one of them
 	for i, site := range sites {
-		relay, err := s.network.addServer(addresses[2*i], site)
+		advertised, err := s.network.AddServer(addresses[2*i], site)
 		if err != nil {
 			return err
 		}
-		s.addresses, s.profiles = append(s.addresses, addresses[2*i]), append(s.profiles, addresses[2*i+1])
-		s.relays, s.nodes = append(s.relays, relay), append(s.nodes, nil)
+		s.Addresses, s.profiles = append(s.Addresses, addresses[2*i]), append(s.profiles, addresses[2*i+1])
+		s.Advertised = append(s.Advertised, advertised)
 	}
 	return nil
 }
 
 // start starts node i.
-func (s *relayedCluster) start(i int, args ...string) (err error) {
-	s.nodes[i], err = s.startNode(i, append(args, "--debug-address", s.profiles[i])...)
-	return err
+func (s *relayedCluster) start(i int, args ...string) error {
+	return s.startNode(i, append(args, "--debug-address", s.profiles[i])...)
 }
 
 // startAll starts all nodes as a new cluster.
 func (s *relayedCluster) startAll(shards int) error {
-	for i := range s.nodes {
+	for i := range s.Addresses {
 		if err := s.start(i, "--shard-count", fmt.Sprint(shards)); err != nil {
 			return err
 		}
@@ -107,37 +112,28 @@ func (sys *systemUnderTest) startPopulatedCluster(keys *keyspace, durable bool, 
 func (s *relayedCluster) connectClients(i int) (clients []*rawClient, err error) {
 	clients = make([]*rawClient, keyClients)
 	for n := 0; n < len(clients) && err == nil; n++ {
-		clients[n], err = s.sys.connect(s.addresses[i])
+		clients[n], err = s.sys.connect(s.Addresses[i])
 	}
 	return clients, err
 }
 
 // wipe kills node i and deletes its data.
 func (s *relayedCluster) wipe(i int) error {
-	if err := killProcess(s.nodes[i]); err != nil {
-		return err
-	}
-	return os.RemoveAll(s.dataDir(i))
+	s.Nodes[i].Kill()
+	return os.RemoveAll(s.DataDir(i))
 }
 
-// waitUntilNil calls check until it returns nil. After transferTimeout, it returns the last error.
+// waitUntilNil is [poll.Wait] with transferTimeout.
 func waitUntilNil(ctx context.Context, check func() error) error {
-	for begin := time.Now(); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return nil
-		}
-		if time.Since(begin) > transferTimeout {
-			return fmt.Errorf("after %v: %w", transferTimeout, err)
-		}
-	}
-	return ctx.Err()
+	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, fmt.Errorf("after %v", transferTimeout))
+	defer cancel()
+	return poll.Wait(ctx, check)
 }
 
 // readyStatus returns the status of node i, or an error unless that node is ready and serves a shard.
 func (s *relayedCluster) readyStatus(i int) (nodeStatus, error) {
-	st, err := s.fetchStatus(s.addresses[i])
-	if err == nil && (st.Unready != "" || !st.isServingShard(s.relays[i])) {
+	st, err := s.fetchStatus(s.Addresses[i])
+	if err == nil && (st.Unready != "" || !st.isServingShard(s.Advertised[i])) {
 		err = fmt.Errorf("node %d has %d keys, and is not ready to serve a shard: %s", i+1, st.Keys, st.Unready)
 	}
 	return st, err
@@ -147,7 +143,7 @@ func (s *relayedCluster) readyStatus(i int) (nodeStatus, error) {
 // hold the given number of keys.
 func (s *relayedCluster) waitForKeys(keys int) error {
 	return waitUntilNil(s.ctx, func() error {
-		for i := len(s.nodes) - 1; i >= 0; i-- { // the last node is usually the one that lags
+		for i := len(s.Nodes) - 1; i >= 0; i-- { // the last node is usually the one that lags
 			if _, err := s.readyStatus(i); err != nil {
 				return err
 			}
@@ -174,6 +170,6 @@ func (s *relayedCluster) checkValues(i int, keys *keyspace) error {
 
 // overwriteWhileCut overwrites all keys while the sites are cut off from each other.
 func (s *relayedCluster) overwriteWhileCut(keys *keyspace, clients []*rawClient) error {
-	s.network.disconnect()
+	s.network.Disconnect()
 	return keys.overwriteAllKeys(clients)
 }

@@ -21,7 +21,7 @@ func measureReplacement(sys *systemUnderTest) ([]float64, error) {
 		replace = replaceEtcdMember
 	}
 	took, err := replace(sys, keys)
-	return []float64{took.Seconds(), 100 * keys.sizeOfKeys(0, len(keys.writes)) / regionLink.rate / took.Seconds()}, err
+	return []float64{took.Seconds(), 100 * keys.sizeOfKeys(0, len(keys.writes)) / regionLink.Rate / took.Seconds()}, err
 }
 
 func replaceNode(sys *systemUnderTest, keys *keyspace) (time.Duration, error) {
@@ -33,7 +33,7 @@ func replaceNode(sys *systemUnderTest, keys *keyspace) (time.Duration, error) {
 	if err := s.wipe(far); err != nil {
 		return 0, err
 	}
-	s.network.connect(regionLink)
+	s.network.Connect(regionLink)
 	begin := time.Now()
 	if err := s.start(far); err != nil {
 		return 0, err
@@ -51,7 +51,7 @@ func replaceEtcdMember(sys *systemUnderTest, keys *keyspace) (time.Duration, err
 	all, err := sys.newEtcdMembers()
 	network := sys.newRelayNetwork()
 	for i := 0; i < len(all) && err == nil; i++ {
-		all[i].AdvertisedPeerAddress, err = network.addServer(all[i].PeerAddress, i/far)
+		all[i].AdvertisedPeerAddress, err = network.AddServer(all[i].PeerAddress, i/far)
 	}
 	if err != nil {
 		return 0, err
@@ -68,7 +68,7 @@ func replaceEtcdMember(sys *systemUnderTest, keys *keyspace) (time.Duration, err
 	if err := waitUntilNil(sys.ctx, func() error { return leader.AddMember(sys.ctx, all[far].AdvertisedPeerAddress) }); err != nil {
 		return 0, err
 	}
-	network.connect(regionLink)
+	network.Connect(regionLink)
 	all[far].Joins = true
 	begin := time.Now()
 	if err := sys.startEtcdMember(all, far); err != nil {

@@ -88,13 +88,13 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*rawClient,
 // reshard changes the number of shards and waits until resharding is complete. It returns two readings of the clock
 // now: when the response arrived, and when the cluster had finished the remaining background work.
 func (s *cluster) reshard(now func() time.Duration) (responded, settled time.Duration, err error) {
-	err = s.requestJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
+	err = s.requestJSON(nil, http.MethodPut, s.Addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
 	if responded = now(); err != nil {
 		return responded, 0, err
 	}
 	_, err = pollUntil(reshardTimeout, "the reshard has not finished", func() (bool, error) {
 		var progress struct{ Phase string }
-		err := s.requestJSON(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
+		err := s.requestJSON(&progress, http.MethodGet, s.Addresses[0], shardPath+"reshard", "")
 		return progress.Phase == "idle", err
 	})
 	return responded, now(), err
@@ -105,7 +105,7 @@ func (s *cluster) reshard(now func() time.Duration) (responded, settled time.Dur
 func (s *cluster) checkKeyCount(keys int) error {
 	held := make(map[string]uint64)
 	total := uint64(0)
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses {
 		st, err := s.fetchStatus(address)
 		if err != nil {
 			return err

@@ -44,44 +44,39 @@ func measureRestarts(o options, s *cluster, w io.Writer) error {
 
 // measureRestart kills the node, starts it again, and returns the time until it serves.
 func (s *cluster) measureRestart() (took time.Duration, err error) {
-	if err := killProcess(s.nodes[0]); err != nil {
-		return 0, err
-	}
+	s.Nodes[0].Kill()
 	begin := time.Now()
-	if s.nodes[0], err = s.startNode(0); err != nil {
+	if err := s.startNode(0); err != nil {
 		return 0, err
 	}
-	err = s.waitUntilServing(s.addresses[0])
+	err = s.waitUntilServing(s.Addresses[0])
 	return time.Since(begin), err
 }
 
 // measureBackupAndRestore times a backup of the node, its restoration to a new data directory, and the start of a new
 // cluster from that directory.
 func (s *cluster) measureBackupAndRestore(o options, w io.Writer) error {
-	file, dir := filepath.Join(s.data, "backup"), filepath.Join(s.data, "restored")
+	file, dir := filepath.Join(s.Data, "backup"), filepath.Join(s.Data, "restored")
 	begin := time.Now()
-	if err := runProgram(s.ctx, s.kvnode, "backup", s.addresses[0], file); err != nil {
+	if err := runProgram(s.ctx, s.Program, "backup", s.Addresses[0], file); err != nil {
 		return err
 	}
 	saved := time.Now()
-	if err := runProgram(s.ctx, s.kvnode, "restore", "--data-dir", dir, file); err != nil {
+	if err := runProgram(s.ctx, s.Program, "restore", "--data-dir", dir, file); err != nil {
 		return err
 	}
 	restored := time.Now()
-	if err := killProcess(s.nodes[0]); err != nil {
-		return err
-	}
-	own := s.dataDir(0)
+	s.Nodes[0].Kill()
+	own := s.DataDir(0)
 	if err := errors.Join(os.RemoveAll(own), os.Rename(dir, own)); err != nil {
 		return err
 	}
 	started := time.Now()
-	var err error
-	if s.nodes[0], err = s.startNode(0); err != nil {
+	if err := s.startNode(0); err != nil {
 		return err
 	}
 	if _, err := pollUntil(reshardTimeout, "the restored node is not ready", func() (bool, error) {
-		return s.requestJSON(nil, http.MethodGet, s.addresses[0], "/readyz", "") == nil, nil
+		return s.requestJSON(nil, http.MethodGet, s.Addresses[0], "/readyz", "") == nil, nil
 	}); err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"path/filepath"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
 // measureRestoreWithDelay restores one backup into two new clusters, without and with a delay between all nodes. It
@@ -23,12 +25,13 @@ func measureRestoreWithDelay(sys *systemUnderTest) ([]float64, error) {
 	}
 	var seconds []float64
 	for _, roundTrip := range []time.Duration{0, 150 * time.Millisecond} {
-		s, err := sys.startRestore(file, linkShape{roundTrip: roundTrip})
+		s, err := sys.startRestore(file, relay.Shape{RoundTrip: roundTrip})
 		if err != nil {
 			return nil, err
 		}
 		took, err := s.timeRestore(len(keys.writes))
-		if err = cmp.Or(err, s.stop()); err != nil {
+		s.stop()
+		if err != nil {
 			return nil, err
 		}
 		seconds = append(seconds, took.Seconds())
@@ -41,17 +44,18 @@ func (s *relayedCluster) backUpAndStop() (file string, err error) {
 	file = filepath.Join(s.sys.scratch, "backup")
 	ctx, cancel := context.WithTimeout(s.ctx, transferTimeout)
 	defer cancel()
-	return file, cmp.Or(runProgram(ctx, s.kvnode, "backup", "--cluster", s.addresses[0], file), s.stop())
+	defer s.stop()
+	return file, runProgram(ctx, s.Program, "backup", "--cluster", s.Addresses[0], file)
 }
 
 // startRestore starts a new cluster of two shards on four nodes at different sites. The first node holds the backup.
-func (sys *systemUnderTest) startRestore(file string, link linkShape) (*relayedCluster, error) {
+func (sys *systemUnderTest) startRestore(file string, link relay.Shape) (*relayedCluster, error) {
 	s, err := sys.newRelayedCluster(true, 0, 1, 2, 3)
 	if err != nil {
 		return nil, err
 	}
-	s.network.connect(link)
-	if err := runProgram(s.ctx, s.kvnode, "restore", "--data-dir", s.dataDir(0), file); err != nil {
+	s.network.Connect(link)
+	if err := runProgram(s.ctx, s.Program, "restore", "--data-dir", s.DataDir(0), file); err != nil {
 		return nil, err
 	}
 	return s, s.startAll(2)
@@ -60,7 +64,7 @@ func (sys *systemUnderTest) startRestore(file string, link linkShape) (*relayedC
 // timeRestore returns the time from the bootstrap of the cluster until all replicas have all keys.
 func (s *relayedCluster) timeRestore(keys int) (time.Duration, error) {
 	if err := waitUntilNil(s.ctx, func() error {
-		if st, err := s.fetchStatus(s.addresses[0]); st.Epoch == 0 {
+		if st, err := s.fetchStatus(s.Addresses[0]); st.Epoch == 0 {
 			return cmp.Or(err, errors.New("the cluster has not bootstrapped"))
 		}
 		return nil

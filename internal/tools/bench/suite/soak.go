@@ -44,14 +44,14 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 	if err != nil {
 		return err
 	}
-	defer func() { err = cmp.Or(c.stop(), err) }()
+	defer c.stop()
 	if err := c.bootstrap(cmp.Or(o.baseKvnode, o.kvnode)); err != nil {
 		return err
 	}
 	record := newSoakRecord(w)
 	fmt.Fprintf(w, "soak test with %d nodes in %d regions, %v apart, for %v from %s\n",
-		soakNodes, soakRegions, regionLink.roundTrip, o.period, record.begin.Format("15:04:05.000"))
-	for i, address := range c.relays {
+		soakNodes, soakRegions, regionLink.RoundTrip, o.period, record.begin.Format("15:04:05.000"))
+	for i, address := range c.Advertised {
 		fmt.Fprintf(w, "node %d is %s in %s\n", i+1, address, regionName(i%soakRegions))
 	}
 	load, err := newSoakLoad(ctx, c, record)

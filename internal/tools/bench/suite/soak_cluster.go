@@ -9,6 +9,10 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
 // The size of the cluster in the soak test. Reshards alternate between soakShards and one more, so every shard has at
@@ -19,14 +23,11 @@ const (
 	soakShards  = 2
 )
 
-// soakWaitTimeout limits each wait for the cluster in the soak test.
-const soakWaitTimeout = 2 * time.Minute
-
 // soakCluster is the cluster of the soak test. Node i is alone at site i of the network, in region i%soakRegions. Peers
 // and clients reach it through its relay, and the operator directly.
 type soakCluster struct {
 	*cluster
-	network    *relayNetwork
+	network    *relay.Network
 	logs       string // directory with a log file for each node
 	pids       [soakNodes]atomic.Int64
 	syncDelays [soakNodes]atomic.Int64 // added to each sync of a node, in nanoseconds
@@ -50,23 +51,19 @@ func regionName(region int) string { return fmt.Sprintf("region-%c", 'a'+region)
 
 // newSoakCluster returns a cluster that ends with ctx. It does not start the nodes.
 func newSoakCluster(ctx context.Context, data, logs string) (*soakCluster, error) {
-	addresses, release, err := reserveAddresses(soakNodes)
-	if err != nil {
+	c := &soakCluster{cluster: newCluster(options{ctx: ctx, data: data}), network: relay.New(ctx), logs: logs}
+	c.network.Connect(relay.Shape{RoundTrip: regionLink.RoundTrip, Regions: soakRegions})
+	var err error
+	if c.Addresses, err = c.reserveAddresses(soakNodes); err != nil {
 		return nil, err
 	}
-	defer release() // only now, or a relay might take one of them
-	c := &soakCluster{
-		cluster: &cluster{ctx: ctx, data: data, addresses: addresses, nodes: make([]*exec.Cmd, soakNodes)},
-		network: newRelayNetwork(ctx), logs: logs,
-	}
-	c.client.Timeout = time.Minute
-	c.network.connect(linkShape{roundTrip: regionLink.roundTrip, regions: soakRegions})
-	for i, address := range addresses {
-		relay, err := c.network.addServer(address, i)
+	for i, address := range c.Addresses {
+		advertised, err := c.network.AddServer(address, i)
 		if err != nil {
+			c.stop()
 			return nil, err
 		}
-		c.relays = append(c.relays, relay)
+		c.Advertised = append(c.Advertised, advertised)
 	}
 	return c, nil
 }
@@ -88,19 +85,22 @@ func (c *soakCluster) start(i int, kvnode string, args ...string) error {
 		return err
 	}
 	defer log.Close()
-	node := exec.CommandContext(c.ctx, kvnode, c.nodeArgs(i, append(args, "--region", regionName(i%soakRegions))...)...)
-	node.Stdout, node.Stderr = log, log
-	if err := startWithSyncDelay(node, &c.syncDelays[i]); err != nil {
+	err = c.Start(c.ctx, i, nodeproc.Options{
+		Program: kvnode,
+		Args:    append(args, "--region", regionName(i%soakRegions)),
+		Log:     log,
+		Launch:  func(node *exec.Cmd) error { return startWithSyncDelay(node, &c.syncDelays[i]) },
+	})
+	if err != nil {
 		return err
 	}
-	c.nodes[i] = node
-	c.pids[i].Store(int64(node.Process.Pid))
+	c.pids[i].Store(int64(c.Nodes[i].PID()))
 	return nil
 }
 
 // restart stops node i with a signal, and starts it with the program kvnode after downtime.
 func (c *soakCluster) restart(i int, signal os.Signal, downtime time.Duration, kvnode string) error {
-	if err := c.signalAndWait(i, signal); err != nil {
+	if err := c.Nodes[i].Stop(signal); err != nil {
 		return err
 	}
 	sleepUnlessDone(c.ctx, downtime)
@@ -108,22 +108,15 @@ func (c *soakCluster) restart(i int, signal os.Signal, downtime time.Duration, k
 }
 
 func (c *soakCluster) status(i int) (st soakStatus, err error) {
-	err = c.requestJSON(&st, http.MethodGet, c.addresses[i], "/sequitur/status", "")
+	err = c.requestJSON(&st, http.MethodGet, c.Addresses[i], "/sequitur/status", "")
 	return st, err
 }
 
-// waitFor calls check until it returns nil. After soakWaitTimeout, it returns the last error.
+// waitFor is [poll.Wait] with [poll.Timeout].
 func (c *soakCluster) waitFor(check func() error) error {
-	for begin := time.Now(); c.ctx.Err() == nil; sleepUnlessDone(c.ctx, 250*time.Millisecond) {
-		err := check()
-		if err == nil {
-			return nil
-		}
-		if time.Since(begin) > soakWaitTimeout {
-			return fmt.Errorf("after %v: %w", soakWaitTimeout, err)
-		}
-	}
-	return c.ctx.Err()
+	ctx, cancel := context.WithTimeoutCause(c.ctx, poll.Timeout, fmt.Errorf("after %v", poll.Timeout))
+	defer cancel()
+	return poll.Wait(ctx, check)
 }
 
 // waitForAll waits until check returns nil for the status of every node.

@@ -27,6 +27,7 @@ func startWithSyncDelay(c *exec.Cmd, delay *atomic.Int64) error {
 			return
 		}
 		go delaySyncs(listener, delay)
+		c.SysProcAttr = nil // a parent-death signal would arrive when this thread ends
 		started <- c.Start()
 	}()
 	return <-started

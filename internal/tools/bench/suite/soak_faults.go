@@ -132,12 +132,12 @@ func oneWayLinks(deaf, some bool) func(*soakOperator, int) (string, func() error
 			}
 		}
 		return details, func() error {
-			defer o.cluster.network.unblock()
+			defer o.cluster.network.Unblock()
 			for _, peer := range peers {
 				if deaf {
-					o.cluster.network.block(peer, i)
+					o.cluster.network.Block(peer, i)
 				} else {
-					o.cluster.network.block(i, peer)
+					o.cluster.network.Block(i, peer)
 				}
 			}
 			sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
@@ -161,7 +161,7 @@ func randomDowntime() time.Duration { return rand.N(6 * time.Second).Round(100 *
 func (o *soakOperator) freeze(i int) (string, func() error) {
 	downtime := randomDowntime()
 	return fmt.Sprintf(", for %v", downtime), func() error {
-		process := o.cluster.nodes[i].Process
+		process := o.cluster.Nodes[i]
 		if err := process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
@@ -182,19 +182,19 @@ func (o *soakOperator) restart(i int) error {
 // replace removes node i from the cluster's membership, and starts a node with an empty disk in its place.
 func (o *soakOperator) replace(i int) error {
 	c, other := o.cluster, (i+1)%soakNodes
-	if err := o.changeMembership(other, http.MethodDelete, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, c.relays[i])); err != nil {
+	if err := o.changeMembership(other, http.MethodDelete, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, c.Advertised[i])); err != nil {
 		return err
 	}
-	if err := c.signalAndWait(i, syscall.SIGTERM); err != nil {
+	if err := c.Nodes[i].Stop(syscall.SIGTERM); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(c.dataDir(i)); err != nil {
+	if err := os.RemoveAll(c.DataDir(i)); err != nil {
 		return err
 	}
 	if err := c.start(i, o.kvnode); err != nil {
 		return err
 	}
-	if _, err := c.waitUntilClusterMember(c.addresses[other], c.relays[i]); err != nil {
+	if _, err := c.waitUntilClusterMember(c.Addresses[other], c.Advertised[i]); err != nil {
 		return err
 	}
 	return o.requestReshard(other) // the new node has no shard yet
@@ -212,11 +212,11 @@ func (o *soakOperator) requestReshard(i int) error {
 
 // changeMembership sends a request to node i, and retries while the previous change is in progress.
 func (o *soakOperator) changeMembership(i int, method, path, body string) error {
-	return o.cluster.waitFor(func() error { return o.cluster.requestJSON(nil, method, o.cluster.addresses[i], path, body) })
+	return o.cluster.waitFor(func() error { return o.cluster.requestJSON(nil, method, o.cluster.Addresses[i], path, body) })
 }
 
 func (o *soakOperator) downloadBackup(i int) (err error) {
-	response, err := o.cluster.client.Get("http://" + o.cluster.addresses[i] + "/sequitur/backup")
+	response, err := o.cluster.client.Get("http://" + o.cluster.Addresses[i] + "/sequitur/backup")
 	if err != nil {
 		return err
 	}

@@ -52,9 +52,9 @@ func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord) (*soak
 		// The nodes ignore the secret. It tells the network where a connection comes from, so that the client can keep
 		// its own transport.
 		config := client.Config{Region: regionName(region), Secret: "client-in-" + regionName(region), OnFallback: record.reportFallback}
-		c.network.addClient(config.Secret, soakNodes+region)
+		c.network.AddClient(config.Secret, soakNodes+region)
 		for i := region; i < soakNodes; i += soakRegions {
-			config.Nodes = append(config.Nodes, c.relays[i])
+			config.Nodes = append(config.Nodes, c.Advertised[i])
 		}
 		store, err := client.New(config)
 		if err != nil {
@@ -164,13 +164,13 @@ func (l *soakLoad) checkFinalState(c *soakCluster, kvnode string) error {
 	}
 	l.counters.checkTotals(l.record, number)
 	l.accounts.checkBalances(l.record, number)
-	return runProgram(c.ctx, kvnode, "verify", c.addresses[0]) // compares all keys, and fails if any differ
+	return runProgram(c.ctx, kvnode, "verify", c.Addresses[0]) // compares all keys, and fails if any differ
 }
 
 // readAtAllNodes returns the value of a key, which is a string or a number, or nil if it does not exist. It reports a
 // violation unless all nodes return the same.
 func readAtAllNodes(c *cluster, record *soakRecord, key string) (first any) {
-	for i, address := range c.addresses {
+	for i, address := range c.Addresses {
 		var found struct{ Value any }
 		status, text, err := c.sendRequest(http.MethodGet, address, keysPath+key, "")
 		if err == nil && status != http.StatusNotFound && (status != http.StatusOK || json.Unmarshal(text, &found) != nil) {

@@ -36,7 +36,7 @@ func (s *soakRecord) sampleProcessMetrics(c *soakCluster) {
 		resident, _ := residentMemoryOf(pid)
 		memory = append(memory, float64(resident)/(1<<20))
 		descriptors = append(descriptors, float64(countOpenDescriptors(pid)))
-		disk = append(disk, float64(directorySize(c.dataDir(i)))/(1<<20))
+		disk = append(disk, float64(directorySize(c.DataDir(i)))/(1<<20))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -110,7 +110,7 @@ func TestSoakNoticesDifferentReplicas(t *testing.T) {
 	c, record := &cluster{ctx: t.Context()}, newSoakRecord(io.Discard)
 	for value := range 2 {
 		_, address := serve(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"value":%d}`, value) })
-		c.addresses = append(c.addresses, address)
+		c.Addresses = append(c.Addresses, address)
 	}
 	readAtAllNodes(c, record, "k")
 	expect(t, record.reportVerdict(nil), "is 0 at node 1, but 1 at node 2")

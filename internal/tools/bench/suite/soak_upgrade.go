@@ -13,10 +13,10 @@ func (o *soakOperator) upgrade(earlier string, period time.Duration) error {
 	c, pause := o.cluster, min(period/30, 2*time.Minute)
 	sleepUnlessDone(c.ctx, pause)
 	err := o.step("backup", "backup of the cluster before the upgrade", func() error {
-		if err := runProgram(c.ctx, earlier, "backup", "--cluster", c.addresses[0], filepath.Join(c.data, "backup")); err != nil {
+		if err := runProgram(c.ctx, earlier, "backup", "--cluster", c.Addresses[0], filepath.Join(c.Data, "backup")); err != nil {
 			return err
 		}
-		return c.waitFor(func() error { return runProgram(c.ctx, earlier, "status", c.addresses[0]) })
+		return c.waitFor(func() error { return runProgram(c.ctx, earlier, "status", c.Addresses[0]) })
 	})
 	if err != nil {
 		return err

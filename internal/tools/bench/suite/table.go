@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
 )
 
@@ -82,7 +83,7 @@ type systemUnderTest struct {
 	options   // with this system's own kvnode binary and scratch directory
 	column    systemColumn
 	tree      string // source directory, for colTree and colBase
-	processes []*exec.Cmd
+	processes []*nodeproc.Process
 	cluster   *cluster // nil for other systems
 	cleanups  []func()
 }
@@ -106,15 +107,23 @@ func (sys *systemUnderTest) useOwnDirectory(name string) error {
 	return err
 }
 
-// startProcess starts a process and discards its standard output.
+// reserveAddresses returns n addresses that stay reserved until the benchmark ends.
+func (sys *systemUnderTest) reserveAddresses(n int) ([]string, error) {
+	addresses, release, err := ports.Reserve(n)
+	if err == nil {
+		sys.onCleanup(release)
+	}
+	return addresses, err
+}
+
+// startProcess starts a server, which is killed when the benchmark ends.
 func (sys *systemUnderTest) startProcess(program string, args ...string) error {
-	p := exec.CommandContext(sys.ctx, program, args...)
-	p.Dir, p.Stderr = sys.scratch, os.Stderr
-	if err := p.Start(); err != nil {
+	p, err := startServerProcess(sys.ctx, sys.scratch, program, args...)
+	if err != nil {
 		return err
 	}
 	sys.processes = append(sys.processes, p)
-	sys.onCleanup(func() { _ = killProcess(p) }) // fails only if the process has already exited
+	sys.onCleanup(p.Kill)
 	return nil
 }
 
@@ -127,8 +136,8 @@ func (sys *systemUnderTest) startCluster(nodes, shards int, durable bool) (*clus
 	if err != nil {
 		return nil, err
 	}
-	sys.cluster, sys.processes = s, s.nodes
-	sys.onCleanup(func() { _ = s.stop() }) // fails only if a process has already exited
+	sys.cluster, sys.processes = s, s.Nodes
+	sys.onCleanup(s.stop)
 	return s, nil
 }
 

@@ -160,7 +160,7 @@ func TestInterrupt(t *testing.T) {
 	if err == nil || err.Error() != "interrupted" {
 		t.Errorf("the error is %v", err)
 	}
-	if len(started.processes) != 1 || started.processes[0].ProcessState == nil {
+	if len(started.processes) != 1 || !started.processes[0].HasExited() {
 		t.Error("the server has not ended")
 	}
 	if left, _ := os.ReadDir(temporary); slices.ContainsFunc(left, os.DirEntry.IsDir) {

@@ -21,7 +21,7 @@ func (b throughputBench) setup(sys *systemUnderTest) (roundFunc, error) {
 	switch sys.column {
 	case colCeiling:
 		s := &cluster{ctx: sys.ctx}
-		sys.onCleanup(func() { _ = s.stop() }) // fails only if the process has already exited
+		sys.onCleanup(s.stop)
 		address, err := s.startTrivialHTTPServer()
 		if err != nil {
 			return nil, err
@@ -69,9 +69,9 @@ func (b throughputBench) setupSequitur(sys *systemUnderTest) (roundFunc, error) 
 	}
 	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == b.workload })].requests
 	if !b.isWriteWorkload() {
-		return b.newRoundFunc(sys, s.addresses[0], requests, plainValue, nil)
+		return b.newRoundFunc(sys, s.Addresses[0], requests, plainValue, nil)
 	}
-	next, err := b.newRoundFunc(sys, s.addresses[0], requests, `"replaced":true`, nil)
+	next, err := b.newRoundFunc(sys, s.Addresses[0], requests, `"replaced":true`, nil)
 	return s.withReplicationCheck(next), err
 }
 
@@ -79,7 +79,7 @@ func (b throughputBench) setupSequitur(sys *systemUnderTest) (roundFunc, error) 
 // has applied at least as many writes during the round as were acknowledged to clients.
 func (s *cluster) withReplicationCheck(next roundFunc) roundFunc {
 	return func(length time.Duration) (roundResult, error) {
-		before, err := s.fetchStatus(s.addresses[0])
+		before, err := s.fetchStatus(s.Addresses[0])
 		if err != nil {
 			return roundResult{}, err
 		}
@@ -90,7 +90,7 @@ func (s *cluster) withReplicationCheck(next roundFunc) roundFunc {
 		if _, err := s.waitForConvergence(); err != nil {
 			return out, err
 		}
-		after, err := s.fetchStatus(s.addresses[0])
+		after, err := s.fetchStatus(s.Addresses[0])
 		if made := after.appliedWriteCount() - before.appliedWriteCount(); err == nil && made < uint64(out.done) {
 			err = fmt.Errorf("%d writes were acknowledged, but %d were applied", out.done, made)
 		}

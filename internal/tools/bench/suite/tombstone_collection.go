@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // The cluster size and the performance targets for the benchmark that deletes keys.
@@ -43,12 +46,19 @@ func measureTombstoneCollection(o options, s *cluster, clients []*rawClient, w i
 		return err
 	}
 	begin := time.Now()
-	left, err := s.countTombstones()
-	full, heapErr := s.liveHeapBytes()
-	for err = errors.Join(err, heapErr); err == nil && left > 0 && time.Since(begin) < 10*maxTombstoneCollectionTime; {
-		time.Sleep(50 * time.Millisecond)
-		left, err = s.countTombstones()
+	var left uint64
+	full, err := s.liveHeapBytes()
+	if err != nil {
+		return err
 	}
+	ctx, cancel := context.WithTimeout(s.ctx, 10*maxTombstoneCollectionTime)
+	defer cancel()
+	_ = poll.Wait(ctx, func() error { // the report includes what is left after a timeout
+		if left, err = s.countTombstones(); err == nil && left > 0 {
+			return errors.New("tombstones are left")
+		}
+		return nil
+	})
 	took := time.Since(begin)
 	after, heapErr := s.liveHeapBytes()
 	if err = errors.Join(err, heapErr); err != nil {
@@ -63,7 +73,7 @@ func measureTombstoneCollection(o options, s *cluster, clients []*rawClient, w i
 
 // countTombstones returns the total number of tombstones on all nodes.
 func (s *cluster) countTombstones() (n uint64, err error) {
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses {
 		st, err := s.fetchStatus(address)
 		if err != nil {
 			return 0, err

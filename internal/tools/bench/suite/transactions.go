@@ -41,7 +41,7 @@ func setupTransferBench(sys *systemUnderTest) (roundFunc, error) {
 		return nil, err
 	}
 	for i := range defaultClients {
-		conn, err := sys.connect(s.addresses[i%len(s.addresses)])
+		conn, err := sys.connect(s.Addresses[i%len(s.Addresses)])
 		if err != nil {
 			return nil, err
 		}
@@ -72,7 +72,7 @@ func (b *transferBench) createAccounts(s *cluster, accounts int) error {
 		var body struct {
 			Shard int `json:"shard-id,string"`
 		}
-		if err := s.requestJSON(&body, http.MethodPut, s.addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
+		if err := s.requestJSON(&body, http.MethodPut, s.Addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
 			return err
 		}
 		b.shards[body.Shard%2] = append(b.shards[body.Shard%2], a)
@@ -114,7 +114,7 @@ func (b *transferBench) tryRandomTransfer(p *idempotentWriter) (made bool, err e
 
 // verifyBalances lists the accounts on every node and checks their balances against the acknowledged transfers.
 func (b *transferBench) verifyBalances(s *cluster) error {
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses {
 		var page struct {
 			Entries []struct {
 				Key   string `json:"key"`

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // serve starts a fake server, and returns a system that can connect to it.
@@ -71,7 +73,7 @@ func TestAcknowledgedWritesMustBeApplied(t *testing.T) {
 		e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"have":{"1":%d,"2":50}}`, have.Load())
 		})
-		s := &cluster{ctx: e.ctx, addresses: []string{address}}
+		s := &cluster{ctx: e.ctx, Cluster: nodeproc.Cluster{Addresses: []string{address}}}
 		_, err := s.withReplicationCheck(func(time.Duration) (roundResult, error) {
 			have.Add(made)
 			return roundResult{done: 10}, nil

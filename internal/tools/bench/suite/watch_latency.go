@@ -110,7 +110,7 @@ func startSequiturWatch(sys *systemUnderTest) (writerAndWatcher, error) {
 	if err != nil {
 		return writerAndWatcher{}, err
 	}
-	return connectWriterAndWatcher(sys, s.addresses[0], s.addresses[1])
+	return connectWriterAndWatcher(sys, s.Addresses[0], s.Addresses[1])
 }
 
 func connectWriterAndWatcher(sys *systemUnderTest, writerAddress, watcherAddress string) (writerAndWatcher, error) {

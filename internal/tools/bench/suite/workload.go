@@ -32,7 +32,7 @@ const (
 
 // putThroughputTarget returns the throughput target for PUT, which is lower if writes wait for the disk.
 func (s *cluster) putThroughputTarget() float64 {
-	if s.data != "" {
+	if s.Data != "" {
 		return goalDurable
 	}
 	return goalPut
@@ -42,7 +42,7 @@ func (s *cluster) putThroughputTarget() float64 {
 func prepareWorkloads(s *cluster, keys int) ([]workload, error) {
 	own, other := make([]string, 0, keys), make([]string, 0, keys)
 	tokens := make(map[string]string)
-	home, err := s.fetchStatus(s.addresses[0])
+	home, err := s.fetchStatus(s.Addresses[0])
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func prepareWorkloads(s *cluster, keys int) ([]workload, error) {
 			Shard string `json:"shard-id"`
 			Token string `json:"causal-metadata"`
 		}
-		if err := s.requestJSON(&body, http.MethodPut, s.addresses[0], keysPath+key, putBody); err != nil {
+		if err := s.requestJSON(&body, http.MethodPut, s.Addresses[0], keysPath+key, putBody); err != nil {
 			return nil, err
 		}
 		list := &own

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // ycsbWorkload is one of YCSB's core workloads.
@@ -121,7 +121,7 @@ func sendAtRate(clients int, rate float64, length time.Duration, send func(clien
 
 // cpuTimeWhenIdle waits until the processes are nearly idle, but not much longer than timeout, and returns their
 // processor time before that. Work that a system defers thus counts for it, and does not slow down the next system.
-func cpuTimeWhenIdle(processes []*exec.Cmd, timeout time.Duration) time.Duration {
+func cpuTimeWhenIdle(processes []*nodeproc.Process, timeout time.Duration) time.Duration {
 	const longestInterval, idlePerProcess = 100 * time.Millisecond, 7 * time.Millisecond
 	used := cpuTimeOfAll(processes)
 	for begin := time.Now(); time.Since(begin) < timeout; {

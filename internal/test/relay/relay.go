@@ -1,4 +1,5 @@
-package suite
+// Package relay is a network with faults for servers that run in other processes.
+package relay
 
 import (
 	"bytes"
@@ -9,38 +10,40 @@ import (
 	"time"
 )
 
-// linkShape describes the links between sites. The zero value is a link without delay or limit.
-type linkShape struct {
-	roundTrip time.Duration
-	rate      float64 // bytes per second in each direction; 0 means unlimited
-	regions   int     // if positive, site i is in region i%regions, and links within a region have no delay
+// Shape describes the links between sites. The zero value is a link without delay or limit.
+type Shape struct {
+	RoundTrip time.Duration
+	Rate      float64 // bytes per second in each direction; 0 means unlimited
+	Regions   int     // if positive, site i is in region i%Regions, and links within a region have no delay
 }
 
 // linkBuffer is how much traffic a link queues. The rest waits in the senders' sockets.
 const linkBuffer = 30 * time.Millisecond
 
-// relayNetwork places servers at sites, and relays the connections between them on the loopback interface. All
+// Network places servers at sites, and relays the connections between them on the loopback interface. All
 // connections between two sites share one link. It adds no packet loss, and TCP's congestion window plays no part.
-type relayNetwork struct {
+type Network struct {
 	ctx context.Context // canceling it ends all connections
 
 	mu        sync.Mutex
-	shape     linkShape
+	shape     Shape
 	sites     map[string]int           // by the address of a relay, or the name of a client
 	busyUntil map[[2]int]time.Time     // by the sites of sender and receiver
-	blocked   map[[2]int]chan struct{} // by the sites that open and accept a connection; closed by unblock
+	blocked   map[[2]int]chan struct{} // by the sites that open and accept a connection; closed by Unblock
 	connected context.Context          // done while the sites are cut off from each other
 	cut       context.CancelFunc
+	refused   []byte
 }
 
-func newRelayNetwork(ctx context.Context) *relayNetwork {
-	n := &relayNetwork{ctx: ctx, sites: map[string]int{}, busyUntil: map[[2]int]time.Time{}, blocked: map[[2]int]chan struct{}{}}
-	n.connect(linkShape{})
+// New returns a network without faults, which ends with ctx.
+func New(ctx context.Context) *Network {
+	n := &Network{ctx: ctx, sites: map[string]int{}, busyUntil: map[[2]int]time.Time{}, blocked: map[[2]int]chan struct{}{}}
+	n.Connect(Shape{})
 	return n
 }
 
-// connect gives all links a shape, and repairs them if they are cut.
-func (n *relayNetwork) connect(shape linkShape) {
+// Connect gives all links a shape, and repairs them if they are cut.
+func (n *Network) Connect(shape Shape) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.shape = shape; n.connected == nil || n.connected.Err() != nil {
@@ -48,16 +51,16 @@ func (n *relayNetwork) connect(shape linkShape) {
 	}
 }
 
-// disconnect closes all connections between different sites, including new ones, until connect is called.
-func (n *relayNetwork) disconnect() {
+// Disconnect closes all connections between different sites, including new ones, until Connect is called.
+func (n *Network) Disconnect() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cut()
 }
 
-// block acts like a firewall that drops the packets of all connections that one site opens to another. Neither end gets
+// Block acts like a firewall that drops the packets of all connections that one site opens to another. Neither end gets
 // an error, and connections in the opposite direction keep working.
-func (n *relayNetwork) block(from, to int) {
+func (n *Network) Block(from, to int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if link := [2]int{from, to}; n.blocked[link] == nil {
@@ -65,9 +68,9 @@ func (n *relayNetwork) block(from, to int) {
 	}
 }
 
-// unblock ends all blocks. Connections that were open before a block deliver their data late, as TCP's retransmissions
+// Unblock ends all blocks. Connections that were open before a block deliver their data late, as TCP's retransmissions
 // would. Those that were opened during it are closed without delivering anything.
-func (n *relayNetwork) unblock() {
+func (n *Network) Unblock() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, ended := range n.blocked {
@@ -76,8 +79,21 @@ func (n *relayNetwork) unblock() {
 	clear(n.blocked)
 }
 
+// Refuse acts like a proxy that rejects some requests: it closes each connection between sites that carries text.
+func (n *Network) Refuse(text string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.refused = []byte(text)
+}
+
+func (n *Network) refuses(data []byte) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.refused) > 0 && bytes.Contains(data, n.refused)
+}
+
 // waitWhileBlocked waits until the connections from one site to another are not blocked, and reports whether they were.
-func (n *relayNetwork) waitWhileBlocked(from, to int) bool {
+func (n *Network) waitWhileBlocked(from, to int) bool {
 	n.mu.Lock()
 	ended := n.blocked[[2]int{from, to}]
 	n.mu.Unlock()
@@ -94,25 +110,28 @@ func (n *relayNetwork) waitWhileBlocked(from, to int) bool {
 // blockableConn is either end of a connection that the site from has opened to the site to.
 type blockableConn struct {
 	net.Conn
-	network  *relayNetwork
+	network  *Network
 	from, to int
 }
 
 func (c blockableConn) Write(data []byte) (int, error) {
 	c.network.waitWhileBlocked(c.from, c.to)
+	if c.network.refuses(data) {
+		return 0, net.ErrClosed
+	}
 	return c.Conn.Write(data)
 }
 
-// addClient places the clients at a site whose requests have a header that ends with name.
-func (n *relayNetwork) addClient(name string, site int) {
+// AddClient places the clients at a site whose requests have a header that ends with name.
+func (n *Network) AddClient(name string, site int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.sites[name] = site
 }
 
-// addServer starts a relay to the server at address. It returns the relay's address, which the server must advertise to
+// AddServer starts a relay to the server at address. It returns the relay's address, which the server must advertise to
 // its peers.
-func (n *relayNetwork) addServer(address string, site int) (string, error) {
+func (n *Network) AddServer(address string, site int) (string, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
@@ -135,7 +154,7 @@ func (n *relayNetwork) addServer(address string, site int) (string, error) {
 
 // route returns the sites of a connection to the relay at receiver, and a context that is done when the connection must
 // end. Both Sequitur and etcd name the sender's address in the first request header. Without one, it counts as local.
-func (n *relayNetwork) route(header []byte, receiver string) (from, to int, alive context.Context) {
+func (n *Network) route(header []byte, receiver string) (from, to int, alive context.Context) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if end := bytes.Index(header, []byte("\r\n\r\n")); end >= 0 {
@@ -150,7 +169,7 @@ func (n *relayNetwork) route(header []byte, receiver string) (from, to int, aliv
 	return to, to, n.ctx
 }
 
-func (n *relayNetwork) relay(client net.Conn, address string) {
+func (n *Network) relay(client net.Conn, address string) {
 	defer client.Close()
 	defer context.AfterFunc(n.ctx, func() { client.Close() })()
 	header := make([]byte, 4<<10)
@@ -183,7 +202,7 @@ func (n *relayNetwork) relay(client net.Conn, address string) {
 }
 
 // carry copies one direction of a connection, until reading ends and everything is delivered.
-func (n *relayNetwork) carry(w io.WriteCloser, r io.Reader, from, to int) {
+func (n *Network) carry(w io.WriteCloser, r io.Reader, from, to int) {
 	if from == to {
 		_, _ = io.Copy(w, r) // the servers notice a broken connection
 		return
@@ -214,19 +233,19 @@ func (n *relayNetwork) carry(w io.WriteCloser, r io.Reader, from, to int) {
 }
 
 // reserve queues size bytes for a link, and returns when the last of them is sent and when it arrives.
-func (n *relayNetwork) reserve(from, to, size int) (sent, arrival time.Time) {
+func (n *Network) reserve(from, to, size int) (sent, arrival time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	link := [2]int{from, to}
 	if sent = time.Now(); n.busyUntil[link].After(sent) {
 		sent = n.busyUntil[link]
 	}
-	if n.shape.rate > 0 {
-		sent = sent.Add(time.Duration(float64(size) / n.shape.rate * float64(time.Second)))
+	if n.shape.Rate > 0 {
+		sent = sent.Add(time.Duration(float64(size) / n.shape.Rate * float64(time.Second)))
 	}
 	n.busyUntil[link] = sent
-	if regions := n.shape.regions; regions > 0 && from%regions == to%regions {
+	if regions := n.shape.Regions; regions > 0 && from%regions == to%regions {
 		return sent, sent
 	}
-	return sent, sent.Add(n.shape.roundTrip / 2)
+	return sent, sent.Add(n.shape.RoundTrip / 2)
 }
