@@ -72,7 +72,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
 	{packages: "./internal/test/nodeproc", allow: []string{"./internal/test/poll"}},
 	{packages: "./internal/test/poll"},
-	{packages: "./internal/test/faultnet"},
+	{packages: "./internal/test/faultnet", allow: []string{"./internal/test/ports"}},
 	{packages: "./internal/test/inproc", allow: []string{"./internal/test/faultnet", "./internal/test/poll"}},
 	{packages: "./internal/test/ports"},
 	{packages: "./internal/test/relay"},

@@ -4,19 +4,14 @@ import (
 	"context"
 	"net"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
 
 // loopback is a medium of TCP connections.
 type loopback struct{ t testing.TB }
 
-func (l loopback) newAddress() string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
-}
+func (l loopback) newAddress() string { return ports.For(l.t, 1)[0] }
 
 func (loopback) listen(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 

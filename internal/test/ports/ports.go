@@ -13,9 +13,9 @@ import (
 	"testing"
 )
 
-// The ports are below the ephemeral range, and apart from those in which kvnode demo and package storetest search by
-// listening. A reservation would not stop that search.
-const firstPort, portCount = 10_000, 2000
+// The ports are below the ephemeral range, and apart from those in which kvnode demo searches by listening. A
+// reservation would not stop that search.
+const firstPort, portCount = 10_000, 10_000
 
 // Reserve reserves n consecutive ports until release is called, and returns their addresses on 127.0.0.1. The addresses
 // have the same length, so they are also sorted as strings.
