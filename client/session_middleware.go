@@ -35,15 +35,39 @@ func sessionHandler(next http.Handler, useCookies bool) http.Handler {
 			if seen := SessionState(ctx); seen != "" {
 				w.Header().Set(tokenHeader, seen)
 			}
-			w.Header().Add("Vary", tokenHeader) // a cached response is valid only for this session state
+			addVary(w.Header(), tokenHeader) // a cached response is valid only for this session state
 			if useCookies {
-				w.Header().Add("Vary", "Cookie")
+				addVary(w.Header(), "Cookie")
 				cookie.ReplaceTokens(w.Header(), r, splitTokens(SessionState(ctx)), cookieTokens)
 			}
 		}}
 		defer p.setHeadersOnce()
 		next.ServeHTTP(p, r.WithContext(ctx))
 	})
+}
+
+// addVary adds a field name to the Vary header, and merges all its lines into one, because some caches obey only the
+// last line. For the same caches, "*" must stand alone.
+func addVary(header http.Header, name string) {
+	var lines []string
+	for key, values := range header {
+		if strings.EqualFold(key, "Vary") { // a handler can bypass the canonical spelling
+			lines = append(lines, values...)
+			delete(header, key)
+		}
+	}
+	var names []string
+	for field := range strings.SplitSeq(strings.Join(append(lines, name), ","), ",") {
+		field = strings.TrimSpace(field)
+		listed := slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, field) })
+		if field != "" && !listed {
+			names = append(names, field)
+		}
+	}
+	if slices.Contains(names, "*") {
+		names = []string{"*"}
+	}
+	header.Set("Vary", strings.Join(names, ", "))
 }
 
 // sessionWriter is a ResponseWriter that adds the session's headers just before the response begins.

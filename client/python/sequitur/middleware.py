@@ -36,7 +36,7 @@ def wsgi(app: _WSGIApp, store: Store, *, cookies: bool = False) -> _WSGIApp:
         environ[SESSION] = exchange.session
 
         def start(status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Any:
-            return start_response(status, [*headers, *exchange.response_headers()], exc_info)
+            return start_response(status, exchange.response_headers(headers), exc_info)
 
         return app(environ, start)
 
@@ -54,8 +54,10 @@ def asgi(app: _ASGIApp, store: Store | AsyncStore, *, cookies: bool = False) -> 
 
         async def send_with_session(message: _Message) -> None:
             if message["type"] == "http.response.start":
-                added = [(name.lower().encode(), value.encode()) for name, value in exchange.response_headers()]
-                message = {**message, "headers": [*message.get("headers", ()), *added]}
+                own = [(name.decode("latin-1"), value.decode("latin-1")) for name, value in message.get("headers", ())]
+                headers = [(name.encode("latin-1").lower(), value.encode("latin-1"))
+                           for name, value in exchange.response_headers(own)]
+                message = {**message, "headers": headers}
             await send(message)
 
         await app({**scope, SESSION: exchange.session}, receive, send_with_session)
@@ -72,15 +74,31 @@ class _Exchange:
         self._secure = (header("X-Forwarded-Proto").partition(",")[0] or scheme).strip().lower() == "https"
         self.session = store.session(",".join([header(TOKEN_HEADER), *self._sent]))
 
-    def response_headers(self) -> list[tuple[str, str]]:
+    def response_headers(self, own: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
+        """Return the application's own headers together with the session's."""
         seen = self.session.seen
-        headers = [("Vary", TOKEN_HEADER)]  # a cached response is valid only for this session state
+        headers = list(own)
         if seen:
             headers.append((TOKEN_HEADER, seen))
         if self._cookies:
             cookies = replace_tokens(seen.split(",") if seen else [], self._sent, self._secure)
-            headers += [("Vary", "Cookie"), *(("Set-Cookie", cookie) for cookie in cookies)]
-        return headers
+            headers += [("Set-Cookie", cookie) for cookie in cookies]
+        # A cached response is valid only for this session state.
+        return _with_vary(headers, [TOKEN_HEADER, "Cookie"] if self._cookies else [TOKEN_HEADER])
+
+
+def _with_vary(headers: list[tuple[str, str]], added: list[str]) -> list[tuple[str, str]]:
+    """Add field names to the Vary header, and merge all its lines into one.
+
+    Some caches obey only the last line, and recognize "*" only if it stands alone.
+    """
+    lines = [value for name, value in headers if name.lower() == "vary"]
+    others = [(name, value) for name, value in headers if name.lower() != "vary"]
+    names: dict[str, str] = {}  # by their spelling in lower case
+    for field in ",".join([*lines, *added]).split(","):
+        if name := field.strip():
+            names.setdefault(name.lower(), name)
+    return [*others, ("Vary", "*" if "*" in names else ", ".join(names.values()))]
 
 
 class SessionHandler(BaseHandler):

@@ -41,16 +41,29 @@ class ServedSession {
   }
 
   /** Adds the session to the headers of a response, and keeps the handler's own. */
-  respond(headers: Pick<Headers, "set" | "append">): void {
+  respond(headers: Pick<Headers, "get" | "set" | "append">): void {
     const { seen } = this.store;
     if (seen) headers.set(TOKEN_HEADER, seen);
-    headers.append("Vary", TOKEN_HEADER); // a cached response is valid only for this session state
+    const varies = this.#cookieTokens ? [TOKEN_HEADER, "Cookie"] : [TOKEN_HEADER];
+    headers.set("Vary", mergeVary(headers.get("Vary") ?? "", varies)); // a cached response is only for this session
     if (!this.#cookieTokens) return;
-    headers.append("Vary", "Cookie");
     for (const cookie of replaceCookies(seen ? seen.split(",") : [], this.#cookieTokens, this.#secure)) {
       headers.append("Set-Cookie", cookie);
     }
   }
+}
+
+/**
+ * Adds field names to a Vary header. The result must be its only line, because some caches obey only the last. For the
+ * same caches, "*" must stand alone.
+ */
+function mergeVary(own: string, added: string[]): string {
+  const names = new Map<string, string>(); // by their spelling in lower case
+  for (const field of [...own.split(","), ...added]) {
+    const name = field.trim();
+    if (name && !names.has(name.toLowerCase())) names.set(name.toLowerCase(), name);
+  }
+  return names.has("*") ? "*" : [...names.values()].join(", ");
 }
 
 /**
@@ -102,16 +115,15 @@ export function requestSession(
   const tls = Boolean((request.socket as { encrypted?: boolean } | undefined)?.encrypted);
   const session = new ServedSession(store, header, tls, options);
   const set = (name: string, value: string | string[]) => void response.setHeader(name, value);
-  const append = (name: string, value: string) => {
-    const values = [response.getHeader(name) ?? [], value].flat() as string[];
-    set(name, name === "Set-Cookie" ? values : values.join(", "));
-  };
+  const linesOf = (name: string) => [response.getHeader(name) ?? []].flat() as string[];
+  const get = (name: string) => linesOf(name).join(", ");
+  const append = (name: string, value: string) => set(name, [...linesOf(name), value]);
   const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => unknown;
   response.writeHead = (status: unknown, ...rest: unknown[]) => {
     // Node would let these headers replace the session's, and would keep only the last of those with the same name.
     const headers = rest.find((arg) => typeof arg === "object" && arg) ?? {};
     for (const [name, value] of groupHeaders(headers)) set(name, value);
-    session.respond({ set, append });
+    session.respond({ get, set, append });
     return writeHead(status, ...rest.filter((arg) => typeof arg === "string"));
   };
   return session.store;

@@ -14,12 +14,13 @@ from sequitur.middleware import SESSION, asgi, wsgi
 Headers = list[tuple[str, str]]
 NODE = "127.0.0.1:1"  # never contacted
 OWN_COOKIE = "theme=dark"
+OWN_HEADERS = [("Set-Cookie", OWN_COOKIE)]
 
 
-def call_wsgi(headers: Headers, scheme: str, cookies: bool) -> tuple[str, Headers]:
+def call_wsgi(headers: Headers, scheme: str, cookies: bool, own: Headers = OWN_HEADERS) -> tuple[str, Headers]:
     """Return the session that the application gets, and the headers of the response."""
     def app(environ: dict[str, Any], start_response: Any) -> list[bytes]:
-        start_response("302 Found", [("Set-Cookie", OWN_COOKIE)])
+        start_response("302 Found", own)
         return [environ[SESSION].seen.encode()]
 
     environ, response = {"wsgi.url_scheme": scheme}, []
@@ -29,9 +30,10 @@ def call_wsgi(headers: Headers, scheme: str, cookies: bool) -> tuple[str, Header
     return b"".join(body).decode(), response
 
 
-def call_asgi(headers: Headers, scheme: str, cookies: bool) -> tuple[str, Headers]:
+def call_asgi(headers: Headers, scheme: str, cookies: bool, own: Headers = OWN_HEADERS) -> tuple[str, Headers]:
     async def app(scope: Any, _receive: Any, send: Any) -> None:
-        await send({"type": "http.response.start", "status": 302, "headers": [(b"set-cookie", OWN_COOKIE.encode())]})
+        encoded = ((name.encode(), value.encode()) for name, value in own)
+        await send({"type": "http.response.start", "status": 302, "headers": encoded})
         await send({"type": "http.response.body", "body": scope[SESSION].seen.encode()})
 
     async def send(message: Any) -> None:
@@ -62,11 +64,24 @@ class CookiesTest(unittest.TestCase):
                     seen, response = call(headers, case["scheme"], True)
                     self.assertEqual(seen, case["seen"])
                     self.assertEqual(values(response, "set-cookie"), [OWN_COOKIE, *(case["set"] or [])])
-                    self.assertIn("Cookie", values(response, "vary"))
+                    self.assertEqual(values(response, "vary"), ["X-Causal-Metadata, Cookie"])
 
                     seen, response = call(headers, case["scheme"], False)
                     self.assertEqual(seen, "".join(values(headers, "x-causal-metadata")))
                     self.assertEqual(values(response, "set-cookie"), [OWN_COOKIE])
+
+    def test_vary_is_one_line(self) -> None:
+        cases: list[tuple[Headers, bool, str]] = [
+            ([], False, "X-Causal-Metadata"),
+            ([("Vary", ""), ("Vary", " ,")], False, "X-Causal-Metadata"),
+            ([("Vary", "Cookie")], False, "Cookie, X-Causal-Metadata"),
+            ([("Vary", "Accept,DNT"), ("vary", "cookie, accept")], True, "Accept, DNT, cookie, X-Causal-Metadata"),
+            ([("Vary", "Accept"), ("VARY", "*")], True, "*"),
+        ]
+        for own, cookies, want in cases:
+            for call in call_wsgi, call_asgi:
+                with self.subTest(own=own, call=call.__name__):
+                    self.assertEqual(values(call([], "http", cookies, own)[1], "vary"), [want])
 
 
 unittest.main()

@@ -89,6 +89,31 @@ test("the signal of a Request applies after a redirect", async (t) => {
   assert.ok(request.signal.aborted);
 });
 
+test("Vary is one line", async (t) => {
+  const cases = [
+    [[], "X-Causal-Metadata, Cookie"],
+    [["", " ,"], "X-Causal-Metadata, Cookie"],
+    [["Accept,Origin", "cookie", "accept"], "Accept, Origin, cookie, X-Causal-Metadata"],
+    [["Accept", "*"], "*"],
+  ];
+  for (const [lines, want] of cases) {
+    const pairs = lines.map((line) => ["vary", line]);
+    const url = await serve(t, (request, response) => {
+      if (request.url === "/before") response.setHeader("VARY", lines);
+      requestSession(store, request, response, { cookies: true });
+      if (request.url === "/after") response.setHeader("Vary", lines);
+      response.writeHead(200, request.url === "/head" ? pairs : []).end();
+    });
+    for (const path of ["/before", "/after", "/head"]) {
+      const [response] = await once(get(url + path), "response");
+      const sent = response.resume().rawHeaders.filter((_, i, all) => i % 2 === 1 && /^vary$/i.test(all[i - 1]));
+      assert.deepEqual(sent, [want], path);
+    }
+    const handler = sessionHandler(store, () => new Response("", { headers: pairs }), { cookies: true });
+    assert.equal((await handler(new Request(url))).headers.get("Vary"), want);
+  }
+});
+
 test("every form of writeHead keeps the headers of the handler and of the session", async (t) => {
   const pairs = [["Set-Cookie", "a=1"], ["Vary", "Accept"], ["set-cookie", "b=2"]];
   const object = { "Set-Cookie": ["a=1", "b=2"], "Vary": "Accept" };
