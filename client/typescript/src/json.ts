@@ -46,11 +46,12 @@ function typeOf(value: unknown): string {
 }
 
 /** Instances of these types can have enumerable properties, but their content is elsewhere. */
-const OPAQUE_TYPES = /^(Map|Set|WeakMap|WeakSet|(Shared)?ArrayBuffer|Blob|File|Error|RegExp|Promise)$/;
+const OPAQUE_TYPES = /^(Map|Set|WeakMap|WeakSet|(Shared)?ArrayBuffer|DataView|Blob|File|Error|RegExp|Promise)$/;
 
 /** Reports whether an object keeps its content outside its enumerable properties, which are all that JSON has. */
 function hidesContent(object: object, type: string): boolean {
-  if (OPAQUE_TYPES.test(type) || ArrayBuffer.isView(object)) return true;
+  if (OPAQUE_TYPES.test(type)) return true;
+  if (ArrayBuffer.isView(object)) return false; // the elements of a typed array are enumerable, and it may have none
   if (Object.keys(object).length > 0) return false;
   return type !== "Object" || Symbol.iterator in object || Symbol.asyncIterator in object || inheritsGetter(object);
 }

@@ -26,7 +26,8 @@ const lossy = {
   "Set": new Set(["tea"]),
   "WeakSet": new WeakSet(),
   "ArrayBuffer": new ArrayBuffer(1),
-  "Uint8Array": Uint8Array.of(1),
+  "NaN in a typed array": Float64Array.of(NaN),
+  "BigInt64Array": BigInt64Array.of(1n),
   "DataView": new DataView(new ArrayBuffer(1)),
   "Blob": new Blob(["tea"]),
   "Error": Object.assign(new Error("no tea"), { code: 7 }),
@@ -96,5 +97,21 @@ test("values that JSON can represent are stored", async () => {
   for (const value of values) {
     await store.put("kept", value);
     assert.deepEqual(await store.get("kept"), JSON.parse(JSON.stringify(value)));
+  }
+});
+
+test("a typed array is stored as an object with its indexes as names", async () => {
+  const arrays = [
+    [Uint8Array.of(7, 8), { 0: 7, 1: 8 }],
+    [Float32Array.of(0.5), { 0: 0.5 }],
+    [Int16Array.of(1, -2, 3).subarray(1, 2), { 0: -2 }],
+    [runInNewContext("Uint32Array.of(9)"), { 0: 9 }],
+    [new Uint8Array(0), {}],
+  ];
+  for (const [array, stored] of arrays) {
+    await store.put("typed", array);
+    assert.deepEqual(await store.get("typed"), stored);
+    await store.write([{ key: "typed", value: { nested: [array] }, ifValue: array }]);
+    assert.deepEqual(await store.get("typed"), { nested: [stored] });
   }
 });
