@@ -33,23 +33,14 @@ const (
 	maxSnapshotBytes   = 32 << 20         // total size of the keys and values in one multi-key read
 )
 
-// listingKeyPrefix returns the longest common prefix of all keys that a listing request can return.
+// listingKeyPrefix returns the prefix for which a listing request needs permission. For a read of several keys, that is
+// only the first key, and serveListing checks the others.
 func listingKeyPrefix(r *http.Request, _ httprouter.Params) string {
 	query := r.URL.Query()
-	if keys := query["key"]; len(keys) > 0 {
-		return commonPrefix(keys)
+	if query.Has("key") {
+		return query.Get("key")
 	}
 	return query.Get("prefix")
-}
-
-// commonPrefix returns the longest prefix of all keys, of which there must be at least one.
-func commonPrefix(keys []string) string {
-	least, greatest := slices.Min(keys), slices.Max(keys)
-	n := 0
-	for n < len(least) && n < len(greatest) && least[n] == greatest[n] {
-		n++
-	}
-	return least[:n]
 }
 
 // listHandler serves listings, multi-key reads and watches.
@@ -204,6 +195,9 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 	q, problem := parsePageQuery(r.URL.RawQuery)
 	if problem != "" {
 		writeError(w, r, http.StatusBadRequest, problem)
+		return
+	}
+	if q.Keys != nil && !h.authorizeKeys(w, r, q.Keys) {
 		return
 	}
 	session := cookieSession{wanted: q.cookie}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/julienschmidt/httprouter"
@@ -129,4 +130,14 @@ func (h *listHandler) authorizeKeys(w http.ResponseWriter, r *http.Request, keys
 		}
 	}
 	return true
+}
+
+// commonPrefix returns the longest prefix of all keys, of which there must be at least one.
+func commonPrefix(keys []string) string {
+	least, greatest := slices.Min(keys), slices.Max(keys)
+	n := 0
+	for n < len(least) && n < len(greatest) && least[n] == greatest[n] {
+		n++
+	}
+	return least[:n]
 }

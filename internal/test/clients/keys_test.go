@@ -159,7 +159,7 @@ func testSecuredCluster(t *testing.T, d *driver) {
 		must(t, err)
 		cert, key, err := ca.Issue("127.0.0.1")
 		must(t, err)
-		clients := file([]byte("app " + auth.HashSecret(secret) + " read,write app/\n"))
+		clients := file([]byte("app " + auth.HashSecret(secret) + " read,write app/ stock/\n"))
 		cluster := inproc.Start(t, faultnet.Loopback(t), 1, func(at inproc.Place) (*httpnode.Node, error) {
 			return httpnode.New(httpnode.Config{
 				Machine:  core.Config{Address: at.Address},
@@ -180,6 +180,9 @@ func testSecuredCluster(t *testing.T, d *driver) {
 	c.do("get", "app/k").returns(1)
 	c.do("put", "other", 1).fails("denied")
 	c.do("write", list{object{"key": "app/k", "value": 2}, object{"key": "other", "value": 2}}).fails("denied")
+	c.do("put", "stock/tea", 2).succeeds()
+	c.do("read", list{"app/k", "stock/tea"}).succeeds()
+	c.do("read", list{"app/k", "stock/tea", "toys"}).fails("denied")
 	var tooLongForURL []string
 	for i := range 50 {
 		tooLongForURL = append(tooLongForURL, fmt.Sprintf("other/%01000d", i))
