@@ -36,6 +36,8 @@ const (
 
 // retryState tracks the attempts of one write.
 type retryState struct {
+	stream *keyStream // the source of a generated idempotency key; nil if there is none
+
 	id            string    // the idempotency key of the next attempt; "" if none
 	maybeApplied  bool      // an earlier attempt may have been applied
 	settledAt     time.Time // after this time, no earlier attempt can still be applied
@@ -85,6 +87,23 @@ func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 // delayed attempt cannot overwrite a later write.
 func (c *writeCall) waitForEarlierAttempts(ctx context.Context) {
 	sleepContext(ctx, time.Until(c.settledAt))
+}
+
+// leaveSharedStream handles a write that a node rejected because a copy of this process is ahead on its stream. If no
+// earlier attempt may have been applied, it moves the write to a new stream and returns true, and the caller resends
+// the write to the same node.
+func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
+	rejected := o.id != "" && o.response != nil && o.response.status == http.StatusUnprocessableEntity
+	if !rejected || c.stream == nil || !c.stream.mayBeShared() {
+		return false
+	}
+	c.store.streams.discardAll() // the copy has those too
+	if c.maybeApplied {
+		return false
+	}
+	c.stream = newKeyStream(c.stream.slot)
+	c.id = c.stream.nextKey()
+	return true
 }
 
 // prepareSimplerRetry handles a write that a node rejected only because it could not make it a command, if no other

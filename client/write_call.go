@@ -26,16 +26,15 @@ type writeCall struct {
 // run sends the write, and reports the outcome to the pool of idempotency keys and to the caller's callbacks.
 func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 	r := c.request
-	var stream *keyStream
 	if c.id = r.id; c.generatesKey() {
-		stream = c.store.streams.take(r.recordSlot)
-		c.id = stream.nextKey()
+		c.stream = c.store.streams.take(r.recordSlot)
+		c.id = c.stream.nextKey()
 	}
 	resp, err := c.tryNodes(ctx)
 	if errors.Is(err, Unknown) {
 		r.unresolvedID = c.id
-	} else if stream != nil && (err == nil || ctx.Err() == nil && !errors.Is(err, Invalid)) { // the cluster may have rejected the key
-		c.store.streams.put(stream)
+	} else if c.stream != nil && (err == nil || ctx.Err() == nil && !errors.Is(err, Invalid)) { // the cluster may have rejected the key
+		c.store.streams.put(c.stream)
 	}
 	if r.committed != nil {
 		*r.committed = (err == nil || errors.Is(err, TookEffect)) && !c.maybePlain
@@ -152,7 +151,7 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || len(c.search.refused) == 0) {
 		c.lastErr = o.err // an error stays Unknown, and a missing quorum is a more useful error than a refused connection
 	}
-	if c.prepareSimplerRetry(ctx, o) {
+	if c.leaveSharedStream(o) || c.prepareSimplerRetry(ctx, o) {
 		c.tried--
 		return nil, false, nil
 	}

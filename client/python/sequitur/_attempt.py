@@ -7,9 +7,8 @@ from dataclasses import dataclass
 
 from ._nodes import Node, Nodes
 from ._request import Reply, Request
-from ._streams import GENERATED_PREFIX
+from ._streams import GENERATED_PREFIX, GENERATED_WINDOW
 
-GENERATED_WINDOW = 300.0  # the longest that a generated idempotency key is kept
 SINGLE_REPLICA_WINDOW = 60.0  # the longest that the idempotency key of a write with w=1 is kept
 MIXED_VERSION_PERIOD = 5.0  # how long writes omit idempotency keys after an old member was reported
 

@@ -18,7 +18,7 @@ from ._detour import Detour, can_serve
 from ._errors import Error, Invalid, Unavailable
 from ._escape import path_of
 from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
-from ._idempotency import RetryState
+from ._idempotency import ID_REUSED, RetryState
 from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
 from ._quorum import QuorumSearch, checked_strong
 from ._request import Reply, Request, read_reply
@@ -28,7 +28,6 @@ from ._token import CLUSTER_PREFIX_LEN
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
 FIRST_READ_TIMEOUT = 0.5  # seconds that a read waits for its first node; doubles after each slow node
 LONG_POLL_TIMEOUT = 2.0  # the same for a long poll, which a node holds for about a second
-ID_REUSED = 422
 FINAL_STATUSES = (409, 412, ID_REUSED)  # the result of a write; other statuses concern only one attempt
 QUORUM_SEARCH_TIME = 1.0  # seconds that a read spends on other nodes after a response from one without a quorum
 NO_ROUTE_STATUSES = (403, 404, 405)  # how release 0.5.0, or a proxy in front of it, rejects an unknown path
@@ -235,6 +234,8 @@ class Call:
     def _is_final(self, node: Node, reply: Reply) -> bool:
         """Return whether reply is the result of the call. Raise if there is none, and the call must not be retried."""
         retry = self._retry
+        if retry.maybe_applied and retry.is_overtaken(reply):  # the record of the earlier attempt may be gone
+            self._give_up()
         if reply.succeeded or reply.code == "took-effect" or reply.fields and reply.status in FINAL_STATUSES:
             if retry.last.probe:  # there is a quorum, which may have committed the write
                 self._give_up()
@@ -350,6 +351,8 @@ class Call:
                 return Reply("unavailable", f"no response from the node: {error}", cause=error.__cause__ or error)
         if request.writes:
             self._retry.record_reply(reply)
+            if self._retry.leave_shared_stream(reply):
+                return self._send(node, request, seen)
         if (shard := reply.fields.get("shard-id")) and request.key and not request.other_keys:
             self._nodes.record_shard(request.key, shard)
         if request.as_get and reply.status in NO_ROUTE_STATUSES:

@@ -11,7 +11,9 @@ from ._attempt import Attempt, WritePlan
 from ._change import NO_TAG
 from ._nodes import Node, Nodes
 from ._request import Reply, Request
+from ._streams import first_key
 
+ID_REUSED = 422
 MAX_WRITE_DELAY = 2.0  # a write that is in transit for more seconds must not be applied
 SETTLE_TIME = 1.0  # a write that a node has forwarded is applied within this time, or never
 QUORUM_LOSS_TIMEOUT = 10.0  # retries stop after the quorum has been missing for this long
@@ -76,6 +78,22 @@ class RetryState:
         applied = reply.succeeded or reply.code in ("took-effect", "unknown")
         self._fallback_applied |= applied and self.last.fallback and not reply.fields.get("committed")
         self._nodes.uploads.record(self._size, time.monotonic() - self._sent, succeeded=not reply.code)
+
+    def is_overtaken(self, reply: Reply) -> bool:
+        """Report whether reply rejects the write because a copy of this process is ahead on its stream."""
+        return reply.status == ID_REUSED and self._stream_key is not None
+
+    def leave_shared_stream(self, reply: Reply) -> bool:
+        """Move an overtaken write to a new stream, unless it may have been applied. Report whether to resend it."""
+        key = self._stream_key
+        if not (key and key.may_be_shared and self.is_overtaken(reply)):
+            return False
+        self._nodes.streams.discard_all()  # the copy has those too
+        if self.maybe_applied:
+            return False
+        self._stream_key = first_key(key.slot)
+        self._id = str(self._stream_key)
+        return True
 
     def record_not_sent(self) -> None:
         self._in_flight = False

@@ -234,7 +234,8 @@ class Call {
       }
     }
     const request = this.#linearizable ? { ...this.request, quorum: true } : this.request;
-    const reply = await this.#tokens.send(node, request);
+    let reply = await this.#tokens.send(node, request);
+    if (this.#retry.leaveSharedStream(reply)) reply = await this.#tokens.send(node, request);
     if (await this.#seekDetour(node, reply)) return undefined;
     return this.#retry.retryWithLess(node, reply) ? this.#tokens.send(node, request) : reply;
   }
@@ -264,6 +265,7 @@ class Call {
       return true;
     }
     const error = errorOf(reply, this.request.key, node);
+    if (retry.maybeApplied && retry.isOvertaken(reply)) throw this.#failure; // the earlier attempt's record may be gone
     if (status === 422) retry.discardStream(); // the cluster has seen a later key of the stream
     if (code === "took-effect" || FINAL_STATUSES.includes(status)) throw error;
     this.#recordError(error, reply);

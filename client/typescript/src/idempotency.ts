@@ -3,13 +3,12 @@ import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { isWrite, type Reply, type Request } from "./request.js";
 import { slotOf } from "./slot.js";
-import { GENERATED_PREFIX, type Stream } from "./streams.js";
+import { GENERATED_PREFIX, GENERATED_WINDOW, Stream } from "./streams.js";
 import { now } from "./time.js";
 
 const MAX_WRITE_DELAY = 2000; // a write that is in transit for more ms must not be applied
 const SETTLE_TIME = 1000; // a write that a node has forwarded is applied within this time, or never
 const SINGLE_REPLICA_WINDOW = 60_000; // the longest that the idempotency key of a write with w=1 is kept
-const GENERATED_WINDOW = 300_000; // the longest that a generated key is kept
 const QUORUM_LOSS_TIMEOUT = 10_000; // retries stop after the quorum has been missing for this long
 const MIXED_VERSION_PERIOD = 5000; // how long writes omit idempotency keys after an old member was reported
 
@@ -46,6 +45,21 @@ export class RetryState {
     }
     this.#stream = this.nodes.streams.take(slotOf(smallestKey));
     this.#id = this.#stream.nextKey();
+  }
+
+  /** Reports whether a reply rejects the write because a copy of this process is ahead on its stream. */
+  isOvertaken({ status }: Reply): boolean {
+    return status === 422 && this.#stream !== undefined;
+  }
+
+  /** Moves an overtaken write to a new stream, unless it may have been applied. Reports whether to resend it. */
+  leaveSharedStream(reply: Reply): boolean {
+    if (!this.isOvertaken(reply) || !this.#stream?.mayBeShared) return false;
+    this.nodes.streams.discardAll(); // the copy has those too
+    if (this.maybeApplied) return false;
+    this.#stream = new Stream(this.#stream.slot);
+    this.#id = this.#stream.nextKey();
+    return true;
   }
 
   discardStream(): void {

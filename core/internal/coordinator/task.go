@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Task is a write or a recovery in progress. Create one with NewWrite or NewRecovery.
@@ -20,6 +21,7 @@ type Task struct {
 	until     time.Duration  // it makes no retries after this time
 	gone      bool           // its client has disconnected
 	responded bool
+	uncertain bool // one of its requests has had an unknown outcome
 
 	// The arguments of the current call.
 	in  Input
@@ -62,6 +64,7 @@ func (t *Task) send(q Request, then func(Result)) {
 		if r.Status.RevealsState() && !isAside {
 			r.Context.MergeInto(&t.seen)
 		}
+		t.uncertain = t.uncertain || r.Status == wire.StatusUnknown
 		then(r)
 	})
 	t.out.Requests = append(t.out.Requests, q)

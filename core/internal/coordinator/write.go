@@ -183,5 +183,15 @@ func (w *write) respondToClient(r Result) {
 	if w.doubt && !r.Status.RevealsState() && r.Status != wire.StatusReused {
 		r = Result{Status: wire.StatusUnknown}
 	}
+	if r.Status == wire.StatusReused && w.mayHaveLostRecord() {
+		r = Result{Status: wire.StatusUnknown}
+	}
 	w.respond(r)
+}
+
+// mayHaveLostRecord reports whether the write may have been applied, and its record replaced since. A copy of the
+// client's process can continue the stream at any time. The client resends a rejected write on another stream, so the
+// rejection must be certain.
+func (w *write) mayHaveLostRecord() bool {
+	return w.uncertain && hidden.StreamCallOf(w.ID).Exists()
 }

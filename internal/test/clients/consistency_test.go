@@ -57,9 +57,14 @@ func testStreams(t *testing.T, d *driver) {
 	c.do("put", "n", 2, object{"ifAbsent": true}).fails("not-met")
 	c.do("delete", "n").succeeds()
 	ids := slices.Compact(f.ids()) // a slow request is repeated
-	stream, ok := strings.CutSuffix(ids[0], ".1")
-	if !ok || !strings.HasPrefix(stream, "sequitur-auto-s.") || !slices.Equal(ids[1:], []string{stream + ".2", stream + ".3"}) {
-		t.Fatalf("the idempotency keys are %q, want the first three of one stream", ids)
+	stream, _ := splitStreamKey(t, ids[0])
+	var last uint64
+	for _, id := range ids {
+		name, number := splitStreamKey(t, id)
+		if len(ids) != 3 || name != stream || number <= last {
+			t.Fatalf("the idempotency keys are %q, want three of one stream, with rising numbers", ids)
+		}
+		last = number
 	}
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n == 1 {

@@ -1,5 +1,6 @@
 // These tests need a caller that can abort a call, or options that the shared tests cannot express.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Store } from "sequitur-kv";
@@ -71,8 +72,31 @@ test("the stream of an aborted call is not reused", async () => {
   await client.session().add("streams", 1);
   const [aborted, first, second] = ids.map((id) => id.match(/^sequitur-auto-s\.([0-9a-f]{32})\.(\d+)$/).slice(1));
   assert.notEqual(first[0], aborted[0]);
-  assert.deepEqual([first[1], second], ["1", [first[0], "2"]]);
+  assert.equal(second[0], first[0]);
+  assert.ok(BigInt(second[1]) > BigInt(first[1]));
 });
+
+// Copies of a process have the same state in these generators. Older runtimes cannot load node:fs without an import.
+for (const [runtime, setUp] of [["this runtime", ""], ["an older runtime", "delete process.getBuiltinModule;"]]) {
+  test(`processes with the same generators have different idempotency keys in ${runtime}`, () => {
+    const program = `
+      ${setUp}
+      Math.random = () => 0.5;
+      if (globalThis.crypto) globalThis.crypto.getRandomValues = (words) => words.fill(7);
+      const { Store } = await import("sequitur-kv");
+      const send = (url, init) => {
+        if (init.method === "PUT") console.log(init.headers["Idempotency-Key"]);
+        return fetch(url, init);
+      };
+      await new Store("${node}", { fetch: send, discover: false }).put("copied", 1);
+      process.exit();`;
+    const options = { cwd: new URL(".", import.meta.url), encoding: "utf8" };
+    const run = () => execFileSync(process.execPath, ["--input-type=module", "-e", program], options).split(/[.\n]/);
+    const [[, name, number], [, otherName, otherNumber]] = [run(), run()];
+    assert.notEqual(name, otherName);
+    assert.notEqual(number, otherNumber);
+  });
+}
 
 test("invalid options are rejected", async () => {
   assert.throws(() => new Store(node, { consistency: "linearizable" }), { code: "invalid", message: /"linearizable"/ });
