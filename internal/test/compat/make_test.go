@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +23,9 @@ var constants = []string{"CURDIR", "MAKEFILE_LIST", "GOLANGCI", "GORELEASER", "P
 var droppedVariables = map[string]string{
 	"test-found WITH": "it selected checks of patches for other projects, which the repository no longer has",
 }
+
+// knownValues lists the variables that affect a target only with a certain value.
+var knownValues = map[string]string{"test-shell WHAT": "planted"}
 
 // TestMakeTargets checks that every target of a release's Makefile still runs commands that exist, and that each
 // variable in its recipe still affects them.
@@ -54,7 +58,8 @@ func TestMakeTargets(t *testing.T) {
 		}
 		for _, variable := range variables {
 			// Rejecting the value is an effect, too.
-			if changed, _ := dryRun(target, variable+"="+marker); changed == commands && droppedVariables[target+" "+variable] == "" {
+			value := cmp.Or(knownValues[target+" "+variable], marker)
+			if changed, _ := dryRun(target, variable+"="+value); changed == commands && droppedVariables[target+" "+variable] == "" {
 				t.Errorf("make %s ignores %s", target, variable)
 			}
 		}
