@@ -149,7 +149,8 @@ func (s Scenario) adaptOperations(draw *netsim.Stream, planned []lab.Operation, 
 		if r.Kind == workload.Write && (r.ID == "" && onlyCommands || r.ID != "" && acquisition(r.Changes) != nil) {
 			r.ID = workload.AutoID
 		}
-		r.Default, r.Stream, r.Garbled = false, false, false
+		r.Default, r.Garbled = false, false
+		r.Stream, r.Shared = false, false
 		// The workload gives up early at a broken node, but the Go client has to leave it.
 		failsOver := o.At >= probe && r.Kind != workload.Watch && r.Kind != workload.Snapshot && r.Concern != "all" && !r.Aside
 		if o.Request = r; failsOver || o.Timeout == workload.LongTimeout && !r.Once {

@@ -29,7 +29,7 @@ type Call struct {
 	Keys     []string // the keys to read; nil for a write
 	Changes  []Change // the changes to apply atomically; nil for a read
 	ID       string   // the idempotency key, or ""
-	Stream   string   // the stream of the idempotency key, or ""; a later call on it releases the key
+	Stream   string   // the stream of the idempotency key, or ""; a call with a higher number releases the key
 	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
 	Majority bool     // w=majority or w=all
 	// RequireQuorum makes the write a command, regardless of its changes.

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -80,7 +81,8 @@ func (a *historyChecker) checkIdempotency() *Violation {
 			return other.ID == c.ID && other.Invoked < c.Returned && mayBeRecorded && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
 		}
 		releasesID := func(other Call) bool {
-			return c.Stream != "" && other.Stream == c.Stream && other.ID != c.ID && a.FirstAttempt(c).Invoked < other.Invoked && other.Invoked < c.Returned
+			sameStream := c.Stream != "" && other.Stream == c.Stream
+			return sameStream && other.numberOnStream() > c.numberOnStream() && other.Invoked < c.Returned
 		}
 		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) && !slices.ContainsFunc(a.Calls, releasesID) {
 			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has or has released")
@@ -100,6 +102,12 @@ func (a *historyChecker) checkIdempotency() *Violation {
 		owners[id] = e
 	}
 	return nil
+}
+
+// numberOnStream returns the number at the end of the idempotency key of a call on a stream.
+func (c *Call) numberOnStream() uint64 {
+	number, _ := strconv.ParseUint(strings.TrimPrefix(c.ID, c.Stream+"."), 10, 64) // zero for any other key
+	return number
 }
 
 // sameResponse reports whether two calls have the same outcome and the same results, in any order.

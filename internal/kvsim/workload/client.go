@@ -37,6 +37,7 @@ type Log struct {
 
 	sessions int
 	requests core.RequestID
+	shared   sharedStream
 }
 
 // Attempt holds the details of a call that the oracle does not need.
@@ -232,6 +233,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	switch t.id = t.ID; {
 	case t.Kind == Resend:
 		t.id = original.id
+	case t.Shared:
+		t.id, t.idExpires = c.log.shared.next(operation), now+c.log.BriefWindow/2
 	case t.Stream:
 		t.id, t.idExpires = c.stream.next(o.Client), now+c.log.BriefWindow/2
 	case t.ID == AutoID:
@@ -282,7 +285,9 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	case call.Status.Definite():
 		c.token = string(response.Token)
 		c.seen.Remember(call)
-		if t.Stream && t.Kind == Write {
+		if t.Shared {
+			c.log.shared.completed++
+		} else if t.Stream && t.Kind == Write {
 			c.stream.complete(t, call.IsCommand() && c.log.FirstAttempt(call).IsCommand())
 		}
 	case call.Status == oracle.Unknown:

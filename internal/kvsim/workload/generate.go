@@ -126,6 +126,7 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 		g.applySettings()
 	}
 	plan := slices.Concat(g.plan[:]...)
+	shareStreams(seed.Stream("shared stream"), plan)
 	shape.adjustTimeouts(seed.Stream("timeouts"), plan)
 	return plan
 }

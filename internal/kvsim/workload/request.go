@@ -62,6 +62,7 @@ type Request struct {
 	Quorum     bool   // a write requires a quorum even if its changes need none; a read or listing is strong
 	Default    bool   // do without a quorum only if no node has one
 	Stream     bool   // AutoID: take the key from a stream; Resend: repeat an older call of the stream
+	Shared     bool   // Stream: use the stream that all clients share, as copies of one process do
 	Reversed   bool   // Resend: list the changes in reverse order; List: descending order
 	After, End string // List: the exclusive bounds, or ""
 	Limit      int    // List: the most keys on the page, or zero
@@ -98,6 +99,7 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.Quorum, "quorum")
 	options = appendIf(options, r.Default, "default")
 	options = appendIf(options, r.Stream, "stream")
+	options = appendIf(options, r.Shared, "shared")
 	options = appendIf(options, r.After != "", "after="+r.After)
 	options = appendIf(options, r.End != "", "end="+r.End)
 	options = appendIf(options, r.Limit != 0, fmt.Sprint("limit=", r.Limit))
@@ -150,7 +152,7 @@ func (r Request) Simpler() []lab.Request {
 	try(4, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[:len(r.Changes)-1] })
 	try(5, r.Quorum, func(r *Request) { r.Quorum = false })
 	try(6, r.Default, func(r *Request) { r.Default = false })
-	try(7, r.Stream, func(r *Request) { r.Stream = false })
+	try(7, r.Stream, func(r *Request) { r.Stream, r.Shared = false, false })
 	return simpler
 }
 
@@ -196,6 +198,8 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.Default = true
 		case flag == "stream":
 			r.Stream = true
+		case flag == "shared":
+			r.Shared = true
 		case flag == "reversed":
 			r.Reversed = true
 		case flag == "fresh":
@@ -207,7 +211,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, after=KEY, end=KEY, limit=N, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, shared, after=KEY, end=KEY, limit=N, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
@@ -273,6 +277,8 @@ func (r *Request) validate() error {
 		return fmt.Errorf("no key is between %q and %q", r.After, r.End)
 	case r.Stream && r.Kind != Resend && r.ID != AutoID:
 		return errors.New("the option stream needs id=auto")
+	case r.Shared && (!r.Stream || r.Kind != Write):
+		return errors.New("the option shared needs a write with the option stream")
 	case r.Default && !r.canFallBack():
 		return errors.New("the option default needs a read of one key or a write with id=auto, and excludes quorum and w=local")
 	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.Quorum || r.ID != ""):

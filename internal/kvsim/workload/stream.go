@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // stream generates the idempotency keys of one client. Each key tells the store that the earlier calls on its stream
@@ -27,5 +29,33 @@ func (s *stream) next(client int) string {
 func (s *stream) complete(t *task, isCommand bool) {
 	if s.busy = false; isCommand && t.id != "" {
 		s.last, s.older = t, s.last
+	}
+}
+
+// sharedStream is a stream that several processes have, because they have resumed from one memory snapshot. Each call
+// comes from a new copy, and the snapshot is from after the latest definite result. Concurrent calls therefore overtake
+// each other, also while their outcome is unknown.
+type sharedStream struct {
+	completed uint64 // the calls with a definite result
+}
+
+// next returns the idempotency key for the operation with the given index. As in the real clients, concurrent calls get
+// different numbers, in an arbitrary order.
+func (s *sharedStream) next(operation int) string {
+	const scatter = 0x9e3779b1 // odd, so that no two operations get the same step
+	step := uint32(operation) * scatter
+	return fmt.Sprintf("%sshared%020d.%d", wire.StreamIDPrefix, 0, (s.completed+1)<<32|uint64(step))
+}
+
+// shareStreams moves the writes of some plans from the clients' own streams to the shared one.
+func shareStreams(draw netsim.Stream, plan []lab.Operation) {
+	if draw.Below(4) != 0 {
+		return
+	}
+	for i := range plan {
+		if r := plan[i].Request.(Request); r.Kind == Write && r.Stream {
+			r.Shared = true
+			plan[i].Request = r
+		}
 	}
 }
