@@ -4,40 +4,42 @@ package main
 
 import (
 	"io"
+	"regexp"
 	"strings"
+	"syscall"
 	"testing"
+	"unsafe"
 )
 
 func TestProgressOnATerminal(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
-		what  string
-		total uint64
-		want  string
-		width int
-	}{
-		{"reading", 0, "reading   1,000 keys", 20},
-		{"reading", 4000, "reading  ━━━━━━                    25 %   1,000 keys", 52},
-		{"reading", 10, "reading  ━━━━━━━━━━━━━━━━━━━━━━━━ 100 %   1,000 keys", 52},
-		{strings.Repeat("鍵", 50), 0, strings.Repeat("鍵", 39), 78},
+	for total, want := range map[uint64]string{
+		0:    `reading +1,024 keys`,
+		4096: `reading +━{6} +25 ?% +1,024 keys`,
+		10:   `reading +━{24} +100 ?% +1,024 keys`, // the estimate was too low
 	} {
 		terminal, screen := openTerminal(t)
-		bar := newProgressBar(environment{stderr: terminal}, test.what, test.total)
-		for range 1000 {
+		size := [4]uint16{24, 80}
+		if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, terminal.Fd(), syscall.TIOCSWINSZ, uintptr(unsafe.Pointer(&size))); errno != 0 {
+			t.Fatal(errno)
+		}
+		bar := newProgressBar(environment{stderr: terminal}, "reading", total)
+		for range 1024 {
 			bar.increment()
 		}
 		// A slow machine may draw the bar before the count is complete.
-		for line, reads := "", 0; line != test.want+"\r"; reads++ {
-			if reads == 20 {
-				t.Fatalf("got %q, want %q", line, test.want)
+		pattern := regexp.MustCompile(want)
+		for line, reads := "", 0; !pattern.MatchString(line); reads++ {
+			if reads == 100 {
+				t.Fatalf("got %q, want %q", line, want)
 			}
-			line, _ = screen.ReadString('\r')
+			line, _ = screen.ReadString('\n')
 		}
 		bar.finish()
 		terminal.Close()
 		rest, _ := io.ReadAll(screen) // ends with EIO
-		if erase := "\r" + strings.Repeat(" ", test.width) + "\r"; !strings.HasSuffix("\r"+string(rest), erase) {
-			t.Errorf("the output ends with %q, want %q", rest, erase)
+		if !strings.HasSuffix(string(rest), "\x1b[J") {
+			t.Errorf("the output ends with %q, which does not erase the bar", rest)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sort"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -41,12 +41,8 @@ type numberedEntry struct {
 }
 
 // compareEntries orders entries by key, and puts the last entry of a key first.
-func compareEntries(a, b *numberedEntry) int {
+func compareEntries(a, b numberedEntry) int {
 	return cmp.Or(strings.Compare(a.Key, b.Key), b.number-a.number)
-}
-
-func (s *entrySorter) sortEntries() {
-	sort.Slice(s.entries, func(i, j int) bool { return compareEntries(&s.entries[i], &s.entries[j]) < 0 })
 }
 
 func (s *entrySorter) begin(backup.Header) error {
@@ -75,7 +71,7 @@ func (s *entrySorter) writeRun() (err error) {
 		}
 		_ = os.Remove(s.file.Name()) // leaves nothing behind after a kill; where this fails, close removes the file
 	}
-	s.sortEntries()
+	slices.SortFunc(s.entries, compareEntries)
 	buffered := bufio.NewWriter(s.file)
 	w, err := backup.NewWriter(buffered, backup.Header{Expiring: true})
 	for i := 0; i < len(s.entries) && err == nil; i++ {
@@ -103,7 +99,7 @@ func (s *entrySorter) openRuns() (runs []func() (core.BackupEntry, error), err e
 		}
 		runs, start = append(runs, r.NextWithRecords), end
 	}
-	s.sortEntries()
+	slices.SortFunc(s.entries, compareEntries)
 	rest := s.entries
 	return append(runs, func() (e core.BackupEntry, err error) {
 		if len(rest) == 0 {
@@ -169,7 +165,7 @@ func (s *entrySorter) close() {
 type entryHeap []*numberedEntry
 
 func (h *entryHeap) Len() int           { return len(*h) }
-func (h *entryHeap) Less(i, j int) bool { return compareEntries((*h)[i], (*h)[j]) < 0 }
+func (h *entryHeap) Less(i, j int) bool { return compareEntries(*(*h)[i], *(*h)[j]) < 0 }
 func (h *entryHeap) Swap(i, j int)      { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
 func (h *entryHeap) Push(e any)         { *h = append(*h, e.(*numberedEntry)) }
 func (h *entryHeap) Pop() any           { *h = (*h)[:len(*h)-1]; return nil }

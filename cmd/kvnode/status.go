@@ -12,7 +12,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"sort"
 	"strconv"
 	"sync"
 	"time"
@@ -184,7 +183,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 		}
 		s.Serving = s.Serving && node.isServingAndReady()
 	}
-	sort.SliceStable(s.Nodes, func(i, j int) bool { return s.Nodes[i].shardSortKey() < s.Nodes[j].shardSortKey() })
+	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
 	s.Problems = append(mergeProblems(s.Nodes), slices.Concat(settingProblems(s.Nodes), upgradeProblems(s.Nodes))...)
 }
 

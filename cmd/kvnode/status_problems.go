@@ -1,9 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -62,7 +62,7 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 			merged[i].Text += "; too many voters have lost their data: unless their disks can be brought back, stop all nodes and run kvnode recover"
 		}
 	}
-	sort.SliceStable(merged, func(i, j int) bool { return merged[i].Kind < merged[j].Kind })
+	slices.SortStableFunc(merged, func(a, b clusterProblem) int { return cmp.Compare(a.Kind, b.Kind) })
 	return merged
 }
 
