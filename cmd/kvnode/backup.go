@@ -176,11 +176,18 @@ func newBackupSource(cmd *cobra.Command, env environment, nodes []string, cluste
 	case err != nil:
 		return nil, err
 	case cluster:
-		client := &retryingClient{baseURL: nc.baseURL(address), client: nc.newHTTPClient(new(http.Transport))}
-		request := snapshotRequest{env: env, client: client, allowStale: allowStale, fallback: "omit --cluster, and back up one node of each shard"}
+		request := &snapshotRequest{
+			env:      env,
+			web:      nc.newHTTPClient(new(http.Transport)),
+			nodes:    []string{nc.baseURL(address)},
+			fallback: "omit --cluster, and back up one node of each shard",
+		}
+		if !allowStale {
+			request.ifStale = "pass --allow-stale"
+		}
 		if len(nodes) > 1 {
 			request.nodes = nodes
-			client.hasResponded.Store(true) // parseBackupArgs has reached all of them
+			request.reached = true // by parseBackupArgs
 		}
 		return request.writeBackup, nil
 	case allowStale:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -28,40 +29,58 @@ func newExportCommand(env environment) *cobra.Command {
 URL can be any node. Clients can keep writing: the export is a consistent snapshot, with all of a transaction or none.
 A large snapshot is sorted in a temporary file in $TMPDIR. A nonzero exit code means that the export is incomplete.
 
+If a shard has no quorum, export warns that acknowledged writes may be missing. With --consistency strong, it fails.
+
 With --continue FILE, export appends the keys after the last complete line of FILE. They come from a new snapshot, so
 the file as a whole is consistent only if one run has written it.`,
 		Args: exactArgs(1, "export requires a node URL (http://host:port)"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			store, err := settingSource{cmd, env.getenv}.newRetryingClient(args[0], 1)
+			request, err := newExportRequest(settingSource{cmd, env.getenv}, env, args[0], prefix)
 			if err != nil {
 				return err
 			}
-			defer store.close()
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			if !cmd.Flags().Changed("continue") {
-				return exportKeys(ctx, env, store, env.stdout, prefix, "")
+				return exportKeys(ctx, env, request, env.stdout, "")
 			}
 			out, after, err := openExportForResume(file, prefix)
 			if err != nil {
 				return err
 			}
-			err = exportKeys(ctx, env, store, out, prefix, after)
+			err = exportKeys(ctx, env, request, out, after)
 			return errors.Join(err, out.Sync(), out.Close())
 		},
 	}
 	command.Flags().StringVar(&prefix, "prefix", "", "export only the keys that begin with `PREFIX`")
 	command.Flags().StringVar(&file, "continue", "", "append to `FILE`, resuming after the last key in it")
+	addSettingFlags(command, []setting{{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; default and available do not"}})
 	addClientFlags(command)
 	return command
 }
 
-// exportKeys writes to w all keys that begin with prefix and sort after afterKey, with their values. It then prints how
-// many keys it exported.
-func exportKeys(ctx context.Context, env environment, client *retryingClient, w io.Writer, prefix, afterKey string) error {
+// newExportRequest returns the request for a snapshot of the keys that begin with prefix, from the node at addressOrURL.
+func newExportRequest(settings settingSource, env environment, addressOrURL, prefix string) (*snapshotRequest, error) {
+	consistency, err := settings.consistency(env.stderr)
+	if err != nil {
+		return nil, err
+	}
+	web, url, err := settings.newClientForNode(addressOrURL, 1)
+	if err != nil {
+		return nil, err
+	}
+	request := &snapshotRequest{env: env, web: web, nodes: []string{url}, prefix: prefix, fallback: "run export with the kvnode program of that release"}
+	if consistency == client.Strong {
+		request.ifStale = "pass --consistency default"
+	}
+	return request, nil
+}
+
+// exportKeys writes to w all keys of a snapshot that sort after afterKey, with their values. It then prints how many keys
+// it exported.
+func exportKeys(ctx context.Context, env environment, request *snapshotRequest, w io.Writer, afterKey string) error {
 	s := &entrySorter{limit: sorterMemory}
 	defer s.close()
-	request := snapshotRequest{env: env, client: client, prefix: prefix, allowStale: true, fallback: "run export with the kvnode program of that release"}
 	if err := request.download(ctx, s); err != nil {
 		return fmt.Errorf("no keys were exported: %w", err)
 	}

@@ -247,12 +247,20 @@ func testBadLines(t *testing.T, c *cluster) {
 
 // TestImportOfUnknownOutcome checks that import retries a write with an unknown outcome, and warns about it.
 func TestImportOfUnknownOutcome(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
 	asked := 0
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || r.Header.Get("If-Match") != "" { // the client's discovery, or its probe for a quorum
+			fmt.Fprint(w, "{}")
+			return
+		}
 		if asked++; asked == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprint(w, `{"error":"Outcome unknown: the write may have taken effect","message":"Error in PUT"}`)
+			return
 		}
+		fmt.Fprint(w, "{}")
 	}))
 	defer server.Close()
 	code, stdout, stderr := execute(context.Background(), nil, "import", server.URL, file(t, "one", `{"key":"a","value":1}`))

@@ -4,16 +4,12 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
-	"math"
-	"net/http"
-	"net/url"
 	"os"
-	"strconv"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 	"github.com/sequitur-kv/sequitur/internal/base/timestamp"
@@ -43,6 +40,7 @@ const timeZoneHint = "pass the zone of the times, as in --time-zone UTC"
 func newImportCommand(env environment) *cobra.Command {
 	var from uint64
 	var zoneName string
+	var timeout time.Duration
 	command := &cobra.Command{
 		Use:   "import URL FILE|-",
 		Short: "Import keys and values from JSON lines",
@@ -52,7 +50,11 @@ several lines have the same key, the last one wins.
 
 With "ttl":60 a key expires after that many seconds, and with "expires" at the given time. If that time has passed, the
 key is deleted. A time without a zone, as MySQL prints it, requires --time-zone. Invalid lines are reported with their
-line numbers and skipped; the exit code is then 1.
+line numbers and skipped; the exit code is then 1. import warns of an unknown field that looks like an expiry, and of a
+"ttl" that looks like a Unix time.
+
+Each line is written as by kvnode put: with --consistency strong, the import stops if there is no quorum. With default,
+it warns and continues with plain writes.
 
 An interrupted import prints the --from-line with which to resume.
 A line that is imported again overwrites any write of its key in between.`,
@@ -61,15 +63,28 @@ A line that is imported again overwrites any write of its key in between.`,
 			if from == 0 {
 				return usagef("--from-line must be at least 1, got 0")
 			}
+			if timeout <= 0 {
+				return usagef("--timeout must be positive, got %v", timeout)
+			}
 			zone, err := parseTimeZone(zoneName)
 			if err != nil {
 				return err
 			}
-			store, err := settingSource{cmd, env.getenv}.newRetryingClient(args[0], importWorkers)
+			settings := settingSource{cmd, env.getenv}
+			consistency, err := settings.consistency(env.stderr)
 			if err != nil {
 				return err
 			}
-			defer store.close()
+			web, url, err := settings.newClientForNode(args[0], importWorkers)
+			if err != nil {
+				return err
+			}
+			stderr := &serialWriter{w: env.stderr}
+			writer, err := newImportClient(web, url, consistency, timeout, stderr)
+			if err != nil {
+				return err
+			}
+			defer writer.store.Close()
 			name, file := "standard input", cmd.InOrStdin()
 			if args[1] != "-" {
 				name = args[1]
@@ -82,15 +97,36 @@ A line that is imported again overwrites any write of its key in between.`,
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			i := &importer{env: env, store: store, name: name, fromLine: from, zone: zone, seed: maphash.MakeSeed(), lastProgress: time.Now(), window: newImportWindow()}
-			i.objects.emit = i.assignToWorker
-			return i.run(ctx, file)
+			imp := &importer{
+				stdout:   env.stdout,
+				stderr:   stderr,
+				writer:   writer,
+				window:   newImportWindow(consistency),
+				name:     name,
+				fromLine: from,
+				zone:     zone,
+			}
+			return imp.run(ctx, file)
 		},
 	}
 	command.Flags().Uint64Var(&from, "from-line", 1, "skip the objects that begin before line `N`")
 	command.Flags().StringVar(&zoneName, "time-zone", "", "`ZONE` of the times that have none: UTC, an offset such as +01:00, or a name such as Europe/Berlin")
+	command.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "time limit of a write, including retries; a large value gets more")
+	addSettingFlags(command, []setting{consistencySetting})
 	addClientFlags(command)
 	return command
+}
+
+// serialWriter makes a writer safe for concurrent use.
+type serialWriter struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+func (s *serialWriter) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.w.Write(p)
 }
 
 // parseTimeZone parses the value of --time-zone. It returns nil if name is empty.
@@ -110,18 +146,20 @@ func parseTimeZone(name string) (*time.Location, error) {
 
 // importer holds the state of kvnode import while it imports one file.
 type importer struct {
-	env          environment
-	store        *retryingClient
-	window       *importWindow
-	name         string
-	fromLine     uint64
-	zone         *time.Location // of times without one; nil rejects them
-	seed         maphash.Seed
-	tokens       [importWorkers]string // causal token of each worker, so that the last line for a key wins
-	lastProgress time.Time
+	stdout, stderr io.Writer
+	writer         *importClient
+	window         *importWindow
+	name           string
+	fromLine       uint64
+	zone           *time.Location // of times without one; nil rejects them
 
-	objects jsonObjectSplitter
-	batches [importWorkers][]importEntry // the entries of the current batch, indexed by worker
+	seed     maphash.Seed
+	sessions [importWorkers]context.Context // the session of each worker, so that the last line for a key wins
+	reached  bool                           // the node has responded
+
+	objects  jsonObjectSplitter
+	expiries expiryChecker
+	batches  [importWorkers][]importEntry // the entries of the current batch, indexed by worker
 
 	line     uint64 // number of the last line read
 	done     uint64 // all lines up to this one have been imported or skipped
@@ -144,18 +182,26 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("%s cannot be imported: %w", imp.name, err)
 	}
+	writing, stopWriting := context.WithCancelCause(ctx)
+	defer stopWriting(nil)
+	for worker := range imp.sessions {
+		imp.sessions[worker] = client.WithSession(writing)
+	}
+	imp.seed = maphash.MakeSeed()
+	imp.objects.emit = imp.assignToWorker
+	lastProgress := time.Now()
 	for more := true; more; {
 		more = imp.readBatch(text)
-		if err := imp.sendBatch(ctx); err != nil {
+		if err := imp.sendBatch(writing, stopWriting); err != nil {
 			return imp.errorWithResumeLine(ctx, err)
 		}
 		imp.done = imp.objects.lastFinishedLine(imp.line)
 		if imp.written+imp.expired == 0 && imp.problems >= maxLeadingBadLines {
 			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.explainWhyNoLineWasImported())
 		}
-		if time.Since(imp.lastProgress) > importProgressInterval {
-			imp.lastProgress = time.Now()
-			fmt.Fprintf(imp.env.stderr, "%s: line %s\n", imp.name, words.Grouped(imp.done))
+		if time.Since(lastProgress) > importProgressInterval {
+			lastProgress = time.Now()
+			fmt.Fprintf(imp.stderr, "%s: line %s\n", imp.name, words.Grouped(imp.done))
 		}
 	}
 	if err := text.Err(); err != nil {
@@ -164,13 +210,13 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	if imp.fromLine > imp.line+1 {
 		return usagef("--from-line is %d, but %s ends with line %s", imp.fromLine, imp.name, words.Grouped(imp.line))
 	}
-	fmt.Fprintf(imp.env.stdout, "%s: %s imported\n", imp.name, words.Counted(imp.written, "line"))
+	fmt.Fprintf(imp.stdout, "%s: %s imported\n", imp.name, words.Counted(imp.written, "line"))
 	if imp.expired > 0 {
-		fmt.Fprintf(imp.env.stdout, "%s: %s deleted\n", imp.name, formatLineCountWithVerb(imp.expired, "had expired, so its key was", "had expired, so their keys were"))
+		fmt.Fprintf(imp.stdout, "%s: %s deleted\n", imp.name, formatLineCountWithVerb(imp.expired, "had expired, so its key was", "had expired, so their keys were"))
 	}
-	if n := imp.store.unknownOutcomes.Load(); n > 0 {
-		fmt.Fprintf(imp.env.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late, "+
-			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(uint64(n), "was written", "were written"))
+	if n := imp.writer.repeated.Load(); n > 0 {
+		fmt.Fprintf(imp.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late, "+
+			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(n, "was written", "were written"))
 	}
 	switch {
 	case imp.skipped > 0 && imp.written+imp.expired == 0:
@@ -275,6 +321,9 @@ func (imp *importer) assignToWorker(item inputItem) {
 		imp.skipLine(line, fmt.Sprintf("the key expires more than %.0f years from now", httpnode.MaxTTL.Hours()/24/365))
 		return
 	}
+	for _, warning := range imp.expiries.check(item.text, read) {
+		fmt.Fprintf(imp.stderr, "warning: %s: line %d: %s; further lines with this field are not reported\n", imp.name, line, warning)
+	}
 	worker := maphash.String(imp.seed, read.Key) % importWorkers
 	imp.batches[worker] = append(imp.batches[worker], importEntry{line: line, Entry: read})
 }
@@ -304,82 +353,43 @@ func (imp *importer) skipLines(first, last uint64, reason string) {
 		if last > first {
 			where = fmt.Sprintf("lines %d to %d", first, last)
 		}
-		fmt.Fprintf(imp.env.stderr, "%s: %s: %s\n", imp.name, where, reason)
+		fmt.Fprintf(imp.stderr, "%s: %s: %s\n", imp.name, where, reason)
 	} else if imp.problems == maxReportedLines+1 {
-		fmt.Fprintf(imp.env.stderr, "%s: further skipped lines are counted but not listed\n", imp.name)
+		fmt.Fprintf(imp.stderr, "%s: further skipped lines are counted but not listed\n", imp.name)
 	}
-}
-
-// methodAndBody returns the HTTP method and body of the request that imports e. For an entry that has already expired,
-// the request deletes the key, because an earlier line or the cluster may hold an older value that the entry would have
-// replaced. ttlAdjustment is added to the remaining time to live.
-func (e *importEntry) methodAndBody(ttlAdjustment time.Duration) (method, body string) {
-	left := e.TTL
-	if !e.Expires.IsZero() {
-		if time.Until(e.Expires) <= 0 {
-			return http.MethodDelete, ""
-		}
-		left = max(time.Until(e.Expires.Truncate(time.Second))+ttlAdjustment, 1)
-	}
-	ttl := "null"
-	if left > 0 {
-		ttl = strconv.FormatInt(int64(math.Ceil(left.Seconds())), 10)
-	}
-	return http.MethodPut, `{"ttl":` + ttl + `,"value":` + string(e.Value) + `}`
-}
-
-// writeEntry writes an entry to the cluster, or deletes its key if the entry has expired. It preserves the second in
-// which the key expires, so that repeated exports and imports do not shift that time: if the expiry that the node
-// computes is one second off, it writes the entry again.
-func (imp *importer) writeEntry(ctx context.Context, e *importEntry, token string) (method, newToken string, err error) {
-	shift := time.Duration(0)
-	for range 3 {
-		var body string
-		var text []byte
-		method, body = e.methodAndBody(shift)
-		text, token, err = imp.store.send(ctx, method, keysPath+url.PathEscape(e.Key), body, token)
-		var answer struct{ Expires time.Time }
-		if err != nil || method == http.MethodDelete || e.Expires.IsZero() || json.Unmarshal(text, &answer) != nil {
-			break
-		}
-		off := e.Expires.Truncate(time.Second).Sub(answer.Expires.Truncate(time.Second))
-		if off.Abs() != time.Second { // a larger offset is clock skew, so keep the remaining time to live
-			break
-		}
-		shift += off
-	}
-	return method, token, err
 }
 
 // sendBatch writes the current batch. It returns an error only if the import cannot continue; entries that the cluster
-// rejects are skipped.
-func (imp *importer) sendBatch(parent context.Context) error {
-	ctx, cancel := context.WithCancelCause(parent)
-	defer cancel(nil)
+// rejects are skipped. cancel cancels ctx, from which the sessions are derived.
+func (imp *importer) sendBatch(ctx context.Context, cancel context.CancelCauseFunc) error {
+	hasEntries := slices.ContainsFunc(imp.batches[:], func(batch []importEntry) bool { return len(batch) > 0 })
+	if hasEntries && !imp.reached {
+		if err := imp.writer.checkReachable(ctx); err != nil {
+			return err
+		}
+		imp.reached = true
+	}
 	var sending sync.WaitGroup
 	var counting sync.Mutex
 	for worker := range imp.batches {
 		sending.Go(func() {
 			for _, e := range imp.batches[worker] {
-				var method, token string
+				var stored bool
 				var err error
-				imp.window.run(len(e.Value), func() { method, token, err = imp.writeEntry(ctx, &e, imp.tokens[worker]) })
+				imp.window.run(len(e.Value), func() { stored, err = imp.writer.write(imp.sessions[worker], e.Entry) })
 				if err != nil && !errors.As(err, new(invalidRequestError)) {
 					cancel(err) // only the first error is kept as the cause
 					return
-				}
-				if err == nil {
-					imp.tokens[worker] = token
 				}
 				counting.Lock()
 				switch {
 				case err != nil:
 					imp.rejected++
 					imp.skipLine(e.line, err.Error())
-				case method == http.MethodDelete:
-					imp.expired++
-				default:
+				case stored:
 					imp.written++
+				default:
+					imp.expired++
 				}
 				counting.Unlock()
 			}

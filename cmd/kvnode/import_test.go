@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 // importToMock imports text, and returns the sorted keys that were written. The server first responds with each of the
@@ -23,12 +25,16 @@ func importToMock(t *testing.T, text string, from int, statuses ...int) (code in
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
+		if r.Method == http.MethodGet { // the client's discovery
+			return
+		}
 		if len(statuses) > 0 {
 			http.Error(w, "<html>", statuses[0])
 			statuses = statuses[1:]
 			return
 		}
 		written = append(written, path.Base(r.URL.Path))
+		fmt.Fprint(w, "{}")
 	}))
 	code, _, stderr = execute(t.Context(), nil, "import", server.URL, file(t, "input", text), "--from-line", fmt.Sprint(from))
 	server.Close()
@@ -94,7 +100,7 @@ func TestImportTimeZone(t *testing.T) {
 	t.Parallel()
 	// The key has expired in zones east of UTC, and is deleted.
 	input := file(t, "input", `{"key":"a","value":1,"expires":"`+time.Now().UTC().Format(time.DateTime)+`"}`)
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
 	defer server.Close()
 	for _, test := range []struct {
 		zone string
@@ -115,11 +121,15 @@ func TestImportTimeZone(t *testing.T) {
 }
 
 func TestImportRetriesProxyErrors(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for status, retried := range map[int]bool{408: true, 429: true, 502: true, 503: true, 504: true, 401: false, 413: false} {
-		code, keys, stderr := importToMock(t, `{"key":"a","value":1}`, 1, status)
-		if (code == exitOK) != retried || (keys == "a") != retried || strings.Contains(stderr, "written again") != (status == 502 || status == 504) {
-			t.Errorf("status %d: exit code %d, keys %q, %s", status, code, keys, stderr)
-		}
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			t.Parallel()
+			code, keys, stderr := importToMock(t, `{"key":"a","value":1}`, 1, status)
+			if (code == exitOK) != retried || (keys == "a") != retried || strings.Contains(stderr, "written again") != (status >= 500) {
+				t.Errorf("exit code %d, keys %q, %s", code, keys, stderr)
+			}
+		})
 	}
 }

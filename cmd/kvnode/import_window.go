@@ -3,11 +3,14 @@ package main
 import (
 	"sync"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
 )
 
 // The number of concurrent requests of an import.
 const (
 	leastImportRequests = 16
+	leastImportCommands = 64 // if the values are small; fewer commands leave a shard log idle between its syncs
 	mostImportRequests  = 256
 
 	timePerImportRequest = time.Millisecond / 4 // a longer round trip allows more requests
@@ -18,14 +21,19 @@ const (
 // shrinks when the requests begin to queue. Create one with newImportWindow.
 type importWindow struct {
 	permits chan struct{}
+	least   int // for small values
 
 	mu       sync.Mutex
 	limit    int
 	shortest time.Duration // round trip
 }
 
-func newImportWindow() *importWindow {
-	w := &importWindow{permits: make(chan struct{}, mostImportRequests), limit: leastImportRequests}
+// newImportWindow returns a window for writes with the given setting.
+func newImportWindow(consistency client.Consistency) *importWindow {
+	w := &importWindow{permits: make(chan struct{}, mostImportRequests), least: leastImportCommands, limit: leastImportRequests}
+	if consistency == client.Available {
+		w.least = leastImportRequests
+	}
 	for range w.limit {
 		w.permits <- struct{}{}
 	}
@@ -50,12 +58,14 @@ func (w *importWindow) run(bytes int, request func()) {
 	if w.shortest == 0 || took < w.shortest {
 		w.shortest = max(took, 1)
 	}
-	most := min(int(w.shortest/timePerImportRequest), importWindowBytes/max(bytes, 1), mostImportRequests)
+	fitting := importWindowBytes / max(bytes, 1)
+	least := max(min(w.least, fitting), leastImportRequests)
+	most := min(int(w.shortest/timePerImportRequest), fitting, mostImportRequests)
 	switch {
-	case w.limit > leastImportRequests && (w.limit > most || took > 2*w.shortest):
+	case w.limit > least && (w.limit > most || took > 2*w.shortest):
 		w.limit--
 		return
-	case w.limit < most && took <= w.shortest*3/2:
+	case w.limit < least, w.limit < most && took <= w.shortest*3/2:
 		w.limit++
 		w.permits <- struct{}{}
 	}

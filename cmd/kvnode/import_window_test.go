@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"hash/maphash"
 	"io"
 	"net/http"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
 )
 
 // distantNode accepts every request after a round trip, and serves one at a time for perRequest.
@@ -22,7 +23,11 @@ type distantNode struct {
 	inFlight, most int
 }
 
-func (n *distantNode) RoundTrip(*http.Request) (*http.Response, error) {
+func (n *distantNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	response := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}
+	if r.Method == http.MethodGet { // the client's discovery and health checks
+		return response, nil
+	}
 	n.mu.Lock()
 	wait := max(time.Until(n.free), 0) + n.perRequest
 	n.free, n.inFlight, n.most = time.Now().Add(wait), n.inFlight+1, max(n.most, n.inFlight+1)
@@ -31,7 +36,7 @@ func (n *distantNode) RoundTrip(*http.Request) (*http.Response, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.inFlight--
-	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+	return response, nil
 }
 
 func TestImportAdaptsToTheRoundTrip(t *testing.T) {
@@ -41,18 +46,24 @@ func TestImportAdaptsToTheRoundTrip(t *testing.T) {
 		fmt.Fprintf(&input, `{"key":"k%d","value":1}`+"\n", i)
 	}
 	for name, test := range map[string]struct {
-		node     *distantNode
-		time     time.Duration
-		requests int
+		node        *distantNode
+		consistency client.Consistency
+		time        time.Duration
+		requests    int
 	}{
-		"distant": {&distantNode{roundTrip: 150 * time.Millisecond}, 10 * time.Second, mostImportRequests}, // 38 s with 16 requests
-		"busy":    {&distantNode{roundTrip: 150 * time.Millisecond, perRequest: 10 * time.Millisecond}, 45 * time.Second, 80},
-		"nearby":  {&distantNode{roundTrip: time.Millisecond}, time.Second, leastImportRequests},
+		"distant":            {&distantNode{roundTrip: 150 * time.Millisecond}, client.Default, 10 * time.Second, mostImportRequests}, // 38 s with 16 requests
+		"busy":               {&distantNode{roundTrip: 150 * time.Millisecond, perRequest: 10 * time.Millisecond}, client.Available, 45 * time.Second, 80},
+		"busy with commands": {&distantNode{roundTrip: 150 * time.Millisecond, perRequest: 10 * time.Millisecond}, client.Default, 45 * time.Second, 100},
+		"nearby":             {&distantNode{roundTrip: time.Millisecond}, client.Default, time.Second, leastImportCommands},
+		"plain":              {&distantNode{roundTrip: time.Millisecond}, client.Available, time.Second, leastImportRequests},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			store := &retryingClient{client: &http.Client{Transport: test.node}, baseURL: "http://node"}
-			imp := &importer{env: environment{stdout: io.Discard, stderr: io.Discard}, store: store, fromLine: 1, seed: maphash.MakeSeed(), window: newImportWindow()}
-			imp.objects.emit = imp.assignToWorker
+			writer, err := newImportClient(&http.Client{Transport: test.node}, "http://node", test.consistency, time.Minute, io.Discard)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer writer.store.Close()
+			imp := &importer{stdout: io.Discard, stderr: io.Discard, writer: writer, window: newImportWindow(test.consistency), fromLine: 1}
 			began := time.Now()
 			if err := imp.run(context.Background(), strings.NewReader(input.String())); err != nil || imp.written != lines {
 				t.Fatalf("%s: imported %d of %d lines: %v", name, imp.written, lines, err)

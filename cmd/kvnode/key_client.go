@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -28,6 +29,12 @@ const (
 // fallbackEndpoints is the setting --endpoints of the commands that also take an address as their argument.
 var fallbackEndpoints = setting{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of nodes, used if ADDRESS is omitted"}
 
+// consistencySetting is the setting --consistency of the commands that read or write keys.
+var consistencySetting = setting{
+	flag:  consistencyFlag,
+	usage: "`SETTING`: strong always needs a quorum, default uses one for writes if it can, available avoids it",
+}
+
 // slowEndpointWait is how long a command waits for the other endpoints once one has responded.
 const slowEndpointWait = 200 * time.Millisecond
 
@@ -45,8 +52,9 @@ type keyClient struct {
 	fellBack    bool               // a write has been reported as plain
 
 	store   *client.Store
-	node    *retryingClient // the first endpoint that responded
-	session *savedSession   // nil if the session is not saved
+	web     *http.Client
+	nodeURL string        // the first endpoint that responded
+	session *savedSession // nil if the session is not saved
 }
 
 // newKeyCommand adds the common flags to command, and makes it call action once it is connected to the cluster.
@@ -77,7 +85,7 @@ func (k *keyClient) newKeyCommand(command *cobra.Command, action func(ctx contex
 	command.Flags().DurationVar(&k.timeout, "timeout", 30*time.Second, "time limit of a request, including retries")
 	addSettingFlags(command, []setting{
 		{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of any nodes (default: the local node, or " + defaultAddress + ")"},
-		{flag: consistencyFlag, usage: "`SETTING`: strong always needs a quorum, default uses one for writes if it can, available avoids it"},
+		consistencySetting,
 		{flag: sessionDirFlag, usage: "save the causal session in `DIR` (default: kvnode in the user's cache directory)"},
 	})
 	addClientFlags(command)
@@ -93,16 +101,8 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 	if k.timeout <= 0 {
 		return "", usagef("--timeout must be positive, got %v", k.timeout)
 	}
-	text, name := settings.lookup(consistencyFlag)
-	switch k.consistency = client.Consistency(text); k.consistency {
-	case "", client.Strong, client.Default, client.Available:
-	default:
-		if settings.hasFlagValue(consistencyFlag) {
-			return "", usagef("%s must be strong, default or available, got %.100q", name, text)
-		}
-		// Release 0.5.0 ignores the variable, and other programs use the same name.
-		fmt.Fprintf(k.env.stderr, "warning: ignoring %s, because %.100q is not strong, default or available\n", name, text)
-		k.consistency = ""
+	if k.consistency, err = settings.consistency(k.env.stderr); err != nil {
+		return "", err
 	}
 	nc, urls, err := endpointURLs(settings)
 	if err != nil {
@@ -118,18 +118,38 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 			return "", err
 		}
 	}
-	k.node = &retryingClient{baseURL: responding[0], client: web}
+	k.web = web
+	k.nodeURL = responding[0]
 	k.store, err = client.New(client.Config{Nodes: responding, Transport: web.Transport, Patience: k.timeout, Consistency: k.consistency, OnFallback: k.warnOfFallback})
 	return state, err
+}
+
+// consistency returns the value of consistencySetting, or "" if it is not set.
+func (s settingSource) consistency(stderr io.Writer) (client.Consistency, error) {
+	text, name := s.lookup(consistencyFlag)
+	switch c := client.Consistency(text); c {
+	case "", client.Strong, client.Default, client.Available:
+		return c, nil
+	}
+	if s.hasFlagValue(consistencyFlag) {
+		return "", usagef("%s must be strong, default or available, got %.100q", name, text)
+	}
+	// Release 0.5.0 ignores the variable, and other programs use the same name.
+	fmt.Fprintf(stderr, "warning: ignoring %s, because %.100q is not strong, default or available\n", name, text)
+	return "", nil
 }
 
 // warnOfFallback reports the first write that was plain for lack of a quorum.
 func (k *keyClient) warnOfFallback(key string) {
 	if !k.fellBack {
 		k.fellBack = true
-		fmt.Fprintf(k.env.stderr, "warning: no reachable node has a quorum, so %.100q got a plain write, which a concurrent write can undo; "+
-			"use --consistency strong to fail instead\n", key)
+		warnOfPlainWrite(k.env.stderr, fmt.Sprintf("%.100q", key))
 	}
+}
+
+func warnOfPlainWrite(stderr io.Writer, keys string) {
+	fmt.Fprintf(stderr, "warning: no reachable node has a quorum, so %s got a plain write, which a concurrent write can undo; "+
+		"use --consistency strong to fail instead\n", keys)
 }
 
 func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err error) {
@@ -168,7 +188,7 @@ func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []st
 	results := make(chan result, len(urls))
 	for _, url := range urls {
 		go func() {
-			cluster, err := fetchClusterID(ctx, &retryingClient{baseURL: url, client: web})
+			cluster, err := fetchClusterID(ctx, web, url)
 			results <- result{cluster, url, err}
 		}()
 	}
@@ -198,8 +218,8 @@ func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []st
 	return 0, nil, err
 }
 
-func fetchClusterID(ctx context.Context, node *retryingClient) (uint64, error) {
-	text, _, err := node.sendOnce(ctx, http.MethodGet, "/sequitur/nodes", "", "")
+func fetchClusterID(ctx context.Context, web *http.Client, url string) (uint64, error) {
+	text, err := getOnce(ctx, web, url, "/sequitur/nodes")
 	if err != nil {
 		return 0, err
 	}
@@ -207,7 +227,7 @@ func fetchClusterID(ctx context.Context, node *retryingClient) (uint64, error) {
 	_ = json.Unmarshal(text, &status) // leaves the id empty
 	id, err := strconv.ParseUint(status.Cluster, 16, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s is not a member of a cluster; see kvnode status", node.baseURL)
+		return 0, fmt.Errorf("%s is not a member of a cluster; see kvnode status", url)
 	}
 	return id, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"sync/atomic"
@@ -92,11 +91,11 @@ func (k *keyClient) monitorWatch(ctx context.Context, watcher *client.Watcher, s
 }
 
 // diagnoseWatch returns the likely reason why a watch makes no progress. A listing needs the same shards, and its error
-// names the one that is down.
+// names the one that is down. The client would retry the listing, and might report the error of a dead node instead.
 func (k *keyClient) diagnoseWatch(ctx context.Context, prefix string) string {
 	ctx, cancel := context.WithTimeout(ctx, watchWarningAge)
 	defer cancel()
-	if _, _, err := k.node.sendOnce(ctx, http.MethodGet, "/key-value-store-keys?limit=1&prefix="+url.QueryEscape(prefix), "", ""); err != nil {
+	if _, err := getOnce(ctx, k.web, k.nodeURL, "/key-value-store-keys?limit=1&prefix="+url.QueryEscape(prefix)); err != nil {
 		return err.Error()
 	}
 	return "it may be waiting for a write of a node that is down; see kvnode status"

@@ -72,10 +72,13 @@ func (c *conditionFlags) parse(cmd *cobra.Command, asString bool) error {
 	return nil
 }
 
-// checkTTL rejects a flag --ttl that is not positive.
+// checkTTL rejects a flag --ttl that is not positive, and warns of one that is probably a Unix time.
 func checkTTL(cmd *cobra.Command, ttl time.Duration) error {
 	if ttl <= 0 && cmd.Flags().Changed("ttl") {
 		return usagef("--ttl must be positive, got %v", ttl)
+	}
+	if at, probable := unixTimeIn(ttl); probable {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: --ttl %s; if it is a time, pass the duration until then\n", describeUnixTime(at))
 	}
 	return nil
 }

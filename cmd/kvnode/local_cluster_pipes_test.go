@@ -34,10 +34,18 @@ func testTokenSize(t *testing.T, addresses []string) {
 	var seen causal.Context
 	send := func(node int, method, path, body string) {
 		t.Helper()
-		c := retryingClient{baseURL: "http://" + addresses[node%len(addresses)], client: web}
-		_, text, err := c.send(t.Context(), method, path, body, "")
-		if err != nil || len(text) > cookieRoom {
-			t.Fatalf("%s %s: token of %d bytes: %v", method, path, len(text), err)
+		url := "http://" + addresses[node%len(addresses)] + path
+		response, answer, err := sendRequest(t.Context(), web, method, url, body, "", 1<<20)
+		for retries := 0; retries < 120 && (err != nil || isTemporaryStatus(response.StatusCode)); retries++ {
+			time.Sleep(250 * time.Millisecond)
+			response, answer, err = sendRequest(t.Context(), web, method, url, body, "", 1<<20)
+		}
+		if err != nil || response.StatusCode/100 != 2 {
+			t.Fatalf("%s %s: %s: %v", method, path, answer, err)
+		}
+		text := response.Header.Get(tokenHeader)
+		if len(text) > cookieRoom {
+			t.Fatalf("%s %s: token of %d bytes", method, path, len(text))
 		}
 		if raw, _ := base64.RawURLEncoding.DecodeString(text); len(raw) > 0 {
 			seen = causal.ReadContext(new(codec.NewReader(raw[1+8:])), nil) // after the version and the cluster id

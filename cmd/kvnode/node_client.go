@@ -108,6 +108,31 @@ func newClientTLSConfig(caFile, nodeCertFile string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: roots}, nil
 }
 
+// newClientForNode returns an HTTP client and the base URL for the node at addressOrURL, which is host:port or a URL.
+func (s settingSource) newClientForNode(addressOrURL string, connections int) (web *http.Client, baseURL string, err error) {
+	nc, err := s.newNodeClient()
+	if err != nil {
+		return nil, "", err
+	}
+	baseURL, err = nc.parseNodeURL(addressOrURL)
+	return nc.newHTTPClient(&http.Transport{MaxIdleConnsPerHost: connections}), baseURL, err
+}
+
+// parseNodeURL returns the base URL for host:port or a URL.
+func (nc *nodeClient) parseNodeURL(addressOrURL string) (string, error) {
+	if !strings.Contains(addressOrURL, "://") {
+		return nc.baseURL(addressOrURL), checkAddress(addressOrURL, addressOrURL)
+	}
+	u, err := url.Parse(addressOrURL)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
+		return "", usagef("%q is not a node URL; http://host:port is expected", addressOrURL)
+	}
+	if u.Scheme == "http" && nc.tlsConfig != nil { // the secret would be sent in the clear
+		return "", usagef("%s does not use TLS, but a TLS certificate or CA is configured; use https://%s", addressOrURL, u.Host)
+	}
+	return u.Scheme + "://" + u.Host, nil
+}
+
 // parseAddress returns the host:port of text, which is host:port or a node URL. An https URL also enables TLS for the
 // client.
 func (nc *nodeClient) parseAddress(text string) (string, error) {
@@ -135,6 +160,9 @@ func checkAddress(address, text string) error {
 }
 
 const tokenHeader = "X-Causal-Metadata"
+
+// invalidRequestError means that the request is invalid, so a retry cannot help.
+type invalidRequestError struct{ error }
 
 // sendRequest sends an HTTP request and reads at most maxBytes of the response body. Its error messages have no
 // subject, as in "did not respond", so the caller must prefix them with the node's address.
@@ -170,6 +198,24 @@ func (nc *nodeClient) get(ctx context.Context, address, path string, timeout tim
 	var body struct{ Error string }
 	_ = json.Unmarshal(text, &body) // a body that is not from a node leaves the reason empty
 	return response.StatusCode, text, body.Error, nil
+}
+
+// getOnce sends a GET for path to the node at baseURL. It returns the body of a successful response, and otherwise an
+// error with the node's message.
+func getOnce(ctx context.Context, web *http.Client, baseURL, path string) ([]byte, error) {
+	response, text, err := sendRequest(ctx, web, http.MethodGet, baseURL+path, "", "", 16<<20)
+	if err != nil {
+		return nil, fmt.Errorf("%s %w", baseURL, err)
+	}
+	if response.StatusCode/100 == 2 {
+		return text, nil
+	}
+	var refusal struct{ Error string }
+	if json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
+		return nil, fmt.Errorf("%s returned HTTP status %d without an error message; check that it is a node", baseURL, response.StatusCode)
+	}
+	reason, _ := explainAccessDenial(response.StatusCode, refusal.Error)
+	return nil, errors.New(reason)
 }
 
 // baseURL returns the base URL of the node at address.

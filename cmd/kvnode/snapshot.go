@@ -13,37 +13,48 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
-// minSnapshotAttempts is how often a snapshot is tried even if that takes longer than bulkRetryTimeout.
-const minSnapshotAttempts = 3
+// The retries of a snapshot.
+const (
+	snapshotRetryTimeout = 30 * time.Second
+	snapshotRetryDelay   = 250 * time.Millisecond
+	minSnapshotAttempts  = 3 // even if they take longer than snapshotRetryTimeout
+)
 
 var errInterrupted = errors.New("interrupted")
 
 // snapshotRequest describes the download of a consistent snapshot of a cluster.
 type snapshotRequest struct {
 	env         environment
-	client      *retryingClient
-	nodes       []string // if set, the attempts use these base URLs in turn, instead of the client's
+	web         *http.Client
+	nodes       []string // base URLs, which the attempts use in turn
 	prefix      string
 	fallback    string // advice for a node that is too old to serve snapshots
-	allowStale  bool   // accept a snapshot that may lack acknowledged writes
+	ifStale     string // advice with which to reject a snapshot that may lack acknowledged writes; "" accepts it
 	withRecords bool   // request the idempotency records too
+	reached     bool   // a node has responded, so a failure may be temporary
+}
+
+// isPermanentError reports whether err would recur if the request were retried.
+func isPermanentError(err error) bool { return errors.As(err, new(invalidRequestError)) }
+
+// isTemporaryStatus reports whether a retry may succeed after a node or a proxy has returned this HTTP status.
+func isTemporaryStatus(status int) bool {
+	return status >= http.StatusInternalServerError || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
 }
 
 // download passes the snapshot to sink as it arrives. After a temporary failure it starts over.
-func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
-	deadline, reported := time.Now().Add(bulkRetryTimeout), map[string]string{} // the last message about each node
+func (r *snapshotRequest) download(ctx context.Context, sink entrySink) error {
+	defer r.web.CloseIdleConnections()
+	deadline, reported := time.Now().Add(snapshotRetryTimeout), map[string]string{} // the last message about each node
 	for attempt := 1; ; attempt++ {
-		node := r.client.baseURL
-		if len(r.nodes) > 0 {
-			node = r.nodes[(attempt-1)%len(r.nodes)]
-		}
+		node := r.nodes[(attempt-1)%len(r.nodes)]
 		err := r.downloadOnce(ctx, node, sink)
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
 			return errInterrupted
-		case isPermanentError(err), !r.client.hasResponded.Load(), attempt >= minSnapshotAttempts && time.Now().After(deadline):
+		case isPermanentError(err), !r.reached, attempt >= minSnapshotAttempts && time.Now().After(deadline):
 			return err
 		case attempt > 1 && err.Error() != reported[node]: // a single failure is routine
 			reported[node] = err.Error()
@@ -51,12 +62,12 @@ func (r snapshotRequest) download(ctx context.Context, sink entrySink) error {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(bulkRetryDelay):
+		case <-time.After(snapshotRetryDelay):
 		}
 	}
 }
 
-func (r snapshotRequest) downloadOnce(ctx context.Context, node string, sink entrySink) error {
+func (r *snapshotRequest) downloadOnce(ctx context.Context, node string, sink entrySink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
@@ -69,12 +80,12 @@ func (r snapshotRequest) downloadOnce(ctx context.Context, node string, sink ent
 	if r.withRecords { // not a query parameter, because release 0.5.0 rejects unknown ones
 		request.Header.Set("Prefer", backup.PreferRecords)
 	}
-	response, err := r.client.client.Transport.RoundTrip(request) // without the client's limit on the total time
+	response, err := r.web.Do(request)
 	if err != nil {
 		return fmt.Errorf("%s did not respond: %s", node, describeNetworkError(err, time.Since(start)))
 	}
 	defer response.Body.Close()
-	r.client.hasResponded.Store(true)
+	r.reached = true
 	switch status := response.StatusCode; {
 	case status == http.StatusNotFound:
 		return invalidRequestError{fmt.Errorf("%s does not serve snapshots, which need release 0.5.0; if kvnode status shows an earlier release, %s", node, r.fallback)}
@@ -100,13 +111,13 @@ func (r snapshotRequest) downloadOnce(ctx context.Context, node string, sink ent
 }
 
 // readStream passes one attempt at a snapshot to sink. Errors of the sink are permanent.
-func (r snapshotRequest) readStream(body io.Reader, sink entrySink) error {
+func (r *snapshotRequest) readStream(body io.Reader, sink entrySink) error {
 	reader, err := backup.NewReader(body)
 	if err != nil {
 		return err
 	}
-	if stale := reader.Header.Stale; stale != "" && !r.allowStale {
-		return fmt.Errorf("%s; pass --allow-stale to accept that acknowledged writes may be missing", stale)
+	if stale := reader.Header.Stale; stale != "" && r.ifStale != "" {
+		return fmt.Errorf("%s; %s to accept that acknowledged writes may be missing", stale, r.ifStale)
 	}
 	if err := sink.begin(reader.Header); err != nil {
 		return invalidRequestError{err}
@@ -136,8 +147,7 @@ func warnIfStale(env environment, header backup.Header) {
 }
 
 // writeBackup writes the snapshot to out as it arrives.
-func (r snapshotRequest) writeBackup(ctx context.Context, out io.Writer) (*backupFileReport, error) {
-	defer r.client.close()
+func (r *snapshotRequest) writeBackup(ctx context.Context, out io.Writer) (*backupFileReport, error) {
 	sink := &backupSink{out: out}
 	r.withRecords = true
 	if err := r.download(ctx, sink); err != nil {

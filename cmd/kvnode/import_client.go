@@ -1,0 +1,116 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+const (
+	importUploadRate = 10 << 10 // bytes per second; the time to send a value at this rate is added to --timeout
+	importRetryDelay = 250 * time.Millisecond
+)
+
+// importClient writes the entries of an import to the cluster. It is safe for concurrent use.
+type importClient struct {
+	store    *client.Store
+	web      *http.Client
+	url      string
+	timeout  time.Duration
+	repeated atomic.Uint64 // entries that were written again after an unknown outcome
+}
+
+// newImportClient returns a client for the cluster of the node at url. It prints warnings to stderr.
+func newImportClient(web *http.Client, url string, consistency client.Consistency, timeout time.Duration, stderr io.Writer) (*importClient, error) {
+	var warned sync.Once
+	store, err := client.New(client.Config{
+		Nodes:       []string{url},
+		Transport:   web.Transport,
+		Patience:    max(timeout, 24*time.Hour), // write sets the deadline of each call
+		Consistency: consistency,
+		OnFallback: func(key string) {
+			warned.Do(func() { warnOfPlainWrite(stderr, fmt.Sprintf("%.100q, and possibly further keys,", key)) })
+		},
+	})
+	if err != nil {
+		return nil, usageError{err}
+	}
+	return &importClient{store: store, web: web, url: url, timeout: timeout}, nil
+}
+
+// checkReachable returns an error if nothing responds at the URL. The client would retry a wrong URL until it times out.
+func (w *importClient) checkReachable(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	if _, _, err := sendRequest(ctx, w.web, http.MethodGet, w.url+"/healthz", "", "", 1<<20); err != nil {
+		return fmt.Errorf("%s %w", w.url, err)
+	}
+	return nil
+}
+
+// write writes an entry in the session of ctx. If the entry has expired, it deletes the key and reports false, because
+// an earlier line or the cluster may hold an older value that the entry would have replaced.
+//
+// The error is an invalidRequestError if the cluster rejects only this entry.
+func (w *importClient) write(ctx context.Context, e httpnode.Entry) (stored bool, err error) {
+	upload := time.Duration(len(e.Value)) * time.Second / importUploadRate
+	ctx, cancel := context.WithTimeout(ctx, w.timeout+upload)
+	defer cancel()
+	entry := client.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}
+	ttl := optionIf(e.TTL > 0, client.TTL(e.TTL))
+	// The option Repeatable would retry too, but would not reveal that an entry may have been applied twice.
+	for wasUnknown := false; ; {
+		stored, err = w.store.PutEntry(ctx, entry, ttl)
+		switch {
+		case err == nil:
+			if wasUnknown {
+				w.repeated.Add(1)
+			}
+			return stored, nil
+		case errors.Is(err, client.Unknown):
+			wasUnknown = true
+		case !errors.Is(err, client.TookEffect):
+			return false, w.explain(err)
+		}
+		select {
+		case <-ctx.Done():
+			return false, err
+		case <-time.After(importRetryDelay):
+		}
+	}
+}
+
+// accessDeniedError means that the client's credentials were rejected, so every other request would fail too.
+type accessDeniedError struct{ error }
+
+// explain converts the client's error for a write that was not applied.
+func (w *importClient) explain(err error) error {
+	failure, ok := errors.AsType[*client.Error](err)
+	if !ok || failure.Code != client.Invalid && failure.Code != client.Denied {
+		return err
+	}
+	reason := failure.Reason
+	if strings.HasPrefix(reason, "unexpected HTTP status") {
+		reason += "; check that " + cmp.Or(failure.Node, w.url) + " is a node"
+	}
+	reason, needsCredentials := explainAccessDenial(0, reason)
+	if needsCredentials || rejectsSecret(reason) {
+		return accessDeniedError{errors.New(reason)}
+	}
+	return invalidRequestError{errors.New(reason)}
+}
+
+// rejectsSecret reports whether the reason of a client error says that a node or a proxy does not accept the secret.
+func rejectsSecret(reason string) bool {
+	return strings.HasPrefix(reason, "Unknown client secret") || strings.HasPrefix(reason, "unexpected HTTP status 401")
+}
