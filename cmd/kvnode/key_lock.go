@@ -43,9 +43,12 @@ func newLockCommand(env environment) *cobra.Command {
 forwards signals. COMMAND gets the lease's fencing token in FENCING_TOKEN. Unless a consistency is set, it also gets
 CONSISTENCY=strong, so that its own kvnode commands see what earlier holders have committed.
 
-If the lease is lost, COMMAND gets SIGTERM, and SIGKILL after --kill-after. The next holder may already be running by
-then, so other systems should reject a fencing token below the highest that they have seen. Unless standard input is a
-terminal, COMMAND runs in a process group of its own, and signals reach the whole group.
+If the lease is lost, COMMAND and all processes that it has started get SIGTERM, and SIGKILL after --kill-after. The
+next holder may already be running by then, so other systems should reject a fencing token below the highest that they
+have seen. If COMMAND ends after a signal, lock stops the remaining processes in the same way before it releases the
+lease. If COMMAND ends by itself, its background processes keep running, and lock warns of them.
+
+Unless standard input is a terminal, COMMAND runs in a process group of its own, and forwarded signals reach that group.
 
 lock exits with the code of COMMAND, or with 128 plus the number of the signal that ended it. Otherwise it exits with
 1 if the store is unavailable, 4 if the lease is still held after --wait, 5 if it was lost, 126 if COMMAND cannot run,
@@ -61,7 +64,7 @@ and 127 if it does not exist.`,
 	}, l.run)
 	command.Flags().DurationVar(&l.ttl, "ttl", 15*time.Second, "time to live of the lease; below 10s, it may be lost when a node fails")
 	command.Flags().DurationVar(&l.wait, "wait", 0, "wait at most this long for the lease; with 0, try once (default: no limit)")
-	command.Flags().DurationVar(&l.killAfter, "kill-after", 2*time.Second, "time between SIGTERM and SIGKILL if the lease is lost")
+	command.Flags().DurationVar(&l.killAfter, "kill-after", 2*time.Second, "time between SIGTERM and SIGKILL when lock stops the processes of COMMAND")
 	command.Flags().StringVar(&l.holder, "holder", "", "`NAME` of the holder, as kvnode get shows it (default: host name and process id)")
 	command.Flags().Lookup("json").Hidden = true // only COMMAND prints
 	return command
@@ -165,37 +168,16 @@ func (l *lockCommand) supervise(lease *client.Lease, args []string, signals <-ch
 	child.Stdin, child.Stdout, child.Stderr, child.WaitDelay = os.Stdin, l.env.stdout, l.env.stderr, time.Second
 	child.Env = append(os.Environ(), "FENCING_TOKEN="+strconv.FormatInt(lease.FencingToken(), 10),
 		envVarName(consistencyFlag)+"="+string(cmp.Or(l.consistency, client.Strong)))
-	interactive := isTerminal(os.Stdin) // only the foreground process group can read from a terminal
-	child.SysProcAttr = processAttributes(!interactive)
-	runtime.LockOSThread() // the child is killed when the thread that started it exits
+	interactive := isTerminal(os.Stdin)      // only the foreground process group can read from a terminal
+	ownsProcess := l.env.stdout == os.Stdout // a test runs commands within its process, which has other children
+	runtime.LockOSThread()                   // the child is killed when the thread that started it exits
 	defer runtime.UnlockOSThread()
-	if err := child.Start(); err != nil {
+	tree, err := startProcessTree(child, !interactive, ownsProcess)
+	if err != nil {
 		return startError(err)
 	}
-	exited := make(chan struct{})
-	go func() {
-		_ = child.Wait() // ProcessState has the result
-		close(exited)
-	}()
-	for {
-		select {
-		case s := <-signals:
-			if !interactive || s != os.Interrupt && s != syscall.SIGQUIT { // the terminal has sent these to both processes
-				signalCommand(child, s)
-			}
-		case <-lease.Context().Done():
-			signalCommand(child, syscall.SIGTERM)
-			select {
-			case <-exited:
-			case <-time.After(l.killAfter):
-			}
-			signalCommand(child, os.Kill) // also the rest of its process group
-			<-exited
-			return context.Cause(lease.Context())
-		case <-exited:
-			return exitErrorOf(child.ProcessState)
-		}
-	}
+	s := &supervisor{tree: tree, signals: signals, interactive: interactive, killAfter: l.killAfter, stderr: l.env.stderr}
+	return s.run(lease.Context())
 }
 
 func startError(err error) error {

@@ -18,6 +18,12 @@ import (
 
 // openTerminal returns a pseudoterminal, and a reader of its output.
 func openTerminal(t *testing.T) (terminal *os.File, screen *bufio.Reader) {
+	terminal, master := openPseudoterminal(t)
+	return terminal, bufio.NewReader(master)
+}
+
+// openPseudoterminal returns both ends of a pseudoterminal.
+func openPseudoterminal(t *testing.T) (terminal, master *os.File) {
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -29,11 +35,11 @@ func openTerminal(t *testing.T) (terminal *os.File, screen *bufio.Reader) {
 			t.Fatal(errno)
 		}
 	}
-	if terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_WRONLY|syscall.O_NOCTTY, 0); err != nil {
+	if terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { terminal.Close() })
-	return terminal, bufio.NewReader(master)
+	return terminal, master
 }
 
 // TestJSONOnATerminal checks that all JSON output escapes the control characters that JSON allows in a string.

@@ -1,0 +1,191 @@
+//go:build linux
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
+)
+
+// terminalSession is a shell whose standard input is its controlling terminal. Its output goes to a pipe.
+type terminalSession struct {
+	lockHolder
+	keyboard io.Writer
+}
+
+// startOnTerminal runs a shell script, in which $LOCK is kvnode lock with the flags for c.
+func startOnTerminal(t *testing.T, c *cluster, script string) *terminalSession {
+	t.Helper()
+	terminal, keyboard := openPseudoterminal(t)
+	defer terminal.Close()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { r.Close() })
+	defer w.Close()
+	_ = r.SetReadDeadline(time.Now().Add(time.Minute))
+
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	t.Cleanup(cancel)
+	shell := exec.CommandContext(ctx, "sh", "-c", script)
+	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "ENDPOINTS=" + c.url(0), "LOCK=" + c.processes[0].command.Path + " lock --no-session"}
+	shell.Stdin = terminal
+	shell.Stdout = w
+	shell.Stderr = terminal
+	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	if err := shell.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return &terminalSession{lockHolder{shell, bufio.NewReader(r)}, keyboard}
+}
+
+func (s *terminalSession) readLine(t *testing.T) string {
+	t.Helper()
+	line, err := s.output.ReadString('\n')
+	if err != nil {
+		t.Fatalf("%v: %v", s.Args, err)
+	}
+	return strings.TrimSpace(line)
+}
+
+// readPid reads a line with the pid of a process, which is killed at the end of the test.
+func (s *terminalSession) readPid(t *testing.T) int {
+	t.Helper()
+	pid, err := strconv.Atoi(s.readLine(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	process, _ := os.FindProcess(pid) // its handle is safe from a reuse of the pid
+	t.Cleanup(func() { _ = process.Kill() })
+	return pid
+}
+
+func isRunning(pid int) bool {
+	p, _, exists := readProcess(strconv.Itoa(pid))
+	return exists && !p.exited
+}
+
+// TestLockStopsAllProcesses checks that no worker is left when lock exits. The workers ignore the signals that they can.
+func TestLockStopsAllProcesses(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	worker := "sh " + file(t, "worker", `trap "" TERM INT HUP; echo $$; exec sleep 600`)
+	jobs := map[string]string{
+		"foreground": worker + "; echo finished",
+		"orphan":     "(" + worker + " &); sleep 600",
+		"daemon":     "(setsid " + worker + " &); sleep 600",
+	}
+	for name, job := range jobs {
+		for _, event := range []string{"SIGTERM", "Ctrl-C", "lost"} {
+			for input, redirect := range map[string]string{"terminal": "", "file": "</dev/null"} {
+				if event == "Ctrl-C" && name == "foreground" { // the shell waits for its worker
+					continue
+				}
+				key := name + "-" + event + "-" + input
+				t.Run(key, func(t *testing.T) {
+					ttl := "1m"
+					if event == "lost" { // only a renewal notices that
+						tier.Slow(t)
+						ttl = "6s"
+					}
+					t.Parallel()
+					s := startOnTerminal(t, c, fmt.Sprintf("exec $LOCK %s --ttl %s --kill-after 50ms -- sh -c '%s' %s", key, ttl, job, redirect))
+					pid := s.readPid(t)
+					var want int
+					switch event {
+					case "SIGTERM":
+						_ = s.Process.Signal(syscall.SIGTERM)
+						want = exitSignalBase + int(syscall.SIGTERM)
+					case "Ctrl-C":
+						fmt.Fprint(s.keyboard, "\x03")
+						want = exitSignalBase + int(syscall.SIGINT)
+					case "lost":
+						c.request(t, 0, "DELETE", keysPath+key+"?quorum=true", "")
+						want = exitLeaseLost
+					}
+					_ = s.Wait()
+					if s.ProcessState.ExitCode() != want || isRunning(pid) {
+						t.Errorf("%v, want %d; the worker is running: %t", s.ProcessState, want, isRunning(pid))
+					}
+				})
+			}
+		}
+	}
+}
+
+// TestLockKeepsLeaseDuringCleanup lets a worker look at the lease after its script has died of SIGTERM.
+func TestLockKeepsLeaseDuringCleanup(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	get := c.processes[0].command.Path + " get k --no-session --keys-only"
+	worker := file(t, "worker", fmt.Sprintf(`trap '%s; exit' TERM; echo $$; while :; do sleep 0.05; done`, get))
+	for _, redirect := range []string{"", "</dev/null"} {
+		s := startOnTerminal(t, c, "exec $LOCK k --kill-after 1m -- sh -c 'sh "+worker+"; echo finished' "+redirect)
+		s.readPid(t)
+		_ = s.Process.Signal(syscall.SIGTERM)
+		s.wantExit(t, exitSignalBase+int(syscall.SIGTERM), "k\n")
+	}
+}
+
+func TestLockSparesOtherProcesses(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+
+	// lock inherits a child from the shell, and shares its process group.
+	s := startOnTerminal(t, c, `trap "" HUP; sleep 600 & echo $!; exec $LOCK k -- sh -c 'kill $$'`)
+	pid := s.readPid(t)
+	if _ = s.Wait(); !isRunning(pid) {
+		t.Error("lock has stopped a process that its command did not start")
+	}
+
+	s = startOnTerminal(t, c, `trap "" HUP; exec $LOCK k -- sh -c 'sleep 600 & echo $!' 2>&1`)
+	pid = s.readPid(t)
+	if warning := s.readLine(t); !strings.Contains(warning, fmt.Sprintf("has left process %d running", pid)) {
+		t.Errorf("lock printed %q", warning)
+	}
+	if err := s.Wait(); err != nil || !isRunning(pid) {
+		t.Errorf("lock has stopped the background process of a command that ended by itself, or failed: %v", err)
+	}
+}
+
+// TestLockSharesTerminal lets the command, and then the next program of its pipeline, read the terminal.
+func TestLockSharesTerminal(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	s := startOnTerminal(t, c, `$LOCK k -- sh -c 'read a; echo $a' | { read a; read b </dev/tty; echo $a $b; }`)
+	fmt.Fprint(s.keyboard, "one\ntwo\n")
+	s.wantExit(t, exitOK, "one two\n")
+}
+
+// TestLockSuspendsCommand presses Ctrl-Z while the command has its own process group, which the terminal does not signal.
+func TestLockSuspendsCommand(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	job := file(t, "job", `trap "echo resumed; exit 7" CONT; echo $$; while :; do sleep 0.05; done`)
+	s := startOnTerminal(t, c, "set -m; $LOCK k --ttl 1m -- sh "+job+" </dev/null; echo suspended; read line; fg >/dev/null")
+	pid := s.readPid(t)
+	fmt.Fprint(s.keyboard, "\x1a")
+	if line := s.readLine(t); line != "suspended" {
+		t.Fatalf("got %q", line)
+	}
+	// The signal is pending until the process runs.
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	pending := fmt.Sprintf("ShdPnd:\t%016x", 1<<(syscall.SIGSTOP-1))
+	if text := string(status); !strings.Contains(text, "(stopped)") && !strings.Contains(text, pending) {
+		t.Errorf("the command keeps running:\n%s", status)
+	}
+	fmt.Fprint(s.keyboard, "\n")
+	s.wantExit(t, 7, "resumed\n")
+}
