@@ -85,6 +85,7 @@
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
 //	lease_abandoned.go                   releasing a lease whose acquisition had an unknown outcome
 //	list.go, batch.go                    listings, Snapshot and ETags; PutAll, GetAll and DeletePrefix
+//	put_entry.go                         PutEntry
 //	failover.go, http_request.go         the retry state of all calls; a single HTTP request
 //	response_json.go                     decoding the common responses without package json
 //	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes

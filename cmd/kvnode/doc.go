@@ -36,10 +36,13 @@
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects
 //	import_window.go            the number of concurrent requests of an import
-//	retrying_client.go          sending and retrying the requests of export and import
+//	import_client.go            writing its entries with package client
+//	import_expiry.go            warnings about unknown expiry fields, and about a Unix time as a time to live
 //	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
-//	key_lock.go                 kvnode lock
-//	process_group_unix.go       passing signals to its command (also process_group_other.go)
+//	key_lock.go                 kvnode lock; key_lock_supervisor.go stops its command before the lease ends
+//	process_tree.go             tracking the processes that the command starts
+//	process_list_linux.go       reading the process table (also process_list_other.go)
+//	process_group_unix.go       passing signals to the command, and suspending it (also process_group_other.go)
 //	parent_death_linux.go       ending that command if kvnode is killed (also parent_death_other.go)
 //	key_client.go               their flags and connection; key_session.go saves their session; key_output.go prints
 package main

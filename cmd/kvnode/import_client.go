@@ -110,7 +110,7 @@ func (w *importClient) explain(err error) error {
 	return invalidRequestError{errors.New(reason)}
 }
 
-// rejectsSecret reports whether the reason of a client error says that a node or a proxy does not accept the secret.
+// rejectsSecret reports whether reason is the rejection of the secret by a node or a proxy.
 func rejectsSecret(reason string) bool {
 	return strings.HasPrefix(reason, "Unknown client secret") || strings.HasPrefix(reason, "unexpected HTTP status 401")
 }

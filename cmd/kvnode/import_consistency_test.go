@@ -49,7 +49,7 @@ func TestImportAndExportWithoutQuorum(t *testing.T) {
 	}
 }
 
-// TestStrongExportRejectsStaleSnapshot lets a server claim that its snapshot may lack acknowledged writes.
+// TestStrongExportRejectsStaleSnapshot exports from a server whose snapshot is marked as stale.
 func TestStrongExportRejectsStaleSnapshot(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

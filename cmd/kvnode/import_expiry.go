@@ -28,20 +28,20 @@ var (
 	nonLetters   = regexp.MustCompile(`[^a-z]+`)
 )
 
-// isExpiryName reports whether a field with this name probably says when a key expires.
+// isExpiryName reports whether a field with this name probably holds the expiry of a key.
 func isExpiryName(name string) bool {
 	name = strings.ToLower(wordBoundary.ReplaceAllString(name, "${1}_${2}"))
 	return expiryName.MatchString(nonLetters.ReplaceAllString(name, "_"))
 }
 
 // unixTimeIn reports whether a time to live is probably a Unix time, and returns that time. Such a time to live is
-// longer than 31 years. A century is not a Unix time, but a common way to say "never".
+// longer than 31 years. A century is not a Unix time, but a common substitute for "never".
 func unixTimeIn(ttl time.Duration) (at time.Time, probable bool) {
 	at = time.Unix(int64(ttl/time.Second), 0).UTC()
 	return at, ttl >= 1e9*time.Second && at.Before(time.Now().AddDate(20, 0, 0))
 }
 
-// describeUnixTime explains what becomes of a time to live that is probably the Unix time at.
+// describeUnixTime returns the warning about a time to live that is probably the Unix time at.
 func describeUnixTime(at time.Time) string {
 	const secondsPerYear = 365.25 * 24 * 60 * 60
 	return fmt.Sprintf("looks like the Unix time %s, but is taken as a time to live of %.0f years", at.Format(time.RFC3339), float64(at.Unix())/secondsPerYear)
@@ -87,7 +87,7 @@ func (c *expiryChecker) check(text []byte, e httpnode.Entry) (warnings []string)
 	return warnings
 }
 
-// expiryFields returns the fields of an entry that seem to set an expiry. It includes those of objects beside the value,
+// expiryFields returns the fields of an entry that seem to set an expiry. It includes those of objects other than the value,
 // with names such as "meta.expiration".
 func (c *expiryChecker) expiryFields(text []byte) map[string]json.RawMessage {
 	fields := objectFields(text)

@@ -30,7 +30,7 @@ type supervisor struct {
 }
 
 // run waits until the command exits, or the context of the lease ends. It then stops all processes of the command, unless
-// that has ended of its own accord: it may have been meant to start a server.
+// the command has ended by itself, because its purpose may be to start a server.
 func (s *supervisor) run(lease context.Context) error {
 	s.exited = make(chan struct{})
 	go func() {
@@ -70,7 +70,7 @@ func (s *supervisor) run(lease context.Context) error {
 	}
 }
 
-// notifyOf returns a channel that receives s, which is nil if this system lacks the signal.
+// notifyOf returns a channel that receives s. If s is nil, the channel receives nothing.
 func notifyOf(s os.Signal) chan os.Signal {
 	c := make(chan os.Signal, 1)
 	if s != nil {
