@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
@@ -26,9 +25,9 @@ func TestImportAndExportWithoutQuorum(t *testing.T) {
 	if _, stderr := command(t, exitOK, "import", c.url(0), input("before"), "--consistency=strong"); stderr != "" {
 		t.Errorf("with a quorum, import printed %q", stderr)
 	}
-	c.processes[1].kill()
-	c.processes[2].kill()
-	c.until(t, time.Minute, 0, "/readyz", func(r api.Response) bool { return r.Members["warning"] != nil })
+	c.Nodes[1].Kill()
+	c.Nodes[2].Kill()
+	c.until(t, 0, "/readyz", func(r api.Response) bool { return r.Members["warning"] != nil })
 
 	code, _, stderr := execute(t.Context(), []string{"CONSISTENCY=strong"}, "import", c.url(0), input("strong"), "--timeout=2s")
 	if code != exitFailed || !strings.Contains(stderr, "resume with --from-line 1") {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -40,7 +41,7 @@ func startOnTerminal(t *testing.T, c *cluster, script string) *terminalSession {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	shell := exec.CommandContext(ctx, "sh", "-c", script)
-	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "ENDPOINTS=" + c.url(0), "LOCK=" + c.processes[0].command.Path + " lock --no-session"}
+	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "ENDPOINTS=" + c.url(0), "LOCK=" + c.Program + " lock --no-session"}
 	shell.Stdin = terminal
 	shell.Stdout = w
 	shell.Stderr = terminal
@@ -129,7 +130,7 @@ func TestLockStopsAllProcesses(t *testing.T) {
 func TestLockKeepsLeaseDuringCleanup(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	get := c.processes[0].command.Path + " get k --no-session --keys-only"
+	get := c.Program + " get k --no-session --keys-only"
 	worker := file(t, "worker", fmt.Sprintf(`trap '%s; exit' TERM; echo $$; while :; do sleep 0.05; done`, get))
 	for _, redirect := range []string{"", "</dev/null"} {
 		s := startOnTerminal(t, c, "exec $LOCK k --kill-after 1m -- sh -c 'sh "+worker+"; echo finished' "+redirect)
@@ -173,19 +174,17 @@ func TestLockSharesTerminal(t *testing.T) {
 func TestLockSuspendsCommand(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	job := file(t, "job", `trap "echo resumed; exit 7" CONT; echo $$; while :; do sleep 0.05; done`)
+	job := file(t, "job", `trap 'echo resumed; kill $!; exit 7' CONT; sleep 600 & echo $$; wait`)
 	s := startOnTerminal(t, c, "set -m; $LOCK k --ttl 1m -- sh "+job+" </dev/null; echo suspended; read line; fg >/dev/null")
 	pid := s.readPid(t)
 	fmt.Fprint(s.keyboard, "\x1a")
 	if line := s.readLine(t); line != "suspended" {
 		t.Fatalf("got %q", line)
 	}
-	// The signal is pending until the process runs.
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	pending := fmt.Sprintf("ShdPnd:\t%016x", 1<<(syscall.SIGSTOP-1))
-	if text := string(status); !strings.Contains(text, "(stopped)") && !strings.Contains(text, pending) {
-		t.Errorf("the command keeps running:\n%s", status)
-	}
+	poll.Until(t, "the command to be suspended", func() bool {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		return strings.Contains(string(status), "(stopped)")
+	})
 	fmt.Fprint(s.keyboard, "\n")
 	s.wantExit(t, 7, "resumed\n")
 }

@@ -35,15 +35,18 @@ func testTokenSize(t *testing.T, addresses []string) {
 	send := func(node int, method, path, body string) {
 		t.Helper()
 		url := "http://" + addresses[node%len(addresses)] + path
-		response, answer, err := sendRequest(t.Context(), web, method, url, body, "", 1<<20)
-		for retries := 0; retries < 120 && (err != nil || isTemporaryStatus(response.StatusCode)); retries++ {
-			time.Sleep(250 * time.Millisecond)
-			response, answer, err = sendRequest(t.Context(), web, method, url, body, "", 1<<20)
-		}
-		if err != nil || response.StatusCode/100 != 2 {
-			t.Fatalf("%s %s: %s: %v", method, path, answer, err)
-		}
-		text := response.Header.Get(tokenHeader)
+		var text string
+		poll.UntilNil(t, method+" "+path, func() error {
+			response, answer, err := sendRequest(t.Context(), web, method, url, body, "", 1<<20)
+			if err != nil {
+				return err
+			}
+			if response.StatusCode/100 != 2 {
+				return fmt.Errorf("status %d: %s", response.StatusCode, answer)
+			}
+			text = response.Header.Get(tokenHeader)
+			return nil
+		})
 		if len(text) > cookieRoom {
 			t.Fatalf("%s %s: token of %d bytes", method, path, len(text))
 		}
