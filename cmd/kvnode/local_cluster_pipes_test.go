@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"log/slog"
@@ -15,13 +16,30 @@ import (
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func TestLargeLocalCluster(t *testing.T) {
 	tier.Long(t)
 	config := httpnode.Config{Machine: core.Config{ShardCount: 16, Volatile: true}, Logger: slog.New(slog.DiscardHandler)}
-	testTokenSize(t, startLocalCluster(t, 48, config))
+	addresses := ports.For(t, 48)
+	c, err := newLocalCluster(config, addresses)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.startNodes(t.Context())
+	t.Cleanup(func() {
+		if err := c.wait(); err != nil {
+			t.Error(err)
+		}
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
+	defer cancel()
+	if !c.waitReady(ctx) {
+		t.Fatalf("the cluster is not ready: %s", c.nodes[0].Status().Unready)
+	}
+	testTokenSize(t, addresses)
 }
 
 // testTokenSize writes through every node and to the log of every shard, in one cookie session. Its token must name only

@@ -26,6 +26,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
@@ -109,8 +111,10 @@ func drillSlowDisk(t *testing.T, d *drill) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := httpnode.Config{Machine: core.Config{ShardCount: 1}, Log: log}
-	d.cluster = newStoppedCluster(t, "", startLocalCluster(t, 1, config)) // the node runs in this process
+	nodes := inproc.Start(t, faultnet.Loopback(t), 1, func(at inproc.Place) (*httpnode.Node, error) {
+		return httpnode.New(httpnode.Config{Machine: core.Config{Address: at.Address, View: at.View, ShardCount: 1}, Listener: at.Port, Log: log})
+	})
+	d.cluster = newStoppedCluster(t, "", nodes.Addresses)
 	delay.Store(int64(300 * time.Millisecond))
 	for range 5 {
 		d.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)

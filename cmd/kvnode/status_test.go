@@ -15,32 +15,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
-
-// startLocalCluster starts a cluster as kvnode --local does, and returns its addresses.
-func startLocalCluster(t *testing.T, nodes int, config httpnode.Config) []string {
-	t.Helper()
-	addresses := ports.For(t, nodes)
-	store, err := newLocalCluster(config, addresses)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	store.startNodes(ctx)
-	t.Cleanup(func() {
-		stop()
-		if err := store.wait(); err != nil {
-			t.Error(err)
-		}
-	})
-	defer time.AfterFunc(poll.Timeout, stop).Stop()
-	if !store.waitReady(ctx) {
-		t.Fatalf("the cluster is not ready: %s", store.nodes[0].Status().Unready)
-	}
-	return addresses
-}
 
 func TestStatusNoNode(t *testing.T) {
 	addresses := ports.For(t, 1)
