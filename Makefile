@@ -143,7 +143,7 @@ fuzz: ## run every fuzz target for FUZZTIME=30s
 	./scripts/fuzz $(FUZZTIME)
 
 cover: ## write a test coverage report to cover.html
-	go test -coverpkg=./... -coverprofile=cover.out ./...
+	TIER=$(or $(TIER),long) go test -timeout 40m -coverpkg=./... -coverprofile=cover.out ./...
 	go tool cover -html=cover.out -o cover.html
 	go tool cover -func=cover.out | tail -n 1
 

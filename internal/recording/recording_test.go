@@ -19,6 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
@@ -299,10 +300,10 @@ func TestGone(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); n.file.Err() == nil && time.Now().Before(deadline); {
+	poll.Until(t, "the writer to notice", func() bool {
 		n.step(core.Input{Kind: core.InputWake})
-		time.Sleep(time.Millisecond) // give the writer time to run
-	}
+		return n.file.Err() != nil
+	})
 	if err := n.file.Close(); !errors.Is(err, recording.ErrFileRemoved) {
 		t.Error(err)
 	}

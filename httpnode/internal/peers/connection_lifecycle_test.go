@@ -407,9 +407,7 @@ func TestLinkConnectionClose(t *testing.T) {
 		if err := l.finishRequests(longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(5 * time.Second); len(l.responses) == 0 && time.Now().Before(deadline); {
-			time.Sleep(time.Millisecond)
-		}
+		poll.Until(t, "the link to see the close", func() bool { return len(l.responses) > 0 })
 	}
 	wantCounts(t, l, trafficCount{3, 3}, trafficCount{})
 }

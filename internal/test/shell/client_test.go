@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/netsimtest"
@@ -24,7 +23,6 @@ func withPrograms(p lab.Plan[program.Message], programs []lab.Machines[program.M
 // TestClient runs two sessions that each increment their own key while nodes fail. Neither may read an older value or
 // lose a write.
 func TestClient(t *testing.T) {
-	tier.Long(t)
 	p := plan(t)
 	session := programtest.Build(t, "./testdata/session")
 	p = withPrograms(p, lab.Nodes("c", 2, session.With("counter").Boot))
@@ -35,7 +33,6 @@ func TestClient(t *testing.T) {
 
 // TestServices tests a session that is propagated between two services without their code handling it.
 func TestServices(t *testing.T) {
-	tier.Long(t)
 	store := plan(t)
 	session := programtest.Build(t, "./testdata/session")
 	with := func(front ...string) lab.Plan[program.Message] {
@@ -54,7 +51,6 @@ func TestServices(t *testing.T) {
 // TestClientsMoveOn checks that watching and writing clients fail over when one node hangs, and later when another is
 // partitioned from the rest.
 func TestClientsMoveOn(t *testing.T) {
-	tier.Long(t)
 	store := plan(t)
 	session := programtest.Build(t, "./testdata/session")
 	for role, met := range map[string]string{"watcher": "watch.old", "writer": "write.late"} {
