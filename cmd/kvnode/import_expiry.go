@@ -108,10 +108,11 @@ func (c *expiryChecker) expiryFields(text []byte) map[string]json.RawMessage {
 	return found
 }
 
-// setsExpiry reports whether a field has the name of an expiry, and a value that does not mean "never".
+// setsExpiry reports whether a field has the name of an expiry, and a value that could be one. 0 and -1 usually
+// mean "never".
 func (c *expiryChecker) setsExpiry(name string, value json.RawMessage) bool {
 	switch string(value) {
-	case "null", "false", "-1", `"-1"`, `"infinity"`, `""`:
+	case "null", "false", "true", "0", "-1", `"-1"`, `"infinity"`, `""`:
 		return false
 	}
 	matches, cached := c.expiryNames[name]
