@@ -249,14 +249,6 @@ func TestMembers(t *testing.T) {
 	c, seventh := newGrowingCluster(t)
 	token := c.fill(t)
 	left := []int{0, 1, 3, 4, 5}
-	without := func(gone ...int) (list []int) {
-		for i := range 6 {
-			if !slices.Contains(gone, i) {
-				list = append(list, i)
-			}
-		}
-		return list
-	}
 
 	// A node that is down is deleted at once.
 	c.Nodes[2].Kill()
@@ -300,7 +292,7 @@ func TestMembers(t *testing.T) {
 			c.until(t, 4, fmt.Sprintf("%skey%d", keysPath, k), func(a api.Response) bool { return a.Members["value"] == float64(k) })
 		}
 	})
-	for _, i := range without(2) {
+	for _, i := range left {
 		c.untilView(t, i, c.viewWithout(2, seventh))
 		c.wantKeys(t, i, token)
 	}

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,12 +33,11 @@ func command(t *testing.T, code int, args ...string) (stdout, stderr string) {
 
 func commandIn(ctx context.Context, t *testing.T, code int, args ...string) (stdout, stderr string) {
 	t.Helper()
-	var out, errs bytes.Buffer
-	got := run(ctx, args, environment{getenv: func(string) string { return "" }, stdout: &out, stderr: &errs})
+	got, stdout, stderr := execute(ctx, nil, args...)
 	if got != code {
-		t.Errorf("kvnode %s: exit code %d, want %d\n%s%s", strings.Join(args, " "), got, code, &out, &errs)
+		t.Errorf("kvnode %s: exit code %d, want %d\n%s%s", strings.Join(args, " "), got, code, stdout, stderr)
 	}
-	return out.String(), errs.String()
+	return stdout, stderr
 }
 
 // savedIn returns the newest entry for each key in the given backups.

@@ -151,7 +151,7 @@ func testContinuedExport(t *testing.T, c *cluster) {
 func testExpiringLines(t *testing.T, c *cluster) {
 	const past = `,"expires":"2026-01-31T12:00:00Z"}` + "\n"
 	at := time.Now().Add(time.Hour)
-	c.request(t, 1, "PUT", keysPath+"late-5?w=all", `{"value":"before"}`)
+	c.write(t, 1, "PUT", keysPath+"late-5?w=all", `{"value":"before"}`)
 	text := `{"key":"late-1","value":1` + past +
 		fmt.Sprintf(`{"key":"late-2","value":2,"expires":%q}`, at.Format(time.RFC3339Nano)) + "\n" +
 		`{"key":"late-3","value":"old"}` + "\n" + `{"key":"late-3","value":"new"` + past +
@@ -372,7 +372,7 @@ func TestExportWriteError(t *testing.T) {
 	}
 	defer full.Close()
 	c := newCluster(t, 1)
-	c.request(t, 0, "PUT", keysPath+"x", `{"value":1}`)
+	c.write(t, 0, "PUT", keysPath+"x", `{"value":1}`)
 	var stderr bytes.Buffer
 	code := run(context.Background(), []string{"export", c.url(0)}, environment{getenv: func(string) string { return "" }, stdout: full, stderr: &stderr})
 	if code != exitFailed || !strings.Contains(stderr.String(), syscall.ENOSPC.Error()) {

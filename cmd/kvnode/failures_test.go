@@ -4,6 +4,7 @@ package main
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,11 +16,7 @@ import (
 func (c *cluster) viewWithout(gone ...int) string {
 	var left []string
 	for i, address := range c.Addresses {
-		out := false
-		for _, g := range gone {
-			out = out || g == i
-		}
-		if !out {
+		if !slices.Contains(gone, i) {
 			left = append(left, address)
 		}
 	}

@@ -242,7 +242,7 @@ func TestWatchCommand(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		output := outputFunc(func(text string) {
 			if got = append(got, text); len(got) == 1 {
-				c.request(t, 0, "POST", "/key-value-store-keys", fmt.Sprintf(`{"changes":[{"key":"%s","delete":true},{"key":"%[1]s2","value":2}]}`, key), "Idempotency-Key", key)
+				c.write(t, 0, "POST", "/key-value-store-keys", fmt.Sprintf(`{"changes":[{"key":"%s","delete":true},{"key":"%[1]s2","value":2}]}`, key), "Idempotency-Key", key)
 			} else {
 				stop()
 			}

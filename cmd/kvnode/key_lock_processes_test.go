@@ -36,7 +36,7 @@ func startOnTerminal(t *testing.T, c *cluster, script string) *terminalSession {
 	}
 	t.Cleanup(func() { r.Close() })
 	defer w.Close()
-	_ = r.SetReadDeadline(time.Now().Add(time.Minute))
+	_ = r.SetReadDeadline(time.Now().Add(poll.Timeout))
 
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
@@ -113,7 +113,7 @@ func TestLockStopsAllProcesses(t *testing.T) {
 						fmt.Fprint(s.keyboard, "\x03")
 						want = exitSignalBase + int(syscall.SIGINT)
 					case "lost":
-						c.request(t, 0, "DELETE", keysPath+key+"?quorum=true", "")
+						c.write(t, 0, "DELETE", keysPath+key+"?quorum=true", "")
 						want = exitLeaseLost
 					}
 					_ = s.Wait()

@@ -137,7 +137,7 @@ func TestLockStopsCommand(t *testing.T) {
 	killed.wantExit(t, -1, "")
 
 	deleted, _ := startLock(t, c, "deleted --ttl 2s", `trap "echo term; exit" TERM; (trap "" TERM; echo ready; sleep 60) & wait`)
-	c.request(t, 0, "DELETE", keysPath+"deleted", "")
+	c.write(t, 0, "DELETE", keysPath+"deleted", "")
 	deleted.wantExit(t, exitLeaseLost, "term\n")
 
 	isolated, _ := startLock(t, c, "isolated --ttl 2s --kill-after 100ms", `trap "" TERM; echo ready; sleep 60`)

@@ -49,7 +49,7 @@ func execute(ctx context.Context, variables []string, args ...string) (code int,
 		}
 		return ""
 	}}
-	code = run(ctx, args, env)
+	code = run(ctx, append([]string{}, args...), env) // for nil, cobra would parse the arguments of the test binary
 	return code, out.String(), errors.String()
 }
 

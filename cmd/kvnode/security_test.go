@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -22,12 +21,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
-// runWithEnv runs a command in this process with the given environment variables.
+// runWithEnv is like execute, with the variables in a map.
 func runWithEnv(t *testing.T, variables map[string]string, args ...string) (code int, stdout, stderr string) {
-	t.Helper()
-	var out, said bytes.Buffer
-	code = run(t.Context(), args, environment{getenv: func(name string) string { return variables[name] }, stdout: &out, stderr: &said})
-	return code, out.String(), said.String()
+	var list []string
+	for name, value := range variables {
+		list = append(list, name+"="+value)
+	}
+	return execute(t.Context(), list, args...)
 }
 
 // operatorTLSClient returns a TLS client and the operator's Authorization header for the security directory dir.

@@ -199,7 +199,7 @@ func TestClusterRestore(t *testing.T) {
 		t.Errorf("got %v, want the expiry time %v", r, expires)
 	}
 	for _, w := range [][3]string{{"counter", `{"add":1}`, "6"}, {"set", `{"remove":["a"]}`, "[b]"}} {
-		c.request(t, 0, "POST", keysPath+w[0]+"?w=all", w[1])
+		c.write(t, 0, "POST", keysPath+w[0]+"?w=all", w[1])
 		if r := c.request(t, 0, "GET", keysPath+w[0], ""); fmt.Sprint(r.Members["value"]) != w[2] {
 			t.Errorf("%s: got %v, want %s", w[0], r, w[2])
 		}
