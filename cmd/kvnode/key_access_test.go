@@ -49,7 +49,7 @@ func TestCommandsWithOnePrefix(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		watched := ""
 		output := outputFunc(func(text string) { watched += text; stop() })
-		run(ctx, []string{"watch", user.prefix, "--prefix", "--initial"}, environment{func(name string) string { return variables[name] }, output, output})
+		run(ctx, []string{"watch", user.prefix, "--prefix", "--initial"}, environment{getenv: func(name string) string { return variables[name] }, stdout: output, stderr: output})
 		if stop(); watched != expand("PUT\nP/b\n2\n") {
 			t.Errorf("watch %s printed %q", user.prefix, watched)
 		}

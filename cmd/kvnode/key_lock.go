@@ -45,8 +45,9 @@ CONSISTENCY=strong, so that its own kvnode commands see what earlier holders hav
 
 If the lease is lost, COMMAND and all processes that it has started get SIGTERM, and SIGKILL after --kill-after. The
 next holder may already be running by then, so other systems should reject a fencing token below the highest that they
-have seen. If COMMAND ends after a signal, lock stops the remaining processes in the same way before it releases the
-lease. If COMMAND ends by itself, its background processes keep running, and lock warns of them.
+have seen. If COMMAND ends after a signal, its remaining processes get SIGTERM, and lock keeps the lease until they have
+exited; after a second signal, they get SIGKILL. If COMMAND ends by itself, its background processes keep running, and
+lock warns of them.
 
 Unless standard input is a terminal, COMMAND runs in a process group of its own, and forwarded signals reach that group.
 
@@ -64,7 +65,7 @@ and 127 if it does not exist.`,
 	}, l.run)
 	command.Flags().DurationVar(&l.ttl, "ttl", 15*time.Second, "time to live of the lease; below 10s, it may be lost when a node fails")
 	command.Flags().DurationVar(&l.wait, "wait", 0, "wait at most this long for the lease; with 0, try once (default: no limit)")
-	command.Flags().DurationVar(&l.killAfter, "kill-after", 2*time.Second, "time between SIGTERM and SIGKILL when lock stops the processes of COMMAND")
+	command.Flags().DurationVar(&l.killAfter, "kill-after", 2*time.Second, "time between SIGTERM and SIGKILL if the lease is lost, or after a second signal")
 	command.Flags().StringVar(&l.holder, "holder", "", "`NAME` of the holder, as kvnode get shows it (default: host name and process id)")
 	command.Flags().Lookup("json").Hidden = true // only COMMAND prints
 	return command
@@ -168,11 +169,10 @@ func (l *lockCommand) supervise(lease *client.Lease, args []string, signals <-ch
 	child.Stdin, child.Stdout, child.Stderr, child.WaitDelay = os.Stdin, l.env.stdout, l.env.stderr, time.Second
 	child.Env = append(os.Environ(), "FENCING_TOKEN="+strconv.FormatInt(lease.FencingToken(), 10),
 		envVarName(consistencyFlag)+"="+string(cmp.Or(l.consistency, client.Strong)))
-	interactive := isTerminal(os.Stdin)      // only the foreground process group can read from a terminal
-	ownsProcess := l.env.stdout == os.Stdout // a test runs commands within its process, which has other children
-	runtime.LockOSThread()                   // the child is killed when the thread that started it exits
+	interactive := isTerminal(os.Stdin) // only the foreground process group can read from a terminal
+	runtime.LockOSThread()              // the child is killed when the thread that started it exits
 	defer runtime.UnlockOSThread()
-	tree, err := startProcessTree(child, !interactive, ownsProcess)
+	tree, err := startProcessTree(child, !interactive, l.env.ownsProcess)
 	if err != nil {
 		return startError(err)
 	}

@@ -61,6 +61,14 @@ func (s *terminalSession) readLine(t *testing.T) string {
 	return strings.TrimSpace(line)
 }
 
+// skipTo reads up to a line that contains text.
+func (s *terminalSession) skipTo(t *testing.T, text string) {
+	t.Helper()
+	for line := ""; !strings.Contains(line, text); {
+		line = s.readLine(t)
+	}
+}
+
 // readPid reads a line with the pid of a process, which is killed at the end of the test.
 func (s *terminalSession) readPid(t *testing.T) int {
 	t.Helper()
@@ -80,6 +88,7 @@ func isRunning(pid int) bool {
 
 // TestLockStopsAllProcesses checks that no worker is left when lock exits. The workers ignore the signals that they can.
 func TestLockStopsAllProcesses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	worker := "sh " + file(t, "worker", `trap "" TERM INT HUP; echo $$; exec sleep 600`)
@@ -98,11 +107,10 @@ func TestLockStopsAllProcesses(t *testing.T) {
 				t.Run(key, func(t *testing.T) {
 					ttl := "1m"
 					if event == "lost" { // only a renewal notices that
-						tier.Slow(t)
 						ttl = "6s"
 					}
 					t.Parallel()
-					s := startOnTerminal(t, c, fmt.Sprintf("exec $LOCK %s --ttl %s --kill-after 50ms -- sh -c '%s' %s", key, ttl, job, redirect))
+					s := startOnTerminal(t, c, fmt.Sprintf("exec $LOCK %s --ttl %s --kill-after 50ms -- sh -c '%s' %s 2>&1", key, ttl, job, redirect))
 					pid := s.readPid(t)
 					var want int
 					switch event {
@@ -116,6 +124,13 @@ func TestLockStopsAllProcesses(t *testing.T) {
 						c.write(t, 0, "DELETE", keysPath+key+"?quorum=true", "")
 						want = exitLeaseLost
 					}
+					if event != "lost" {
+						s.skipTo(t, "keeping the lease for process")
+						if !isRunning(pid) {
+							t.Error("lock has killed the worker after only one signal")
+						}
+						_ = s.Process.Signal(syscall.SIGTERM)
+					}
 					_ = s.Wait()
 					if s.ProcessState.ExitCode() != want || isRunning(pid) {
 						t.Errorf("%v, want %d; the worker is running: %t", s.ProcessState, want, isRunning(pid))
@@ -128,12 +143,13 @@ func TestLockStopsAllProcesses(t *testing.T) {
 
 // TestLockKeepsLeaseDuringCleanup lets a worker look at the lease after its script has died of SIGTERM.
 func TestLockKeepsLeaseDuringCleanup(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	get := c.Program + " get k --no-session --keys-only"
 	worker := file(t, "worker", fmt.Sprintf(`trap '%s; exit' TERM; echo $$; while :; do sleep 0.05; done`, get))
 	for _, redirect := range []string{"", "</dev/null"} {
-		s := startOnTerminal(t, c, "exec $LOCK k --kill-after 1m -- sh -c 'sh "+worker+"; echo finished' "+redirect)
+		s := startOnTerminal(t, c, "exec $LOCK k --kill-after 1ms -- sh -c 'sh "+worker+"; echo finished' "+redirect)
 		s.readPid(t)
 		_ = s.Process.Signal(syscall.SIGTERM)
 		s.wantExit(t, exitSignalBase+int(syscall.SIGTERM), "k\n")
@@ -141,6 +157,7 @@ func TestLockKeepsLeaseDuringCleanup(t *testing.T) {
 }
 
 func TestLockSparesOtherProcesses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 
@@ -149,6 +166,18 @@ func TestLockSparesOtherProcesses(t *testing.T) {
 	pid := s.readPid(t)
 	if _ = s.Wait(); !isRunning(pid) {
 		t.Error("lock has stopped a process that its command did not start")
+	}
+
+	// The inherited child leaves an orphan while the command runs.
+	helper := `(read line </dev/tty; sh -c 'sleep 600 & echo $!'; echo orphaned) &`
+	s = startOnTerminal(t, c, `trap "" HUP; `+helper+` exec $LOCK k -- sh -c 'echo started; exec sleep 600'`)
+	s.skipTo(t, "started")
+	fmt.Fprint(s.keyboard, "\n")
+	pid = s.readPid(t)
+	s.skipTo(t, "orphaned")
+	_ = s.Process.Signal(syscall.SIGTERM)
+	if _ = s.Wait(); !isRunning(pid) {
+		t.Error("lock has stopped the orphan of a process that its command did not start")
 	}
 
 	s = startOnTerminal(t, c, `trap "" HUP; exec $LOCK k -- sh -c 'sleep 600 & echo $!' 2>&1`)
@@ -161,8 +190,22 @@ func TestLockSparesOtherProcesses(t *testing.T) {
 	}
 }
 
+// TestLockSparesDaemonAfterReload sends SIGHUP to a command that handles it, and then ends by itself.
+func TestLockSparesDaemonAfterReload(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	job := file(t, "job", `trap 'exit 0' HUP; setsid sh -c 'echo $$; exec sleep 600' & wait`)
+	s := startOnTerminal(t, newCluster(t, 1), "exec $LOCK k -- sh "+job)
+	pid := s.readPid(t)
+	_ = s.Process.Signal(syscall.SIGHUP)
+	if err := s.Wait(); err != nil || !isRunning(pid) {
+		t.Errorf("lock has stopped the daemon, or failed: %v", err)
+	}
+}
+
 // TestLockSharesTerminal lets the command, and then the next program of its pipeline, read the terminal.
 func TestLockSharesTerminal(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	s := startOnTerminal(t, c, `$LOCK k -- sh -c 'read a; echo $a' | { read a; read b </dev/tty; echo $a $b; }`)
@@ -170,21 +213,24 @@ func TestLockSharesTerminal(t *testing.T) {
 	s.wantExit(t, exitOK, "one two\n")
 }
 
-// TestLockSuspendsCommand presses Ctrl-Z while the command has its own process group, which the terminal does not signal.
+// TestLockSuspendsCommand presses Ctrl-Z. The command ignores it, or has a process group that the terminal does not signal.
 func TestLockSuspendsCommand(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
-	job := file(t, "job", `trap 'echo resumed; kill $!; exit 7' CONT; sleep 600 & echo $$; wait`)
-	s := startOnTerminal(t, c, "set -m; $LOCK k --ttl 1m -- sh "+job+" </dev/null; echo suspended; read line; fg >/dev/null")
-	pid := s.readPid(t)
-	fmt.Fprint(s.keyboard, "\x1a")
-	if line := s.readLine(t); line != "suspended" {
-		t.Fatalf("got %q", line)
+	for _, redirect := range []string{"", "</dev/null"} {
+		job := file(t, "job", `trap '' TSTP; trap 'echo resumed; kill $!; exit 7' CONT; sleep 600 & echo $$; wait`)
+		s := startOnTerminal(t, c, "set -m; $LOCK k --ttl 1m -- sh "+job+" "+redirect+"; echo suspended; read line; fg >/dev/null")
+		pid := s.readPid(t)
+		fmt.Fprint(s.keyboard, "\x1a")
+		if line := s.readLine(t); line != "suspended" {
+			t.Fatalf("got %q", line)
+		}
+		poll.Until(t, "the command to be suspended", func() bool {
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+			return strings.Contains(string(status), "(stopped)")
+		})
+		fmt.Fprint(s.keyboard, "\n")
+		s.wantExit(t, 7, "resumed\n")
 	}
-	poll.Until(t, "the command to be suspended", func() bool {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		return strings.Contains(string(status), "(stopped)")
-	})
-	fmt.Fprint(s.keyboard, "\n")
-	s.wantExit(t, 7, "resumed\n")
 }

@@ -14,8 +14,12 @@ import (
 	"time"
 )
 
-// processPollInterval is how often kvnode lock checks whether the processes that it is stopping have exited.
-const processPollInterval = 20 * time.Millisecond
+const (
+	// processPollInterval is how often kvnode lock checks whether the processes that it is stopping have exited.
+	processPollInterval = 20 * time.Millisecond
+	// signalDelay is how long kvnode lock allows for a signal from the terminal to reach every process of its group.
+	signalDelay = 250 * time.Millisecond
+)
 
 // supervisor keeps the processes of a command from outlasting its lease.
 type supervisor struct {
@@ -58,12 +62,14 @@ func (s *supervisor) run(lease context.Context) error {
 		case <-s.exited:
 			state := s.tree.command.ProcessState
 			running := s.tree.scan()
-			// Ctrl-C reaches both processes at once, so the command may exit before this one has seen the signal.
-			endedBySignal := !state.Exited() || state.ExitCode() == exitSignalBase+int(syscall.SIGINT) || len(s.signals) > 0
+			if !interrupted && len(running) > 0 { // Ctrl-C reaches both processes at once, and the command may be faster
+				interrupted = s.receivesRequestToEnd(signalDelay)
+			}
+			endedBySignal := !state.Exited() || state.ExitCode() == exitSignalBase+int(syscall.SIGINT)
 			if interrupted || endedBySignal || lease.Err() != nil {
 				s.stopAll(lease)
 			} else {
-				s.warnOfBackground(running)
+				s.warnOfBackground(s.tree.scan())
 			}
 			return exitErrorOf(state)
 		}
@@ -79,8 +85,19 @@ func notifyOf(s os.Signal) chan os.Signal {
 	return c
 }
 
+// isRequestToEnd does not include SIGHUP, which tells many servers to reload their settings.
 func isRequestToEnd(s os.Signal) bool {
-	return s == os.Interrupt || s == syscall.SIGTERM || s == syscall.SIGHUP || s == syscall.SIGQUIT
+	return s == os.Interrupt || s == syscall.SIGTERM || s == syscall.SIGQUIT
+}
+
+// receivesRequestToEnd waits for a signal for at most limit, and reports whether it got a request to end.
+func (s *supervisor) receivesRequestToEnd(limit time.Duration) bool {
+	select {
+	case received := <-s.signals:
+		return isRequestToEnd(received)
+	case <-time.After(limit):
+		return false
+	}
 }
 
 func (s *supervisor) forward(received os.Signal) {
@@ -91,15 +108,35 @@ func (s *supervisor) forward(received os.Signal) {
 	s.terminated = s.terminated || received == syscall.SIGTERM
 }
 
-// stopAll sends SIGTERM to all processes of the command, and SIGKILL after killAfter. It returns once they have exited.
-// It waits for processes that it has no permission to kill only while the lease is held, and until a signal arrives.
+// stopAll sends SIGTERM to all processes of the command, and returns once they have exited. They may take their time
+// while the lease is held. They get SIGKILL killAfter after its loss, or after a further request to end.
 func (s *supervisor) stopAll(lease context.Context) {
 	s.terminateAll()
-	for deadline := time.Now().Add(s.killAfter); time.Now().Before(deadline); time.Sleep(processPollInterval) {
-		if s.hasExited() && len(s.tree.scan()) == 0 {
-			break
+	s.waitWhileHeld(lease)
+	deadline := time.Now().Add(s.killAfter)
+	for !s.allHaveExited() && time.Now().Before(deadline) {
+		time.Sleep(processPollInterval)
+	}
+	s.killAll()
+}
+
+// waitWhileHeld waits until all processes have exited, the lease is lost, or a request to end arrives.
+func (s *supervisor) waitWhileHeld(lease context.Context) {
+	notice := time.After(s.killAfter)
+	for !s.allHaveExited() && lease.Err() == nil && !s.receivesRequestToEnd(processPollInterval) {
+		select {
+		case <-notice:
+			fmt.Fprintf(s.stderr, "keeping the lease for %s, which the command has started; interrupt again to send SIGKILL\n",
+				describeProcesses(s.tree.scan()))
+		default:
 		}
 	}
+}
+
+func (s *supervisor) allHaveExited() bool { return s.hasExited() && len(s.tree.scan()) == 0 }
+
+// killAll sends SIGKILL to all processes of the command, and waits for those that it has the permission to kill.
+func (s *supervisor) killAll() {
 	s.tree.forward(os.Kill)
 	for warned := false; ; time.Sleep(processPollInterval) {
 		running := s.tree.scan()
@@ -113,8 +150,7 @@ func (s *supervisor) stopAll(lease context.Context) {
 			warned = true
 			fmt.Fprintf(s.stderr, "warning: no permission to kill %s, which the command has started\n", describeProcesses(protected))
 		}
-		mustWait := len(running) > len(protected) || len(protected) > 0 && lease.Err() == nil && len(s.signals) == 0
-		if !mustWait && s.hasExited() {
+		if len(running) == len(protected) && s.hasExited() {
 			return
 		}
 	}

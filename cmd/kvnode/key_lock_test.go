@@ -60,6 +60,7 @@ func (h lockHolder) wantExit(t *testing.T, code int, output string) {
 }
 
 func TestLockExitCodes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1)
 	for _, test := range []struct {
@@ -87,6 +88,7 @@ func TestLockExitCodes(t *testing.T) {
 
 // Commands under one lease never overlap, and get increasing fencing tokens.
 func TestLockExcludes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c, log := newCluster(t, 1), filepath.Join(t.TempDir(), "log")
 	const holders = 5

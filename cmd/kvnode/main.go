@@ -26,10 +26,11 @@ const (
 type environment struct {
 	getenv         func(string) string
 	stdout, stderr io.Writer
+	ownsProcess    bool // nothing else runs in this process
 }
 
 func main() {
-	env := environment{getenv: os.Getenv, stdout: os.Stdout, stderr: os.Stderr}
+	env := environment{getenv: os.Getenv, stdout: os.Stdout, stderr: os.Stderr, ownsProcess: true}
 	os.Exit(run(context.Background(), os.Args[1:], env))
 }
 

@@ -291,7 +291,7 @@ func runLocal(t *testing.T, addresses []string, args ...string) (banner string, 
 	ended := make(chan int, 1)
 	go func() {
 		defer stdout.Close()
-		ended <- run(ctx, args, environment{func(string) string { return "" }, stdout, &stderr})
+		ended <- run(ctx, args, environment{getenv: func(string) string { return "" }, stdout: stdout, stderr: &stderr})
 	}()
 	stop = sync.OnceValue(func() string {
 		cancel()

@@ -40,15 +40,15 @@ func signalCommand(child *exec.Cmd, s os.Signal) {
 // reap removes a child process that has exited from the process table.
 func reap(pid int) { _, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil) }
 
-// suspendWith handles Ctrl-Z. It stops the processes of the tree that the terminal does not reach, because they would
-// outlast the lease, and then stops this process. It resumes them when this process is resumed.
+// suspendWith handles Ctrl-Z. It stops the processes of the tree, which could otherwise outlast the lease, and then this
+// process. It resumes them when this process is resumed.
 func suspendWith(tree *processTree) {
-	group, _ := syscall.Getpgid(0) // cannot fail for this process
+	time.Sleep(signalDelay) // an editor first restores the terminal
 	stopped := map[processID]processInfo{}
 	for count := -1; count < len(stopped); { // a process may start another one just before it stops
 		count = len(stopped)
 		for _, p := range tree.scan() {
-			if p.group != group && p.signal(syscall.SIGSTOP) == nil {
+			if p.signal(syscall.SIGSTOP) == nil {
 				stopped[p.processID] = p
 			}
 		}

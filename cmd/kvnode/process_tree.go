@@ -39,18 +39,14 @@ type processTree struct {
 	ownGroup bool               // the command leads a process group
 	adopts   bool               // the orphans of the tree become children of this process
 	members  map[processID]bool // as of the last scan
-	foreign  map[processID]bool // the processes that existed before the command, if adopts is set
 }
 
 // startProcessTree starts command. If mayAdopt is true, this process must start no other children, because it would take
 // them for orphans of the tree.
 func startProcessTree(command *exec.Cmd, ownGroup, mayAdopt bool) (*processTree, error) {
-	t := &processTree{command: command, ownGroup: ownGroup, adopts: mayAdopt && adoptOrphans(), foreign: map[processID]bool{}}
-	if t.adopts { // a shell passes its children on to the program that it executes
-		for _, p := range listProcesses() {
-			t.foreign[p.processID] = true
-		}
-	}
+	// A shell passes its children on to the program that it executes. Their orphans would look like the command's.
+	hasChildren := slices.ContainsFunc(listProcesses(), func(p processInfo) bool { return p.parent == os.Getpid() && !p.exited })
+	t := &processTree{command: command, ownGroup: ownGroup, adopts: mayAdopt && !hasChildren && adoptOrphans()}
 	command.SysProcAttr = processAttributes(ownGroup)
 	return t, command.Start()
 }
@@ -69,7 +65,7 @@ func (t *processTree) scanOnce() (running []processInfo) {
 	children := map[int][]processInfo{}
 	var found []processInfo
 	for _, p := range listProcesses() {
-		isChild := p.parent == self && (p.pid == root || t.adopts && !t.foreign[p.processID])
+		isChild := p.parent == self && (p.pid == root || t.adopts)
 		if isChild || t.members[p.processID] || t.isInOwnGroup(p) {
 			found = append(found, p)
 		} else {

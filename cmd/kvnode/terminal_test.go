@@ -54,7 +54,7 @@ func TestJSONOnATerminal(t *testing.T) {
 		{"backup", "--cluster", c.url(0), saved, "--json"}, {"restore", "--check", saved, "--json"},
 	} {
 		terminal, screen := openTerminal(t)
-		code := run(t.Context(), args, environment{func(string) string { return "" }, terminal, io.Discard})
+		code := run(t.Context(), args, environment{getenv: func(string) string { return "" }, stdout: terminal, stderr: io.Discard})
 		terminal.Close()
 		shown, _ := io.ReadAll(screen) // ends with EIO
 		if code != exitOK || !strings.Contains(string(shown), escaped) || strings.ContainsAny(string(shown), "\u009b\u202e\x7f") {
@@ -68,7 +68,7 @@ func TestJSONOnATerminal(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	watched := ""
 	output := outputFunc(func(text string) { watched += text; stop() })
-	run(ctx, key("watch", raw, "--initial"), environment{func(string) string { return "" }, output, output})
+	run(ctx, key("watch", raw, "--initial"), environment{getenv: func(string) string { return "" }, stdout: output, stderr: output})
 	if stop(); strings.Count(watched, escaped) != 2 {
 		t.Errorf("watch printed %q", watched)
 	}
