@@ -15,7 +15,13 @@ func openAndDiscover(d *driver, store *storetest.Store) remote {
 	d.t.Helper()
 	c := d.open("a", object{}, store.Nodes[0].Address)
 	c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
-	await(d.t, "the client has reached all nodes", func() bool { return c.do("reached").is(len(store.Nodes)) })
+	await(d.t, "the client has reached all nodes", func() bool {
+		if c.do("reached").is(len(store.Nodes)) {
+			return true
+		}
+		c.do("get", "k") // only a call repeats a probe that has timed out
+		return false
+	})
 	return c
 }
 
