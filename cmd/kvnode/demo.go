@@ -41,10 +41,6 @@ func runDemo(parent context.Context, env environment) error {
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
-	addresses, err := freeAddresses(demoNodes)
-	if err != nil {
-		return err
-	}
 	begin := time.Now()
 	logger := slog.New(slog.NewTextHandler(env.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	shared := httpnode.Config{
@@ -52,7 +48,7 @@ func runDemo(parent context.Context, env environment) error {
 		Machine:      core.Config{ShardCount: demoShards},
 		AllowedHosts: []string{"localhost"},
 	}
-	store, err := newLocalCluster(shared, addresses)
+	store, addresses, err := newClusterOnFreePorts(shared, demoNodes)
 	if err != nil {
 		return err
 	}
@@ -73,15 +69,17 @@ func runDemo(parent context.Context, env environment) error {
 	return errors.Join(err, store.wait())
 }
 
-// freeAddresses returns count addresses on 127.0.0.1 with consecutive free ports.
-func freeAddresses(count int) ([]string, error) {
+// newClusterOnFreePorts returns a local cluster on the first consecutive ports that it can listen on, and its addresses.
+func newClusterOnFreePorts(shared httpnode.Config, count int) (*localCluster, []string, error) {
 	const first, last = 8081, 60_000
 	for port := first; port+count <= last; port += count {
-		if addresses := consecutiveLoopbackAddresses(port, count); canListenOnAll(addresses) {
-			return addresses, nil
+		addresses := consecutiveLoopbackAddresses(port, count)
+		store, err := newLocalCluster(shared, addresses)
+		if _, cannotListen := errors.AsType[*net.OpError](err); !cannotListen {
+			return store, addresses, err
 		}
 	}
-	return nil, fmt.Errorf("cannot find %d consecutive free ports between %d and %d on 127.0.0.1", count, first, last)
+	return nil, nil, fmt.Errorf("cannot find %d consecutive free ports between %d and %d on 127.0.0.1", count, first, last)
 }
 
 func consecutiveLoopbackAddresses(port, count int) []string {
@@ -90,15 +88,4 @@ func consecutiveLoopbackAddresses(port, count int) []string {
 		addresses[i] = fmt.Sprintf("127.0.0.1:%d", port+i)
 	}
 	return addresses
-}
-
-func canListenOnAll(addresses []string) bool {
-	for _, address := range addresses {
-		listener, err := net.Listen("tcp", address)
-		if err != nil {
-			return false
-		}
-		listener.Close()
-	}
-	return true
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"errors"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -73,4 +74,15 @@ func TestLocalProcesses(t *testing.T) {
 	wantExit(t, local(), exitUsage) // the directory is in use
 	store.Kill()
 	poll.Until(t, "the nodes end with their parent", func() bool { return canListenOnAll(addresses) })
+}
+
+func canListenOnAll(addresses []string) bool {
+	for _, address := range addresses {
+		listener, err := net.Listen("tcp", address)
+		if err != nil {
+			return false
+		}
+		listener.Close()
+	}
+	return true
 }
