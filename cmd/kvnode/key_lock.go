@@ -50,6 +50,7 @@ exited; after a second signal, they get SIGKILL. If COMMAND ends by itself, its 
 lock warns of them.
 
 Unless standard input is a terminal, COMMAND runs in a process group of its own, and forwarded signals reach that group.
+It then cannot read the terminal, for example to ask for a password.
 
 lock exits with the code of COMMAND, or with 128 plus the number of the signal that ended it. Otherwise it exits with
 1 if the store is unavailable, 4 if the lease is still held after --wait, 5 if it was lost, 126 if COMMAND cannot run,

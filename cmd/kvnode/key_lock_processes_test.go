@@ -213,6 +213,25 @@ func TestLockSharesTerminal(t *testing.T) {
 	s.wantExit(t, exitOK, "one two\n")
 }
 
+// TestLockEndsStoppedCommand presses Ctrl-C while the command is stopped, as it is after reading the terminal from its own
+// process group.
+func TestLockEndsStoppedCommand(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	s := startOnTerminal(t, newCluster(t, 1), `exec $LOCK k -- sh -c 'echo $$; read line </dev/tty' </dev/null`)
+	waitUntilStopped(t, s.readPid(t))
+	fmt.Fprint(s.keyboard, "\x03")
+	s.wantExit(t, exitSignalBase+int(syscall.SIGINT), "")
+}
+
+func waitUntilStopped(t *testing.T, pid int) {
+	t.Helper()
+	poll.Until(t, "the command to be stopped", func() bool {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		return strings.Contains(string(status), "(stopped)")
+	})
+}
+
 // TestLockSuspendsCommand presses Ctrl-Z. The command ignores it, or has a process group that the terminal does not signal.
 func TestLockSuspendsCommand(t *testing.T) {
 	tier.Long(t)
@@ -226,10 +245,7 @@ func TestLockSuspendsCommand(t *testing.T) {
 		if line := s.readLine(t); line != "suspended" {
 			t.Fatalf("got %q", line)
 		}
-		poll.Until(t, "the command to be suspended", func() bool {
-			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-			return strings.Contains(string(status), "(stopped)")
-		})
+		waitUntilStopped(t, pid)
 		fmt.Fprint(s.keyboard, "\n")
 		s.wantExit(t, 7, "resumed\n")
 	}

@@ -101,6 +101,9 @@ func (s *supervisor) receivesRequestToEnd(limit time.Duration) bool {
 }
 
 func (s *supervisor) forward(received os.Signal) {
+	if isRequestToEnd(received) && resumeSignal != nil {
+		defer s.tree.forward(resumeSignal) // a command that has read the terminal from its own group is stopped
+	}
 	if s.interactive && (received == os.Interrupt || received == syscall.SIGQUIT) { // the terminal has sent it to the group
 		return
 	}
