@@ -21,7 +21,7 @@ const maxExpiryWarnings = 20
 
 var (
 	// expiryName matches the names that other programs give to an expiry time or a time to live, in snake case.
-	expiryName = regexp.MustCompile(`expir|(^|_)(p?ttl(ms|s|secs?|seconds)?|exp|ex|px|pexpire|until|till|deadline|timeout|lifetime|lifespan|` +
+	expiryName = regexp.MustCompile(`expir|(^|_)(p?ttl(ms|s|secs?|seconds)?|exp(_?time)?|ex|px|pexpire|until|till|deadline|timeout|lifetime|lifespan|` +
 		`max_?age|time_?to_?live|not_?(on_?or_?)?after|valid_?(until|to|thru|through|for)|(delete|evict|purge)_?(at|after|on|time))(_|$)`)
 
 	wordBoundary = regexp.MustCompile(`([a-z0-9])([A-Z])`)

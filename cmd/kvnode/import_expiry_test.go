@@ -26,6 +26,8 @@ func TestImportWarnsOfExpiryFields(t *testing.T) {
 		`"ttl":31536000`:                        "",
 		`"ttl":3153600000`:                      "", // a century
 		`"ttl":-1,"expires":"infinity"`:         "",
+		`"exptime":60`:                          `"exptime":60` + ignored,
+		`"timeout":0`:                           "",
 		`"expire_date":null`:                    "",
 		`"ttl":1700000000,"expires":4000000000`: "",
 		`"settled":1,"export":1,"index":1`:      "",
