@@ -25,7 +25,7 @@ func TestReplayOfEarlierReleases(t *testing.T) {
 		if code != command.ExitHolds {
 			t.Errorf("%s: exit code %d\n%s", file, code, stdout)
 		}
-		expect(t, stdout, `^  as expected`, `from another release, so its digest was not compared$`)
+		expect(t, stdout, `^  as expected`, `does not name this release, so its digest was not compared$`)
 
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -74,7 +74,7 @@ func describeReplay(c *commandState, capsule *lab.Capsule, j *replayJSON, r *lab
 	if j.Differs == "" {
 		fmt.Fprintf(&b, "  %s, digest %s\n", inGreen("as expected"), j.Digest)
 		if capsule.IsFromOtherRelease() {
-			b.WriteString("  the capsule is from another release, so its digest was not compared\n")
+			b.WriteString("  the capsule does not name this release, so its digest was not compared\n")
 		}
 	} else {
 		fmt.Fprintf(&b, "  %s %s\n", inBoldRed("not as expected:"), j.Differs)
