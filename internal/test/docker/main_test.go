@@ -19,7 +19,7 @@ import (
 
 // maxDuration bounds a run. It is shorter than the timeout of "make test-with WHAT=docker", which would skip the
 // cleanup.
-const maxDuration = 9*time.Minute + 30*time.Second
+const maxDuration = 19 * time.Minute
 
 // rig is the engine that all tests share.
 var rig *engine
