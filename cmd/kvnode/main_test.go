@@ -290,12 +290,12 @@ func runLocal(t *testing.T, addresses []string, args ...string) (banner string, 
 	var stderr bytes.Buffer
 	ended := make(chan int, 1)
 	go func() {
-		defer stdout.Close()
+		defer func() { _ = stdout.Close() }()
 		ended <- run(ctx, args, environment{getenv: func(string) string { return "" }, stdout: stdout, stderr: &stderr})
 	}()
 	stop = sync.OnceValue(func() string {
 		cancel()
-		printed.Close()
+		_ = printed.Close()
 		if code := <-ended; code != exitOK {
 			t.Errorf("exit code %d: %s", code, &stderr)
 		}

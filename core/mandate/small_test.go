@@ -283,7 +283,7 @@ func (x *search) check(s *state) {
 
 func TestEveryStateInTheSmall(t *testing.T) {
 	tier.Slow(t)
-	x := search{rules: all, times: tier.Size(5, 6)}
+	x := search{rules: all, times: tier.Size[hlc.Time](5, 6)}
 	x.run()
 	if x.violation != "" {
 		t.Fatal(x.violation)

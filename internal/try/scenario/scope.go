@@ -188,8 +188,8 @@ func (s *scope) warnOfExpression(part hurl.Part) {
 func (s *scope) expand(t hurl.Template, escaping string) string {
 	var out templateBuilder
 	for _, part := range t {
-		switch {
-		case part.Kind == hurl.Variable:
+		switch part.Kind {
+		case hurl.Variable:
 			b, inner := s.use(part), escaping
 			if part.InString && !(s.oldDraft && strings.Contains(part.Text, "_ENCODED_")) {
 				inner = mark.InJSON
@@ -202,10 +202,10 @@ func (s *scope) expand(t hurl.Template, escaping string) string {
 			default:
 				out.literal(mark.Escape(inner, b.text))
 			}
-		case part.Kind == hurl.Expression:
+		case hurl.Expression:
 			s.warnOfExpression(part)
 			out.literal(mark.Escape(escaping, part.Text))
-		case part.Kind == hurl.Text:
+		case hurl.Text:
 			s.expandText(&out, part, escaping)
 		default:
 			out.literal(mark.Escape(escaping, part.Text))
