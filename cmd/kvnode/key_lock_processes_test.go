@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strconv"
 	"strings"
 	"syscall"
@@ -194,6 +195,9 @@ func TestLockSparesOtherProcesses(t *testing.T) {
 func TestLockSparesDaemonAfterReload(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // under nohup, the children would otherwise ignore it
+	defer signal.Stop(hangups)
 	job := file(t, "job", `trap 'exit 0' HUP; setsid sh -c 'echo $$; exec sleep 600' & wait`)
 	s := startOnTerminal(t, newCluster(t, 1), "exec $LOCK k -- sh "+job)
 	pid := s.readPid(t)

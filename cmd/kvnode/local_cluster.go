@@ -26,7 +26,7 @@ type localClusterOptions struct{ nodes, port int }
 // runLocalCluster runs a whole cluster until a signal arrives. The nodes run in this process, or as one process each if
 // they have data directories.
 func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOptions) error {
-	ignoreHangups()
+	ignoreHangups(env)
 	settings := settingSource{cmd, env.getenv}
 	for _, flag := range []string{socketAddress, listenAddress, viewFlag} {
 		if cmd.Flags().Changed(flag) {

@@ -34,7 +34,11 @@ func writeWithTimeout(write func()) {
 
 // ignoreHangups keeps the process running when its terminal closes or the reader of its log exits. Log rotation also
 // sends SIGHUP.
-func ignoreHangups() { signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) }
+func ignoreHangups(env environment) {
+	if env.ownsProcess { // the children of a shared process would inherit the setting
+		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+	}
+}
 
 // newLogger returns a logger with the configured level and format. Logging never blocks on w.
 func (s settingSource) newLogger(o *nodeOptions, w io.Writer, level slog.Level) (*slog.Logger, error) {

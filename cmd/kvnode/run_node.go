@@ -17,7 +17,7 @@ import (
 
 // runNode runs one node until a signal arrives.
 func runNode(cmd *cobra.Command, env environment) error {
-	ignoreHangups()
+	ignoreHangups(env)
 	settings := settingSource{cmd, env.getenv}
 	o, err := settings.readNodeOptions()
 	if err != nil {

@@ -74,7 +74,7 @@ var storePolicies = []packagePolicy{
 	{
 		packages:  "./client",
 		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
-		testAllow: []string{"./client/storetest", "./core/hlc", "./core/token"},
+		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token"},
 	},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},
 	{
