@@ -184,8 +184,8 @@ class Call {
       if (!this.#retry.mayFallBack) break;
       this.#retry.fallingBack = true;
       const reply = await this.#attempt(node);
-      this.#retry.fallingBack = false;
       if (reply && await this.#isFinal(node, reply)) return reply;
+      this.#retry.fallingBack = false; // only now, or the reply would count as that of a probe
     }
     return undefined;
   }

@@ -186,6 +186,22 @@ func testNoKeyAfterIsolation(t *testing.T, d *driver) {
 	c.do("put", "k", 1, noKey).fails("unknown")
 	c.do("get", "k").returns(0)
 
+	// Whether a real node reports an unknown outcome first depends on its role, so the proxy does it here.
+	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+		switch {
+		case n == 1:
+			rejection(http.StatusServiceUnavailable, "unknown", "")(w, r)
+		case r.URL.Query().Has("quorum") || r.Header.Get("If-Match") != "": // a command or a probe
+			rejection(http.StatusServiceUnavailable, "unavailable", "quorum")(w, r)
+		default:
+			proxyTo(node, w, r)
+		}
+	})
+	other := d.openPinned("b", 20, f.url)
+	other.do("put", "other", 1, noKey).succeeds()
+	other.do("fallbacks").returns(list{"other"})
+
+	f.routeTo(node)
 	store.Partition(node)
 	c.do("put", "k", 2, noKey).succeeds()
 	c.do("fallbacks").returns(list{"k"})
