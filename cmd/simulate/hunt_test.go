@@ -14,7 +14,7 @@ import (
 // random, so the verdict on the unmodified store is ignored.
 func TestHunt(t *testing.T) {
 	tier.Long(t)
-	stdout, stderr, code := startIn(t, t.TempDir(), binary, "hunt", "--for", "1s")
+	stdout, stderr, code := startIn(t, t.TempDir(), binary, "hunt", "--verbose", "--for", "1s")
 	if code == command.ExitUsage {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}

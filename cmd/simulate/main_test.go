@@ -113,7 +113,7 @@ func TestRunHolds(t *testing.T) {
 }
 
 func TestSweepReportsRequiredOperations(t *testing.T) {
-	stdout, _, _ := start(t, binary, "sweep", "--scenario", "mixed-four", "--seeds", "1..2")
+	stdout, _, _ := start(t, binary, "sweep", "--scenario", "mixed-four", "--seeds", "1..2", "--verbose")
 	expect(t, stdout, `liveness +[1-9]\d % of \d+ mixed operations had to succeed$`)
 	stdout, _, _ = start(t, binary, "sweep", "--scenario", "mixed-four", "--seeds", "1..2", "--json")
 	expect(t, stdout, `"mixed operations": \[`, `"mixed operations that had to succeed": \[`)
@@ -147,8 +147,11 @@ func TestSweepHolds(t *testing.T) {
 	if !strings.HasPrefix(stdout, "seeds 1..20\n") {
 		t.Errorf("the seeds are not printed first:\n%s", stdout)
 	}
-	expect(t, stdout, `^[\d,]+ seeds/s +[\d. kM]+ events/s +[\d,]+ × real time`, `^20 seeds: no violation$`,
-		`operations +6,000: \d+ % succeeded`, `coverage +\d+ of \d+ required probes`)
+	expect(t, stdout, `tested +20 runs, .* 30 minutes`, `clusters +6 nodes`, `operations +6,000 sent`, `faults +[1-9]\d+ injected, of [1-9]`,
+		`^20 seeds: no violation\n\z`)
+	verbose, _, _ := start(t, binary, "sweep", "--scenario", "standard", "--seeds", "1..2", "--verbose")
+	expect(t, verbose, `speed +[\d,]+ seeds/s +[\d. kM]+ events/s +[\d,]+ × real time`, `operations +600: \d+ % succeeded`,
+		`coverage +\d+ of \d+ required probes`, `^  probe pairs `, `^  effort `)
 	if strings.Contains(stdout, "\x1b") {
 		t.Error("escape codes on what is no terminal")
 	}

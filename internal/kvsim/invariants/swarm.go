@@ -129,7 +129,7 @@ func (w swarmSystem) Name() string {
 
 // String describes the swarm in one line.
 func (w swarmSystem) String() string {
-	return fmt.Sprintf("%s: each seed picks one of %s and some of %s", w.Name(),
+	return fmt.Sprintf("%s: each seed picks a cluster, a workload and faults at random (from %s and %s)", w.Name(),
 		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "modifier"))
 }
 

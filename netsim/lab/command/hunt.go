@@ -53,7 +53,7 @@ combinations with the least recent coverage. The exit codes are the same as for 
 	command.Flags().StringSliceVar(&names, "scenario", nil, "run only these `SCENARIOS`")
 	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "number of seeds to run in parallel")
 	c.addCapsulesFlag(command)
-	c.addShowFlag(command)
+	c.addStatisticsFlags(command)
 	return command
 }
 
@@ -125,7 +125,8 @@ func (c *commandState) finishHunt(all []*huntResult, duration time.Duration, int
 		x.Complaints = reviewProblems(review)
 		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
 		whole.Review = append(whole.Review, review...)
-		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.sections) > 0 {
+		_, isSwarm := x.system.(lab.Swarm)
+		if isSwarm && c.verbose || len(x.Complaints) > 0 || len(c.sections) > 0 {
 			fmt.Fprintf(&reviews, "\n%s:\n", x.Scenario)
 			c.describeReview(&reviews, review)
 		}

@@ -112,7 +112,7 @@ The exit codes are the same as for sweep. If a part is missing, the result is un
 			return c.reportMergedSweeps(&whole, len(parts))
 		},
 	}
-	c.addShowFlag(command)
+	c.addStatisticsFlags(command)
 	return command
 }
 
@@ -253,7 +253,8 @@ func (c *commandState) reportMergedSweeps(s *sweepJSON, parts int) error {
 	if s.Tallied > 0 || len(c.sections) > 0 {
 		c.describeReview(&review, swept.Review)
 	}
-	if s.Tallied < s.Seeds && review.Len() > 0 {
+	isReviewed := s.Tallied > 0 || review.Len() > 0
+	if isReviewed && s.Tallied < s.Seeds {
 		fmt.Fprintf(&review, "  not counted  %s from an earlier release, which did not record these statistics\n", words.Counted(s.Seeds-s.Tallied, "seed"))
 	}
 	_, err := io.WriteString(c.stdout, text+review.String())

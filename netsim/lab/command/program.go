@@ -77,6 +77,9 @@ type Program struct {
 	// TableAliases maps former names of the statistics tables that --show prints to their current names. The flag
 	// accepts both.
 	TableAliases map[string]string
+	// ProblemHeadings maps the name of a lab.ReviewSection to a sentence that introduces its exceeded limits and missed
+	// coverage goals.
+	ProblemHeadings map[string]string
 	// More holds additional commands. Their errors are reported as usage or input errors, unless they come from Exit.
 	More []*cobra.Command
 }
@@ -89,6 +92,13 @@ type Stats interface {
 	Add(r *lab.Result)
 	// Lines returns the statistics as newline-terminated lines of text.
 	Lines() string
+}
+
+// Summarizer is implemented by Stats that can describe a sweep in plain words. The sweep command then prints Summary,
+// and Lines only with --verbose.
+type Summarizer interface {
+	// Summary returns what the runs tested and checked, as newline-terminated lines of text.
+	Summary() string
 }
 
 // Main runs the command line of the process and returns its exit code.

@@ -32,7 +32,7 @@ func newProgressBar(c *commandState, first, last uint64) *progressBar {
 	p.bar = p.container.New(int64(last-first+1), style,
 		mpb.BarRemoveOnComplete(),
 		mpb.PrependDecorators(decor.Name(fmt.Sprintf("seeds %d..%d  ", first, last))),
-		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Any(p.formatSpeed)),
+		mpb.AppendDecorators(decor.CountersNoUnit(" %d of %d runs"), decor.Any(p.formatSpeed)),
 	)
 	return p
 }
@@ -40,7 +40,7 @@ func newProgressBar(c *commandState, first, last uint64) *progressBar {
 // formatSpeed formats the average speed so far.
 func (p *progressBar) formatSpeed(s decor.Statistics) string {
 	seconds := max(time.Since(p.begin).Seconds(), 1e-9)
-	return fmt.Sprintf("   %s seeds/s", words.Grouped(uint64(float64(s.Current)/seconds)))
+	return fmt.Sprintf(", %s per second", words.Grouped(uint64(float64(s.Current)/seconds)))
 }
 
 // update sets the progress. It must not be called concurrently.

@@ -76,10 +76,7 @@ func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole 
 		return exitWithVerdict(s.Verdict(), writeJSON(c.stdout, newSweepJSON(c, s, whole, elapsed)))
 	}
 	var b strings.Builder
-	seconds := max(elapsed.Seconds(), 1e-9)
-	fmt.Fprintf(&b, "%s seeds/s   %s events/s   %s × real time   %s events per seed\n\n",
-		words.Grouped(uint64(float64(s.Seeds)/seconds)), formatRate(float64(s.Events)/seconds),
-		words.Grouped(uint64(s.Virtual.Duration().Seconds()/seconds)), words.Grouped(s.Events/max(1, s.Seeds)))
+	b.WriteByte('\n')
 	for i := range s.Failures {
 		if i == maxDetailedFailures {
 			seeds := make([]string, 0, len(s.Failures)-maxDetailedFailures)
@@ -92,15 +89,44 @@ func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole 
 		describeFailure(&b, c, &s.Failures[i])
 		b.WriteByte('\n')
 	}
-	b.WriteString(sweepHeadline(s))
-	b.WriteString(stats.Lines())
-	describeProbes(&b, system, s)
-	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.NewPairsPerBlock()))
-	fmt.Fprintf(&b, "  recovery     time from the end of faults to the last delayed response: p99 %s, max %s%s\n",
-		formatSeconds(s.Recovery.Percentile(99)), formatSeconds(s.Recovery.Longest), c.slowestSeedSuffix(s))
+	describeWhatWasTested(&b, s, stats)
+	b.WriteString("\n" + sweepHeadline(s))
+	isUndecidedByProbes := s.Verdict() == lab.Undecided && len(s.Unreached) > 0
+	if c.verbose || isUndecidedByProbes {
+		describeProbes(&b, system, s)
+	}
+	if c.verbose {
+		c.describeSweepStatistics(&b, s, stats, elapsed)
+	}
 	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
 	return exitWithVerdict(s.Verdict(), err)
+}
+
+// describeWhatWasTested prints the part of a sweep's summary that precedes the verdict.
+func describeWhatWasTested(b *strings.Builder, s *lab.SweepResult, stats Stats) {
+	fmt.Fprintf(b, "  tested       %s, one per seed, covering %s of simulated time\n",
+		words.Counted(s.Seeds, "run"), formatRoughly(s.Virtual.Duration()))
+	if summarizer, ok := stats.(Summarizer); ok {
+		b.WriteString(summarizer.Summary())
+		return
+	}
+	b.WriteString(stats.Lines())
+}
+
+// describeSweepStatistics prints the lines that --verbose adds to the summary of a sweep.
+func (c *commandState) describeSweepStatistics(b *strings.Builder, s *lab.SweepResult, stats Stats, elapsed time.Duration) {
+	if _, ok := stats.(Summarizer); ok { // otherwise they are part of the summary
+		b.WriteString(stats.Lines())
+	}
+	seconds := max(elapsed.Seconds(), 1e-9)
+	fmt.Fprintf(b, "  speed        %s seeds/s   %s events/s   %s × real time   %s events per seed\n",
+		words.Grouped(uint64(float64(s.Seeds)/seconds)), formatRate(float64(s.Events)/seconds),
+		words.Grouped(uint64(s.Virtual.Duration().Seconds()/seconds)), words.Grouped(s.Events/max(1, s.Seeds)))
+	fmt.Fprintf(b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n",
+		words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.NewPairsPerBlock()))
+	fmt.Fprintf(b, "  recovery     time from the end of faults to the last delayed response: p99 %s, max %s%s\n",
+		formatSeconds(s.Recovery.Percentile(99)), formatSeconds(s.Recovery.Longest), c.slowestSeedSuffix(s))
 }
 
 // slowestSeedSuffix returns, in parentheses, the command for the seed that took longest to respond after the faults
@@ -141,7 +167,7 @@ func sweepHeadline(s *lab.SweepResult) string {
 // describeUnrecoverable prints any damage that exceeds the system's fault tolerance.
 func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	if r.Ruin != "" {
-		fmt.Fprintf(b, "  unrecoverable damage from the faults, so some checks were skipped: %s\n", r.Ruin)
+		fmt.Fprintf(b, "  the faults exceeded what the system tolerates: %s\n", r.Ruin)
 	}
 }
 
@@ -193,6 +219,17 @@ func reproduceSeedCommand(c *commandState, seed uint64) string {
 
 func formatSeconds(t netsim.Time) string {
 	return words.FormatDuration(t.Duration().Round(time.Millisecond))
+}
+
+// formatRoughly formats a duration in whole hours or minutes if it has at least two of them.
+func formatRoughly(d time.Duration) string {
+	switch {
+	case d >= 2*time.Hour:
+		return words.Counted(uint64(d/time.Hour), "hour")
+	case d >= 2*time.Minute:
+		return words.Counted(uint64(d/time.Minute), "minute")
+	}
+	return words.FormatDuration(d.Round(time.Millisecond))
 }
 
 // formatSparkline formats points as a one-line bar chart, followed by the last five values as numbers.

@@ -1,6 +1,25 @@
 package command
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+func TestReviewExplainsOnlyProblemsByDefault(t *testing.T) {
+	c := &commandState{Program: &Program{ProblemHeadings: map[string]string{"cost": "too much work"}}}
+	var b strings.Builder
+	c.describeReview(&b, lab.Review{
+		{Name: "fine", Summary: "all is well"},
+		{Name: "cost", Summary: "3 metrics", Broken: []string{"messages doubled"}},
+		{Name: "goals", Missed: []string{"no restart"}},
+	})
+	const want = "cost too much work: messages doubled goals the runs as a whole missed these limits or goals: no restart"
+	if got := strings.Join(strings.Fields(b.String()), " "); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
 
 func TestFreshSeedsDiffer(t *testing.T) {
 	first, last := randomSeedRange()

@@ -15,9 +15,10 @@ import (
 // section of a lab.Review.
 const maxProblemsPerSection = 8
 
-// addShowFlag adds the --show flag, which prints tables of statistics, if the systems provide any (see
-// lab.SweepReviewer).
-func (c *commandState) addShowFlag(command *cobra.Command) {
+// addStatisticsFlags adds the flag --verbose and, if the systems provide tables of statistics (see lab.SweepReviewer),
+// the flag --show.
+func (c *commandState) addStatisticsFlags(command *cobra.Command) {
+	command.Flags().BoolVar(&c.verbose, "verbose", false, "also print statistics of the runs and their coverage")
 	var known []string
 	for _, section := range lab.ReviewOf(c.Systems[0], 0, nil) {
 		known = append(known, section.Name)
@@ -37,13 +38,19 @@ func (c *commandState) addShowFlag(command *cobra.Command) {
 	}
 }
 
-// describeReview prints the summary and problems of each section, then the tables selected by --show.
+// describeReview prints the problems of each section, then the tables selected by --show. It prints the summary of a
+// section only with its table or with --verbose.
 func (c *commandState) describeReview(b *strings.Builder, review lab.Review) {
 	for _, section := range review {
-		if section.Summary != "" {
+		isRequested := c.verbose || slices.Contains(c.sections, section.Name)
+		if isRequested && section.Summary != "" {
 			fmt.Fprintf(b, "  %-12s %s\n", section.Name, section.Summary)
 		}
 		all := reviewProblems(lab.Review{section})
+		if len(all) > 0 {
+			heading := cmp.Or(c.ProblemHeadings[section.Name], "the runs as a whole missed these limits or goals")
+			fmt.Fprintf(b, "  %-12s %s:\n", section.Name, heading)
+		}
 		for _, line := range all[:min(len(all), maxProblemsPerSection)] {
 			fmt.Fprintf(b, "  %-12s %s\n", "", inBoldRed(line))
 		}

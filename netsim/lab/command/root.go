@@ -21,6 +21,7 @@ type commandState struct {
 	stdout, stderr io.Writer
 	scenario       string
 	json           bool
+	verbose        bool              // print the statistics of a sweep
 	judged         bool              // the extra check Program.Judge is enabled
 	capsules       string            // directory for capsule files, from --capsules
 	sections       []string          // review sections selected by --show
@@ -171,7 +172,7 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	root.SetErr(stderr)
 	root.SetFlagErrorFunc(explainFlagError)
 	root.PersistentFlags().BoolVar(&c.json, "json", false, "print the result as JSON")
-	for _, name := range []string{"workers", "scenario", p.Judge, "capsules"} {
+	for _, name := range []string{"workers", "scenario", p.Judge, "capsules", "verbose"} {
 		if name != "" {
 			root.Flags().AddFlag(sweep.Flags().Lookup(name))
 		}

@@ -22,8 +22,8 @@ func newSweepCommand(c *commandState) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "sweep [--seeds A..B]",
 		Short: "Run a range of seeds and summarize the results",
-		Long: `sweep runs an inclusive range of seeds, or 1,000 random ones, and prints any failures and a summary
-of the coverage. Ctrl-C stops it early and prints the result so far.
+		Long: `sweep runs an inclusive range of seeds, or 1,000 random ones, and prints any failures, what was
+tested, and the verdict. Ctrl-C stops it early and prints the result so far.
 
 To split a range across ten computers, run it with --json and --part 0/10 to --part 9/10, and
 combine the outputs with merge.`,
@@ -81,7 +81,7 @@ combine the outputs with merge.`,
 		flag.Usage += fmt.Sprintf("\n(default %q, but %q for a single seed)", c.SweepScenario, flag.DefValue)
 		flag.DefValue = "" // which the help omits
 	}
-	c.addShowFlag(command)
+	c.addStatisticsFlags(command)
 	command.Flags().BoolVar(&stop, "first-failure", false, "stop at the first failing seed")
 	command.Flags().StringVar(&seeds, "seeds", "", "inclusive range `A..B` of seeds (default: 1,000 random seeds)")
 	command.Flags().StringVar(&part, "part", "", "run only part `I/N` of the range, where I counts from 0")
