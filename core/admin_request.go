@@ -323,9 +323,9 @@ func (ad *adminHandler) abortStalledReshard() {
 	}
 	if now != ad.lastProgress {
 		ad.lastProgress, ad.lastProgress.since = now, ad.mono
-		return
 	}
-	if ad.mono-ad.lastProgress.since < ad.config.ReshardPatience || !ad.raft.IsLeader() {
+	isStalled := ad.mono-ad.lastProgress.since >= ad.config.ReshardPatience
+	if !ad.raft.IsLeader() || !isStalled && !ad.rareBranch("reshard.give_up") {
 		return
 	}
 	ad.lastProgress.since = ad.mono

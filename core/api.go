@@ -66,6 +66,10 @@ type Config struct {
 	// a recording lowers it to act like the release that was recorded.
 	MaxRelease release.Number
 
+	// RareBranch is for simulators, and must be nil in production. A Step calls it where the machine may act before a
+	// timer or a limit requires that, and the machine does so if it returns true. Recordings do not include its results.
+	RareBranch func(site string) bool `json:"-"`
+
 	Limits Limits
 }
 

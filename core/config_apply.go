@@ -237,7 +237,7 @@ func (m *Machine) processConfigLogOutput() {
 		if m.raft.Log == nil || m.mustStartOver() {
 			return // the incarnation has ended
 		}
-		m.raft.scheduleCompaction(out.Compact)
+		m.raft.scheduleCompaction(out.Compact || len(out.Committed) > 0 && m.rareBranch("config_log.compact"))
 		if m.raft.IsLeader() && len(out.Committed) > 0 {
 			m.raft.reconcileVoters()
 		}

@@ -52,6 +52,7 @@
 //
 //	node_env.go             the process, its lifecycle stage and the current input
 //	coverage_probes.go      the rare events that the simulator and the metrics count
+//	rare_branches.go        the hook with which the simulator forces rare actions
 //	journal.go              collecting the disk records of a step
 //	record_format.go        the kinds and format numbers of disk records
 //	stored_state.go         reading the records of a stopped node

@@ -43,6 +43,9 @@ func (m *Machine) sendHeartbeats() {
 	m.collector.broadcastDurabilityReport(m.failures.distant.turn)
 	m.executor.confirmVerdictsBeforeUpgrade()
 	m.recoverer.look()
+	if m.rareBranch("replicas.compare") {
+		m.verifier.passes.Restart()
+	}
 	usual := m.discovery.scheduleRegularHeartbeatIfDue()
 	if usual {
 		m.catchUp.requestReportsFromReplicas()

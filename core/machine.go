@@ -204,6 +204,9 @@ func (m *Machine) runPendingWork() {
 	if m.mustStartOver() {
 		return
 	}
+	if m.config.RareBranch != nil {
+		m.recoverer.startEarly()
+	}
 	m.runInternalTasks()
 	if len(m.recoverer.overdue) > 0 {
 		m.recoverer.startOverdue()

@@ -67,6 +67,9 @@ func (sr *streamReceiver) receiveBatch(from int, b *wire.Batch) {
 		sr.probe(ProbeStreamOverflow)
 		s.dropOldest()
 	}
+	if len(s.buffered) > 1 && sr.rareBranch("stream.drop_batch") {
+		s.dropOldest()
+	}
 	unserved := *b // in the slots that no transfer is about to bring
 	unserved.Slots = b.Slots.Intersect(new(sr.transfers.repairableSlots()))
 	if missing, slot, ok := sr.findGap(s, &unserved); ok {

@@ -25,6 +25,7 @@ func newShardLogs(r *logReplica) *shardlog.Logs {
 		ResendPerByte: c.Limits.ResendPerByte, Margin: health.Margin,
 		Uncommitted: c.Limits.Uncommitted, EntryBytes: c.Limits.LogMessageBytes, TermWrites: c.Limits.TermWrites,
 		GroupCommands: c.Limits.GroupCommands, MaxBuffered: c.MaxBuffered, MaxBufferedSize: c.MaxBufferedSize,
+		RareBranch: c.RareBranch,
 	}, r)
 }
 

@@ -59,6 +59,10 @@ func (tm *transferManager) advance() {
 	if tm.receiver.IsIdle() {
 		return
 	}
+	if tm.rareBranch("transfer.abort") {
+		tm.abortAll() // heartbeats start the transfers again
+		return
+	}
 	tm.replaceFailedRepair(transfer.Repair)
 	tm.replaceFailedRepair(transfer.Backlog)
 	if t := tm.receiver.Running(transfer.Full); t != nil {
@@ -222,6 +226,9 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 		}
 	}
 	size := max(tm.config.ChunkBytes, min(p.Bytes, tm.config.Limits.PartBytes))
+	if tm.rareBranch("transfer.small_part") {
+		size = 1
+	}
 	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, size)
 	tm.sendToMember(from, tm.latestPosition(), state)
 }

@@ -83,6 +83,18 @@ func (rc *recoverer) hasten(intentKey string) {
 	}
 }
 
+// startEarly lets a simulator start recoveries while the coordinators are still working.
+func (rc *recoverer) startEarly() {
+	if !rc.canRecover() || rc.store.VersionKindsSeen()&store.TraceIntents == 0 {
+		return
+	}
+	for _, v := range rc.store.OpenTransactions(&rc.serving.Slots) {
+		if !rc.running[v.Key] && rc.rareBranch("transaction.recover") {
+			rc.start(v)
+		}
+	}
+}
+
 // start starts an attempt to recover v, unless one is running, or too many others are.
 func (rc *recoverer) start(v *store.Version) {
 	if rc.running[v.Key] || len(rc.running) >= rc.config.Limits.Recoveries {

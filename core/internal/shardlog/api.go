@@ -28,6 +28,9 @@ type Config struct {
 	TermWrites      int // sequence numbers that a leader uses before it steps down
 	MaxBuffered     int // committed entries that a follower keeps although it cannot append them yet
 	MaxBufferedSize int // bytes of these entries
+
+	// RareBranch, if not nil, lets a simulator force an action before a timer or a limit requires it.
+	RareBranch func(site string) bool
 }
 
 // Position is a position in the node's write-ahead log.

@@ -42,7 +42,7 @@ func (l *Log) canEvaluate() bool {
 func (b Batch) IsEarly() bool {
 	l := b.log
 	if n := len(l.entries); n > 0 {
-		return sizeOf(l.entries[n-1]) < l.config.EntryBytes
+		return sizeOf(l.entries[n-1]) < l.config.EntryBytes && !l.rareBranch("shard_log.pipeline")
 	}
 	return !l.isNewlyConfirmed && l.in.WantsBarrier > l.confirmed && l.repairAt == 0
 }
@@ -95,7 +95,8 @@ func (b Batch) AddEmpty(t hlc.Time) { b.log.reserveSeqs(1, t) }
 
 // Full reports whether the batch should take no more commands.
 func (b Batch) Full() bool {
-	return b.log.building != nil && sizeOf(b.log.building) >= b.log.config.EntryBytes
+	l := b.log
+	return l.building != nil && (sizeOf(l.building) >= l.config.EntryBytes || l.rareBranch("shard_log.end_entry"))
 }
 
 // Append appends the batch to the log, unless it is empty, and stores the results in r.

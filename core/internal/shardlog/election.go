@@ -155,6 +155,8 @@ func (l *Log) campaignIfDue() {
 	now, isUrgent := l.in.Now, false
 	if l.AvailableLeader() == 0 {
 		isUrgent = l == l.open && l.in.Unevaluated || l.wanted || l.hasWork() && l.PreferredCandidate() == l.life
+	} else if l.role == follower && l.rareBranch("shard_log.campaign") {
+		isUrgent = true
 	}
 	if !isUrgent && !l.hasWork() || l.in.Stopping || !l.isQuorumAvailable(l.ShardLog) || l.IsUnfit() {
 		l.due, l.wanted = 0, false

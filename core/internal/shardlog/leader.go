@@ -64,6 +64,10 @@ func (l *Log) replicate() stage {
 	if l.continueTransfer() {
 		return (*Log).follow
 	}
+	if len(l.entries) > 0 && l.rareBranch("shard_log.step_down") {
+		l.stepDown()
+		return (*Log).follow
+	}
 	if l.updateGroup(); l.group.deadline == 0 && l.beginBarrierIfNeeded() {
 		return (*Log).confirm // this node may be a quorum by itself
 	}
@@ -213,7 +217,7 @@ func (l *Log) resendIfDue() {
 		l.due = 0
 		return
 	case l.due == 0:
-	case l.in.Now < l.due:
+	case l.in.Now < l.due && !l.rareBranch("shard_log.resend"):
 		return
 	case l.confirmed < l.barrier:
 		l.sendToFollowers(l.barrier, nil)

@@ -41,6 +41,11 @@ type node struct {
 	ready *Ready
 }
 
+// rareBranch reports whether a simulator wants this node to take the rare branch at site now.
+func (n *node) rareBranch(site string) bool {
+	return n.config.RareBranch != nil && n.config.RareBranch(site)
+}
+
 // New returns the logs of a node. It has none until Restore or Adopt is called.
 func New(config Config, replica Replica) *Logs {
 	return &Logs{node: node{config: config, replica: replica}}

@@ -61,6 +61,12 @@ func (l *Log) reviewLeadership() {
 		}
 		return
 	}
+	if l == l.open && l.in.Waiting && l.rareBranch("shard_log.transfer_leadership") {
+		if successor := l.firstVoterBesides(l.life); successor != l.life {
+			l.beginTransfer(successor)
+		}
+		return
+	}
 	if self.Preferred || l != l.open {
 		return
 	}
@@ -70,10 +76,15 @@ func (l *Log) reviewLeadership() {
 	}
 	successor := l.PreferredCandidate()
 	if v := l.replica.Voter(successor); v.Preferred && min(v.SteadyFor, now-max(l.termBegan, l.returnedAt)) >= base<<l.returns {
-		l.transfer = transfer{successor: successor, deadline: now + l.config.RetryInterval}
+		l.beginTransfer(successor)
 		l.returnedAt, l.returns = now, min(l.returns+1, maxReturnDoublings)
-		l.needsEntry = l.needsEntry || len(l.entries) == 0 // its acknowledgment shows that the successor has caught up
 	}
+}
+
+// beginTransfer begins a transfer that is not urgent.
+func (l *Log) beginTransfer(successor view.IncarnationID) {
+	l.transfer = transfer{successor: successor, deadline: l.in.Now + l.config.RetryInterval}
+	l.needsEntry = l.needsEntry || len(l.entries) == 0 // its acknowledgment shows that the successor has caught up
 }
 
 // continueTransfer steps down once the successor has all entries. It reports whether it did.

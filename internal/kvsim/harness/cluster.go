@@ -78,6 +78,8 @@ type Cluster struct {
 	FewFaults bool
 	// HasOwnClocks gives each process of a server its own monotonic clock; see clocks.go.
 	HasOwnClocks bool
+	// TakesRareBranches lets the seed force rare branches in the machines; see rare_branches.go.
+	TakesRareBranches bool
 	// Storm has an effect only with the modifier of that name.
 	Storm StormSettings
 

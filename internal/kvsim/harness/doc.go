@@ -16,6 +16,7 @@
 //	cluster.go, modifiers.go         the Cluster type, and what can be added to it
 //	faults.go                        fault generation
 //	storm.go                         dense patterns of faults, aimed at messages and probes
+//	rare_branches.go                 forcing the actions that timers and limits usually delay
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
 //	upgrade.go                       upgrades from the formats of the previous release

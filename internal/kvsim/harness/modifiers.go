@@ -121,7 +121,11 @@ var Modifiers = []Modifier{
 	}},
 	{Storm, "a few patterns of faults repeat in quick succession, often aimed at one class of messages", enableStorm},
 	{OwnClocks, "each process has a monotonic clock with its own origin and a rate error of up to 1/1000", enableOwnClocks},
+	{RareBranches, "nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more", enableRareBranches},
 }
+
+// IsOnlyByName reports whether the swarm leaves a modifier out of its random choice of modifiers.
+func IsOnlyByName(modifier string) bool { return modifier == RareBranches }
 
 // SwarmShare returns the share of the swarm's seeds that get a modifier, whatever their workload and their other
 // modifiers. It is zero for the modifiers that each workload picks in its own way.

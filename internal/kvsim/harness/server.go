@@ -111,6 +111,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	}
 	config.ReshardPatience = config.WithDefaults().ReshardPatience // the rules need the default too
 	config.AcceptedRestores = r.acceptedRestores()
+	config.RareBranch = r.rareBranchHook(boot.ID)
 	restored := r.restoreAgainIfNeeded(&boot)
 	machine := shell.NewMachine(boot, &config)
 	s := &Server{

@@ -97,6 +97,7 @@ var modifiers = []Modifier{
 		}
 	}),
 	clusterModifier(harness.OwnClocks, 0),
+	clusterModifier(harness.RareBranches, 0),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.

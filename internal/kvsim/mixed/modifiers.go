@@ -66,7 +66,7 @@ func (s Scenario) operators() int {
 
 // needsScaling reports whether a modifier is made for the longer runs of the plain workload.
 func needsScaling(modifier string) bool {
-	return modifier != harness.Storm && modifier != harness.OwnClocks
+	return !slices.Contains([]string{harness.Storm, harness.OwnClocks, harness.RareBranches}, modifier)
 }
 
 // applyModifiers applies the scenario's modifiers to c. Most are made for a chaos phase that is several times as long,
