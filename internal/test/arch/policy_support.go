@@ -30,7 +30,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/tools/scorecard", allow: []string{"./internal/tools/planted", "./core/release", "./internal/kvsim/...", "./internal/tools/checkout"}},
 	{packages: "./internal/tools/planted"},
 	{packages: "./internal/tools/mutants/on"}, // instrumented copies of the core import it
-	{packages: "./internal/tools/mutants/...", allow: []string{"./internal/tools/planted", "./internal/tools/mutants/on", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"}},
+	{packages: "./internal/tools/mutants/...", allow: []string{"./internal/tools/planted", "./internal/tools/mutants/...", "./internal/base/words", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"}},
 	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
@@ -44,6 +44,7 @@ var supportPolicies = []packagePolicy{
 	},
 	{packages: "./internal/tools/stack", allow: []string{"./internal/tools/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
 	{packages: "./internal/tools/gosource"},
+	{packages: "./internal/tools/unreached", allow: []string{"./internal/tools/gosource", "./internal/base/words"}},
 	{packages: "./internal/test/transcript"},
 	{packages: "./internal/test/docs", testAllow: []string{"./internal/test/transcript"}},
 	{
