@@ -11,7 +11,7 @@ WHAT ?=
 FUZZTIME ?= 30s
 BENCH ?= .
 BENCHTIME ?= 1s
-# For demo, sweep and the digests of test-with: a range A..B of seeds. For test-programs: their number.
+# For demo, sweep, unreached and the digests of test-with: a range A..B of seeds. For test-programs: their number.
 SEEDS ?=
 # A release number or a commit to compare with.
 BASE ?=
@@ -19,10 +19,14 @@ BASE ?=
 MINUTES ?= 10
 # The duration of soak-alerts. It outlasts the delay and range of every alert rule, except the one that waits for a day.
 SOAK ?= 40m
-# For bugs: the options of its command.
+# For bugs and mutants: the options of its command.
 OPTIONS ?=
 # For mutants: start with the lines that have changed since this commit.
 SINCE ?=
+# For mutants: measure the simulator alone, on the random sample of conditions with this number.
+SAMPLE ?=
+# For unreached: the scenario to sweep.
+SCENARIO ?= swarm
 # For scorecard: search for each bug in this many seeds of the swarm; empty means in the bug's own scenario.
 BLIND ?=
 # For scorecard: the planted bugs to search for; empty means all.
@@ -46,7 +50,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-peers test-with test-releases test-shell test-programs test-found \
-	kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt bugs planted scorecard mutants fuzz cover clean
+	kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt bugs planted scorecard mutants unreached fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -141,8 +145,13 @@ planted: ## check that each planted bug is still detected by its capsule, script
 scorecard: ## measure how fast sweeps find the planted bugs (ten minutes; options: cmd/simulate/planted/testdata/README.md)
 	go run ./cmd/simulate/planted/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BLIND),-blind $(BLIND)) $(if $(BASE),-base $(BASE)) $(BUGS)
 
-mutants: ## run mutation tests of the core for MINUTES=10, and list the surviving mutants; resumes the previous run
-	go run ./cmd/simulate/planted/mutants -for $(MINUTES)m $(if $(SINCE),-since $(SINCE))
+SAMPLE_FLAGS = -conditions -sample $(SAMPLE) -count 60 -seconds 60 -for 24h -tests=false -record found/mutants-sample-$(SAMPLE).tsv
+
+mutants: ## run mutation tests of the core for MINUTES=10, or on SAMPLE=N, and list the survivors; resumes the previous run
+	go run ./cmd/simulate/planted/mutants $(if $(SAMPLE),$(SAMPLE_FLAGS),-for $(MINUTES)m) $(if $(SINCE),-since $(SINCE)) $(OPTIONS)
+
+unreached: ## list the statements of the core that SEEDS=1..3000 of SCENARIO=swarm do not reach
+	go run ./internal/tools/unreached --scenario $(SCENARIO) --seeds $(or $(SEEDS),1..3000) --capsules found
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	./scripts/fuzz $(FUZZTIME)

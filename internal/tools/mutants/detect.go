@@ -1,133 +1,130 @@
 package mutants
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
-	"strings"
+	"slices"
 
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/tools/mutants/job"
 	"github.com/sequitur-kv/sequitur/internal/tools/mutants/on"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// mutantDetector tries to detect mutants with simulated runs and with tests.
-type mutantDetector struct {
-	root, dir string // root is the module root; dir holds the built binaries
-	overlay   string
-	mutants   int
-	seconds   float64 // CPU time to spend on the simulated runs of each mutant
-	suites    []testSuite
+// A run with a mutant counts as hanging after hangSeconds plus hangFactor times the processor time of its baseline.
+const (
+	hangSeconds = 10
+	hangFactor  = 10
+)
 
-	search  *exec.Cmd
-	numbers io.WriteCloser
-	results *bufio.Scanner
+// swarmSearch tries to detect mutants with simulated runs.
+type swarmSearch struct {
+	swarm    lab.System
+	baseline []job.Result // the runs that pass without a mutant
+	seconds  float64      // processor time for each mutant
 }
 
-const searchPackage = "internal/tools/mutants/search"
-
-// buildBinary builds the search program, or the tests of a package, with all mutants compiled in.
-func (d *mutantDetector) buildBinary(ctx context.Context, pkgDir string) error {
-	args := []string{"test", "-c", "-vet=off"}
-	if pkgDir == searchPackage {
-		args = []string{"build"}
+// detect runs the seeds that trigger a mutant, until one fails or the time is up.
+func (s *swarmSearch) detect(run runFunc, mutant int) (detectionResult, error) {
+	candidates := slices.DeleteFunc(slices.Clone(s.baseline), func(r job.Result) bool { return !r.Triggers(mutant) })
+	if len(candidates) == 0 {
+		return detectionResult{how: fmt.Sprintf("%s: by none of %s", neverTriggered, words.Counted(len(s.baseline), "seed"))}, nil
 	}
-	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+d.overlay, "-o", d.binaryPath(pkgDir), "./"+pkgDir)...)
-	command.Dir = d.root
-	if output, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("mutants: package %s does not compile after the mutants were inserted: %w\n%s", pkgDir, err, output)
-	}
-	return nil
-}
-
-func (d *mutantDetector) binaryPath(pkgDir string) string {
-	return filepath.Join(d.dir, strings.ReplaceAll(pkgDir, "/", "-")+".exe")
-}
-
-// detectBySimulation has the search subprocess run simulations with a mutant enabled. It restarts the subprocess if an
-// earlier mutant made it exit.
-func (d *mutantDetector) detectBySimulation(ctx context.Context, m mutant) (detectionResult, error) {
-	if d.search == nil {
-		if err := d.startSearchProcess(ctx); err != nil {
+	var (
+		seconds float64
+		tried   []uint64
+		changed int
+		tally   lab.Tally
+	)
+	for _, clean := range candidates {
+		if seconds >= s.seconds {
+			break
+		}
+		request := job.Request{Seed: clean.Seed, Mutant: mutant, MaxSeconds: hangSeconds + hangFactor*clean.Seconds}
+		result, err := run(request)
+		if err != nil {
 			return detectionResult{}, err
 		}
-	}
-	if _, err := fmt.Fprintln(d.numbers, m.number); err != nil {
-		return detectionResult{}, d.stopSearchProcess()
-	}
-	if !d.results.Scan() {
-		if err := d.stopSearchProcess(); err != nil {
-			return detectionResult{}, fmt.Errorf("mutants: cannot run the simulations for the mutant %q: %w", m.name, err)
+		seconds += result.Seconds
+		if result.Verdict == lab.Violated {
+			found := detectionResult{by: byRuns, how: fmt.Sprintf("%s, swarm seed %d", result.Rule, clean.Seed), seconds: seconds}
+			return found, confirmBaseline(run, clean)
 		}
-		return detectionResult{by: byRuns, how: "the search process exited"}, nil
+		if result.Digest != clean.Digest {
+			changed++
+		}
+		tried = append(tried, clean.Seed)
+		tally.Add(result.Tally)
 	}
-	var found struct {
-		Met, Changes   bool
-		Rule, Scenario string
-		Seed           uint64
-		Seconds        float64
+	counts := fmt.Sprintf("%d of %s changed; %s could", changed, words.Counted(len(tried), "run"), words.Counted(len(candidates), "seed"))
+	if changed == 0 {
+		return detectionResult{how: neverTriggered + ": " + counts, seconds: seconds}, nil
 	}
-	if err := json.Unmarshal(d.results.Bytes(), &found); err != nil {
-		return detectionResult{}, err
+	limit, err := s.limitExceededByMutant(run, tried, tally)
+	if limit != "" {
+		return detectionResult{by: byRuns, how: limit, seconds: seconds}, err
 	}
-	switch {
-	case found.Rule == "the run hangs or exhausts memory":
-		_ = d.stopSearchProcess() // the search process has already exited
-		fallthrough
-	case found.Rule != "":
-		return detectionResult{by: byRuns, how: fmt.Sprintf("%s, %s seed %d", found.Rule, found.Scenario, found.Seed), seconds: found.Seconds}, nil
-	case !found.Met:
-		return detectionResult{how: "not reached by any run"}, nil
-	case !found.Changes:
-		return detectionResult{how: "no effect on any run", seconds: found.Seconds}, nil
-	}
-	return detectionResult{how: "no rule is violated", seconds: found.Seconds}, nil
+	return detectionResult{how: notNoticed + ": " + counts, seconds: seconds}, err
 }
 
-func (d *mutantDetector) startSearchProcess(ctx context.Context) (err error) {
-	d.search = exec.CommandContext(ctx, d.binaryPath(searchPackage),
-		fmt.Sprint(d.mutants), fmt.Sprint(d.seconds), filepath.Join(d.dir, "meets.json"))
-	d.search.Stderr = os.Stderr
-	if d.numbers, err = d.search.StdinPipe(); err != nil {
-		return err
+// confirmBaseline checks that a seed without a mutant repeats its recorded run, so that a failure is due to the
+// mutant.
+func confirmBaseline(run runFunc, clean job.Result) error {
+	again, err := run(job.Request{Seed: clean.Seed, MaxSeconds: maxBaselineSeconds})
+	if err == nil && (again.Verdict != lab.Holds || again.Digest != clean.Digest) {
+		return fmt.Errorf("mutants: without a mutant, swarm seed %d does not repeat its baseline run", clean.Seed)
 	}
-	output, err := d.search.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	d.results = bufio.NewScanner(output)
-	return d.search.Start()
-}
-
-func (d *mutantDetector) stopSearchProcess() error {
-	if d.search == nil {
-		return nil
-	}
-	_ = d.numbers.Close()
-	err := d.search.Wait()
-	d.search = nil
 	return err
 }
 
+// limitExceededByMutant returns a limit of a whole sweep, such as on the number of messages, that the seeds exceed with
+// the mutant, or "". tally is the sum of their counters with the mutant.
+func (s *swarmSearch) limitExceededByMutant(run runFunc, seeds []uint64, tally lab.Tally) (string, error) {
+	limit := s.exceededLimit(len(seeds), tally)
+	if limit == "" {
+		return "", nil
+	}
+	// The seeds that trigger a mutant are no fair sample of the swarm, so they may exceed a limit by themselves.
+	var clean lab.Tally
+	for _, seed := range seeds {
+		result, err := run(job.Request{Seed: seed, MaxSeconds: maxBaselineSeconds})
+		if err != nil {
+			return "", err
+		}
+		clean.Add(result.Tally)
+	}
+	if s.exceededLimit(len(seeds), clean) != "" {
+		return "", nil
+	}
+	return limit, nil
+}
+
+func (s *swarmSearch) exceededLimit(seeds int, tally lab.Tally) string {
+	for _, section := range lab.ReviewOf(s.swarm, uint64(seeds), tally) {
+		if len(section.Broken) > 0 {
+			return section.Broken[0]
+		}
+	}
+	return ""
+}
+
 // detectByTests runs the tests of the mutant's package, then those of the whole core, until one fails.
-func (d *mutantDetector) detectByTests(ctx context.Context, m mutant) (detectionResult, error) {
-	for i, suite := range d.suites {
-		if suite.dir != path.Dir(m.file) && i < len(d.suites)-1 {
+func detectByTests(ctx context.Context, b *builder, suites []testSuite, m mutant) (detectionResult, error) {
+	for i, suite := range suites {
+		if suite.dir != path.Dir(m.file) && i < len(suites)-1 {
 			continue
 		}
-		program := d.binaryPath(suite.dir)
-		if _, err := os.Stat(program); err != nil {
-			if err := d.buildBinary(ctx, suite.dir); err != nil {
-				return detectionResult{}, err
-			}
+		program, err := b.build(ctx, suite.dir)
+		if err != nil {
+			return detectionResult{}, err
 		}
 		for _, which := range []string{"^TestScripts$", "."} { // run the fastest tests first
-			output, err := d.runTests(ctx, program, suite, which, m)
+			output, err := runTests(ctx, b.root, program, suite, which, m)
 			if ctx.Err() != nil {
 				return detectionResult{}, ctx.Err()
 			}
@@ -140,12 +137,12 @@ func (d *mutantDetector) detectByTests(ctx context.Context, m mutant) (detection
 }
 
 // runTests runs the tests of a package that match pattern, with a mutant enabled. It stops at the first failure.
-func (d *mutantDetector) runTests(ctx context.Context, program string, suite testSuite, pattern string, m mutant) ([]byte, error) {
+func runTests(ctx context.Context, root, program string, suite testSuite, pattern string, m mutant) ([]byte, error) {
 	command := exec.CommandContext(ctx, program, "-test.failfast", "-test.short", "-test.timeout=3m", "-test.run="+pattern)
 	if suite.usesRapid {
 		command.Args = append(command.Args, "-rapid.nofailfile")
 	}
-	command.Dir, command.Env = filepath.Join(d.root, suite.dir), append(os.Environ(), fmt.Sprintf("%s=%d", on.Variable, m.number))
+	command.Dir, command.Env = filepath.Join(root, suite.dir), append(os.Environ(), fmt.Sprintf("%s=%d", on.Variable, m.number))
 	return command.CombinedOutput()
 }
 

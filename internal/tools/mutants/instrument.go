@@ -19,69 +19,94 @@ type testSuite struct {
 	usesRapid bool   // its tests use rapid, which by default saves failures to files
 }
 
-// mutatedTree is the source code instrumented with all mutants.
-type mutatedTree struct {
-	mutants []mutant          // in the order of their numbers, which start at 1
-	files   map[string]string // instrumented source text, by absolute path
-	suites  []testSuite       // in dependency order
+// sourceTree is the type-checked code to mutate.
+type sourceTree struct {
+	root   string // of the module
+	files  []sourceFile
+	suites []testSuite // in dependency order
+	purity *purityChecker
 }
 
-// instrumentTree instruments all packages in and under a directory of the module at root.
-func instrumentTree(ctx context.Context, root, subdir string) (*mutatedTree, error) {
+type sourceFile struct {
+	pkg    *gosource.CheckedPackage
+	syntax *ast.File
+	path   string // relative to the module root
+	text   string
+}
+
+// loadTree loads all packages in and under a directory of the module at root.
+func loadTree(ctx context.Context, root, subdir string) (*sourceTree, error) {
 	packages, err := gosource.TypeCheck(ctx, root, runtime.GOARCH, "./"+subdir+"/...")
 	if err != nil {
 		return nil, fmt.Errorf("mutants: %w", err)
 	}
-	c := &mutatedTree{files: make(map[string]string)}
+	t := &sourceTree{root: root, purity: newPurityChecker()}
 	for _, p := range packages {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("mutants: %w", p.Errors[0])
 		}
-		at := filepath.ToSlash(strings.TrimPrefix(p.Dir, root+string(filepath.Separator)))
+		dir := filepath.ToSlash(strings.TrimPrefix(p.Dir, root+string(filepath.Separator)))
 		if len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 {
-			draws := slices.Contains(append(p.TestImports, p.XTestImports...), "pgregory.net/rapid")
-			c.suites = append(c.suites, testSuite{dir: at, usesRapid: draws})
+			usesRapid := slices.Contains(append(p.TestImports, p.XTestImports...), "pgregory.net/rapid")
+			t.suites = append(t.suites, testSuite{dir: dir, usesRapid: usesRapid})
 		}
-		if err := c.instrumentPackage(at, p); err != nil {
-			return nil, err
+		for _, file := range p.Files {
+			name := p.Fset.Position(file.Package).Filename
+			text, err := os.ReadFile(name)
+			if err != nil {
+				return nil, err
+			}
+			t.files = append(t.files, sourceFile{pkg: p, syntax: file, path: dir + "/" + filepath.Base(name), text: string(text)})
+			t.purity.addFile(file, p.Info)
 		}
 	}
-	if len(c.mutants) == 0 {
-		return nil, fmt.Errorf("mutants: no code to mutate in %s", subdir)
-	}
-	return c, nil
+	return t, nil
 }
 
-func (c *mutatedTree) instrumentPackage(pkgDir string, p *gosource.CheckedPackage) error {
-	for _, file := range p.Files {
-		name := p.Fset.Position(file.Package).Filename
-		text, err := os.ReadFile(name)
-		if err != nil {
-			return err
+// instrumentForBaseline returns all mutants, numbered from 1, and the source code that records which of them a run
+// triggers, by absolute path.
+func (t *sourceTree) instrumentForBaseline() ([]mutant, map[string]string) {
+	return t.instrument(true, func(int) bool { return true })
+}
+
+// instrumentForSearch returns the source code in which the given mutants can be turned on, by absolute path. All other
+// code keeps its speed.
+func (t *sourceTree) instrumentForSearch(mutants []mutant) map[string]string {
+	included := make(map[int]bool)
+	for _, m := range mutants {
+		included[m.number] = true
+	}
+	_, texts := t.instrument(false, func(number int) bool { return included[number] })
+	return texts
+}
+
+func (t *sourceTree) instrument(isBaseline bool, includes func(number int) bool) ([]mutant, map[string]string) {
+	var mutants []mutant
+	texts := make(map[string]string)
+	for _, file := range t.files {
+		m := &mutator{
+			set:        file.pkg.Fset,
+			info:       file.pkg.Info,
+			purity:     t.purity,
+			path:       file.path,
+			text:       file.text,
+			first:      len(mutants) + 1,
+			isBaseline: isBaseline,
+			includes:   includes,
+			seen:       make(map[string]int),
 		}
-		one := &mutator{
-			set: p.Fset, info: p.Info, path: pkgDir + "/" + filepath.Base(name), text: string(text), first: len(c.mutants) + 1, seen: make(map[string]int),
-		}
-		for _, d := range file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil && !isInvariantCheckOrStringMethod(f) {
-				one.mutateFunc(f)
+		for _, d := range file.syntax.Decls {
+			f, ok := d.(*ast.FuncDecl)
+			if ok && f.Body != nil && f.Name.Name != "String" && gosource.IsProductionCode(file.path, f) {
+				m.mutateFunc(f)
 			}
 		}
-		if len(one.found) == 0 {
-			continue
+		mutants = append(mutants, m.found...)
+		if len(m.edits) > 0 {
+			importOn := fmt.Sprintf("; import mutants0 %q", file.pkg.Module.Path+"/internal/tools/mutants/on")
+			m.edits.replace(m.offset(file.syntax.Name.End()), 0, importOn)
+			texts[filepath.Join(t.root, file.path)] = m.edits.apply(m.text)
 		}
-		one.edits.replace(one.offset(file.Name.End()), 0, fmt.Sprintf("; import mutants0 %q", p.Module.Path+"/internal/tools/mutants/on"))
-		c.mutants = append(c.mutants, one.found...)
-		c.files[name] = one.edits.apply(one.text)
 	}
-	return nil
-}
-
-// isInvariantCheckOrStringMethod reports whether f is a consistency check or a String method. These are not mutated.
-func isInvariantCheckOrStringMethod(f *ast.FuncDecl) bool {
-	if f.Type.Results == nil || len(f.Type.Results.List) != 1 {
-		return false
-	}
-	result, ok := f.Type.Results.List[0].Type.(*ast.Ident)
-	return ok && (result.Name == "error" && strings.HasPrefix(strings.ToLower(f.Name.Name), "check") || f.Name.Name == "String")
+	return mutants, texts
 }

@@ -10,10 +10,13 @@ import (
 
 // mutant is one small change of the code.
 type mutant struct {
-	number int    // starts at 1
-	file   string // relative to the module root
-	line   int
-	name   string // file, function and edit; stable when other mutants are added or removed
+	number   int    // starts at 1
+	file     string // relative to the module root
+	line     int
+	name     string // file, function and edit; stable when other mutants are added or removed
+	harmless string // the reason from harmless.txt, or ""
+
+	original, mutated string // the whole condition; "" if the mutant does not change one
 }
 
 // maxExprLen is the length of the longest expression that a mutation may duplicate, or a mutant's name may quote.
@@ -23,8 +26,11 @@ const maxExprLen = 120
 type mutator struct {
 	set        *token.FileSet
 	info       *types.Info
+	purity     *purityChecker
 	path, text string
-	first      int // number of the first mutant
+	first      int                   // number of the first mutant
+	isBaseline bool                  // the code is to record which mutants are triggered, and never turns one on
+	includes   func(number int) bool // selects the mutants for which the code is edited
 	function   string
 	seen       map[string]int // how often each mutant name has occurred
 	found      []mutant
@@ -79,7 +85,7 @@ func (m *mutator) parent() ast.Node {
 // mutateNode applies the mutation rules to one syntax node.
 func (m *mutator) mutateNode(n ast.Node) {
 	if condition, ok := n.(ast.Expr); ok && m.isCondition(condition) {
-		m.wrapNode(n, fmt.Sprintf("(mutants0.Is(%d) != (", m.registerMutant(n, "not ")), "))")
+		m.negateCondition(condition)
 	}
 	switch n := n.(type) {
 	case ast.Stmt:
@@ -148,26 +154,10 @@ func (m *mutator) mutateBinaryExpr(n *ast.BinaryExpr) {
 		return
 	}
 	switch n.Op {
-	case token.LAND:
-		for _, part := range []ast.Expr{n.X, n.Y} {
-			if b, ok := part.(*ast.BinaryExpr); !ok || b.Op != token.LAND {
-				m.dropConditionOperand(part, "(mutants0.Is(%d) || ")
-			}
-		}
-	case token.LOR:
-		for _, part := range []ast.Expr{n.X, n.Y} {
-			if b, ok := part.(*ast.BinaryExpr); !ok || b.Op != token.LOR {
-				m.dropConditionOperand(part, "(!mutants0.Is(%d) && ")
-			}
-		}
-	case token.LSS, token.GTR:
-		if both, ok := m.equalityOfOperands(n); ok {
-			m.wrapNode(n, "(", fmt.Sprintf(" || mutants0.Is(%d) && %s)", m.registerMutant(n, "or equal: "), both))
-		}
-	case token.LEQ, token.GEQ:
-		if both, ok := m.equalityOfOperands(n); ok {
-			m.wrapNode(n, "(", fmt.Sprintf(" && !(mutants0.Is(%d) && %s))", m.registerMutant(n, "not equal: "), both))
-		}
+	case token.LAND, token.LOR:
+		m.dropOperands(n)
+	case token.LSS, token.GTR, token.LEQ, token.GEQ:
+		m.shiftBound(n)
 	case token.ADD, token.SUB:
 		if one, ok := n.Y.(*ast.BasicLit); ok && one.Value == "1" && m.info.Types[n.X].Value == nil && m.canDuplicate(n.X) {
 			kind := ""
@@ -178,16 +168,6 @@ func (m *mutator) mutateBinaryExpr(n *ast.BinaryExpr) {
 		}
 	default:
 	}
-}
-
-// dropConditionOperand adds a mutant that ignores one operand of an && or || expression.
-func (m *mutator) dropConditionOperand(operand ast.Expr, prefixFormat string) {
-	m.wrapNode(operand, fmt.Sprintf(prefixFormat+"(", m.registerMutant(operand, "without part ")), "))")
-}
-
-// equalityOfOperands returns an equality comparison of n's operands, and whether they are short enough to duplicate.
-func (m *mutator) equalityOfOperands(n *ast.BinaryExpr) (string, bool) {
-	return "(" + m.sourceText(n.X) + ") == (" + m.sourceText(n.Y) + ")", m.canDuplicate(n.X) && m.canDuplicate(n.Y)
 }
 
 func (m *mutator) canDuplicate(n ast.Expr) bool {
@@ -203,7 +183,7 @@ func (m *mutator) mutateCall(n *ast.CallExpr) {
 		if (name.Name == "min" || name.Name == "max") && len(n.Args) == 2 {
 			id := m.registerMutant(n, "the other of ")
 			m.replaceNode(name, "mutants0."+strings.ToUpper(name.Name[:1])+name.Name[1:])
-			m.edits.replace(m.offset(n.Lparen)+1, 0, fmt.Sprintf("%d, ", id))
+			m.replaceText(n.Lparen+1, n.Lparen+1, fmt.Sprintf("%d, ", id))
 		}
 		return
 	}
@@ -238,7 +218,7 @@ func (m *mutator) offset(p token.Pos) int { return m.set.Position(p).Offset }
 
 // registerMutant records a new mutant of n under a unique name, and returns its number.
 func (m *mutator) registerMutant(n ast.Node, description string) int {
-	text := strings.Join(strings.Fields(m.sourceText(n)), " ")
+	text := collapseSpace(m.sourceText(n))
 	if runes := []rune(text); len(runes) > maxExprLen {
 		text = string(runes[:maxExprLen]) + "…"
 	}
@@ -251,11 +231,21 @@ func (m *mutator) registerMutant(n ast.Node, description string) int {
 	return number
 }
 
-// wrapNode inserts the texts before and after around the source code of n.
+// isLatestIncluded reports whether the code is to be edited for the mutant that was registered last.
+func (m *mutator) isLatestIncluded() bool { return m.includes(m.found[len(m.found)-1].number) }
+
+// wrapNode inserts the texts before and after around the source code of n, for the mutant that was registered last.
 func (m *mutator) wrapNode(n ast.Node, before, after string) {
-	m.edits.wrap(m.offset(n.Pos()), m.offset(n.End()), before, after)
+	if m.isLatestIncluded() {
+		m.edits.wrap(m.offset(n.Pos()), m.offset(n.End()), before, after)
+	}
 }
 
-func (m *mutator) replaceNode(n ast.Node, text string) {
-	m.edits.replace(m.offset(n.Pos()), int(n.End()-n.Pos()), text)
+func (m *mutator) replaceNode(n ast.Node, text string) { m.replaceText(n.Pos(), n.End(), text) }
+
+// replaceText replaces a range of the source code, for the mutant that was registered last.
+func (m *mutator) replaceText(from, to token.Pos, text string) {
+	if m.isLatestIncluded() {
+		m.edits.replace(m.offset(from), int(to-from), text)
+	}
 }

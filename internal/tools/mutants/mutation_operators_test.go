@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -38,7 +39,7 @@ func TestRules(t *testing.T) {
 		"memory let go":    {"clear(s); clear(k)", []string{"without clear(k)"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			text, found := changeBody(t, c.body)
+			text, found := changeBody(t, c.body, false)
 			var names []string
 			for _, m := range found {
 				names = append(names, strings.TrimPrefix(m.name, "x.go main: "))
@@ -47,7 +48,44 @@ func TestRules(t *testing.T) {
 				t.Errorf("%q has the mutants\n%q, want\n%q", c.body, names, c.want)
 			}
 			checkTypes(t, text)
+			baseline, _ := changeBody(t, c.body, true)
+			checkTypes(t, baseline)
 		})
+	}
+}
+
+// TestConditions checks how the mutants of a condition are shown, and when the baseline records them as triggered.
+func TestConditions(t *testing.T) {
+	for _, c := range []struct{ condition, name, mutated, triggers string }{
+		{"a && b || c", "without part a", "b || c", "(b) && !(c)"},
+		{"a && b || c", "without part b", "a || c", "!(c)"},
+		{"a && b || c", "without part c", "a && b", ""},
+		{"!(a || b) && c", "without part a", "!(b) && c", "!(b) && (c)"},
+		{"n < m && a", "or equal: n < m", "n <= m && a", "(n) == (m) && (a)"},
+		{"n >= m", "not equal: n >= m", "n > m", "(n) == (m)"},
+		{"n >= m", "not n >= m", "!(n >= m)", ""},
+		{"a && reads(s)", "without part a", "reads(s)", "(reads(s))"},
+		{"a && b && writes(s) && c", "without part a", "b && writes(s) && c", "(b)"},
+		{"a && callsWriter()", "without part a", "callsWriter()", ""},
+		{"a && m2.count()", "without part a", "m2.count()", ""},
+		{"a && hook()", "without part a", "hook()", ""},
+		{"a && func() bool { n = 2; return b }()", "without part a", "func() bool { n = 2; return b }()", ""},
+	} {
+		text, found := changeBody(t, "if "+c.condition+" {}", true)
+		i := slices.IndexFunc(found, func(m mutant) bool { return m.name == "x.go main: "+c.name })
+		if i < 0 {
+			t.Fatalf("%q has no mutant %q", c.condition, c.name)
+		}
+		if m := found[i]; m.original != c.condition || m.mutated != c.mutated {
+			t.Errorf("%q, %s: got %q for %q, want %q", c.condition, c.name, m.mutated, m.original, c.mutated)
+		}
+		want := fmt.Sprintf("mutants0.Is(%d)", found[i].number)
+		if c.triggers != "" {
+			want = fmt.Sprintf("mutants0.Observe(%d, func() bool { return bool(%s) })", found[i].number, c.triggers)
+		}
+		if !strings.Contains(text, want) {
+			t.Errorf("%q, %s: %s is missing in\n%s", c.condition, c.name, want, text[len(frame):])
+		}
 	}
 }
 
@@ -60,24 +98,36 @@ var (
 	m2      probes
 	s       []int
 	k       map[int]int
+	hook    func() bool
 )
 
-type probes struct{}
+type probes struct{ n int }
 
 func (probes) probe(int) {}
 func f(int, int)         {}
 func g(int, bool)        {}
+
+func (p *probes) count() bool { p.n++; return true }
+func reads(s []int) bool      { sum := 0; for _, x := range s { sum += x }; return sum > len(s) }
+func writes(s []int) bool     { s[0] = 1; return true }
+func callsWriter() bool       { return writes(s) }
+
 func main() {`
 
 // changeBody puts all mutants into the body of a function.
-func changeBody(t *testing.T, body string) (string, []mutant) {
+func changeBody(t *testing.T, body string, isBaseline bool) (string, []mutant) {
 	t.Helper()
 	text := frame + body + "}\n"
 	set, file, info := checkTypes(t, text)
 	c := &mutator{set: set, info: info, path: "x.go", text: text, first: 1, seen: make(map[string]int)}
+	c.isBaseline = isBaseline
+	c.includes = func(int) bool { return true }
+	c.purity = newPurityChecker()
+	c.purity.addFile(file, info)
 	c.mutateFunc(file.Decls[len(file.Decls)-1].(*ast.FuncDecl))
 	// Stub the helpers of package on in the file itself.
-	helpers := "type on struct{}\nvar mutants0 on\nfunc (on) Is(int) bool { return false }\n"
+	helpers := "type on struct{}\nvar mutants0 on\nfunc (on) Is(int) bool { return false }\n" +
+		"func (on) Observe(int, func() bool) bool { return false }\n"
 	changed := strings.NewReplacer("mutants0.Or", "or", "mutants0.Max", "greatest").Replace(c.edits.apply(text))
 	return changed + helpers + "func or[T any](_ int, a, _ T) T { return a }\nfunc greatest(_, a, _ int) int { return a }\n", c.found
 }
@@ -89,7 +139,12 @@ func checkTypes(t *testing.T, text string) (*token.FileSet, *ast.File, *types.In
 	if err != nil {
 		t.Fatalf("%v in\n%s", err, text)
 	}
-	info := &types.Info{Types: make(map[ast.Expr]types.TypeAndValue), Uses: make(map[*ast.Ident]types.Object)}
+	info := &types.Info{
+		Types:      make(map[ast.Expr]types.TypeAndValue),
+		Defs:       make(map[*ast.Ident]types.Object),
+		Uses:       make(map[*ast.Ident]types.Object),
+		Selections: make(map[*ast.SelectorExpr]*types.Selection),
+	}
 	if _, err := new(types.Config).Check("x", set, []*ast.File{file}, info); err != nil {
 		t.Fatalf("%v in\n%s", err, text)
 	}
@@ -103,7 +158,7 @@ func TestHarmlessMutantsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	changed, err := instrumentTree(t.Context(), root, "core")
+	tree, err := loadTree(t.Context(), root, "core")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,8 +166,9 @@ func TestHarmlessMutantsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	mutants, _ := tree.instrumentForBaseline()
 	for i := range all {
-		if !slices.ContainsFunc(changed.mutants, func(m mutant) bool { return all[i : i+1].contains(m.name) }) {
+		if !slices.ContainsFunc(mutants, func(m mutant) bool { return all[i:i+1].reason(m.name) != "" }) {
 			t.Errorf("no mutant is called %q", all[i].name)
 		}
 	}

@@ -3,74 +3,108 @@ package mutants
 import (
 	"fmt"
 	"io"
+	"maps"
 	"path"
+	"slices"
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/internal/tools/planted"
 )
 
-// detectionCounts counts the outcomes of mutants.
-type detectionCounts struct{ known, runs, tests, harmless int }
-
-func (t *detectionCounts) add(result detectionResult, isHarmless bool) {
-	if isHarmless {
-		t.harmless++
-		return
+// printMutant prints the place and name of a mutant, its change of a condition, and a note.
+func printMutant(out io.Writer, label string, m mutant, note string) {
+	fmt.Fprintf(out, "%s%s:%d\n    %s\n", label, m.file, m.line, m.name)
+	if m.original != "" {
+		fmt.Fprintf(out, "    - %s\n    + %s\n", m.original, m.mutated)
 	}
-	t.known++
-	switch result.by {
-	case byRuns:
-		t.runs++
-	case byTests:
-		t.tests++
+	if note != "" {
+		fmt.Fprintf(out, "    %s\n", note)
 	}
 }
 
-// printReport prints the surviving mutants, and the detection rates by package and by age of the code.
-func printReport(out io.Writer, mutants []mutant, recent planted.LineRanges, outcomes map[string]detectionResult, harmlessList harmlessMutants) {
-	var all, changed detectionCounts
-	packages, names := make(map[string]*detectionCounts), []string(nil)
-	missed := ""
-	for _, m := range mutants {
-		f, ok := outcomes[m.name]
-		if !ok {
+// printList prints the selected mutants without any results. It numbers those that are not harmless.
+func printList(out io.Writer, selected []mutant) {
+	position := 0
+	for _, m := range selected {
+		if m.harmless != "" {
+			printMutant(out, "-. ", m, "harmless: "+m.harmless)
 			continue
 		}
-		pkgDir := path.Dir(m.file)
-		if packages[pkgDir] == nil {
-			packages[pkgDir], names = new(detectionCounts), append(names, pkgDir)
+		position++
+		printMutant(out, fmt.Sprintf("%d. ", position), m, "")
+	}
+}
+
+// detectionCounts counts the outcomes of mutants.
+type detectionCounts struct{ tested, byRuns, byTests int }
+
+func (c detectionCounts) plus(result detectionResult) detectionCounts {
+	c.tested++
+	switch result.by {
+	case byRuns:
+		c.byRuns++
+	case byTests:
+		c.byTests++
+	}
+	return c
+}
+
+// printReport prints each tested mutant that nothing has detected, the counts by package and for recently changed
+// code, and the share that simulation has found. Harmless mutants do not count.
+func printReport(out io.Writer, selected []mutant, recent planted.LineRanges, outcomes map[string]detectionResult) {
+	var (
+		all, changed       detectionCounts
+		harmless, untested int
+		seconds            []float64
+	)
+	packages := make(map[string]detectionCounts)
+	for _, m := range selected {
+		result, isTested := outcomes[m.name]
+		if m.harmless != "" {
+			harmless++
+			if isTested {
+				printMutant(out, "", m, fmt.Sprintf("harmless: %s (%s)", m.harmless, result.how))
+			}
+			continue
 		}
-		harmless := harmlessList.contains(m.name)
-		packages[pkgDir].add(f, harmless)
-		all.add(f, harmless)
+		if !isTested {
+			untested++
+			continue
+		}
+		all = all.plus(result)
+		packages[path.Dir(m.file)] = packages[path.Dir(m.file)].plus(result)
 		if recent.Has(m.file, m.line) {
-			changed.add(f, harmless)
+			changed = changed.plus(result)
 		}
-		if f.by != byRuns && f.by != byTests && !harmless {
-			missed += fmt.Sprintf("%s:%d\t%s\t%s\n", m.file, m.line, f.how, m.name[len(m.file)+1:])
+		if result.by == byRuns {
+			seconds = append(seconds, result.seconds)
+		} else if result.by != byTests {
+			printMutant(out, "", m, result.how)
 		}
 	}
-	if missed != "" {
-		fmt.Fprintln(out, "Surviving mutants:")
-		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-		_, _ = io.WriteString(w, missed)
-		_ = w.Flush()
-		fmt.Fprintln(out)
-	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "mutants\tkilled by simulation\tkilled by tests\tsurvived\tharmless (excluded)\t")
-	row := func(name string, t detectionCounts) {
-		if t.known == 0 {
-			return
+
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(table, "\nmutants\tfound by simulation\tfound by tests\tsurvived\t")
+	row := func(name string, c detectionCounts) {
+		if c.tested > 0 {
+			fmt.Fprintf(table, "%d\t%d\t%d\t%d\t  %s\n", c.tested, c.byRuns, c.byTests, c.tested-c.byRuns-c.byTests, name)
 		}
-		share := func(n int) string { return fmt.Sprintf("%d %%", (100*n+t.known/2)/t.known) }
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t  %s\n", t.known, share(t.runs), share(t.tests), share(t.known-t.runs-t.tests), t.harmless, name)
 	}
-	for _, name := range names {
-		row(name, *packages[name])
+	for _, name := range slices.Sorted(maps.Keys(packages)) {
+		row(name, packages[name])
 	}
 	row("all", all)
 	row("recently changed", changed)
-	_ = w.Flush()
-	fmt.Fprintf(out, "%d of %d mutants have been tested.\n", all.known, len(mutants))
+	_ = table.Flush()
+
+	fmt.Fprintf(out, "\nSimulation found %d of %d mutants", all.byRuns, all.tested)
+	if len(seconds) > 0 {
+		fmt.Fprintf(out, " (%d %%), after a median of %.2f processor seconds", 100*all.byRuns/all.tested, median(seconds))
+	}
+	fmt.Fprintf(out, ".\nNot counted: %d listed as harmless, %d not yet tested.\n", harmless, untested)
+}
+
+func median(values []float64) float64 {
+	slices.Sort(values)
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }

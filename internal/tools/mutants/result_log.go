@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // detectionResult is the result of trying to detect a mutant.
@@ -24,9 +25,16 @@ const (
 	survived = "nobody"
 )
 
+// The classes of mutants that simulation misses. They begin detectionResult.how.
+const (
+	neverTriggered = "never triggered" // no run changed
+	notNoticed     = "not noticed"     // runs changed, but no rule failed
+)
+
 // resultLog is an append-only file of detection results by mutant name, from which a later run resumes. If a mutant has
 // several lines, the last one counts.
 type resultLog struct {
+	mutex    sync.Mutex // serializes add
 	file     *os.File
 	outcomes map[string]detectionResult
 }
@@ -56,12 +64,14 @@ func openResultLog(name string) (*resultLog, error) {
 }
 
 func (r *resultLog) add(m mutant, result detectionResult) error {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
 	r.outcomes[m.name] = result
-	_, err := fmt.Fprintf(r.file, "%s\t%.2f\t%s\t%s\n", result.by, result.seconds, strings.Join(strings.Fields(result.how), " "), m.name)
+	_, err := fmt.Fprintf(r.file, "%s\t%.2f\t%s\t%s\n", result.by, result.seconds, collapseSpace(result.how), m.name)
 	return err
 }
 
-// harmlessMutants holds the names, or name prefixes, of mutants that cannot be detected, with the reasons.
+// harmlessMutants holds the names, or name prefixes, of mutants that cannot harm a client, with the reasons.
 type harmlessMutants []struct{ name, why string }
 
 // readHarmlessMutants parses a list of harmless mutants. Each entry is a line with a name, or a prefix followed by *,
@@ -93,12 +103,13 @@ func readHarmlessMutants(name string) (harmlessMutants, error) {
 	return all, nil
 }
 
-// contains reports whether the list matches a mutant.
-func (r harmlessMutants) contains(mutant string) bool {
-	for i := range r {
-		if begin, many := strings.CutSuffix(r[i].name, "*"); many && strings.HasPrefix(mutant, begin) || r[i].name == mutant {
-			return true
+// reason returns why a mutant is harmless, or "" if it is not listed.
+func (r harmlessMutants) reason(mutant string) string {
+	for _, entry := range r {
+		prefix, isPrefix := strings.CutSuffix(entry.name, "*")
+		if entry.name == mutant || isPrefix && strings.HasPrefix(mutant, prefix) {
+			return entry.why
 		}
 	}
-	return false
+	return ""
 }

@@ -37,6 +37,26 @@ func markReached(mutant int) bool {
 	return false
 }
 
+// Observe marks a mutant as reached if coverage is being recorded and triggers returns true or panics. It always
+// returns false.
+func Observe(mutant int, triggers func() bool) bool {
+	if active < 0 && !reached[mutant] {
+		observe(mutant, triggers)
+	}
+	return false
+}
+
+func observe(mutant int, triggers func() bool) {
+	active = 0 // the run itself does not reach the code that triggers calls
+	defer func() {
+		active = RecordingCoverage
+		if recover() != nil {
+			reached[mutant] = true
+		}
+	}()
+	reached[mutant] = triggers()
+}
+
 // Or returns wrong if the mutant is on, and right otherwise.
 func Or[T any](mutant int, right, wrong T) T {
 	if Is(mutant) {
