@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 )
 
 // never is the time of something that does not happen. It is later than any time in a simulated run, and adding such a
@@ -210,8 +211,19 @@ func (a *historyChecker) isOlder(first, second *write) bool {
 	if first.mayRunAgain && second.invoked <= first.knownAt {
 		return false
 	}
+	isEarlier := first.knownAt+a.maxClockError(first.knownAt) < second.invoked-a.maxClockError(second.invoked)
+	if a.mayHaveNewerCopy(first) {
+		return isEarlier
+	}
 	// A transaction that observed a write on one key need not have seen that write on its other keys.
 	saw := len(a.Calls[second.result].Changes) == 1 && second.past.has(first.index)
-	return saw || second.mustObserve(first.event) ||
-		first.knownAt+a.maxClockError(first.knownAt) < second.invoked-a.maxClockError(second.invoked)
+	return saw || second.mustObserve(first.event) || isEarlier
+}
+
+// mayHaveNewerCopy reports whether a coordinator has repeated the plain write w as a command while a clock was wrong.
+// The first copy may then have the higher timestamp, although the response covers only the second (§23).
+func (a *historyChecker) mayHaveNewerCopy(w *write) bool {
+	c := &a.Calls[w.result]
+	wasRepeated := c.NoQuorum && c.ID != "" && c.Commit == Committed && !c.Replayed
+	return wasRepeated && max(a.maxClockError(c.Invoked), a.maxClockError(c.Returned)) > time.Millisecond
 }
