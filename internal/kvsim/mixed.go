@@ -77,7 +77,9 @@ func pickMixed(seed, oneIn uint64) lab.System {
 
 // pickModifiers returns one to three modifiers for a mixed scenario, in table order.
 func pickModifiers(draw *netsim.Stream) []string {
-	names := slices.DeleteFunc(mixed.Modifiers(), func(name string) bool { return harness.SwarmShare(name).Num > 0 || harness.IsOnlyByName(name) })
+	names := slices.DeleteFunc(mixed.Modifiers(), func(name string) bool {
+		return harness.SwarmShare(name).Num > 0 || name == harness.RareBranches || name == mixed.RareRequests
+	})
 	for count := 1 + int(draw.Below(3)); len(names) > count; {
 		at := int(draw.Below(uint64(len(names))))
 		names = slices.Delete(names, at, at+1)

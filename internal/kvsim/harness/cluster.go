@@ -80,6 +80,8 @@ type Cluster struct {
 	HasOwnClocks bool
 	// TakesRareBranches lets the seed force rare branches in the machines; see rare_branches.go.
 	TakesRareBranches bool
+	// ExhaustsRecordBudget makes nodes report that their idempotency records need too much memory; see record_budget.go.
+	ExhaustsRecordBudget bool
 	// Storm has an effect only with the modifier of that name.
 	Storm StormSettings
 

@@ -17,6 +17,7 @@
 //	faults.go                        fault generation
 //	storm.go                         dense patterns of faults, aimed at messages and probes
 //	rare_branches.go                 forcing the actions that timers and limits usually delay
+//	record_budget.go                 exhausting the budget of idempotency records
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
 //	upgrade.go                       upgrades from the formats of the previous release

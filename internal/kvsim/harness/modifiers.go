@@ -124,9 +124,6 @@ var Modifiers = []Modifier{
 	{RareBranches, "nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more", enableRareBranches},
 }
 
-// IsOnlyByName reports whether the swarm leaves a modifier out of its random choice of modifiers.
-func IsOnlyByName(modifier string) bool { return modifier == RareBranches }
-
 // SwarmShare returns the share of the swarm's seeds that get a modifier, whatever their workload and their other
 // modifiers. It is zero for the modifiers that each workload picks in its own way.
 func SwarmShare(modifier string) netsim.Ratio {

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/protocol"
@@ -45,6 +47,9 @@ const (
 	ProbeInvitedInVain = "view.invited_in_vain"
 	ProbeTooFew        = "reshard.too_few_nodes"
 	ProbeRestores      = "restore.goes_on"
+
+	// ProbeDecisionExpired is detected there too, when a node is asked for a transaction's decision that has expired.
+	ProbeDecisionExpired = "joint.decision_expired"
 
 	// Probes that a node reaches while it assembles a listing page.
 	ProbeNextPage       = shell.ProbeNextPage
@@ -111,6 +116,7 @@ type probeDetector struct {
 
 // probeDetectors run only in scenarios that require their probe.
 var probeDetectors = []probeDetector{
+	{ProbeDecisionExpired, (*Server).isAskedForExpiredDecision},
 	{ProbeTooFew, func(_ *Server, out *core.Output) bool {
 		return slices.ContainsFunc(out.Replies, func(response core.Response) bool { return response.Outcome.Result == view.TooFew })
 	}},
@@ -257,4 +263,18 @@ func (r *Run) reportShardLogPhases(outbox *shell.Outbox) {
 			outbox.Probe(string(phase))
 		}
 	}
+}
+
+// isAskedForExpiredDecision reports whether the step has received a request to read or to make a decision that has
+// expired.
+func (s *Server) isAskedForExpiredDecision(*core.Output) bool {
+	if s.Run.Received == nil {
+		return false
+	}
+	f, ok := s.Run.Received.Body.(*wire.Forward)
+	if !ok || store.SystemKeyKind(f.Key) != store.KindDecision {
+		return false
+	}
+	isExpired := func(v *store.Version) bool { return v != nil && v.Deleted }
+	return isExpired(s.Machine.Lookup(f.Key)) || isExpired(s.Machine.Lookup(hidden.KeyOfKind(store.KindOutcome, f.Key)))
 }

@@ -201,6 +201,7 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 		input.Disk, input.Memory = core.DiskPressure(input.Memory), core.MemoryFree
 		s.lowDiskWasFull = s.lowDiskIsFull()
 	}
+	input.Records = s.recordPressure()
 	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
 	s.Machine.Step(*input, out)
 	s.Sent = s.Sent[:0]

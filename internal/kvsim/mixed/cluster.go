@@ -91,6 +91,7 @@ func (s Scenario) cluster(seed netsim.Seed) harness.Cluster {
 	if c.Core.Limits.Changes != 0 {
 		c.Core.Limits.Changes = max(c.Core.Limits.Changes, s.minChanges(c.Network))
 	}
+	s.configureNodes(seed, &c)
 	s.applyModifiers(&c)
 	return c
 }

@@ -26,7 +26,7 @@ func Modifiers() (names []string) {
 	for _, m := range harness.Modifiers {
 		names = append(names, m.Name)
 	}
-	return names
+	return append(names, RareRequests)
 }
 
 func (s Scenario) checkModifiers() error {
@@ -66,7 +66,7 @@ func (s Scenario) operators() int {
 
 // needsScaling reports whether a modifier is made for the longer runs of the plain workload.
 func needsScaling(modifier string) bool {
-	return !slices.Contains([]string{harness.Storm, harness.OwnClocks, harness.RareBranches}, modifier)
+	return !slices.Contains([]string{harness.Storm, harness.OwnClocks, harness.RareBranches, RareRequests}, modifier)
 }
 
 // applyModifiers applies the scenario's modifiers to c. Most are made for a chaos phase that is several times as long,

@@ -90,7 +90,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	}
 	r.log = workload.Log{
 		Nodes: r.Nodes, Window: netsim.Time(cluster.Core.RepeatWindow), BriefWindow: netsim.Time(cluster.Core.Limits.BriefWindow),
-		Phases: c.Phases, Securing: r.Securing, Cluster: r,
+		Phases: c.Phases, Options: r.clientOptions(seed), Cluster: r,
 	}
 	return config
 }

@@ -9,6 +9,7 @@
 //	settings.go      the settings of the nodes
 //	cluster.go       the size, regions and hosts of the cluster
 //	modifiers.go     the operators and the further faults of package harness
+//	rare_requests.go authenticated clients, exhausted budgets and short windows
 //	backups.go       the imports from backups, and how the oracle sees them
 //	run.go           running a case
 //	check.go         the verdict of the history, and the facts for it
@@ -46,7 +47,7 @@ type Scenario struct {
 	Limited bool
 	// CutsLinks replaces the random faults with failures of single links.
 	CutsLinks bool
-	// Securing gives the nodes different settings for authentication; see workload.Log.
+	// Securing gives the nodes different settings for authentication; see workload.Securing.
 	Securing bool
 	// Consistency gives the clients consistency settings.
 	Consistency workload.Consistency
@@ -116,7 +117,7 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	if !slices.Contains(s.Modifiers, "stalls") { // they are longer than that
 		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
 	}
-	return lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations}
+	return s.withWritesAroundRollback(lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations})
 }
 
 // scaleClockJumps shortens the jumps of clocks that could outlast an idempotency record, since the windows of these runs

@@ -26,10 +26,8 @@ type Log struct {
 	Window      netsim.Time // how long the nodes keep idempotency keys
 	BriefWindow netsim.Time // the same for generated keys
 	Phases      lab.Phases  // operations that are due at Settled are final reads; all others must have ended by then
-	// Securing makes the clients send secrets. A third of the nodes ignore them, as while a cluster is being secured. The
-	// others authenticate them, but under two different names.
-	Securing bool
-	Cluster  Cluster
+	Options     Options
+	Cluster     Cluster
 
 	oracle.History
 	Attempts []Attempt // by call
@@ -39,6 +37,27 @@ type Log struct {
 	requests core.RequestID
 	shared   sharedStream
 }
+
+// Options describes the behavior that all clients of a run have in common.
+type Options struct {
+	Authentication Authentication
+	// LeavesQueues makes a client leave the queue of a lease when it stops waiting for its turn.
+	LeavesQueues bool
+	// OmitsGeneratedIDs makes a client send the writes with AutoID without an idempotency key.
+	OmitsGeneratedIDs bool
+}
+
+// Authentication is how the nodes identify the clients.
+type Authentication uint8
+
+// The kinds of authentication.
+const (
+	Anonymous     Authentication = iota // clients send no secrets
+	Authenticated                       // all nodes know each client under the same name
+	// Securing makes a third of the nodes ignore the clients' secrets, as while a cluster is being secured. The others
+	// authenticate them, but under two different names.
+	Securing
+)
 
 // Attempt holds the details of a call that the oracle does not need.
 type Attempt struct {
@@ -181,8 +200,15 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 
 // identityAt returns a write with only the fields that identify the client to the node that it is about to contact.
 func (c *Client) identityAt(t *task) (w wire.Write) {
-	if client := c.plan[t.operation].Client; c.log.Securing && t.id != "" {
-		w.Credential, w.Client = uint64(client+1), [...]string{"", ClientName(client), "renamed " + ClientName(client)}[t.node%3]
+	authentication := c.log.Options.Authentication
+	if authentication == Anonymous || t.id == "" {
+		return w
+	}
+	client := c.plan[t.operation].Client
+	w.Credential = uint64(client + 1)
+	w.Client = ClientName(client)
+	if authentication == Securing {
+		w.Client = [...]string{"", w.Client, "renamed " + w.Client}[t.node%3]
 	}
 	return w
 }
@@ -233,6 +259,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	switch t.id = t.ID; {
 	case t.Kind == Resend:
 		t.id = original.id
+	case t.ID == AutoID && c.log.Options.OmitsGeneratedIDs:
+		t.id = ""
 	case t.Shared:
 		t.id, t.idExpires = c.log.shared.next(operation), now+c.log.BriefWindow/2
 	case t.Stream:
@@ -299,12 +327,24 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	}
 	if !retry || t.Once || now+t.backoff >= t.deadline || t.id != "" && now+t.backoff >= t.idExpires {
 		c.task = nil
+		if retry && t.ticket != 0 && !t.leaves && c.log.Options.LeavesQueues {
+			c.task = t.leaveQueue(now)
+		}
 		return
 	}
 	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
 	if response == nil || c.plan[t.operation].Timeout < LongTimeout { // with the long timeout, it stays with a node that responds
 		t.node = c.nextNode(t)
 	}
+}
+
+// leaveQueue returns the task that gives up the ticket of a Wait. It has one attempt.
+func (t *task) leaveQueue(now netsim.Time) *task {
+	leave := *t
+	leave.leaves = true
+	leave.Once = true
+	leave.deadline = now + briefAttempt
+	return &leave
 }
 
 // nextNode returns the node for the next attempt of t. An operation with the long timeout skips the nodes that refuse

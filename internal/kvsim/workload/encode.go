@@ -20,7 +20,11 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 	r.Copies = map[string]core.WriteConcern{"local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[planned.Concern]
 	switch {
 	case planned.Kind == Wait:
-		r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{{Key: "l0", Action: wire.Wait, Ticket: planned.ticket}}})
+		change := wire.Change{Key: "l0", Action: wire.Wait, Ticket: planned.ticket}
+		if planned.leaves {
+			change.Action = wire.Leave
+		}
+		r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{change}})
 	case planned.Kind == Reshard:
 		r.Op, r.Count = wire.OpReshard, planned.Shards
 	case planned.Kind == List, planned.Kind == Watch, planned.Kind == Snapshot:

@@ -68,6 +68,7 @@ type Request struct {
 	Limit      int    // List: the most keys on the page, or zero
 	Shards     int
 	ticket     uint64 // Wait: from the last response
+	leaves     bool   // Wait: give up the ticket
 	Fresh      bool   // start a new session first
 	Aside      bool   // use a new session for this operation only
 	Once       bool   // do not retry
