@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
@@ -124,11 +126,15 @@ func (l *Log) filterHeartbeat(m *pb.Message) StepResult {
 }
 
 // conflictsWithCommittedEntry reports whether the leader has a different entry at an index that this node has
-// committed, or that a leader knew it to have.
+// committed, or that a leader knew it to have. That is the entry before those of the message, or one of them.
 func (l *Log) conflictsWithCommittedEntry(m *pb.Message) bool {
-	if m.GetIndex() > max(l.storage.hard.GetCommit(), l.heartbeatCommit) {
-		return false
+	conflicts := func(index, term uint64) bool {
+		if index > max(l.storage.hard.GetCommit(), l.heartbeatCommit) {
+			return false
+		}
+		own, err := l.storage.Term(index)
+		return err == nil && own != term
 	}
-	term, err := l.storage.Term(m.GetIndex())
-	return err == nil && term != m.GetLogTerm()
+	return conflicts(m.GetIndex(), m.GetLogTerm()) ||
+		slices.ContainsFunc(m.GetEntries(), func(e *pb.Entry) bool { return conflicts(e.GetIndex(), e.GetTerm()) })
 }
