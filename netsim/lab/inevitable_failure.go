@@ -57,6 +57,7 @@ func (d *inevitabilitySearch) firstInevitablePoint() int {
 		}
 	}
 	slices.Sort(steps)
+	steps = slices.Compact(steps)
 	step := sort.Search(len(steps)-1, func(i int) bool { return d.isInevitableFrom(steps[i]) })
 	if step == 0 {
 		return 0
