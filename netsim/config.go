@@ -73,6 +73,9 @@ type Config[M any] struct {
 	// called just before a node handles a message. Neither may modify the message.
 	Intercept func(e Envelope[M]) Interception
 	Delivered func(e Envelope[M])
+	// Admit is called when a fault of Schedule is about to begin, with its actual time and nodes. If it returns false, the
+	// fault is skipped. It can keep a run within the assumptions of a system, such as that most disks survive.
+	Admit func(f Fault) bool
 	// Clocks gives nodes monotonic clocks of their own. By default, all show the time of the simulation.
 	Clocks Clocks
 }

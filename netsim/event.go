@@ -102,9 +102,17 @@ func (w *World[M]) dispatch(slot int32) dispatchResult {
 	case eventStop:
 		return w.handleStop(slot)
 	case eventBegin:
-		w.beginFault(int32(w.events[slot].index))
+		index := int32(w.events[slot].index)
+		if !w.admitFault(index) {
+			return dropped
+		}
+		w.beginFault(index)
 	case eventEnd:
-		w.endFault(int32(w.events[slot].index))
+		index := int32(w.events[slot].index)
+		if w.faults[index].refused {
+			return dropped
+		}
+		w.endFault(index)
 	case eventHeal:
 		w.healed = true
 		w.hashEvent(eventHeal, NoNode)

@@ -21,6 +21,7 @@ type runningFault struct {
 	number       uint64
 	began, ended Time
 	cuts         bool // cached from faultKindInfo
+	refused      bool // by Config.Admit
 	// crashed holds the nodes that this fault, if it is a FailDisk, has crashed by failing their sync.
 	crashed []NodeID
 	touched uint64
@@ -129,6 +130,16 @@ func (w *World[M]) processesHitBy(f *runningFault) iter.Seq[*process[M]] {
 			}
 		}
 	}
+}
+
+// admitFault reports whether Config.Admit lets a fault begin.
+func (w *World[M]) admitFault(index int32) bool {
+	f := &w.faults[index]
+	f.refused = w.config.Admit != nil && !w.config.Admit(f.Fault)
+	if f.refused && w.tracing {
+		w.traceText("skipped: " + w.faultText(f))
+	}
+	return !f.refused
 }
 
 // beginFault activates the fault with the given index. Crashes, shutdowns and clock freezes take effect immediately.

@@ -227,3 +227,19 @@ func TestInitialDiskContents(t *testing.T) {
 		t.Errorf("n2 found %+v, and nothing was stored there", boot)
 	}
 }
+
+func TestAdmitSkipsFaults(t *testing.T) {
+	r := newRig(t, 2, "at 201ms for 100ms crash n1\nat 251ms for 100ms crash n2")
+	var asked []Time
+	r.config.Admit = func(f Fault) bool {
+		asked = append(asked, f.At)
+		return f.Nodes.Has(1)
+	}
+	faults := r.run().world.Faults()
+	if len(asked) != 2 || asked[0] != at(201) || len(r.all[0]) != 1 || len(r.all[1]) != 2 {
+		t.Errorf("asked at %v; n1 had %d processes and n2 %d, want 1 and 2", asked, len(r.all[0]), len(r.all[1]))
+	}
+	if skipped := faults[0]; skipped.Effect.Kind != 0 || skipped.Ended != 0 || faults[1].Ended != at(351) {
+		t.Errorf("got the reports %+v", faults)
+	}
+}
