@@ -178,7 +178,7 @@ func TestUnrecoverableIsReported(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `: holds$`, `^  the faults exceeded what the system tolerates: every node that knew of the cluster was dead or had lost its data at 10 s`)
+	expect(t, stdout, `: holds$`, `^  the faults exceeded what the system tolerates: every node that knew of the cluster is dead or has lost its data, so the operator stopped the cluster at 10 s`)
 	stdout, _, _ = start(t, binary, "replay", "--json", file)
 	expect(t, stdout, `"ruin": "every node that knew`)
 }

@@ -1,7 +1,6 @@
 package kvsim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/volume"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -56,7 +56,7 @@ func Find(name string) (lab.System, error) {
 	case strings.Contains(name, "="):
 		return nil, fmt.Errorf("kvsim: only the mixed scenarios take parameters such as nodes=N, got %q", parts[0])
 	case parts[0] == invariants.SwarmName:
-		return invariants.Swarm(parts[1:], func(seed uint64) lab.System { return cmp.Or(pickVolume(seed), pickMixed(seed, 3)) })
+		return invariants.Swarm(parts[1:], pickOtherWorkload)
 	}
 	s, err := invariants.ScenarioNamed(name)
 	if errors.Is(err, invariants.ErrUnknownScenario) {
@@ -75,7 +75,7 @@ func Find(name string) (lab.System, error) {
 // ParseCapsule parses the capsule of a scenario. docs/simulator/reference.md describes the format.
 func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
 
-// Swarm returns the swarm with no fixed modifiers. A third of its seeds run a mixed scenario, and a few a volume
+// Swarm returns the swarm with no fixed modifiers. Two thirds of its seeds run a mixed scenario, and a few a volume
 // scenario.
 func Swarm() lab.System {
 	system, _ := Find(invariants.SwarmName) // fails only for an invalid name
@@ -98,7 +98,7 @@ func Rules() []invariants.Rule {
 // Exemptions describes all exemptions: those of the invariants, and then those of the oracle.
 func Exemptions() []harness.ExemptionInfo {
 	all := harness.Exemptions()
-	for _, e := range mixed.Exemptions() {
+	for _, e := range oracle.Exemptions() {
 		all = append(all, harness.ExemptionInfo{
 			Name: e.Name, Description: e.Description, Faults: []string{},
 			Conditions: []string{"the oracle of the mixed scenarios; it covers single writes or responses"},

@@ -2,9 +2,11 @@ package kvsim
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -37,7 +39,7 @@ func TestSwarmRunsFewVolumeScenarios(t *testing.T) {
 
 // TestSwarmRunsBothHarnesses checks the share of the seeds that run a mixed scenario.
 func TestSwarmRunsBothHarnesses(t *testing.T) {
-	for name, want := range map[string][2]int{"swarm": {75, 125}, "swarm+turns": {0, 0}} {
+	for name, want := range map[string][2]int{"swarm": {190, 240}, "swarm+service": {300, 300}, "swarm+turns": {0, 0}} {
 		system, err := Find(name)
 		if err != nil {
 			t.Fatal(err)
@@ -60,6 +62,41 @@ func TestUnknownScenarioListsAll(t *testing.T) {
 	for _, want := range []string{`unknown scenario "nonsense" (known: standard, `, " mixed, ", " volume-outage, ", " swarm)"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want one with %q", err, want)
+		}
+	}
+}
+
+// TestSwarmNamesTiers checks that each seed of the swarm has its tier before it runs, and that false syncs need a disaster.
+func TestSwarmNamesTiers(t *testing.T) {
+	counts, swarm := make(map[harness.Tier]int), Swarm().(lab.Swarm)
+	for seed := range uint64(1000) {
+		name := swarm.Of(seed).Name()
+		modifiers := strings.Split(name, "+")
+		tier, err := harness.TierAmong(modifiers)
+		lies := strings.Contains(name, "lying") || slices.Contains(modifiers, harness.Rollback)
+		if err != nil || tier == 0 && findVolume(name) == nil || lies && tier != harness.Disaster {
+			t.Fatalf("seed %d runs %s: %v", seed, name, err)
+		}
+		counts[tier]++
+	}
+	if counts[harness.Safety] < 650 || counts[harness.Service] < 100 || counts[harness.Disaster] < 100 {
+		t.Errorf("got these numbers of seeds by tier: %v", counts)
+	}
+}
+
+// TestInvalidTiers checks the errors for a tier that a scenario cannot have.
+func TestInvalidTiers(t *testing.T) {
+	for name, want := range map[string]string{
+		"standard+service":         "only the mixed scenarios have the tier service",
+		"swarm+turns+service":      "only the mixed scenarios have the tier service",
+		"standard+safety+disaster": "a run has one tier",
+		"mixed+service+safety":     "a run has one tier",
+		"swarm+safety+disaster":    "a run has one tier",
+		"mixed+limits+service":     "takes only the modifiers storm and own-clocks",
+		"mixed+regions=2+service":  "at least three regions",
+	} {
+		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got error %v, want one with %q", name, err, want)
 		}
 	}
 }

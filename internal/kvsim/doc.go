@@ -6,13 +6,14 @@
 // Package mixed runs the clients of package workload under the faults of package faults, and package oracle checks what
 // they observe. Package volume is a third workload, with much data and steady writers, and checks the lag, memory and
 // work per step of the nodes. Package scripted runs the harness for tests with their own clients, such as those of
-// package availability, which measure how soon service resumes when links or nodes fail in part. Package shell has the
-// IO of nodes and clients.
+// package availability, which measure how soon service resumes when links or nodes fail in part. Package disaster
+// recovers a cluster that a run has lost. Package shell has the IO of nodes and clients.
 //
 // # Reading order
 //
 //	catalog.go            the scenarios, rules and exemptions of all packages
 //	mixed.go              the table of the mixed scenarios
 //	volume.go             the table of the volume scenarios
+//	swarm.go              the choice of these for the seeds of the swarm
 //	removed_scenarios.go  the names of former scenarios, which now run those
 package kvsim

@@ -1,15 +1,11 @@
 package kvsim
 
 import (
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
-	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -40,51 +36,6 @@ func findMixed(name string) lab.System {
 		}
 	}
 	return nil
-}
-
-// swarmMixedNames are the mixed scenarios that a random choice picks from. A repeated name is picked more often.
-var swarmMixedNames = []string{"mixed", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions", "mixed-links", "mixed-limited"}
-
-// pickMixed returns a mixed scenario for one in oneIn seeds, and otherwise nil. In half of them, the clients have
-// consistency settings, and a third have modifiers besides those with a harness.SwarmShare.
-func pickMixed(seed, oneIn uint64) lab.System {
-	draw := netsim.Seed(seed).Stream("mixed")
-	if i := int(draw.Below(oneIn * uint64(len(swarmMixedNames)))); i < len(swarmMixedNames) {
-		name := swarmMixedNames[i]
-		if draw.Below(24) == 0 { // its runs are slow
-			name = "mixed-large"
-		}
-		var parameters []string
-		if setting := []workload.Consistency{"", "", workload.Strong, workload.AllSettings}[draw.Below(4)]; setting != "" {
-			parameters = append(parameters, "consistency="+string(setting))
-		}
-		if draw.Below(3) == 0 {
-			parameters = append(parameters, pickModifiers(&draw)...)
-		}
-		for _, modifier := range mixed.Modifiers() {
-			if harness.SwarmShare(modifier).Hits(netsim.Seed(seed).Draw("mixes in " + modifier)) {
-				parameters = append(parameters, modifier)
-			}
-		}
-		s, err := findMixed(name).(mixed.Scenario).WithParameters(parameters)
-		if err != nil {
-			panic(err) // each scenario takes every modifier
-		}
-		return s
-	}
-	return nil
-}
-
-// pickModifiers returns one to three modifiers for a mixed scenario, in table order.
-func pickModifiers(draw *netsim.Stream) []string {
-	names := slices.DeleteFunc(mixed.Modifiers(), func(name string) bool {
-		return harness.SwarmShare(name).Num > 0 || name == harness.RareBranches || name == mixed.RareRequests
-	})
-	for count := 1 + int(draw.Below(3)); len(names) > count; {
-		at := int(draw.Below(uint64(len(names))))
-		names = slices.Delete(names, at, at+1)
-	}
-	return names
 }
 
 // ObserveTransactions runs a seed of a mixed scenario, and calls observe with each request that needs wire.OpChange.

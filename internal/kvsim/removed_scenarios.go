@@ -1,7 +1,9 @@
 package kvsim
 
 import (
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -17,7 +19,9 @@ func (s removedScenario) String() string {
 }
 
 // Of implements lab.Swarm.
-func (removedScenario) Of(seed uint64) lab.System { return pickMixed(seed, 1) }
+func (removedScenario) Of(seed uint64) lab.System {
+	return pickMixed(seed, harness.DrawTier(netsim.Seed(seed)))
+}
 
 // Toward implements lab.Swarm.
 func (s removedScenario) Toward(lab.Tally) lab.System { return s }

@@ -19,7 +19,7 @@ func TestRemovedScenarioRunsMixed(t *testing.T) {
 		result := system.Runner().Run(1)
 		written := lab.NewCapsule(system, &result)
 		capsule, err := ParseCapsule(written.Format())
-		if err != nil || findMixed(result.Scenario) == nil {
+		if base, _, _ := strings.Cut(result.Scenario, "+"); err != nil || findMixed(base) == nil {
 			t.Fatalf("%s ran the scenario %s: %v", name, result.Scenario, err)
 		}
 		if again := capsule.Run(nil); capsule.DescribeMismatch(&again, false) != "" {

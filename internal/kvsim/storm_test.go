@@ -72,10 +72,10 @@ func TestClassesOccur(t *testing.T) {
 	}
 }
 
-// TestSwarmShares checks that both workloads get storms and clocks of their own.
+// TestSwarmShares checks that both workloads get storms, clocks of their own and rare branches.
 func TestSwarmShares(t *testing.T) {
 	swarm := Swarm().(lab.Swarm)
-	for modifier, want := range map[string]int{harness.Storm: 10, harness.OwnClocks: 50} {
+	for modifier, want := range map[string]int{harness.Storm: 20, harness.OwnClocks: 50, harness.RareBranches: 40} {
 		runs := make(map[bool]int)
 		modified := make(map[bool]int)
 		for seed := range uint64(1500) {

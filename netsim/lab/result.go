@@ -147,8 +147,8 @@ type Result struct {
 	// Recovery is the time from the end of all faults until the last response to a request that was sent before they
 	// ended.
 	Recovery netsim.Time
-	// Ruin describes unrecoverable damage that exceeded the system's fault tolerance, and that caused some checks to be
-	// skipped. It is "" if there was none.
+	// Ruin describes damage that exceeded the system's fault tolerance, so that some checks were skipped or replaced. It
+	// is "" if there was none.
 	Ruin    string
 	Story   []TraceEntry // the failure trace; only with Options.Tell
 	Inside  string       // the state where the run stopped; only with Options.Look

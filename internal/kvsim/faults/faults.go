@@ -23,6 +23,7 @@ type Shape struct {
 	From, To   netsim.Time      // the period of the random faults
 	Round      netsim.Time      // the time between two bursts of operations, of which the first is at From
 	Heals      netsim.Time      // the end of the outage of a minority, which starts just before the last burst
+	Probes     netsim.Time      // if not zero, the minority may instead crash after this time, while the others are probed
 	CutsLinks  bool             // the random faults come from Storm.LinkFailures
 	HasStorm   bool             // the caller adds a storm, which takes the place of the random faults
 
@@ -91,5 +92,9 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 		schedule = append(schedule, aimedFaults(&aims, s)...)
 	}
 	outages, minority := breakMinority(seed, &draw, s, lastBurst, rotates)
+	if late := seed.Stream("late crash"); s.Probes != 0 && minority != 0 && late.Below(4) == 0 {
+		at := s.Probes + late.Between(0, s.Round)
+		outages = netsim.Schedule{{Kind: netsim.Crash, Nodes: minority, At: at, For: s.Heals - at}}
+	}
 	return append(schedule, outages...), minority
 }

@@ -183,7 +183,7 @@ func (r *Run) adminSubjectAddress(o *AdminOperation) (address string, ok bool) {
 		}
 		return dead[(o.Number-firstRepairNumber)%len(dead)], true // in turns, since the cluster may decline to remove one
 	}
-	if o.Op == wire.OpRemove && !r.canRemoveServer(o.Member) {
+	if o.Op == wire.OpRemove && !(r.canRemoveServer(o.Member) && r.admitRemoval(o.Member)) {
 		return "", false
 	}
 	return r.Names[o.Member], true

@@ -49,20 +49,6 @@ func (l adminLog) DecisionAt(index uint64) *AdminDecision {
 	return nil
 }
 
-// recordUndoneEntries records the committed entries that a new leader of the configuration log does not have. Its last
-// entry is the one that begins its term.
-func (r *Run) recordUndoneEntries(leader *Server) {
-	for index := leader.Log.Last; index > leader.Log.Applied && index <= r.Known.newestConfigIndex(); index++ {
-		r.Impact.undoneEntries = append(r.Impact.undoneEntries, index)
-	}
-}
-
-// WasEntryUndone reports whether a false sync has undone the committed entry with an index (§28, rule 2). The log may
-// then hold another decision at that index.
-func (r *Run) WasEntryUndone(index uint64) bool {
-	return slices.Contains(r.Impact.undoneEntries, index) && r.Exempt(DiskHasLied, 0)
-}
-
 // isChangeInProgress reports whether the removal or reshard that an admin request has started is still running in the
 // newest configuration.
 func (r *Run) isChangeInProgress(f *Call) bool {

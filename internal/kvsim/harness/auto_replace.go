@@ -120,7 +120,7 @@ func (r *Run) CanReplace() bool {
 			margin++
 		}
 	}
-	return margin > 0 && !r.HasLostQuorum()
+	return margin > 0 && !r.Impact.MayNeedRecovery
 }
 
 // mustBeEvicted reports whether the cluster must remove a dead server without an operator, because each shard of its

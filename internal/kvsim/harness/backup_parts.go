@@ -2,7 +2,6 @@ package harness
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -92,36 +91,4 @@ func (r *Run) ServerWithWrongPart() int {
 		return -1
 	}
 	return m.server
-}
-
-// HasLostPart reports whether the snapshot permanently lacks a part: its initial member was removed and has not returned
-// with it, or a shard has lost what it had imported, and no member has the setting that accepts the restore.
-func (r *Run) HasLostPart() bool {
-	isGone := func(s *Server) bool {
-		return r.Impact.Removed.Has(s.ID()) && (!r.IsMember(s.Index) || s.Machine.Stats().ToRestore == 0)
-	}
-	accepts := func(s *Server) bool { return s != nil && r.IsMember(s.Index) && s.Settings.AcceptedRestores != nil }
-	c := r.Known.Newest
-	if !r.Cluster.hasParts() || c == nil || !c.AwaitsRestore() || c.HasWholeBackups() || slices.ContainsFunc(r.Servers, accepts) {
-		return false
-	}
-	return slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], isGone) ||
-		r.Known.lostImports && c.HasLostImports() && r.Exempt(beyondRepair, 0)
-}
-
-// endsAllOwnersOfShard reports whether all incarnations that serve some shard in old have ended in next.
-func endsAllOwnersOfShard(old, next *view.Configuration) bool {
-	return slices.ContainsFunc(old.Shards, func(s view.Shard) bool {
-		return !slices.ContainsFunc(s.Serving, func(member int) bool { return !next.HasEnded(old.Members[member].Life) })
-	})
-}
-
-// CannotLeaveForImports reports whether a server is a leaving member that must first import its part (§27), but may
-// not start because another part is lost.
-func (r *Run) CannotLeaveForImports(server int) bool {
-	if !r.HasLostPart() || !r.IsMember(server) {
-		return false
-	}
-	c, m := r.Known.Newest, r.Servers[server].Machine
-	return c.Members[c.MemberOf(m.Incarnation())].Leaving && c.PartStage(m.Incarnation()) == view.PartHeld && m.Stats().ToRestore != 0
 }

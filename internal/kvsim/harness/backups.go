@@ -120,6 +120,10 @@ func (r *Run) RestoredRecords(server int) (steps [][]core.Record) {
 	if r.Cluster.RestoresSnapshot {
 		end = core.EndOfSnapshotImportRecords
 	}
+	if r.Cluster.IsRecovered {
+		whole := view.BackupPart{Backup: view.Backup{ID: rightBackup, Source: 1}, Index: 1, Count: 1}
+		return append(steps, core.EndOfPartImportRecords(uint64(len(backup)), whole))
+	}
 	if r.Cluster.hasParts() && server < r.Cluster.NumInitialMembers() {
 		return append(steps, core.EndOfPartImportRecords(uint64(len(backup)), r.partOf(server)))
 	}

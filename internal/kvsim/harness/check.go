@@ -153,8 +153,10 @@ func (r *Run) afterEvent(w *netsim.World[shell.Packet]) error {
 	if r.IsStopped() {
 		return r.findings.failure
 	}
-	if r.isClusterLost() || r.Impact.Forked {
-		w.Stop()
+	if r.Impact.Forked {
+		r.abandon("a false sync made the configuration log assign a replica id twice")
+	} else if r.Impact.MayNeedRecovery && r.isClusterLost() {
+		r.abandon("every node that knew of the cluster is dead or has lost its data")
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ type Cluster struct {
 	Name    string
 	Servers int // store nodes n1, n2, …; the clients follow as c1, c2, …
 	Shards  int // initial number of shards
+	Tier    Tier
 	// Founders is the number of initial members, which are the first servers and bootstrap the cluster. The others
 	// start at a time within Late and join. Zero means all servers.
 	Founders int
@@ -54,6 +55,8 @@ type Cluster struct {
 	RestoresSnapshot bool
 	// RestoresParts numbers the parts of that snapshot; see backup_parts.go.
 	RestoresParts bool
+	// IsRecovered makes the only backup the result of "kvnode recover".
+	IsRecovered bool
 	// LatestPartRemedy is the time by which the operator reacts to a wrong part. Zero means half of the fault phase.
 	LatestPartRemedy netsim.Time
 	// VariesSettings gives each node different settings, some too low for production, and makes its IO layer reuse

@@ -14,7 +14,10 @@
 // Clusters, faults and operators:
 //
 //	cluster.go, modifiers.go         the Cluster type, and what can be added to it
-//	faults.go                        fault generation
+//	tier.go                          the contract of a run, and the faults that it admits
+//	service.go, loss_budget.go       the limits of the tiers Service and Safety
+//	remedy.go                        when the operator gives a cluster up after a disaster
+//	faults.go, disaster_faults.go    fault generation
 //	storm.go                         dense patterns of faults, aimed at messages and probes
 //	rare_branches.go                 forcing the actions that timers and limits usually delay
 //	record_budget.go                 exhausting the budget of idempotency records
@@ -58,8 +61,7 @@
 //	config_log.go, admin_log.go      replay and fuzzing of the configuration log; its decisions
 //	lost_writes.go                   lost writes and collected tombstones
 //	deferrals.go                     the deferrals that a node has received
-//	duplicate_dots.go                writes that share a dot after a false sync
 //	rollback.go                      putting an earlier image of a disk back
 //	fault_impact.go                  what the faults of a run have done
-//	unrecoverable.go                 faults beyond the store's guarantees
+//	lost_nodes.go                    nodes that are dead, or have lost their data
 package harness

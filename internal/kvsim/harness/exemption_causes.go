@@ -21,15 +21,6 @@ func (r *Run) observeCauses(s *Server) {
 	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
 		r.Impact.HadSoleOwner = true
 	}
-	if h, ok := ReceivedBody[*wire.Hello](r); ok && !slices.Contains(s.Settings.View, h.Address) && !slices.Contains(s.outsiders, h.Address) {
-		s.outsiders = append(s.outsiders, h.Address)
-	}
-	if w, ok := ReceivedBody[*wire.Welcome](r); ok && w.Formed && slices.Contains(s.outsiders, w.Address) {
-		s.metOutsider = true
-	}
-	if s.elected && r.Impact.DiskLied {
-		r.recordUndoneEntries(s)
-	}
 	if r.Cluster.VariesSettings && s.Leads {
 		var buf [2 * consensus.MaxVoters]consensus.ID
 		if voters := append(append(append(buf[:0], s.Log.Voters...), 0), s.Log.Learners...); !slices.Equal(voters, r.Impact.voters) {

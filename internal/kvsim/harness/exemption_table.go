@@ -32,7 +32,8 @@ func defineExemption(e Exemption) *Exemption {
 // always is the condition of an exemption whose rule has itself established the cause.
 func always(*Run) bool { return true }
 
-// Exemptions that follow from the faults and settings of a run. Only DiskHasLied applies to a whole run.
+// Exemptions that follow from the faults and settings of a run. Only DiskHasLied and beyondRepair apply to a whole
+// run, and both need the tier Disaster.
 var (
 	DiskHasLied = defineExemption(Exemption{
 		Name: "disk-has-lied", faults: kinds{netsim.FalseSync}, permanent: true,
@@ -54,8 +55,9 @@ var (
 	})
 	beyondRepair = defineExemption(Exemption{
 		Name: "beyond-repair", faults: destructiveFaults, permanent: true,
-		description: "If most voters or all owners of a shard are lost, the requests and ownership changes that need them need not complete. " +
-			"The final values of keys that are caught in such a change are not checked.",
+		condition: "the removal of a part of a snapshot", holds: func(r *Run) bool { return r.Cluster.hasParts() },
+		description: "After losses that the guarantees do not cover, the cluster may report that it cannot continue. " +
+			"The final checks then apply to the cluster that is recovered from its disks.",
 	})
 	BackupRevives = defineExemption(Exemption{
 		Name: "backup-revives", condition: "an import from a backup",

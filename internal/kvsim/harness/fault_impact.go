@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -11,11 +12,19 @@ import (
 type faultImpact struct {
 	healed       bool // the chaos phase is over
 	Destructive  bool // the faults destroy something permanently
-	Stuck        bool // the audit found that the log has lost its quorum
 	Wipes        int  // number of disks lost
 	Forked       bool // a false sync has made the log commit different entries at one index
 	HadSoleOwner bool // some shard has had fewer than two owners
 	Expelled     bool // a removed member ended without a handover, for a valid cause
+
+	tier    Tier
+	skipped uint64               // faults and removals that the tier did not admit
+	hit     netsim.NodeSet       // the servers that have lost a disk, or are about to
+	doomed  []view.IncarnationID // their incarnations at that time
+	// MayNeedRecovery is set by a loss after which the guarantees do not promise that the cluster continues.
+	MayNeedRecovery bool
+	// Abandoned says why the operator has given the cluster up. If it is "", all final checks apply.
+	Abandoned string
 
 	Reports    []netsim.FaultReport // cached reports of the run's faults
 	Reported   uint64               // event count at which reports was updated
@@ -36,10 +45,10 @@ type faultImpact struct {
 	// DiskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
 	// its peers, it may reuse a dot, be missing data that it revealed, and execute a forwarded request twice. Rules
 	// with NeedsHonestDisk are no longer checked.
-	DiskLied      bool
-	DiskLiedAt    netsim.Time
-	duplicateDots []duplicateDot // since DiskLiedAt
-	undoneEntries []uint64       // see WasEntryUndone
+	DiskLied   bool
+	DiskLiedAt netsim.Time
+	// StartedOverLate is set if a node has learned of that only after the cluster had settled.
+	StartedOverLate bool
 }
 
 func newFaultImpact(schedule netsim.Schedule) faultImpact {

@@ -124,7 +124,6 @@ type Knowledge struct {
 	Replicas     []ReplicaRecord      // by replica id: all that were ever assigned
 	Newest       *view.Configuration  // the newest that any server has adopted
 	lowered      bool                 // the newest configuration lowered a dead replica's last sequence number
-	lostImports  bool                 // all owners of a shard have ended while the cluster was restoring a snapshot
 	Founded      bool
 	founder      int  // the server that bootstrapped first
 	Witnessed    bool // another node or a client knows of the bootstrap, so it must survive a crash
@@ -163,7 +162,7 @@ func (g *Knowledge) reset(servers, keys int) {
 	g.lives = Resize(g.lives, servers)
 	clear(g.lives)
 	g.incarnations, g.Replicas, g.Newest = g.incarnations[:0], g.Replicas[:0], nil
-	g.Clock, g.lowered, g.lostImports = 0, false, false
+	g.Clock, g.lowered = 0, false
 	g.Founded, g.founder, g.Witnessed, g.Cluster, g.Tokens = false, 0, false, 0, token.Codec{}
 }
 
@@ -192,6 +191,22 @@ func (g *Knowledge) AllWrites(yield func(causal.Dot, *Write) bool) {
 	for id := range g.Writes {
 		for dot, w := range g.WritesOf(causal.ReplicaID(id), 0) {
 			if !yield(dot, w) {
+				return
+			}
+		}
+	}
+}
+
+// WritesAndProposals yields every write that was made, or that the leader of a shard log has proposed.
+func (g *Knowledge) WritesAndProposals(yield func(*Write) bool) {
+	for _, w := range g.AllWrites {
+		if !yield(w) {
+			return
+		}
+	}
+	for _, of := range g.Replicas {
+		for i := 0; of.Log != nil && i < len(of.Log.proposed); i++ {
+			if !yield(&of.Log.proposed[i]) {
 				return
 			}
 		}
@@ -266,7 +281,6 @@ func (g *Knowledge) recordAdoptedConfig(server int, c *view.Configuration) {
 	if c.Cluster != g.Cluster || g.Newest != nil && c.Index <= g.Newest.Index {
 		return
 	}
-	g.lostImports = g.lostImports || g.Newest != nil && c.AwaitsRestore() && endsAllOwnersOfShard(g.Newest, c)
 	g.Newest = c
 	for a := range c.Writers {
 		for int(a.Replica) >= len(g.Replicas) {

@@ -69,7 +69,7 @@ var Modifiers = []Modifier{
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
 		})
 	}},
-	{"lying-disk", "the disk of one node reports syncs that it has not performed, and the node crashes", func(s *Cluster) {
+	{LyingDisk, "the disk of one node reports syncs that it has not performed, and the node crashes", func(s *Cluster) {
 		s.FalseSyncs = netsim.Swarm{
 			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskWriteStages(), Triggered: ratio(1, 4),
 		}
@@ -122,19 +122,33 @@ var Modifiers = []Modifier{
 	{Storm, "a few patterns of faults repeat in quick succession, often aimed at one class of messages", enableStorm},
 	{OwnClocks, "each process has a monotonic clock with its own origin and a rate error of up to 1/1000", enableOwnClocks},
 	{RareBranches, "nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more", enableRareBranches},
+	{Safety.String(), "the tier of the run: losses that the guarantees do not cover are skipped, and all checks apply", func(s *Cluster) { s.Tier = Safety }},
+	{Disaster.String(), "the tier of the run: most disks of a shard or of the cluster are lost, and the operator may have to recover it", enableDisaster},
+	{Service.String(), "the tier of the run: a minority stays broken, and the other nodes must serve; only for the mixed scenarios", func(s *Cluster) { s.Tier = Service }},
 }
 
-// SwarmShare returns the share of the swarm's seeds that get a modifier, whatever their workload and their other
-// modifiers. It is zero for the modifiers that each workload picks in its own way.
-func SwarmShare(modifier string) netsim.Ratio {
+// SwarmShare returns the share of the swarm's seeds of a tier that get a modifier, whatever their workload and their
+// other modifiers. ok is false for the modifiers that each workload picks in its own way.
+func SwarmShare(modifier string, tier Tier) (share netsim.Ratio, ok bool) {
+	var byTier [3]uint32 // of 20 seeds, for service, safety and disaster
 	switch modifier {
 	case Storm:
-		return ratio(1, 10)
+		byTier = [3]uint32{4, 5, 2}
 	case OwnClocks:
-		return ratio(1, 2)
+		byTier = [3]uint32{10, 10, 10}
+	case RareBranches:
+		byTier = [3]uint32{0, 10, 5}
+	case LyingDisk:
+		byTier = [3]uint32{0, 0, 7}
+	case Rollback:
+		byTier = [3]uint32{0, 0, 6}
+	case tier.String():
+		byTier = [3]uint32{20, 20, 20}
+	case Service.String(), Safety.String(), Disaster.String():
 	default:
-		return netsim.Ratio{}
+		return netsim.Ratio{}, false
 	}
+	return ratio(byTier[tier-Service], 20), true
 }
 
 // Shorthands for the scenario tables.

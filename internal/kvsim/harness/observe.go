@@ -153,13 +153,14 @@ func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
 		}
 		*ProcessState[crashProbes](s) = probesOfCrash(old, s, boot)
 	}
-	r.Servers[s.Index] = s
 	if old != nil && boot.Synced > boot.Position {
 		if !r.Impact.DiskLied && r.ExemptAt(DiskHasLied, 0, netsim.Nodes(s.ID())) {
 			r.Impact.DiskLied, r.Impact.DiskLiedAt = true, r.World.Now()
 		}
+		r.recordFalseSyncVictim(old)
 		g.forgetRevealedState(s.Index)
 	}
+	r.Servers[s.Index] = s
 	if wiped { // a deliberate new incarnation, which need not retain anything
 		r.Impact.Wipes++
 		r.recordLoss(old.Life, old.Stopping.EndedAt)
@@ -181,7 +182,11 @@ func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
 // incarnation.
 func (r *Run) observeNewIncarnation(s *Server) {
 	r.Known.forgetRevealedState(s.Index)
-	s.Life, s.Reborn = s.Machine.Incarnation(), r.settled && r.Impact.DiskLied
+	if r.Impact.DiskLied {
+		r.recordFalseSyncVictim(s)
+		r.Impact.StartedOverLate = r.settled
+	}
+	s.Life = s.Machine.Incarnation()
 	r.Known.addIncarnation(s.Life, s.Index)
 	s.Have = s.Machine.Applied().CopyInto(s.Have)
 	s.Adopted = nil

@@ -35,6 +35,9 @@ func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
 	if a.Made == nil {
 		w.Context, w.Order = r.contextAndOrderOfNewWrite(s.Machine, a.Dot, w.Key)
 	}
+	if shard.IsSystemKey(w.Key) {
+		w.Imported = nil // the rules for imports concern the keys of clients
+	}
 	w.Slot = shard.SlotOf(w.Key)
 	w.WasDestroyed = r.Known.Newest.HasEnded(s.Life) // a removed node that is cut off keeps accepting writes
 	if w.Imported != nil {
@@ -50,8 +53,7 @@ func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
 	}
 	switch l := r.Known.Log(a.Dot.Replica); {
 	case !r.CheckRules(when, Observation{Server: s, Accepted: a, NewWrite: w}):
-	case r.Known.CheckNextDot(a.Dot) != nil: // possible after a false sync
-		r.recordDuplicateDot(w.Key, w.Order)
+	case r.Known.CheckNextDot(a.Dot) != nil: // after a false sync; the harness keeps the first write with that dot
 	case l != nil:
 		l.propose(w)
 	default:

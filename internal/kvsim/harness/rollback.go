@@ -7,8 +7,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Rollback is the name of the modifier that puts an earlier image of a machine's disk back.
-const Rollback = "rollback"
+// The names of the modifiers whose disks lose what they have reported as durable.
+const (
+	LyingDisk = "lying-disk" // reports syncs that it has not performed
+	Rollback  = "rollback"   // an earlier image of a machine's disk is put back
+)
 
 // rollbackFaults rolls one machine back. Its disk keeps nothing from the time of the image until the crash. The machine
 // then usually stays cut off for longer than that, so that it uses all lost dots again, and no applied vector reveals

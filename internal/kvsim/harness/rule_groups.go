@@ -73,7 +73,7 @@ var groupOrder = []RuleGroup{
 // lastRules names the rules that are checked after all groups, as existing capsules expect.
 var lastRules = []string{
 	"token.of_nobody_has_no_effect", "administration", "linearizability", "audit.key_counts_are_right", protocol.RuleName, "settled.nodes_say_what_is_so",
-	"settled.voters_are_complete",
+	"settled.voters_are_complete", "settled.values_are_equal", "recovery.serves",
 }
 
 // rank returns the key by which a RuleList is sorted.

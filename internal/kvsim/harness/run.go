@@ -30,6 +30,9 @@ type Case struct {
 	Keys     []string   // that the workload and the backups may write
 	Backups  [][]Import // by server, or nil; see Cluster.DrawBackups
 
+	// Service, if not nil, is the contract that makes this a run of the tier Service.
+	Service *ServiceContract
+
 	Begins         netsim.Time // when the first requests are due
 	NeedsFastDisks bool        // many requests wait for several syncs, and must still succeed during a rolling restart
 	LongKeyBytes   int         // the length of unusually long keys, or zero
@@ -106,6 +109,7 @@ func NewRun(c *Cluster, w Workload, rules []*Rule) *Run {
 func (r *Run) Reset(c Case) netsim.Config[shell.Packet] {
 	r.Case, r.sampleSeed, r.World = c, c.Seed.Key("inside"), nil
 	r.Impact, r.Rolling = newFaultImpact(c.Schedule), newRollingRestart(c.Schedule)
+	r.Impact.tier = r.initialTier()
 	r.Disk, r.PlannedRepairs = r.diskModel(), r.planRepairs(c.Operator)
 	clear(r.Servers)
 	clear(r.calls)
@@ -127,22 +131,24 @@ func (r *Run) Reset(c Case) netsim.Config[shell.Packet] {
 		Network: s.Network, Links: s.Links, Hosts: s.Hosts, Disk: r.Disk, Stored: r.initialDisks(),
 		StartWithin: s.StartWithin, StartAt: s.chooseStartTimes(c.Seed), ChaosEnd: s.ChaosEnd, End: s.End,
 		Encode: shell.AppendPacket, Frozen: true, Describe: shell.Describe, Invariant: r.afterEvent,
-		Class: shell.ClassOf, Clocks: s.clocks(),
+		Class: shell.ClassOf, Clocks: s.clocks(), Admit: r.admitFault,
 	}
 }
 
 // Settle runs the rules that inspect the nodes once the cluster has had time to settle. A workload calls it before its
-// final requests. Only the first call has an effect.
+// final requests. It ends the run instead if the operator gives the cluster up. Only the first call has an
+// effect.
 func (r *Run) Settle() {
 	if r.settled {
 		return
 	}
 	r.settled = true
 	r.findings.nonFatal = false // a run that has already failed stops here
-	if r.CannotBootstrap() {
+	r.accountForLosses()
+	if problem := r.statusProblem(); problem != "" && r.Impact.MayNeedRecovery {
+		r.abandon(problem)
 		return
 	}
-	r.accountForLosses()
 	r.CheckRules(AtSettled, Observation{})
 }
 
@@ -185,12 +191,14 @@ func (r *Run) AddKey(key string) {
 }
 
 // IsDead reports whether a node is permanently dead.
-func (r *Run) IsDead(server int) bool {
-	host := netsim.NodeID(server)
+func (r *Run) IsDead(server int) bool { return r.World.Killed().Has(r.hostOf(server)) }
+
+// hostOf returns the node that stands for a server in faults.
+func (r *Run) hostOf(server int) netsim.NodeID {
 	if server >= netsim.MaxNodes {
-		host = r.Cluster.Hosts[server-netsim.MaxNodes]
+		return r.Cluster.Hosts[server-netsim.MaxNodes]
 	}
-	return r.World.Killed().Has(host)
+	return netsim.NodeID(server)
 }
 
 // IsMember reports whether a server's current incarnation is a member of the cluster.

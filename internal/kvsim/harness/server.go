@@ -52,10 +52,6 @@ type Server struct {
 	Leads      bool           // leads the configuration log
 	elected    bool           // became that leader in the step
 	Sent       []Transmission // the frames that the step has handed to the network
-	Reborn     bool           // learned of a false sync only after the cluster had settled
-
-	outsiders   []string // the addresses outside its VIEW that have sent this process a Hello
-	metOutsider bool     // one of them has responded to a Hello as a member of a cluster
 
 	// The state of the disk.
 	Position    core.Position
@@ -167,9 +163,6 @@ func (s *Server) Receive(now netsim.Clock, from netsim.NodeID, packet shell.Pack
 	}
 	s.Run.Effort.bytes += uint64(len(packet.Frame))
 	s.Run.Known.observeMessage(int(from), message)
-	if b, ok := message.Body.(*wire.Batch); ok && s.Run.Impact.DiskLied {
-		s.Run.recordDuplicateDots(b)
-	}
 	s.stepWith(now, core.InputMessage, message, out)
 	s.recordDeferral(message)
 }

@@ -102,24 +102,15 @@ func (r *run) mayAuditWriteFail(o *Operation, status wire.Status) bool {
 	case wire.StatusUnmet:
 		return o.If != unconditional
 	case wire.StatusUnconfirmed, wire.StatusOverloaded:
-		return status == wire.StatusUnconfirmed && r.HasLostQuorum() || (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.Exempt(harness.LowLimits, o.At)
+		return (r.scenario.VariesSettings || r.mayOverloadNode(o)) && r.Exempt(harness.LowLimits, o.At)
 	case wire.StatusUnknown, wire.StatusNoMajority:
 		if status == wire.StatusUnknown && r.MayHaveIgnoredForward(o.At) {
 			return true
 		}
-		return o.If != unconditional && (r.HasLostQuorum() || status == wire.StatusNoMajority && r.IsConfigChangeStuck() ||
-			r.scenario.ChooseDiskModel(r.Seed).Sync.Max > harness.LongSync && r.Exempt(harness.SlowDisk, o.At))
+		return o.If != unconditional && r.scenario.ChooseDiskModel(r.Seed).Sync.Max > harness.LongSync && r.Exempt(harness.SlowDisk, o.At)
 	default:
 		return false
 	}
-}
-
-// endedBeforeRejection reports whether an audit write may be rejected because a change of owners is stuck, and the run
-// has ended before the node's timeout could cause that rejection.
-func (r *run) endedBeforeRejection(number int32) bool {
-	plan, f := &r.plan[number], &r.opStates[number]
-	return plan.Op.Writes() && f.Process != nil && f.Invoked+netsim.Time(f.Process.Settings.ForwardTimeout) > r.scenario.End &&
-		r.IsConfigChangeStuck() && r.mayAuditWriteFail(plan, wire.StatusNoMajority)
 }
 
 // forwardSyncs is the number of syncs that a forwarded write may wait for. The sender must persist the request's

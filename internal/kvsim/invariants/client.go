@@ -93,7 +93,7 @@ func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 	// A client that is far behind its plan skips the rest. After unrecoverable losses, nodes may wait longer than the
 	// client does.
 	wait := plan.Timeout
-	if r.DescribeUnrecoverableDamage() != "" {
+	if r.Impact.MayNeedRecovery {
 		wait = max(wait, netsim.Time(r.scenario.Core.DependencyWait+r.scenario.Core.ForwardTimeout)+netsim.Second)
 	}
 	if r.scenario.Workload.Conditional > 0 { // these take longer, because other replicas must learn of the last write
@@ -137,9 +137,6 @@ func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 	}
 	if plan.Op == wire.OpList {
 		c.fillListRequest(number)
-		if r.isAudit(number) && r.HasLostQuorum() { // a value may depend on a write that cannot be declared lost, so the page stays causally incomplete
-			c.deadline += completionTimeout
-		}
 	}
 	c.fillCondition(number)
 	r.CheckRules(harness.AtClientSend, harness.Observation{Number: number})

@@ -9,7 +9,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -206,8 +205,6 @@ func (r *run) storedEntries(s *harness.Server) []checker.Entry {
 		})
 		return true
 	})
-	settled := r.SettledSlotsOf(s)
-	list = slices.DeleteFunc(list, func(e checker.Entry) bool { return !settled.Has(shard.SlotOf(e.Key)) })
 	slices.SortFunc(list, func(a, b checker.Entry) int { return strings.Compare(a.Key, b.Key) })
 	return list
 }

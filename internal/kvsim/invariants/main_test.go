@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -18,7 +19,7 @@ func TestMain(m *testing.M) {
 // findSystem returns a scenario of this package, or a swarm that runs only mixes.
 func findSystem(name string) (lab.System, error) {
 	if parts := strings.Split(name, "+"); parts[0] == SwarmName {
-		return Swarm(parts[1:], func(uint64) lab.System { return nil })
+		return Swarm(parts[1:], func(uint64, harness.Tier) lab.System { return nil })
 	}
 	s, err := ScenarioNamed(name)
 	return s.System(), err

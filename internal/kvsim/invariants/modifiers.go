@@ -65,7 +65,7 @@ var modifiers = []Modifier{
 			s.Core.DependencyWait = 2 * time.Second
 		}
 	}),
-	clusterModifier("lying-disk", 1),
+	clusterModifier(harness.LyingDisk, 0),
 	clusterModifier("wrong-clock", 2),
 	clusterModifier("echoes", 2),
 	clusterModifier("turns", 4),
@@ -86,7 +86,7 @@ var modifiers = []Modifier{
 	clusterModifier("parts", 1),
 	clusterModifier(harness.AutoReplace, 2),
 	clusterModifier("low-disks", 1),
-	clusterModifier(harness.Rollback, 1),
+	clusterModifier(harness.Rollback, 0),
 	clusterModifier(harness.Storm, 0).and(func(s *Scenario) {
 		s.Storm = harness.StormSettings{Begin: s.Workload.From}
 		if s.Workload.Conditional > 0 {
@@ -98,12 +98,15 @@ var modifiers = []Modifier{
 	}),
 	clusterModifier(harness.OwnClocks, 0),
 	clusterModifier(harness.RareBranches, 0),
+	clusterModifier(harness.Safety.String(), 0),
+	clusterModifier(harness.Disaster.String(), 0),
 }
 
 // clusterModifier returns the modifier of package harness with the given name.
 func clusterModifier(name string, frequency uint32) Modifier {
 	m := harness.Modifiers[slices.IndexFunc(harness.Modifiers, func(m harness.Modifier) bool { return m.Name == name })]
-	return Modifier{name, m.Description, name == harness.OwnClocks, frequency, func(s *Scenario) { m.Apply(&s.Cluster) }}
+	faultFree := name == harness.OwnClocks || name == harness.Safety.String()
+	return Modifier{name, m.Description, faultFree, frequency, func(s *Scenario) { m.Apply(&s.Cluster) }}
 }
 
 // and returns m, extended by changes to the workload.
@@ -136,6 +139,8 @@ func (s *Scenario) applyModifiers(names []string) error {
 	}
 	for i, name := range names {
 		switch {
+		case name == harness.Service.String():
+			return fmt.Errorf("kvsim: only the mixed scenarios have the tier %s, as in mixed+%s", name, name)
 		case !slices.Contains(known, name):
 			return fmt.Errorf("kvsim: unknown scenario modifier %q (known: %s)", name, strings.Join(known, ", "))
 		case slices.Contains(names[:i], name):
@@ -145,6 +150,9 @@ func (s *Scenario) applyModifiers(names []string) error {
 		case s.checkModifier(name) != nil:
 			return s.checkModifier(name)
 		}
+	}
+	if _, err := harness.TierAmong(names); err != nil {
+		return fmt.Errorf("kvsim: %w", err)
 	}
 	for _, a := range modifiers {
 		if !slices.Contains(names, a.Name) {
@@ -162,7 +170,7 @@ func (s *Scenario) applyModifiers(names []string) error {
 // checkModifier returns an error if the named modifier cannot be applied to s.
 func (s *Scenario) checkModifier(name string) error {
 	switch {
-	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses", harness.AutoReplace, harness.Rollback}, name):
+	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", harness.LyingDisk, "losses", harness.AutoReplace, harness.Rollback}, name):
 		return fmt.Errorf("kvsim: scenario %s has one node, but modifier %s needs at least two", s.Name, name)
 	case name == "stalls" && s.ChaosEnd < 20*second:
 		return fmt.Errorf("kvsim: the fault phase of scenario %s is too short for modifier %s, which needs 20 s", s.Name, name)

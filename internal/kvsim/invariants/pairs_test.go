@@ -83,11 +83,11 @@ func TestSwarmDrawsMixes(t *testing.T) {
 		t.Errorf("the capsule of %s is another run", result.Scenario)
 	}
 	for _, a := range modifiers {
-		w, err := newSwarm([]string{a.Name})
+		system, err := findSystem(SwarmName + "+" + a.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		drawn := false
+		w, drawn := system.(swarmSystem), false
 		for seed := range uint64(100) {
 			drawn = drawn || strings.Contains(plainSwarm().(lab.Swarm).Of(seed).Name()+"+", "+"+a.Name+"+")
 			mix := w.chooseScenario(seed)

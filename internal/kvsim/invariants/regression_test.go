@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -47,32 +46,5 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	}
 	if r.expiresTooFarAhead(r.Servers[0], at) {
 		t.Error("a conditional request is an excuse")
-	}
-}
-
-// TestDisputedKeysAreFew checks that replicas may differ only in the keys of two writes with the same dot.
-func TestDisputedKeysAreFew(t *testing.T) {
-	tier.Slow(t)
-	disputed := func(r *run) (keys []string) {
-		for _, key := range r.Keys {
-			if r.MayReplicasDisagree(key) {
-				keys = append(keys, key)
-			}
-		}
-		return keys
-	}
-	s := scenarioNamed("collecting-lying")
-	s.Audits = 0 // the audit would overwrite these keys
-	runner := replayed(t, "name-given-twice-under-way", s)
-	if keys := disputed(runner.run); !slices.Equal(keys, []string{"k0", "k2"}) {
-		t.Errorf("disputed are %v, want the keys of both deletions", keys)
-	}
-	count := 0
-	for seed := range seeds(200) {
-		runner.Run(seed)
-		count += len(disputed(runner.run))
-	}
-	if count > 5 {
-		t.Errorf("%d keys are disputed in %d runs", count, seeds(200))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/disaster"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/writerules"
@@ -34,7 +35,7 @@ type stateUpdatesOf map[harness.Hook]func(r *run, o *harness.Observation)
 // The rules of all layers, and by name the field only of each rule of this package. They do not change after
 // initialization.
 var (
-	rules      = harness.MergeRules(noderules.Rules(), writerules.Rules())
+	rules      = harness.MergeRules(noderules.Rules(), writerules.Rules(), disaster.Rules())
 	conditions = make(map[string]func(s *Scenario) bool)
 )
 

@@ -19,9 +19,6 @@ var _ = define(harness.ReplicationRules, workloadRule{
 				replicas = append(replicas, checker.Replica{Name: r.Names[i], Shard: s.Machine.Shard().String(), Entries: entries})
 			}
 		}
-		if len(replicas) == 0 && r.DescribeUnrecoverableDamage() != "" {
-			return nil
-		}
 		agreement, err := checker.CheckAgreement(replicas)
 		if err != nil {
 			return err
@@ -55,5 +52,5 @@ var _ = define(harness.DurabilityRules, workloadRule{
 
 // isKeyUnchecked reports whether the final value of a key is exempt from settled.nothing_lost.
 func (r *run) isKeyUnchecked(key string) bool {
-	return r.IsKeyStuck(key) || r.Known.Revived[key] != 0
+	return r.Known.Revived[key] != 0
 }

@@ -13,7 +13,7 @@ import (
 )
 
 var _ = define(harness.ExpiryRules, workloadRule{
-	name: "key.expires_on_time", spec: 19, scenario: "expiring", at: harness.AtReply,
+	name: "key.expires_on_time", spec: 19, scenario: "expiring", at: harness.AtReply, needsHonestDisk: true,
 	description: "A key exists until at least one clock has reached its expiry time.",
 	only:        func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
 	check: func(r *run, o *harness.Observation) error {
@@ -21,27 +21,12 @@ var _ = define(harness.ExpiryRules, workloadRule{
 		if w == nil || harness.EquivalentReadStatus(o.Response.Status, o.Response.Value) != wire.StatusNotFound {
 			return nil
 		}
-		if early := w.Expires().Millis() - r.Known.Clock; early > 0 && !r.namesReusedDot(o.Response, w) {
+		if early := w.Expires().Millis() - r.Known.Clock; early > 0 {
 			return fmt.Errorf("%s reported %s as expired %d ms before any clock reached its expiry time", r.Names[o.Server.Index], w.Order.Dot, early)
 		}
 		return nil
 	},
 })
-
-// expiryTimeInResponse returns the expiry time of the value that a response returns, or zero if it has none. w is the
-// recorded write with the response's dot. A node whose disk has lied may use that dot again, for a write with another
-// timestamp. The oracle has no record of that write, so the expiry time in the response applies.
-func (r *run) expiryTimeInResponse(w *harness.Write, response *core.Response) hlc.Time {
-	if r.Impact.DiskLied && harness.EquivalentReadStatus(response.Status, response.Value) == wire.StatusFound && w.Order.Clock != response.Clock {
-		return response.Expires
-	}
-	return w.Expires()
-}
-
-// namesReusedDot reports whether a response is not about w, but about a write that got the same dot after a disk lied.
-func (r *run) namesReusedDot(response *core.Response, w *harness.Write) bool {
-	return r.Impact.DiskLied && w.Order.Clock != response.Clock && r.Exempt(harness.DiskHasLied, 0)
-}
 
 // longestLead is how far a token can advance a node's hybrid clock beyond its wall clock.
 const longestLead = 60 * second
@@ -68,14 +53,14 @@ func (r *run) plainRequestSawExpiry(at hlc.Time) bool {
 }
 
 var _ = define(harness.ExpiryRules, workloadRule{
-	name: "key.stays_expired", spec: 19, scenario: "expiring", at: harness.AtClientResponse, severity: harness.SeverityNonFatal,
+	name: "key.stays_expired", spec: 19, scenario: "expiring", at: harness.AtClientResponse, severity: harness.SeverityNonFatal, needsHonestDisk: true,
 	description: "A client whose token has passed a key's expiry time never reads that value again.",
 	check: func(r *run, o *harness.Observation) error {
 		w := r.Known.LookupWrite(o.Response.Dot)
 		if w == nil || harness.EquivalentReadStatus(o.Response.Status, o.Response.Value) != wire.StatusFound {
 			return nil
 		}
-		if at := r.expiryTimeInResponse(w, o.Response); at == 0 || at > r.opStates[o.Number].Need.Clock {
+		if at := w.Expires(); at == 0 || at > r.opStates[o.Number].Need.Clock {
 			return nil
 		}
 		return fmt.Errorf("a read of %s returned %s, although its token has passed the expiry time of that value", w.Key, w.Order.Dot)
@@ -83,14 +68,11 @@ var _ = define(harness.ExpiryRules, workloadRule{
 })
 
 var _ = define(harness.ExpiryRules, workloadRule{
-	name: "key.says_when_it_expires", spec: 19, scenario: "expiring", at: harness.AtClientResponse,
+	name: "key.says_when_it_expires", spec: 19, scenario: "expiring", at: harness.AtClientResponse, needsHonestDisk: true,
 	description: "A response about a value reports that value's expiry time, regardless of the key's earlier values.",
 	check: func(r *run, o *harness.Observation) error {
 		w, status := r.Known.LookupWrite(o.Response.Dot), o.Response.Status
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
-			return nil
-		}
-		if r.namesReusedDot(o.Response, w) {
 			return nil
 		}
 		if w.Order.Clock == 0 { // the write was overwritten in the step that made it, and its response was delayed
@@ -112,7 +94,7 @@ type unreliableTimestamps struct {
 }
 
 var _ = define(harness.ExpiryRules, workloadRule{
-	name: "key.lives_its_time", spec: 17, scenario: "clocks", at: harness.AtReply,
+	name: "key.lives_its_time", spec: 17, scenario: "clocks", at: harness.AtReply, needsHonestDisk: true,
 	description: "With one wrong clock, a key still expires within 10 s of the end of its time to live. Writes of a " +
 		"node that could not detect its wrong clock are not checked.",
 	only: func(s *Scenario) bool { return s.ExpiryTolerance > 0 },
@@ -128,7 +110,7 @@ var _ = define(harness.ExpiryRules, workloadRule{
 	}},
 	check: func(r *run, o *harness.Observation) error {
 		w := r.Known.LookupWrite(o.Response.Dot)
-		if w == nil || harness.RunState[unreliableTimestamps](r.Run).writes[o.Response.Dot] || w.TTL == 0 || r.namesReusedDot(o.Response, w) {
+		if w == nil || harness.RunState[unreliableTimestamps](r.Run).writes[o.Response.Dot] || w.TTL == 0 {
 			return nil
 		}
 		lived, life := r.World.Now()-w.Made, netsim.Time(w.TTL)*netsim.Second

@@ -206,16 +206,13 @@ var _ = define(harness.ListingsRules, workloadRule{
 })
 
 var _ = define(harness.ListingsRules, workloadRule{
-	name: "watch.tells_what_expired", spec: 21, scenario: "listing", at: harness.AtPage,
+	name: "watch.tells_what_expired", spec: 21, scenario: "listing", at: harness.AtPage, needsHonestDisk: true,
 	description: "A watcher is notified of every key that expires, unless the key was overwritten or lost.",
 	check: func(r *run, o *harness.Observation) error {
 		if r.plan[o.Number].Kind != listChanges {
 			return nil
 		}
 		for _, l := range r.pageEntries(o.Number) {
-			if (l.w == nil || r.MayReplicasDisagree(l.key)) && r.Impact.DiskLied && r.Exempt(harness.DiskHasLied, 0) {
-				continue // a crash has lost the write, and its dot may now name another one
-			}
 			if at := l.w.Expires(); at != 0 && at <= o.Response.Clock && !r.hasNewerWrite(l.key, l.w) && !r.Known.IsWriteLost(l.w.Order.Dot) {
 				return fmt.Errorf("a watcher was not notified that %s expired at %s, although it has received the expiries up to %s", l.key, at, hlc.Time(o.Response.Clock))
 			}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -103,6 +104,12 @@ func (r *run) Client(index int) netsim.Node[shell.Packet] { return &r.clients[in
 
 // RequestName implements harness.Workload.
 func (r *run) RequestName(id core.RequestID) string { return r.plan[id-1].name() }
+
+// WasSent implements disaster.Workload.
+func (r *run) WasSent(key, value string) bool {
+	isOpaque := r.scenario.SendsChanges // the values of those scenarios do not identify their writes
+	return isOpaque || slices.ContainsFunc(r.plan, func(o Operation) bool { return o.Op == wire.OpPut && o.Key == key && o.Value == value })
+}
 
 func (r *run) clientNode(client int) netsim.NodeID {
 	return netsim.NodeID(r.scenario.Servers + client)

@@ -60,7 +60,8 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 		},
 		Judge: func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return run.FinalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
-			result.Ruin, result.Details, result.Recovery = run.DescribeUnrecoverableDamage(), run.computeStats(result.Faults), run.recoveryTime()
+			run.ReportTier(result)
+			result.Details, result.Recovery = run.computeStats(result.Faults), run.recoveryTime()
 			if run.addSweepCounters(result); s.SendsChanges {
 				result.Excused = append(result.Excused, uncheckedHistory)
 			}

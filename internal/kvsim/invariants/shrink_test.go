@@ -149,7 +149,7 @@ func TestShrinkWithoutOperations(t *testing.T) {
 	s := Standard()
 	c := lab.Capsule{System: s.System(), Case: s.System().Draw(3)}
 	c.Phases = shortSettling()
-	c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Kill, At: 30 * netsim.Second, Nodes: netsim.Nodes(1, 2)})
+	c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Kill, At: 30 * netsim.Second, Nodes: netsim.Nodes(1, 4)})
 	expectRun(t, &c, "settled.configurations_agree")
 	shrunk, err := lab.Shrink(c, lab.ShrinkOptions{Workers: 2})
 	if err != nil {

@@ -29,12 +29,13 @@ var weights = map[string]int{
 
 // swarmSystem implements lab.System for the scenario named SwarmName.
 type swarmSystem struct {
-	always []string // modifiers in every mix, in table order
-	bases  []string // the rows that are compatible with all of them
-	lots   []string // the same, each as often as its weight
-	judge  string   // see lab.OptionalChecker
+	always []string     // modifiers in every mix, in table order, apart from the tier
+	tier   harness.Tier // of all seeds, or zero
+	bases  []string     // the rows that are compatible with all of them
+	lots   []string     // the same, each as often as its weight
+	judge  string       // see lab.OptionalChecker
 
-	substitute func(seed uint64) lab.System // see Swarm
+	substitute func(seed uint64, tier harness.Tier) lab.System // see Swarm
 }
 
 var (
@@ -43,10 +44,18 @@ var (
 	_ lab.OptionalChecker = swarmSystem{}
 )
 
-// Swarm returns the swarm in which every mix has the given modifiers. If there are none, a seed for which substitute
-// returns a system runs that instead of a mix.
-func Swarm(always []string, substitute func(seed uint64) lab.System) (lab.System, error) {
+// Swarm returns the swarm in which every mix has the given modifiers. If there are none but a tier, a seed for which
+// substitute returns a system runs that instead of a mix. It must return one for the tier Service.
+func Swarm(always []string, substitute func(seed uint64, tier harness.Tier) lab.System) (lab.System, error) {
+	tier, err := harness.TierAmong(always)
+	if err != nil {
+		return nil, fmt.Errorf("kvsim: %w", err)
+	}
+	if at := slices.Index(always, tier.String()); tier != 0 && (tier != harness.Service || len(always) == 1) {
+		always = slices.Delete(slices.Clone(always), at, at+1)
+	}
 	w, err := newSwarm(always)
+	w.tier = tier
 	w.substitute = substitute
 	return w, err
 }
@@ -69,15 +78,29 @@ func newSwarm(always []string) (swarmSystem, error) {
 	return w, nil
 }
 
+// tierOf returns the tier of a seed.
+func (w swarmSystem) tierOf(seed uint64) harness.Tier {
+	if slices.Contains(w.always, harness.LyingDisk) || slices.Contains(w.always, harness.Rollback) {
+		return cmp.Or(w.tier, harness.Disaster)
+	}
+	return cmp.Or(w.tier, harness.DrawTier(netsim.Seed(seed)))
+}
+
 // chooseScenario picks the scenario for a seed. It first picks a density of modifiers: few modifiers exercise each
 // feature in depth, and many make features interact.
 func (w swarmSystem) chooseScenario(seed uint64) Scenario {
-	draw := netsim.Seed(seed).Stream("mix")
+	draw, tier := netsim.Seed(seed).Stream("mix"), max(w.tierOf(seed), harness.Safety)
 	s, _ := ScenarioNamed(w.lots[draw.Below(uint64(len(w.lots)))])
+	for s.FalseSyncs.Count > 0 && tier != harness.Disaster {
+		s, _ = ScenarioNamed(w.lots[draw.Below(uint64(len(w.lots)))])
+	}
 	density := uint32(1 + draw.Below(3))
 	var names []string
 	for _, a := range modifiers {
-		share := cmp.Or(harness.SwarmShare(a.Name), ratio(density*a.frequency, 24))
+		share, ok := harness.SwarmShare(a.Name, tier)
+		if !ok {
+			share = ratio(density*a.frequency, 24)
+		}
 		drawn := share.Hits(netsim.Seed(seed).Draw("mixes in " + a.Name))
 		if (drawn || slices.Contains(w.always, a.Name)) && !slices.Contains(s.Modifiers, a.Name) && s.checkModifier(a.Name) == nil {
 			names = append(names, a.Name)
@@ -92,7 +115,7 @@ func (w swarmSystem) chooseScenario(seed uint64) Scenario {
 
 // Of implements lab.Swarm.
 func (w swarmSystem) Of(seed uint64) lab.System {
-	if system := w.substitute(seed); system != nil && len(w.always) == 0 && w.judge == "" {
+	if system := w.substitute(seed, w.tierOf(seed)); system != nil && len(w.always) == 0 && w.judge == "" {
 		return system
 	}
 	return w.chooseScenario(seed).System()
@@ -119,12 +142,17 @@ func (w swarmSystem) Toward(t lab.Tally) lab.System {
 		panic(err) // a feature names an unknown modifier
 	}
 	toward.judge, toward.substitute = w.judge, w.substitute
+	toward.tier = w.tier
 	return toward
 }
 
 // Name implements lab.System.
 func (w swarmSystem) Name() string {
-	return strings.Join(append([]string{SwarmName}, w.always...), "+")
+	parts := append([]string{SwarmName}, w.always...)
+	if w.tier != 0 {
+		parts = append(parts, w.tier.String())
+	}
+	return strings.Join(parts, "+")
 }
 
 // String describes the swarm in one line.

@@ -8,7 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -61,24 +60,4 @@ func (r *run) importCalls() (calls []oracle.Call) {
 		calls = append(calls, call)
 	}
 	return calls
-}
-
-// restoreTimes records until when the imports have kept the cluster from serving.
-type restoreTimes struct {
-	keys      netsim.Time // the configuration awaited a snapshot
-	snapshots netsim.Time // a member had imports
-}
-
-func (t *restoreTimes) update(s *harness.Server, now netsim.Time) {
-	if s.Adopted != nil && s.Adopted.AwaitsRestore() {
-		t.keys = now
-	}
-	if s.IsRestoring() {
-		t.snapshots = now
-	}
-}
-
-// delays reports whether a restore was in progress at or after the given time, and may delay a request.
-func (t *restoreTimes) delays(request *shell.Request, from netsim.Time) bool {
-	return t.keys > max(0, from) || request.Snapshot && t.snapshots > max(0, from)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
@@ -89,7 +88,7 @@ func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 
 // consultOracle gives the history to the oracle, with the imports, and up to the end of the guarantees.
 func (r *run) consultOracle() *oracle.Violation {
-	imports, end, settles := r.importCalls(), r.endOfGuarantees(), !r.HasStrandedEntry()
+	imports, end := r.importCalls(), r.endOfGuarantees()
 	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
 	for _, call := range r.log.Calls {
 		if call.Invoked >= end {
@@ -98,7 +97,6 @@ func (r *run) consultOracle() *oracle.Violation {
 		if call.Returned >= end {
 			call.Status, call.Results, call.Listed = oracle.Unknown, nil, nil
 		}
-		call.Final = call.Final && settles
 		h.Calls = append(h.Calls, call)
 	}
 	v := oracle.Check(&h)
@@ -123,11 +121,6 @@ func (r *run) endOfGuarantees() oracle.Time {
 	return end
 }
 
-// isAfterFalseSync reports whether the guarantees had ended by a time, because a disk had lost synced records.
-func (r *run) isAfterFalseSync(t oracle.Time) bool {
-	return r.Impact.DiskLied && t >= r.Impact.DiskLiedAt.Duration()
-}
-
 // stats counts the calls of a run by their outcome. Each retry counts as an operation.
 func (r *run) stats(result *lab.Result) (s shell.Stats) {
 	var exemptions lab.Result // the review of a sweep counts only those of package invariants
@@ -137,11 +130,11 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 	for _, o := range r.operators {
 		o.CountRequests(&s)
 	}
-	for _, calls := range r.callsByOperation()[:r.planned] {
+	for operation, calls := range r.callsByOperation()[:r.planned] {
 		if calls == nil {
 			continue
 		}
-		if s.Mixed++; r.mustSucceed(calls) {
+		if s.Mixed++; r.isProbe(operation) {
 			s.MustSucceed++
 		}
 	}
@@ -176,30 +169,17 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 	return s
 }
 
-// afterStep records the facts that the exemptions and the liveness check are derived from.
+// afterStep records the configurations and the leaps of clocks.
 func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
-	s, now := o.Server, r.World.Now()
-	if c := s.Adopted; c != nil {
-		if len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index {
-			r.layouts = append(r.layouts, timedConfiguration{Configuration: c, since: now, adoptedAt: make(map[int]netsim.Time)})
-		}
-		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index && newest.adoptedAt[s.Index] == 0 {
-			newest.adoptedAt[s.Index] = now
-		}
-	} else if len(r.layouts) == 1 { // a node that crashes before its sync forgets the bootstrap
-		if delete(r.layouts[0].adoptedAt, s.Index); len(r.layouts[0].adoptedAt) == 0 {
-			r.layouts = nil
-		}
+	s := o.Server
+	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash has undone the bootstrap
+		r.layouts = nil
 	}
-	if known := r.voters[s.Index]; len(s.Log.Voters) > 0 && (len(known) == 0 || !slices.Equal(known[len(known)-1].ids, s.Log.Voters)) {
-		r.voters[s.Index] = append(known, timedVoters{ids: slices.Clone(s.Log.Voters), since: now, applied: s.Log.Applied})
+	if c, n := r.Known.Newest, len(r.layouts); c != nil && (n == 0 || c.Index > r.layouts[n-1].Index) {
+		r.layouts = append(r.layouts, timedConfiguration{c, r.World.Now()})
 	}
-	r.recordHeartbeat(s)
 	r.observeWallClock(s)
 	r.observeHybridClock(s)
-	if r.Backups != nil {
-		r.restores.update(s, now)
-	}
 }
 
 // afterWrite records leaps of the timestamps, and the writes of system keys, which include idempotency records.
@@ -236,23 +216,5 @@ func (r *run) isUnlogged(i int) bool {
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
 type timedConfiguration struct {
 	*view.Configuration
-	since     netsim.Time
-	adoptedAt map[int]netsim.Time // by node, if it adopted the configuration while that was the newest
-}
-
-// timedVoters is a set of voters of the configuration log, with the time at which a node learned of it.
-type timedVoters struct {
-	ids     []consensus.ID
-	since   netsim.Time
-	applied uint64 // the index that the node had applied then
-}
-
-// adopters returns the hosts of the nodes that had adopted a configuration by a time.
-func (s Scenario) adopters(c timedConfiguration, by netsim.Time) (nodes netsim.NodeSet) {
-	for node, at := range c.adoptedAt {
-		if at <= by {
-			nodes |= netsim.Nodes(s.hostOf(node))
-		}
-	}
-	return nodes
+	since netsim.Time
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 const (
@@ -85,7 +84,7 @@ func (s Scenario) cluster(seed netsim.Seed) harness.Cluster {
 		}},
 		ShardLogFaultsEnd: faultsEnd, // later faults would leave fewer operations that must succeed
 		StartWithin:       allStarted,
-		Phases:            lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: runEnd + netsim.Time(s.Nodes/10)*second}, // each node gets a final read
+		Phases:            s.phases(),
 		MaxEvents:         maxEvents * uint64(max(1, s.Nodes*max(6, s.Nodes/s.Shards)/54)),
 	}
 	if c.Core.Limits.Changes != 0 {

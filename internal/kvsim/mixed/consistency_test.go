@@ -64,15 +64,14 @@ func TestDefaultWithoutQuorum(t *testing.T) {
 	wantTrace(t, &r, map[string]string{"A-0": "w=1, no token -> ok", "B-0": "add 1, no token -> ok", "C-0": "rejected", "D-0": "ok, no quorum, n0 = 1"})
 }
 
-// TestNeedlessFallback checks that the faults alone decide whether a default write may be plain.
+// TestNeedlessFallback checks that a default write may be plain, unless it is a probe.
 func TestNeedlessFallback(t *testing.T) {
 	for faults, allowed := range map[string]bool{
-		"at 2s for 18s isolate n1 from n2,n3":                        false,
-		"at 2s for 18s isolate n1 from n2,n3\nat 7s for 1s crash n2": true,
-		"at 2s for 18s crash n2,n3":                                  true,
+		"at 2s for 19s isolate n1 from n2,n3":                         false,
+		"at 2s for 19s isolate n1 from n2,n3\nat 14s for 1s crash n2": true,
 	} {
-		c := parse(t, "capsule 1\nscenario mixed-three\nseed 1\nexpect holds\nfaults\n"+faults+"\noperations\nat 10s A-0 n1 write n0 add 1 within 1s id=auto default")
-		r, _ := c.System.(Scenario).simulate(&c.Case, lab.Options{})
+		s, c := threeNodes(t, faults, "at 17s A-0 n2 write n0 add 1 within 4s id=auto default aside")
+		r, _ := s.simulate(&c, lab.Options{})
 		r.log.Attempts[0].FellBack = true
 		if v := r.checkFallbacks(); (v == nil) != allowed {
 			t.Errorf("%q: got %+v, want allowed = %t", faults, v, allowed)

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -104,30 +103,6 @@ func TestMisleadingCapsules(t *testing.T) {
 	}
 }
 
-// TestLiveness checks that a rejected operation is a violation only if a quorum was up.
-func TestLiveness(t *testing.T) {
-	const operation = "at 10s A-0 n1 write n0 put 10000000000000 if-absent within 4s"
-	for faults, succeeds := range map[string]bool{"at 2s for 18s crash n3": true, "at 2s for 18s crash n2,n3": false} {
-		if r := replay(t, faults, operation); r.Verdict != lab.Holds || (r.Details.(shell.Stats).Writes == 1) != succeeds {
-			t.Errorf("%s: got %v %q and %+v", faults, r.Verdict, r.Failure.Rule(), r.Details)
-		}
-	}
-	// To see the rule fail, bypass the parser and send an invalid request, which the store always rejects.
-	c := parse(t, "capsule 1\nscenario mixed-three\nseed 1\nexpect holds\nfaults\noperations\n"+operation)
-	request := c.Operations[0].Request.(workload.Request)
-	request.Concern, request.ID = "1", "x"
-	c.Operations[0].Request = request
-	r := c.System.Runner().Replay(&c.Case, lab.Options{Tell: true})
-	if r.Failure.Rule() != liveness.Name {
-		t.Errorf("an operation that is always rejected gives %v %q, want %s", r.Verdict, r.Failure.Rule(), liveness.Name)
-	}
-	if !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool {
-		return e.Mark != "" && strings.Contains(e.Text, "w=1, no token -> rejected")
-	}) {
-		t.Errorf("the trace does not mark the rejected request: %+v", r.Story)
-	}
-}
-
 // TestWatchSeesTransaction checks that a watcher's copy follows the writes of its session.
 func TestWatchSeesTransaction(t *testing.T) {
 	c := parse(t, `capsule 1
@@ -158,42 +133,6 @@ func TestSnapshotAndLocalWrite(t *testing.T) {
 	for _, want := range []string{"A-0, w=local, no token -> ok, n0 was absent", "snapshot, no token -> ok, n0 = 1", "snapshot, no token -> ok, stale, n0 = 1"} {
 		if r.Verdict != lab.Holds || !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool { return strings.Contains(e.Text, want) }) {
 			t.Errorf("got %v, want a pass with %q in the trace %+v", r.Verdict, want, r.Story)
-		}
-	}
-}
-
-// TestRequiredOperations checks which operations must succeed under various faults.
-func TestRequiredOperations(t *testing.T) {
-	const (
-		command   = "at 10s A-0 n2 write n0 add 1 within 4s id=A-0"
-		withoutID = "at 10s A-0 n2 write n0 put 10000000000000 within 4s"
-		read      = "at 10s A-0 n2 read n0 within 4s"
-		// The session writes at n3, and then reads at n2.
-		session = "at 3s A-0 n3 write n0 put 10000000000000 within 1s\nat 10s A-1 n2 read n0 within 4s"
-	)
-	for _, c := range []struct {
-		faults, operations string
-		want               uint64
-	}{
-		{"", "at 1s A-0 n2 write n0 add 1 within 4s id=A-0", 1},
-		{"", "at 10s A-0 n2 write n0 add 1 within 3s id=A-0", 0},
-		{"at 2s for 18s block n2,n3 -> n1", command, 1},
-		{"at 2s for 18s block n2 -> n1", command, 1},
-		{"at 2s for 18s block n1,n3 -> n2", command, 0},
-		{"at 2s for 18s slow-sync 500ms n1", withoutID, 1},
-		{"at 2s for 18s slow-sync 500ms n1\nat 6s for 1s crash n3", command, 0},
-		{"at 2s for 18s slow-sync 500ms n1\nat 3s for 1s crash n3", command, 1},
-		{"at 9s for 5s crash n1", command, 1},
-		{"at 9s for 5s crash n1", withoutID, 0},
-		{"at 2s for 18s loss 1/5 n1 -> n2", withoutID, 0},
-		{"at 2s for 18s duplicate 1/2 all", withoutID, 1},
-		{"at 2s for 18s crash n1,n3", command, 0},
-		{"at 2s for 18s crash n1,n3", read, 1},
-		{"at 2s for 18s isolate n3 from n1,n2", session, 0},
-		{"at 4s for 16s isolate n3 from n1,n2", session, 1},
-	} {
-		if r := replay(t, c.faults, c.operations); shell.StatsOf(&r).MustSucceed != c.want {
-			t.Errorf("%q %q: %d operations must succeed, want %d", c.faults, c.operations, shell.StatsOf(&r).MustSucceed, c.want)
 		}
 	}
 }

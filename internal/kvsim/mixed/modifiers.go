@@ -36,11 +36,15 @@ func (s Scenario) checkModifiers() error {
 			return fmt.Errorf("the mixed scenarios take only the modifiers %s, got %q", words.List(Modifiers()), name)
 		case slices.Contains(s.Modifiers[:i], name):
 			return fmt.Errorf("modifier %s is given twice", name)
-		case s.Nodes > unsharedHosts:
+		case s.Nodes > unsharedHosts && name != harness.Safety.String() && name != harness.Service.String():
 			return fmt.Errorf("modifiers need at most %d nodes, got %d", unsharedHosts, s.Nodes)
 		}
 	}
-	return nil
+	tier, err := harness.TierAmong(s.Modifiers)
+	if tier == harness.Service {
+		return s.checkServiceContract()
+	}
+	return err
 }
 
 // hasLateNode reports whether the last node is not an initial member.
@@ -66,7 +70,9 @@ func (s Scenario) operators() int {
 
 // needsScaling reports whether a modifier is made for the longer runs of the plain workload.
 func needsScaling(modifier string) bool {
-	return !slices.Contains([]string{harness.Storm, harness.OwnClocks, harness.RareBranches, RareRequests}, modifier)
+	return !slices.Contains([]string{
+		harness.Storm, harness.OwnClocks, harness.RareBranches, RareRequests, harness.Safety.String(), harness.Service.String(),
+	}, modifier)
 }
 
 // applyModifiers applies the scenario's modifiers to c. Most are made for a chaos phase that is several times as long,

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -14,6 +15,9 @@ func TestEveryModifierApplies(t *testing.T) {
 	tier.Slow(t)
 	base := Scenario{ID: "mixed-three", Nodes: 3, Shards: 1}
 	for _, name := range Modifiers() {
+		if name == harness.Service.String() {
+			continue // see TestEachTierRuns
+		}
 		s, err := base.WithParameters([]string{name})
 		if err != nil {
 			t.Fatal(err)

@@ -1,11 +1,12 @@
 package mixed
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/disaster"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -29,18 +30,16 @@ type run struct {
 	operators []*harness.Operator
 	faults    []netsim.FaultReport // set when the run is over
 
+	shape        workload.Shape
 	layouts      []timedConfiguration // in time order
-	voters       [][]timedVoters      // by node, in time order
-	disksAtCall  [][]causal.Coverage  // by call and node: the writes on disk when an atomic call or a token was sent
 	systemWrites []harness.Write      // in time order, committed or not
-	restores     restoreTimes
-	streaks      heartbeatStreaks
 	leaps        clockLeaps
+	finished     int // the clients that have no operations left
 }
 
 // Replay implements lab.Runner.
 func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
-	if err := validate(c); err != nil {
+	if err := s.validate(c); err != nil {
 		failure := &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}
 		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
 	}
@@ -57,13 +56,14 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 
 // simulate runs a case.
 func (s Scenario) simulate(c *lab.Case, o lab.Options) (*run, lab.Result) {
-	r := &run{Scenario: s, planned: len(c.Operations), plan: s.withFinalReads(c), voters: make([][]timedVoters, s.Nodes)}
+	r := &run{Scenario: s, planned: len(c.Operations), plan: s.withFinalReads(c), shape: s.workloadShape(netsim.Seed(c.Seed))}
 	return r, lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.World = w },
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.FinalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
-			if result.Ruin, result.Details = r.DescribeUnrecoverableDamage(), r.stats(result); o.Tell {
+			r.ReportTier(result)
+			if result.Details = r.stats(result); o.Tell {
 				result.Story = r.failureTrace(result)
 			}
 		},
@@ -78,12 +78,12 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 		names = append(names, "repairer")
 	}
 	cluster.Phases, cluster.Hosts = c.Phases, r.hosts(len(names))
-	r.Run = harness.NewRun(&cluster, r, append(harness.MergeRules(noderules.Rules(), writerules.Rules()), &harness.Rule{
+	r.Run = harness.NewRun(&cluster, r, append(harness.MergeRules(noderules.Rules(), writerules.Rules(), disaster.Rules()), &harness.Rule{
 		At: harness.AtHistory, Check: r.checkHistory, Updates: harness.StateUpdates{harness.AtStep: r.afterStep, harness.AtNewWrite: r.afterWrite},
 	}))
 	config := r.Reset(harness.Case{
 		Seed: seed, Branches: c.Branches, Schedule: c.Faults, Names: names, Operator: firstOperator, Keys: workload.Keys(),
-		Backups: drawBackups(&cluster, seed), Begins: workloadStart, NeedsFastDisks: true, DefersViolations: true,
+		Backups: drawBackups(&cluster, seed), Begins: workloadStart, NeedsFastDisks: true, DefersViolations: true, Service: r.serviceContract(c),
 	})
 	for client := firstOperator; r.Nodes+client < len(names); client++ {
 		r.operators = append(r.operators, r.NewOperator(client, workload.ClientName(client), c.Operations))
@@ -113,6 +113,12 @@ func (r *run) RequestName(id core.RequestID) string {
 	return fmt.Sprint("request ", id)
 }
 
+// WasSent implements disaster.Workload.
+func (r *run) WasSent(key, value string) bool {
+	h := oracle.History{Calls: append(r.importCalls(), r.log.Calls...)}
+	return h.CanResultIn(key, value)
+}
+
 // client is a client of the workload whose requests and responses the run observes.
 type client struct {
 	*workload.Client
@@ -127,14 +133,16 @@ func (c client) Wake(now netsim.Clock, out *shell.Outbox) {
 			o.Node = r.NextMember(o.Node)
 		}
 	}
+	if c.run.Impact.Abandoned != "" {
+		return
+	}
 	c.Client.Wake(now, out)
-	c.run.noteDisksAtCalls()
-}
-
-// Start implements netsim.Node.
-func (c client) Start(now netsim.Clock, out *shell.Outbox) {
-	c.Client.Start(now, out)
-	c.run.noteDisksAtCalls()
+	if c.IsFinished() {
+		c.run.finished++
+	}
+	if c.run.finished == firstOperator && c.run.tier() != 0 { // nothing is left to check
+		c.run.World.Stop()
+	}
 }
 
 // Receive implements netsim.Node.
@@ -144,7 +152,10 @@ func (c client) Receive(now netsim.Clock, from netsim.NodeID, p shell.Packet, ou
 }
 
 // validate returns an error if the result of a case would be misleading.
-func validate(c *lab.Case) error {
+func (s Scenario) validate(c *lab.Case) error {
+	if s.tier() == harness.Service && s.serviceContract(c) == nil {
+		return errors.New("a service run with a broken minority cannot have a reshard")
+	}
 	if c.Settled-c.ChaosEnd < recoveryTime || c.End-c.Settled < workload.LongTimeout {
 		return fmt.Errorf("settles must be at least %v after heals, and ends at least %v after settles", recoveryTime, workload.LongTimeout)
 	}

@@ -14,12 +14,10 @@
 //	run.go           running a case
 //	check.go         the verdict of the history, and the facts for it
 //	durability.go    which writes the guarantees allow to be lost
-//	quorum.go        whether the nodes that were up formed quorums
-//	liveness.go      which operations had to succeed
-//	lucky_links.go   lossy links that happened to lose no heartbeats
+//	tiers.go         the phases of each tier, and the contract of a service run
+//	quorum.go        the owners of a key, and whether a quorum of them was up
+//	liveness.go      the operations that must succeed
 //	clock_leaps.go   wrong clocks that expire idempotency records
-//	dependencies.go  which operations needed writes that only broken nodes had
-//	fallback.go      which default calls had to use a quorum
 package mixed
 
 import (
@@ -67,11 +65,12 @@ const (
 	workloadStart  = second         // the random operations and faults begin
 	faultsEnd      = 11 * second    // they end, and a minority stays broken
 	roundLength    = 5 * second / 7 // the time between two bursts of operations
+	briefOutageEnd = faultsEnd + 3*second/2
+	recoveryTime   = 5 * second // for the core of a service run; several times as long as any timeout of the nodes
 	livenessProbes = faultsEnd + recoveryTime + second/2
 	outageEnd      = livenessProbes + workload.LongTimeout + second/2
-	finalReads     = outageEnd + 8*second
-	runEnd         = finalReads + workload.LongTimeout + second/2
-	maxEvents      = 200_000 // about ten times as many as a run of up to nine nodes needs
+	settleTime     = 8 * second // from the end of the outage to the final reads
+	maxEvents      = 200_000    // about ten times as many as a run of up to nine nodes needs
 )
 
 // Name implements lab.System.
@@ -105,11 +104,7 @@ func (s Scenario) Cast() lab.Cast {
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
 	cluster := s.cluster(netsim.Seed(seed))
-	_, minority := s.drawFaults(netsim.Seed(seed))
-	operations := workload.Generate(netsim.Seed(seed), workload.Shape{
-		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes, Heals: outageEnd,
-		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(netsim.Seed(seed)), Consistency: s.Consistency,
-	})
+	operations := workload.Generate(netsim.Seed(seed), s.workloadShape(netsim.Seed(seed)))
 	for _, o := range cluster.Administration.Plan(netsim.Seed(seed), firstOperator, s.Nodes) {
 		operations = append(operations, o.LabOperation())
 	}
@@ -118,6 +113,23 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
 	}
 	return s.withWritesAroundRollback(lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations})
+}
+
+// workloadShape describes the run of a seed to the workload.
+func (s Scenario) workloadShape(seed netsim.Seed) workload.Shape {
+	_, minority := s.drawFaults(seed)
+	shape := workload.Shape{
+		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: s.phases().ChaosEnd,
+		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(seed), Consistency: s.Consistency,
+		Distant: s.Regions > 0, OnlyProbes: s.tier() == harness.Service,
+	}
+	for node := netsim.MaxNodes; node < s.Nodes; node++ {
+		shape.Hosts = append(shape.Hosts, s.hostOf(node))
+	}
+	if s.hasServicePhase() {
+		shape.Probe = livenessProbes
+	}
+	return shape
 }
 
 // scaleClockJumps shortens the jumps of clocks that could outlast an idempotency record, since the windows of these runs
@@ -143,11 +155,15 @@ func (s Scenario) drawFaults(seed netsim.Seed) (netsim.Schedule, netsim.NodeSet)
 			preferred = region
 		}
 	}
+	var probes netsim.Time
+	if s.tier() == harness.Service {
+		probes = livenessProbes
+	}
 	return faults.Generate(seed, faults.Shape{
 		Nodes: min(s.Nodes, netsim.MaxNodes), Unshared: unshared, ShardSizes: s.shardSizes(unshared), Regions: s.regions(),
-		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd, CutsLinks: s.CutsLinks,
+		From: workloadStart, To: faultsEnd, Round: roundLength, Heals: s.phases().ChaosEnd, CutsLinks: s.CutsLinks,
 		Preferred: preferred, SuspectAfter: netsim.Time(settings.SuspectAfter),
-		HasStorm: slices.Contains(s.Modifiers, harness.Storm),
+		HasStorm: slices.Contains(s.Modifiers, harness.Storm), Probes: probes,
 	})
 }
 

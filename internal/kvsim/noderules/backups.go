@@ -1,10 +1,8 @@
 package noderules
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -12,6 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
 var _ = define(harness.BackupsRules, harness.Rule{
@@ -67,23 +66,12 @@ var _ = define(harness.BackupsRules, harness.Rule{
 
 // backUp returns the latest timestamp of each key in the backup of a disk to which the given records were written.
 func backUp(written []core.Record) (map[string]hlc.Time, error) {
-	var disk []core.Record
-	seen := make(map[string]bool)
-	for _, record := range slices.Backward(written) {
-		if seen[string(record.Key)] {
-			continue
-		}
-		if seen[string(record.Key)] = true; len(record.Value) > 0 {
-			disk = append(disk, record)
-		}
-	}
-	slices.SortFunc(disk, func(a, b core.Record) int { return bytes.Compare(a.Key, b.Key) })
 	saved := make(map[string]hlc.Time)
 	scanner := core.BackupScanner{Emit: func(e *core.BackupEntry) error {
 		saved[e.Key] = max(saved[e.Key], e.Time)
 		return nil
 	}}
-	for _, record := range disk {
+	for _, record := range shell.LatestRecords(written) {
 		if err := scanner.Add(record); err != nil {
 			return nil, err
 		}
@@ -95,11 +83,8 @@ var _ = define(harness.BackupsRules, harness.Rule{
 	Name: "restore.ends", Spec: 27, Scenario: "restoring", At: harness.AtSettled,
 	Description: "No member of a settled cluster has keys left to import.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
-		if r.IsRestoreStuck() {
-			return nil
-		}
 		for i, s := range r.Servers {
-			if f := s.Machine.Stats(); r.IsMember(i) && f.ToRestore != 0 && !r.HasAbandonedShard() && !r.IsConfigChangeStuck() && !r.MayHaveIgnoredForward(r.World.Now()-r.RecoveryPeriod()) {
+			if f := s.Machine.Stats(); r.IsMember(i) && f.ToRestore != 0 && !r.MayHaveIgnoredForward(r.World.Now()-r.RecoveryPeriod()) {
 				return fmt.Errorf("%s has imported only %d of %s", r.Names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}

@@ -38,10 +38,6 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 			removed := r.Known.Newest != nil && r.Known.Newest.MemberAt(r.Names[i]) < 0
 			switch {
 			case reason != "" && r.CannotFindCluster(s):
-			case !r.IsMember(i) && r.HasLostQuorum():
-				if reason == "" || c != nil {
-					return fmt.Errorf("%s is no longer a member and cannot rejoin, but does not report that: it %s", r.Names[i], describeNotServingReason(reason))
-				}
 			case removed && (c != nil || reason == "" || !harness.ProcessState[removalAwareness](s).known):
 				return fmt.Errorf("%s was removed from the cluster but has not noticed: it %s", r.Names[i], describeNotServingReason(reason))
 			case !removed && (c == nil || reason != ""):
@@ -59,7 +55,7 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		c := r.Known.Newest
 		if c == nil {
-			return nil // no cluster has bootstrapped, and the nodes that could bootstrap one are gone
+			return nil // settled.all_formed reports that
 		}
 		for i, s := range r.Servers {
 			own := s.Machine.Configuration()
@@ -68,15 +64,12 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 					c.Index, c.Epoch, r.Names[i], own.Index, own.Epoch)
 			}
 		}
-		if r.HasLostQuorum() || r.IsConfigChangeStuck() {
-			return nil
-		}
 		for m := range harness.PointersTo(c.Members) {
 			at := int(r.ServerAt(m.Address))
 			if m.Life == 0 && r.CannotFindCluster(r.Servers[at]) {
 				continue
 			}
-			if (m.Leaving && !r.CannotLeaveForImports(at) || r.IsDead(at) || r.Servers[at].Machine.Incarnation() != m.Life) && !r.IsShardAbandoned(m.Shard) {
+			if m.Leaving || r.IsDead(at) || r.Servers[at].Machine.Incarnation() != m.Life {
 				return errors.New(DescribeStaleMember(r, m))
 			}
 		}
@@ -240,7 +233,7 @@ var _ = define(harness.ConfigurationRules, harness.Rule{
 	Only:        func(s *harness.Cluster) bool { return s.Upgrades },
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		c := r.Known.Newest
-		if c == nil || c.MinRelease == release.Formats || r.HasLostQuorumOrShard() ||
+		if c == nil || c.MinRelease == release.Formats ||
 			slices.ContainsFunc(r.Servers, func(s *harness.Server) bool { return s != nil && r.IsMember(s.Index) && s.Settings.MaxRelease != 0 }) {
 			return nil
 		}

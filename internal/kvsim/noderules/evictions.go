@@ -148,7 +148,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 		"while there is a spare in its location.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		c := r.Known.Newest
-		if c == nil || r.HasLostQuorum() {
+		if c == nil {
 			return nil
 		}
 		for _, s := range r.Servers {

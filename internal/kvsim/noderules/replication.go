@@ -1,6 +1,7 @@
 package noderules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -187,8 +188,7 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 		"apart from the seals that follow the final of a shard log, and from an empty entry of the last second.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		settled := func(s *harness.Server) causal.Coverage {
-			slots := r.SettledSlotsOf(s)
-			applied := withoutLaterSeals(r.Known.Newest, s.Machine.Applied().RestrictToSlots(&slots))
+			applied := withoutLaterSeals(r.Known.Newest, s.Machine.Applied())
 			if r.World.Now()-r.Impact.EmptyEntryAt < netsim.Second { // leadership may return to the preferred region at any time
 				for i := range applied {
 					applied[i].Vector = slices.DeleteFunc(applied[i].Vector, func(dot causal.Dot) bool { return r.Known.Newest.Log(dot.Replica) != nil })
@@ -233,4 +233,34 @@ func withoutLaterSeals(c *view.Configuration, applied causal.Coverage) causal.Co
 		}
 	}
 	return applied
+}
+
+var _ = define(harness.ReplicationRules, harness.Rule{
+	Name: "settled.values_are_equal", Spec: 7, At: harness.AtSettled, Severity: harness.SeverityMinor,
+	Description: "In a settled cluster, the replicas of a shard hold the same values, counters and sets, even after a " +
+		"false sync or a rollback. Values with a time to live count as absent.",
+	Check: func(r *harness.Run, _ *harness.Observation) error {
+		for _, key := range r.Keys {
+			var first *harness.Server
+			for i, s := range r.Servers {
+				if !r.IsMember(i) || !harness.IsSlotAssigned(s.Machine, shard.SlotOf(key)) {
+					continue
+				}
+				first = cmp.Or(first, s)
+				if one, other := lastingValue(first, key), lastingValue(s, key); one != other {
+					return fmt.Errorf("the replicas of %s differ: %s has %s, and %s has %s", key, r.Names[first.Index], one, r.Names[i], other)
+				}
+			}
+		}
+		return nil
+	},
+})
+
+// lastingValue returns a server's value of a key, or a description of its absence if it has none or will expire it.
+func lastingValue(s *harness.Server, key string) string {
+	v := s.Machine.Lookup(key)
+	if v == nil || v.Deleted || v.Expires() != 0 {
+		return "no lasting value"
+	}
+	return string(v.Value)
 }

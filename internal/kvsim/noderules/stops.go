@@ -224,7 +224,7 @@ var _ = define(harness.StopsRules, harness.Rule{
 	Description: "All members of a settled cluster report that they are ready.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		for i, s := range r.Servers {
-			if why := s.Machine.NotReadyReason(); why != "" && r.IsMember(i) && !r.HasLostQuorumOrShard() && !r.HasLostPart() &&
+			if why := s.Machine.NotReadyReason(); why != "" && r.IsMember(i) &&
 				!(strings.HasPrefix(why, "This node has no vote yet") && isReplacingVoters(r)) {
 				return fmt.Errorf("%s is not ready after the cluster has settled: %s", r.Names[i], why)
 			}
@@ -260,11 +260,11 @@ var _ = define(harness.StopsRules, harness.Rule{
 	Description: "The configuration log of a settled cluster has seven voters, or all members if there are fewer.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		members := slices.DeleteFunc(slices.Clone(r.Servers), func(s *harness.Server) bool {
-			return s == nil || !r.IsMember(s.Index) || r.CannotLeaveForImports(s.Index) // it has given up its vote
+			return s == nil || !r.IsMember(s.Index)
 		})
 		want := min(len(members), 7)
 		for _, s := range members {
-			if voters := len(s.Log.Voters); s.Leads && voters != want && !r.HasLostQuorumOrShard() && !isReplacingVoters(r) {
+			if voters := len(s.Log.Voters); s.Leads && voters != want && !isReplacingVoters(r) {
 				return fmt.Errorf("the configuration log has %s, but should have %d for %s", words.Counted(voters, "voter"), want, words.Counted(len(members), "member"))
 			}
 		}

@@ -42,5 +42,6 @@
 //	serial.go      strict serializability of commands and strong reads, with package linearize
 //	exact.go       its model of a key that only commands write
 //	causal.go      one order of resets for all sessions, with package checker
+//	written.go     whether a value was ever written, for runs beyond the guarantees
 //	bitset.go      sets of small integers
 package oracle

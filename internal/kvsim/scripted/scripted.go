@@ -1,9 +1,10 @@
-// Package scripted runs a cluster of package harness for a test that has its own clients, and advances the simulation
+// Package scripted runs a cluster of package harness for a caller that has its own clients, and advances the simulation
 // itself. The node rules and the write rules apply.
 package scripted
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -20,6 +21,9 @@ type Setup struct {
 	Seed     netsim.Seed
 	Names    []string // of the servers, followed by the clients
 	Schedule netsim.Schedule
+	Begin    netsim.Time        // when all nodes start
+	Keys     []string           // of the backups
+	Backups  [][]harness.Import // by server, or nil
 	// Client returns the node of a client. It must call AddKey of the run before it uses a key.
 	Client func(r *harness.Run, index int) netsim.Node[shell.Packet]
 	// AfterStep, if not nil, is called after each step of a server.
@@ -43,7 +47,10 @@ func Start(s Setup) (*Run, error) {
 		rules = append(rules, &harness.Rule{Updates: harness.StateUpdates{harness.AtStep: func(_ *harness.Run, o *harness.Observation) { s.AfterStep(o.Server) }}})
 	}
 	r.Run = harness.NewRun(&r.setup.Cluster, r, rules)
-	config := r.Reset(harness.Case{Seed: s.Seed, Schedule: s.Schedule, Names: s.Names})
+	config := r.Reset(harness.Case{Seed: s.Seed, Schedule: s.Schedule, Names: s.Names, Keys: s.Keys, Backups: s.Backups})
+	if s.Begin != 0 {
+		config.StartAt = slices.Repeat([]netsim.Time{s.Begin}, len(s.Names))
+	}
 	config.Encode = nil // no test needs the digest
 	var err error
 	r.World, err = netsim.New(config)

@@ -1,6 +1,9 @@
 package shell
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
@@ -32,4 +35,23 @@ func ReadRecords(step []byte, records []core.Record) []core.Record {
 		}
 	}
 	return records
+}
+
+// StartsOver reports whether step, which AppendRecords produced, discards all earlier records.
+func StartsOver(step []byte) bool {
+	r := codec.NewReader(step)
+	return r.Remaining() > 0 && len(r.Bytes()) == 0
+}
+
+// LatestRecords returns the contents of a disk to which the given records were written, sorted by key.
+func LatestRecords(written []core.Record) (disk []core.Record) {
+	seen := make(map[string]bool)
+	for _, record := range slices.Backward(written) {
+		if !seen[string(record.Key)] && len(record.Value) > 0 {
+			disk = append(disk, record)
+		}
+		seen[string(record.Key)] = true
+	}
+	slices.SortFunc(disk, func(a, b core.Record) int { return bytes.Compare(a.Key, b.Key) })
+	return disk
 }

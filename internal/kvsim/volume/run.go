@@ -78,6 +78,7 @@ func (r *run) simulate(o lab.Options) lab.Result {
 		Begin:  func(w *netsim.World[shell.Packet]) { r.world, r.harness.World = w, w },
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.finalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
+			r.harness.ReportTier(result)
 			if result.Details = r.stats(result); o.Tell {
 				result.Story = r.harness.Trace(result, r.trace)
 			}

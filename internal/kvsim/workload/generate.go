@@ -25,12 +25,15 @@ const (
 // Shape says when and where the operations are sent.
 type Shape struct {
 	Nodes    int
-	From, To netsim.Time    // the period of the random operations
-	Round    netsim.Time    // the time between two bursts of them
-	Probe    netsim.Time    // when each client sends a few more in fresh sessions, to check liveness
-	Heals    netsim.Time    // bursts continue from Probe until then
-	Failing  netsim.NodeSet // the nodes that are broken from the start of the last round until Heals
+	From, To netsim.Time     // the period of the random operations
+	Round    netsim.Time     // the time between two bursts of them
+	Probe    netsim.Time     // if not zero, when each client sends a few more in fresh sessions, to check liveness
+	Heals    netsim.Time     // bursts continue from Probe until then
+	Failing  netsim.NodeSet  // the nodes that are broken from the start of the last round until Heals
+	Hosts    []netsim.NodeID // of the nodes that Failing cannot hold; see netsim.Config
 
+	OnlyProbes    bool // all operations from Probe on are probes; see IsProbe
+	Distant       bool // the nodes are so far apart that competing transactions may use up LongTimeout
 	Local         bool // some writes use w=local
 	Transactional bool // many writes are conditional, transactions or repeated
 	Consistency   Consistency
@@ -99,18 +102,11 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 			}
 		}
 	}
-	for client := range Clients {
-		first := len(g.plan[client])
-		for range 3 {
-			g.addOperation(lab.Operation{Client: client, At: shape.Probe, Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}, pick(&g, Keys()...), false)
-		}
-		for i := first; i < len(g.plan[client]); i++ { // the final reads continue the session from before these
-			r := g.plan[client][i].Request.(Request)
-			r.Fresh, r.Aside = false, true
-			g.plan[client][i].Request = r
-		}
+	if shape.Probe != 0 && !shape.OnlyProbes {
+		g.addFreshSessions()
 	}
-	if shape.Nodes >= 4 && g.Below(3) == 0 {
+	mayReshard := !shape.OnlyProbes || shape.Failing == 0
+	if shape.Nodes >= 4 && g.Below(3) == 0 && mayReshard {
 		for _, from := range []netsim.Time{shape.From, (shape.From + shape.To) / 2} {
 			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}
 			least := max(1, shape.Nodes/6) // the traffic of a shard grows with the square of its size
@@ -121,14 +117,36 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 		g.addSnapshots()
 	}
 	g.Stream = seed.Stream("operations during the outage")
-	g.addOutageRounds()
+	if shape.OnlyProbes {
+		g.addProbes()
+	} else if shape.Probe != 0 {
+		g.addOutageRounds()
+	}
 	if shape.Consistency != "" {
 		g.applySettings()
 	}
 	plan := slices.Concat(g.plan[:]...)
 	shareStreams(seed.Stream("shared stream"), plan)
 	shape.adjustTimeouts(seed.Stream("timeouts"), plan)
+	if shape.OnlyProbes {
+		return shape.withoutFalseProbes(plan)
+	}
 	return plan
+}
+
+// addFreshSessions adds three operations for each client at g.Probe, each in a session of its own.
+func (g *generator) addFreshSessions() {
+	for client := range Clients {
+		first := len(g.plan[client])
+		for range 3 {
+			g.addOperation(lab.Operation{Client: client, At: g.Probe, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}, pick(g, Keys()...), false)
+		}
+		for i := first; i < len(g.plan[client]); i++ { // the final reads continue the session from before these
+			r := g.plan[client][i].Request.(Request)
+			r.Fresh, r.Aside = false, true
+			g.plan[client][i].Request = r
+		}
+	}
 }
 
 // addOutageRounds adds bursts of operations while a minority is broken, in the clients' own sessions. They spare the
@@ -177,7 +195,8 @@ func (s Shape) adjustTimeouts(draw netsim.Stream, plan []lab.Operation) {
 		needsAll := s.Failing != 0 && (r.Kind == Watch || r.Kind == Snapshot || r.Concern == "all")
 		switch {
 		case draw.Below(8) == 0:
-		case o.At >= s.Probe && (needsAll || s.Failing.Has(netsim.NodeID(o.Node))):
+		case s.OnlyProbes && o.At >= s.Probe:
+		case s.Probe != 0 && o.At >= s.Probe && (needsAll || s.Failing.Has(netsim.NodeID(o.Node))):
 			o.Timeout = draw.Between(50*netsim.Millisecond, s.Round)
 		case o.Timeout >= netsim.Second && !r.Once:
 			o.Timeout = LongTimeout

@@ -6,6 +6,7 @@
 //	request.go      requests, and their syntax in capsules
 //	generate.go     generating the requests for a seed
 //	rounds.go       bursts of requests that aim at one kind of anomaly
+//	probes.go       the requests that must succeed while a minority is broken
 //	consistency.go  the options of clients with a consistency setting
 //	client.go       sending them, with timeouts and retries
 //	last_seen.go    completing changes from the values that a client has seen

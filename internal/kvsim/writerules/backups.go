@@ -36,7 +36,7 @@ var _ = define(harness.BackupsRules, harness.Rule{
 type interruptedRestores struct{ servers netsim.NodeSet }
 
 var _ = define(harness.BackupsRules, harness.Rule{
-	Name: "restore.brings_everything", Spec: 27, Scenario: "restoring", At: harness.AtSettled,
+	Name: "restore.brings_everything", Spec: 27, Scenario: "restoring", At: harness.AtSettled, NeedsHonestDisk: true,
 	Description: "All owners have each restored key, in the version of the backup or a later one. Imports that were " +
 		"lost with a disk are not required.",
 	Updates: harness.StateUpdates{harness.AtBootstrap: func(r *harness.Run, _ *harness.Observation) { // imports into an earlier cluster were lost with that cluster
@@ -56,7 +56,10 @@ var _ = define(harness.BackupsRules, harness.Rule{
 		for i := range r.Servers {
 			if len(r.BackupOf(i)) > 0 && HasRestored(r, i) {
 				for imported := range harness.PointersTo(r.BackupOf(i)) {
-					if err := checkImportIsPresent(r, imported); err != nil && !r.MayReplicasDisagree(imported.Key) {
+					if imported.IsIdempotencyRecord() {
+						continue
+					}
+					if err := checkImportIsPresent(r, imported); err != nil {
 						return err
 					}
 				}
@@ -80,7 +83,7 @@ func checkImportIsPresent(r *harness.Run, o *harness.Import) error {
 	}
 	slot := shard.SlotOf(o.Key)
 	for i, s := range r.Servers {
-		if !r.IsMember(i) || !harness.IsSlotAssigned(s.Machine, slot) || !new(r.SettledSlotsOf(s)).Has(slot) {
+		if !r.IsMember(i) || !harness.IsSlotAssigned(s.Machine, slot) {
 			continue
 		}
 		v := s.Machine.Lookup(o.Key)

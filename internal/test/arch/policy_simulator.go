@@ -108,11 +108,16 @@ var simulatorPolicies = []packagePolicy{
 	{
 		// The harness and the first two layers of checks apply under every workload, so they may know none.
 		packages: "./internal/kvsim/harness",
-		allow:    append([]string{"./internal/storm"}, simulatedCluster...),
+		allow:    append([]string{"./internal/storm", "./internal/impact"}, simulatedCluster...),
 		never:    portable,
 	},
 	{packages: "./internal/kvsim/noderules", allow: append([]string{"./internal/kvsim/harness"}, simulatedCluster...), never: portable},
 	{packages: "./internal/kvsim/writerules", allow: append([]string{"./internal/kvsim/harness"}, simulatedCluster...), never: portable},
+	{
+		packages: "./internal/kvsim/disaster",
+		allow:    append([]string{"./internal/kvsim/harness", "./internal/kvsim/scripted", "./internal/recovery"}, simulatedCluster...),
+		never:    portable,
+	},
 	{packages: "./internal/kvsim/protocol", allow: simulatedCluster, never: portable},
 	{packages: "./internal/kvsim/shell", allow: simulatedCluster, never: portable},
 	{
@@ -137,7 +142,7 @@ var simulatorPolicies = []packagePolicy{
 	{packages: "./cmd/simulate/planted", allow: []string{"./internal/tools/planted"}, testAllow: []string{"./internal/kvsim/invariants"}, never: portable},
 	{
 		packages: "./cmd/simulate/...",
-		allow:    append([]string{"./checker", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
+		allow:    append([]string{"./checker", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
 		never:    portable,
 
 		testAllow: []string{"./internal/tools/planted"},

@@ -1,0 +1,126 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Tier is the contract of a run: the faults that it may have, and what the store owes under them. Each tier admits all
+// faults of the ones before it.
+//
+// A run with a tier skips the faults that the tier does not admit. The zero value stands for a scenario that names no
+// tier. Its runs take all faults as given, and have the first tier that admits them.
+type Tier uint8
+
+// The tiers.
+const (
+	// Service leaves a core of nodes undisturbed, which must serve while the others stay broken; see ServiceContract.
+	Service Tier = iota + 1
+	// Safety admits every transient fault, and the losses that the guarantees cover; see assessLoss. All checks apply.
+	Safety
+	// Disaster admits every fault. The operator may have to recover the cluster; see remedy.go.
+	Disaster
+)
+
+// String returns the name of the tier, which is also that of the modifier that selects it.
+func (t Tier) String() string { return [...]string{"", "service", "safety", "disaster"}[t] }
+
+// TierAmong returns the tier that a list of modifiers selects, or zero.
+func TierAmong(modifiers []string) (found Tier, err error) {
+	for t := Service; t <= Disaster; t++ {
+		if !slices.Contains(modifiers, t.String()) {
+			continue
+		}
+		if found != 0 {
+			return 0, fmt.Errorf("a run has one tier, got %s and %s", found, t)
+		}
+		found = t
+	}
+	return found, nil
+}
+
+// DrawTier returns the tier of a seed of the swarm.
+func DrawTier(seed netsim.Seed) Tier {
+	switch percent := seed.Draw("tier") % 100; {
+	case percent < 72:
+		return Safety
+	case percent < 87:
+		return Service
+	default:
+		return Disaster
+	}
+}
+
+// Tier returns the tier of the run, given its faults so far.
+func (r *Run) Tier() Tier { return r.Impact.tier }
+
+// initialTier returns the tier of the run before its first fault.
+func (r *Run) initialTier() Tier {
+	switch {
+	case r.Cluster.Tier != 0:
+		return r.Cluster.Tier
+	case r.Service != nil:
+		return Service
+	default:
+		return Safety
+	}
+}
+
+// admitFault reports whether a fault that is due may begin.
+func (r *Run) admitFault(f netsim.Fault) bool {
+	needs, outcome := Service, survivable
+	if r.Tier() == Service && !r.Service.admits(&f, r.Cluster) {
+		needs = Safety
+	}
+	destroys := f.Kind == netsim.Wipe || f.Kind == netsim.Kill || f.Kind == netsim.Replace
+	if destroys {
+		outcome = r.assessFault(&f)
+	}
+	if f.Kind == netsim.FalseSync || outcome != survivable {
+		needs = Disaster
+	}
+	if !r.enterTier(needs) {
+		return false
+	}
+	if destroys {
+		r.recordDoomed(f.Nodes, outcome)
+	}
+	return true
+}
+
+// admitRemoval reports whether an operator may request the removal of a server.
+func (r *Run) admitRemoval(server int) bool {
+	outcome := r.assessRemoval(server)
+	if outcome == survivable {
+		return true
+	}
+	if !r.enterTier(Disaster) {
+		return false
+	}
+	r.recordDoomed(0, outcome)
+	return true
+}
+
+// enterTier reports whether the run may do something that only the given tier and later ones admit.
+func (r *Run) enterTier(t Tier) bool {
+	if t > r.Tier() && r.Cluster.Tier != 0 {
+		r.Impact.skipped++
+		return false
+	}
+	r.Impact.tier = max(r.Impact.tier, t)
+	return true
+}
+
+// ReportTier adds the tier of a finished run, and the operator's remedy, to its result.
+func (r *Run) ReportTier(result *lab.Result) {
+	result.Tally.Count("tier "+r.Tier().String(), 1)
+	if r.Impact.skipped > 0 {
+		result.Tally.Count("faults and removals outside the tier", r.Impact.skipped)
+	}
+	if result.Ruin = r.Impact.Abandoned; result.Ruin != "" {
+		result.Tally.Count("recovered", 1)
+	}
+}
