@@ -1,14 +1,12 @@
 package harness
 
 import (
-	"fmt"
-
-	"github.com/sequitur-kv/sequitur/core/view"
+	"slices"
 )
 
 // After a disaster, the operator follows docs/store/recovery.md: remove the dead nodes (see planRepairs), wait, and look
-// at the cluster's status. A cluster that reports no problem gets all final checks. Otherwise, and only if the losses
-// exceeded the guarantees, the operator stops it, and package disaster recovers a new one from its disks.
+// at the cluster's status. If that calls for a recovery, and the losses have exceeded the guarantees, the operator stops
+// the cluster, and package disaster recovers a new one from its disks. Otherwise all final checks apply.
 
 // abandon ends the run, since the operator gives the cluster up.
 func (r *Run) abandon(why string) {
@@ -19,45 +17,34 @@ func (r *Run) abandon(why string) {
 	r.World.Stop()
 }
 
-// statusProblem returns a problem that the status of the cluster shows to an operator, or "".
-func (r *Run) statusProblem() string {
+// reasonToRecover returns a problem in the status of the cluster whose remedy is a recovery, or "". The cluster must
+// overcome all other problems by itself.
+func (r *Run) reasonToRecover() string {
 	c := r.Known.Newest
 	if c == nil {
 		return "no cluster has formed"
 	}
 	for m := range PointersTo(c.Members) {
-		if problem := r.memberProblem(m); problem != "" {
-			return m.Address + " " + problem
+		if m.Life != 0 && r.IsDead(int(r.ServerAt(m.Address))) {
+			return m.Address + " is dead and cannot be removed"
 		}
 	}
-	for a := range c.Writers {
-		if a.Stage != view.Serving || a.Target {
-			return fmt.Sprintf("shard %s cannot finish a change of owners", a.Shard)
-		}
+	if r.Cluster.hasParts() && c.AwaitsRestore() {
+		return "a part of the snapshot is missing"
 	}
-	for s := range PointersTo(c.Shards) {
-		if len(s.Serving) == 0 {
-			return fmt.Sprintf("no node serves shard %s", s.ID)
-		}
+	if r.reportsLostQuorum() {
+		return "too many voters have lost their data"
 	}
 	return ""
 }
 
-// memberProblem describes what is wrong with a member, or returns "".
-func (r *Run) memberProblem(m *view.Member) string {
-	s := r.Servers[r.ServerAt(m.Address)]
-	switch {
-	case r.IsDead(s.Index):
-		return "is dead and cannot be removed"
-	case m.Life != s.Life:
-		return "cannot join"
-	case m.Leaving:
-		return "cannot finish leaving"
-	case s.Adopted == nil || s.Adopted.Epoch != r.Known.Newest.Epoch || s.Machine.NotReadyReason() != "":
-		return "is not ready"
-	case s.Machine.Stats().ToRestore != 0:
-		return "cannot finish its restore"
-	default:
-		return ""
+// reportsLostQuorum reports whether the configuration log has no leader, and cannot get one by the account of the
+// remaining members.
+func (r *Run) reportsLostQuorum() bool {
+	members := slices.DeleteFunc(slices.Clone(r.Servers), func(s *Server) bool { return !r.IsMember(s.Index) || len(s.Log.Voters) == 0 })
+	if slices.ContainsFunc(members, func(s *Server) bool { return s.Leads }) {
+		return false
 	}
+	// A node cannot know that a silent voter is dead. Half of the voters can continue only if their log is settled.
+	return len(members) == 0 || r.World.Killed() != 0 || slices.ContainsFunc(members, func(s *Server) bool { return s.Log.Lost || !s.Log.Settled })
 }

@@ -41,7 +41,7 @@ var losses = []struct {
 	{"at 40s for 2s wipe n1..n6", harness.Disaster, "every node that knew of the cluster"},
 	{"at 40s for 2s wipe n1..n5\nat 45s kill n6", harness.Disaster, "every node that knew of the cluster"},
 	{"at 10ms kill n3", harness.Disaster, "no cluster has formed"},
-	{"at 40s for 2s wipe n1..n4", harness.Disaster, "n1 cannot join"},
+	{"at 40s for 2s wipe n1..n4", harness.Disaster, "too many voters have lost their data"},
 	{"at 40s kill n2,n4,n6", harness.Disaster, "so the operator stopped the cluster at 80 s"},
 	{"at 40s kill n1..n3", harness.Disaster, "n1 is dead and cannot be removed"},
 }

@@ -39,7 +39,7 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 })
 
 var _ = define(harness.ExpiryRules, harness.Rule{
-	Name: "copy.begins_at_the_watermark", Spec: 18, Scenario: "collecting", At: harness.AtSendTransfer, NeedsHonestDisk: true,
+	Name: "copy.begins_at_the_watermark", Spec: 18, Scenario: "collecting", At: harness.AtSendTransfer,
 	Description: "Before a state transfer begins, the receiver knows the watermark up to which the source has " +
 		"collected tombstones.",
 	Only: func(s *harness.Cluster) bool { return !s.Core.KeepTombstones },
@@ -52,6 +52,9 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 		if pull.Cursor != 0 || pull.Boot != 0 || from == nil || from.Life != r.Received.From || o.Server.Adopted == nil ||
 			pull.Full && from.Machine.TombstoneWatermark().Clock >= own.Clock || !pull.Full && !requestsCollectedWrites(o.Server.Adopted, pull, own.Vector) {
 			return nil
+		}
+		if pull.Full && pull.Watermark >= own.Clock && r.Impact.DiskLied && r.ExemptAt(harness.DiskHasLied, 0, netsim.Nodes(from.ID())) {
+			return nil // an earlier process knew the watermark and sent the pull; this one drops the response
 		}
 		for send := range harness.SentBodies[*wire.State](r) {
 			if send.Message.To == from.Life {
