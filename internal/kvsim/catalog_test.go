@@ -92,6 +92,9 @@ func TestInvalidTiers(t *testing.T) {
 		"standard+safety+disaster": "a run has one tier",
 		"mixed+service+safety":     "a run has one tier",
 		"swarm+safety+disaster":    "a run has one tier",
+		"lying+safety":             "need the tier disaster",
+		"swarm+safety+rollback":    "need the tier disaster",
+		"mixed+safety+lying-disk":  "need the tier disaster",
 		"mixed+limits+service":     "takes only the modifiers storm and own-clocks",
 		"mixed+regions=2+service":  "at least three regions",
 	} {

@@ -47,8 +47,8 @@ type faultImpact struct {
 	// with NeedsHonestDisk are no longer checked.
 	DiskLied   bool
 	DiskLiedAt netsim.Time
-	// StartedOverLate is set if a node has learned of that only after the cluster had settled.
-	StartedOverLate bool
+	// StartedOverLate holds the servers that have learned of that only after the cluster had settled.
+	StartedOverLate netsim.NodeSet
 }
 
 func newFaultImpact(schedule netsim.Schedule) faultImpact {

@@ -182,9 +182,11 @@ func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
 // incarnation.
 func (r *Run) observeNewIncarnation(s *Server) {
 	r.Known.forgetRevealedState(s.Index)
-	if r.Impact.DiskLied {
+	if _, byLeader := ReceivedBody[*wire.Raft](r); byLeader && r.Impact.DiskLied { // it may have applied an entry that was undone
 		r.recordFalseSyncVictim(s)
-		r.Impact.StartedOverLate = r.settled
+	}
+	if r.settled && r.Impact.DiskLied {
+		r.Impact.StartedOverLate |= netsim.Nodes(s.ID())
 	}
 	s.Life = s.Machine.Incarnation()
 	r.Known.addIncarnation(s.Life, s.Index)

@@ -17,6 +17,11 @@ func (r *Run) abandon(why string) {
 	r.World.Stop()
 }
 
+// hasExceededGuarantees reports whether a loss has exceeded the guarantees, and the cluster has not overcome it.
+func (r *Run) hasExceededGuarantees() bool {
+	return r.Impact.MayNeedRecovery && (r.needsInitialMembers() || r.assessLoss(0, true) == mayNeedRecovery)
+}
+
 // reasonToRecover returns a problem in the status of the cluster whose remedy is a recovery, or "". The cluster must
 // overcome all other problems by itself.
 func (r *Run) reasonToRecover() string {

@@ -145,7 +145,7 @@ func (r *Run) Settle() {
 	r.settled = true
 	r.findings.nonFatal = false // a run that has already failed stops here
 	r.accountForLosses()
-	if problem := r.reasonToRecover(); problem != "" && r.Impact.MayNeedRecovery {
+	if problem := r.reasonToRecover(); problem != "" && r.hasExceededGuarantees() {
 		r.abandon(problem)
 		return
 	}

@@ -39,6 +39,9 @@ func TierAmong(modifiers []string) (found Tier, err error) {
 		}
 		found = t
 	}
+	if found != 0 && found != Disaster && (slices.Contains(modifiers, LyingDisk) || slices.Contains(modifiers, Rollback)) {
+		return 0, fmt.Errorf("false syncs and rollbacks need the tier %s, got %s", Disaster, found)
+	}
 	return found, nil
 }
 

@@ -151,7 +151,7 @@ func (s *Scenario) applyModifiers(names []string) error {
 			return s.checkModifier(name)
 		}
 	}
-	if _, err := harness.TierAmong(names); err != nil {
+	if _, err := harness.TierAmong(slices.Concat(s.Modifiers, names)); err != nil {
 		return fmt.Errorf("kvsim: %w", err)
 	}
 	for _, a := range modifiers {

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 var _ = define(harness.ConfigurationRules, workloadRule{
@@ -45,7 +46,7 @@ var _ = define(harness.OwnersRules, workloadRule{
 	check: func(r *run, o *harness.Observation) error {
 		plan, node, c := &r.plan[o.Number], r.Names[r.opStates[o.Number].Target], harness.RunState[keyCounts](r.Run)
 		switch {
-		case plan.Op != wire.OpKeyCount || o.Response == nil || r.Impact.StartedOverLate:
+		case plan.Op != wire.OpKeyCount || o.Response == nil || r.hasRevealedFalseSync(o):
 		case int(plan.Shard) >= len(c.live):
 			if o.Status() != wire.StatusNoShard {
 				return fmt.Errorf("%s responded with \"%s\" for shard %s, which does not exist", node, o.Status(), plan.Shard)
@@ -64,7 +65,7 @@ var _ = define(harness.RequestsRules, workloadRule{
 	check: func(r *run, o *harness.Observation) error {
 		plan, node, status := &r.plan[o.Number], r.Names[r.opStates[o.Number].Target], o.Status()
 		switch {
-		case status.Succeeded(), r.Impact.StartedOverLate: // the audit itself has revealed a false sync
+		case status.Succeeded(), r.hasRevealedFalseSync(o):
 			return nil
 		case o.Response == nil && !(r.scenario.VariesSettings && r.mayAuditWriteFail(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
 			waited := r.opStates[o.Number].Returned - r.opStates[o.Number].Invoked
@@ -90,3 +91,13 @@ var _ = define(harness.RequestsRules, workloadRule{
 		return nil
 	},
 })
+
+// hasRevealedFalseSync reports whether an audit request has failed because the audit itself made a node start over. That
+// node rejects requests until it has rejoined, and requests that need its lost writes wait as long.
+func (r *run) hasRevealedFalseSync(o *harness.Observation) bool {
+	f, late := &r.opStates[o.Number], r.Impact.StartedOverLate
+	if o.Response == nil {
+		return late != 0 && slices.ContainsFunc(f.Need.Vector, r.Known.IsWriteLost)
+	}
+	return late.Has(netsim.NodeID(f.Target)) && (o.Status() == wire.StatusForming || o.Status() == wire.StatusRefused)
+}

@@ -124,6 +124,9 @@ func (w swarmSystem) Of(seed uint64) lab.System {
 // Toward implements lab.Swarm. It returns a swarm in which every seed has the modifiers that enable the least covered
 // pair of features.
 func (w swarmSystem) Toward(t lab.Tally) lab.System {
+	if w.tier != 0 { // some pairs need another tier
+		return w
+	}
 	promised := w.requiredPairs()
 	// Break ties at random, so that a pair which no mix produces does not take all the time.
 	draw := netsim.Seed(t.At(harness.EffortPrefix+harness.StepsMetric, 0)).Stream("toward")
@@ -142,7 +145,6 @@ func (w swarmSystem) Toward(t lab.Tally) lab.System {
 		panic(err) // a feature names an unknown modifier
 	}
 	toward.judge, toward.substitute = w.judge, w.substitute
-	toward.tier = w.tier
 	return toward
 }
 
@@ -184,6 +186,9 @@ func (swarmSystem) ParseRequest(*lab.Operation, []string, []string) (lab.Request
 func (w swarmSystem) With(judge string) (lab.System, error) {
 	if _, err := (scenarioSystem{}).With(judge); err != nil {
 		return nil, err
+	}
+	if w.tier == harness.Service {
+		return nil, fmt.Errorf("the check %s needs the plain workload, which has no tier %s", judge, w.tier)
 	}
 	w.judge = judge
 	return w, nil

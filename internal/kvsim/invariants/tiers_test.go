@@ -107,7 +107,8 @@ func TestSafetySkipsRemoval(t *testing.T) {
 // TestStuckClusterNeedsADisaster checks that the operator does not recover a cluster that should have survived.
 func TestStuckClusterNeedsADisaster(t *testing.T) {
 	s := scenarioNamed("standard+disaster")
-	faults, err := netsim.ParseSchedule("at 10s kill n2", s.nodeNames())
+	// The wipes could have exceeded the guarantees, but the cluster has overcome them.
+	faults, err := netsim.ParseSchedule("at 0s for 1ms wipe n1,n4\nat 10s kill n2", s.nodeNames())
 	if err != nil {
 		t.Fatal(err)
 	}

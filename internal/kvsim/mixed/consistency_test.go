@@ -67,8 +67,8 @@ func TestDefaultWithoutQuorum(t *testing.T) {
 // TestNeedlessFallback checks that a default write may be plain, unless it is a probe.
 func TestNeedlessFallback(t *testing.T) {
 	for faults, allowed := range map[string]bool{
-		"at 2s for 19s isolate n1 from n2,n3":                         false,
-		"at 2s for 19s isolate n1 from n2,n3\nat 14s for 1s crash n2": true,
+		"at 2s for 22s isolate n1 from n2,n3":                         false,
+		"at 2s for 22s isolate n1 from n2,n3\nat 14s for 1s crash n2": true,
 	} {
 		s, c := threeNodes(t, faults, "at 17s A-0 n2 write n0 add 1 within 4s id=auto default aside")
 		r, _ := s.simulate(&c, lab.Options{})

@@ -34,7 +34,7 @@ type run struct {
 	layouts      []timedConfiguration // in time order
 	systemWrites []harness.Write      // in time order, committed or not
 	leaps        clockLeaps
-	finished     int // the clients that have no operations left
+	finished     netsim.NodeSet // the indexes of the clients that have no operations left
 }
 
 // Replay implements lab.Runner.
@@ -100,7 +100,7 @@ func (r *run) Client(index int) netsim.Node[shell.Packet] {
 	if index >= firstOperator {
 		return r.operators[index-firstOperator]
 	}
-	return client{workload.NewClient(&r.log, r.plan, index), r}
+	return client{workload.NewClient(&r.log, r.plan, index), r, index}
 }
 
 // RequestName implements harness.Workload.
@@ -122,7 +122,8 @@ func (r *run) WasSent(key, value string) bool {
 // client is a client of the workload whose requests and responses the run observes.
 type client struct {
 	*workload.Client
-	run *run
+	run   *run
+	index int
 }
 
 // Wake implements netsim.Node.
@@ -138,9 +139,9 @@ func (c client) Wake(now netsim.Clock, out *shell.Outbox) {
 	}
 	c.Client.Wake(now, out)
 	if c.IsFinished() {
-		c.run.finished++
+		c.run.finished |= netsim.Nodes(netsim.NodeID(c.index))
 	}
-	if c.run.finished == firstOperator && c.run.tier() != 0 { // nothing is left to check
+	if c.run.finished.Len() == firstOperator && c.run.tier() != 0 { // nothing is left to check
 		c.run.World.Stop()
 	}
 }

@@ -121,7 +121,7 @@ func (s Scenario) workloadShape(seed netsim.Seed) workload.Shape {
 	shape := workload.Shape{
 		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: s.phases().ChaosEnd,
 		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(seed), Consistency: s.Consistency,
-		Distant: s.Regions > 0, OnlyProbes: s.tier() == harness.Service,
+		Distant: s.Regions > 0, OnlyProbes: s.sendsOnlyProbes(seed),
 	}
 	for node := netsim.MaxNodes; node < s.Nodes; node++ {
 		shape.Hosts = append(shape.Hosts, s.hostOf(node))

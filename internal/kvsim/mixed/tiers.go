@@ -19,10 +19,19 @@ func (s Scenario) tier() harness.Tier {
 // hasServicePhase reports whether the minority stays broken long enough for the others to be probed.
 func (s Scenario) hasServicePhase() bool { return s.tier() == 0 || s.tier() == harness.Service }
 
+// sendsOnlyProbes reports whether a seed has the operations of a service run. In the other seeds of a scenario that names
+// no tier, clients continue their own sessions while the minority is broken.
+func (s Scenario) sendsOnlyProbes(seed netsim.Seed) bool {
+	return s.tier() == harness.Service || s.tier() == 0 && s.checkServiceContract() == nil && seed.Draw("probes")%2 == 0
+}
+
 // phases returns the phases of a run, unless modifiers extend them.
 func (s Scenario) phases() lab.Phases {
 	heals := outageEnd
-	if !s.hasServicePhase() && !slices.Contains(s.Modifiers, "stalls") { // stalls need the longer phase
+	switch {
+	case s.tier() == harness.Service:
+		heals = livenessProbes + workload.ProbePeriod + workload.LongTimeout
+	case !s.hasServicePhase() && !slices.Contains(s.Modifiers, "stalls"): // stalls need the longer phase
 		heals = briefOutageEnd
 	}
 	settled := heals + settleTime

@@ -33,15 +33,15 @@ func TestServiceContract(t *testing.T) {
 	const probe = "at 17s A-0 n2 write n0 add 1 within 4s id=A-0 aside"
 	for faults, admitted := range map[string]bool{
 		"at 2s for 8s crash n2,n3":            true,
-		"at 2s for 19s block n2,n3 -> n1":     true,
-		"at 2s for 19s slow-sync 500ms n1":    true,
-		"at 2s for 19s loss 2/3 n1 -> n2":     true,
-		"at 2s for 19s duplicate 1/2 all":     true,
-		"at 17s for 4s crash n1":              true,
+		"at 2s for 22s block n2,n3 -> n1":     true,
+		"at 2s for 22s slow-sync 500ms n1":    true,
+		"at 2s for 22s loss 2/3 n1 -> n2":     true,
+		"at 2s for 22s duplicate 1/2 all":     true,
+		"at 17s for 9s crash n1":              true,
 		"at 5s for 1s wipe n1":                true,
 		"at 2s for 10s crash n2":              false,
-		"at 2s for 19s block n2 -> n3":        false,
-		"at 2s for 19s loss 1/5 n1 -> n2":     false,
+		"at 2s for 22s block n2 -> n3":        false,
+		"at 2s for 22s loss 1/5 n1 -> n2":     false,
 		"at 9s for 1s skew 10s n2":            false,
 		"at 17s for 1s crash n1":              false,
 		"at 17s for 4s isolate n1 from n2,n3": false,
@@ -76,7 +76,7 @@ func TestProbes(t *testing.T) {
 		transaction + "at 5s B-0 n1 write n2 add 3 within 1s": 1,
 		transaction + "at 5s B-0 n1 write n1 add 3 within 1s": 0,
 	} {
-		s, c := threeNodes(t, "at 2s for 19s crash n1", operations, "service")
+		s, c := threeNodes(t, "at 2s for 22s crash n1", operations, "service")
 		if r := s.Replay(&c, lab.Options{}); r.Verdict != lab.Holds || shell.StatsOf(&r).MustSucceed != want {
 			t.Errorf("%q: got %d probes, want %d; %v", operations, shell.StatsOf(&r).MustSucceed, want, r.Failure)
 		}

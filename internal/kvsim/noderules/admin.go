@@ -74,7 +74,7 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 }
 
 var _ = define(harness.AdminRules, harness.Rule{
-	Name: "administration", Spec: 16, Scenario: "membership", At: harness.AtEnd, NeedsHonestDisk: true,
+	Name: "administration", Spec: 16, Scenario: "membership", At: harness.AtEnd,
 	Description: "Admin requests are linearizable: each response reports the log entry that decided its request, and " +
 		"each such entry belongs to one request that was not rejected.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
@@ -82,6 +82,8 @@ var _ = define(harness.AdminRules, harness.Rule{
 		var open []*harness.Call // the requests whose outcome is unknown
 		for _, f := range r.AdminCalls {
 			switch {
+			case r.Impact.DiskLied && f.Returned >= r.Impact.DiskLiedAt: // the log is recorded only up to the false sync
+				open = append(open, f)
 			case f.Index != 0:
 				if why := contradictionOf(f, log.DecisionAt(f.Index), reported[f.Index]); why != "" {
 					return adminFailure(f.Operation, r.DescribeAdminCall(r.NameOf(f), f)+", but "+why)

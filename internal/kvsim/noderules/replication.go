@@ -1,12 +1,14 @@
 package noderules
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -238,7 +240,7 @@ func withoutLaterSeals(c *view.Configuration, applied causal.Coverage) causal.Co
 var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "settled.values_are_equal", Spec: 7, At: harness.AtSettled, Severity: harness.SeverityMinor,
 	Description: "In a settled cluster, the replicas of a shard hold the same values, counters and sets, even after a " +
-		"false sync or a rollback. Values with a time to live count as absent.",
+		"false sync or a rollback. A value that expires may already be gone at some of them.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		for _, key := range r.Keys {
 			var first *harness.Server
@@ -247,8 +249,9 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 					continue
 				}
 				first = cmp.Or(first, s)
-				if one, other := lastingValue(first, key), lastingValue(s, key); one != other {
-					return fmt.Errorf("the replicas of %s differ: %s has %s, and %s has %s", key, r.Names[first.Index], one, r.Names[i], other)
+				if one, other := liveVersion(first, key), liveVersion(s, key); !haveSameValue(one, other) {
+					return fmt.Errorf("the replicas of %s differ: %s has %s, and %s has %s",
+						key, r.Names[first.Index], describeValue(one), r.Names[i], describeValue(other))
 				}
 			}
 		}
@@ -256,11 +259,29 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 	},
 })
 
-// lastingValue returns a server's value of a key, or a description of its absence if it has none or will expire it.
-func lastingValue(s *harness.Server, key string) string {
-	v := s.Machine.Lookup(key)
-	if v == nil || v.Deleted || v.Expires() != 0 {
-		return "no lasting value"
+// liveVersion returns a server's version of a key, or nil if it has no value.
+func liveVersion(s *harness.Server, key string) *store.Version {
+	if v := s.Machine.Lookup(key); v != nil && !v.Deleted {
+		return v
 	}
-	return string(v.Value)
+	return nil
+}
+
+// haveSameValue reports whether two results of liveVersion agree. Replicas do not expire a value at the same moment.
+func haveSameValue(a, b *store.Version) bool {
+	if a == nil || b == nil {
+		return a == b || cmp.Or(a, b).Expires() != 0
+	}
+	return bytes.Equal(a.Value, b.Value) && a.Expires() == b.Expires()
+}
+
+func describeValue(v *store.Version) string {
+	switch {
+	case v == nil:
+		return "no value"
+	case v.Expires() != 0:
+		return fmt.Sprintf("%s until %s", v.Value, v.Expires())
+	default:
+		return string(v.Value)
+	}
 }

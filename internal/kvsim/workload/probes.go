@@ -7,6 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
+// ProbePeriod is the time in which the generated probes are due.
+const ProbePeriod = 3 * netsim.Second
+
 // IsProbe reports whether an operation of plan must succeed while the nodes in s.Failing are broken. That depends only
 // on the plan.
 //
@@ -67,7 +70,7 @@ func (g *generator) addProbes() {
 	if !isContended && g.Below(2) == 0 {
 		g.reserveKeys()
 	}
-	for start := g.Probe; start+g.Round < g.Heals; start += g.Round / 2 {
+	for start := g.Probe; start+g.Round/4 <= g.Probe+ProbePeriod; start += g.Round / 2 {
 		for client := range Clients {
 			o := lab.Operation{Client: client, At: start + g.Between(0, g.Round/4), Timeout: LongTimeout}
 			for o.Node = int(g.Below(uint64(g.Nodes))); g.isFailing(o.Node); {
