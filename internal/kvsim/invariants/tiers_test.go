@@ -91,11 +91,12 @@ func TestSafetySkipsDisasters(t *testing.T) {
 func TestSafetySkipsRemoval(t *testing.T) {
 	for faults, want := range map[string]uint64{"at 1s kill n7\nat 10s kill n1,n4": 1, "at 1s kill n7": 0} {
 		capsule, err := parseCapsule("capsule 1\nscenario standard+administration+safety\nseed 1\nexpect holds\nfaults\n" + faults +
-			"\noperations\nat 12s G-0 n2 reshard 1 within 5s\nat 20s G-1 n2 remove n3 within 5s\n")
+			"\noperations\nat 20s G-1 n2 remove n3 within 5s\n")
 		if err != nil {
 			t.Fatal(err)
 		}
 		s := capsule.System.(scenarioSystem).Scenario
+		s.Shards = 1
 		s.Administration.LeastMembers = 1
 		result := NewRunner(s).Replay(&capsule.Case, lab.Options{})
 		if got := result.Tally.At("faults and removals outside the tier", 0); result.Verdict != lab.Holds || got != want {
