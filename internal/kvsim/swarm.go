@@ -27,7 +27,7 @@ var swarmMixedNames = []string{
 }
 
 // pickMixed returns a mixed scenario of a tier. In most of them, the clients have consistency settings, as the real ones
-// do. Outside the tier Service, a third have modifiers besides those with a mixedShare.
+// do. A third have modifiers besides those with a mixedShare.
 func pickMixed(seed uint64, tier harness.Tier) lab.System {
 	draw := netsim.Seed(seed).Stream("mixed")
 	name := swarmMixedNames[draw.Below(uint64(len(swarmMixedNames)))]
@@ -42,7 +42,11 @@ func pickMixed(seed uint64, tier harness.Tier) lab.System {
 	default:
 		parameters = append(parameters, "consistency="+string(workload.AllSettings))
 	}
-	if tier != harness.Service && draw.Below(3) == 0 {
+	switch {
+	case draw.Below(3) > 0:
+	case tier == harness.Service:
+		parameters = append(parameters, harness.LowDisks)
+	default:
 		parameters = append(parameters, pickModifiers(&draw)...)
 	}
 	for _, modifier := range mixed.Modifiers() {

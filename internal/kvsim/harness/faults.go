@@ -134,6 +134,9 @@ func memoryFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
+// LowDisks is the name of the modifier that sets Cluster.LowDisks.
+const LowDisks = "low-disks"
+
 // lowDiskFaults lowers the disk space at single nodes, and once at all nodes together; see Cluster.LowDisks.
 func lowDiskFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("low disks")

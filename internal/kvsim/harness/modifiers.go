@@ -112,7 +112,7 @@ var Modifiers = []Modifier{
 		s.ExtraFaults = append(s.ExtraFaults, partRemedyFaults)
 	}},
 	{AutoReplace, "the cluster replaces members that stay down; a spare joins late, and nodes die, or fail for long and return", enableAutoReplace},
-	{"low-disks", "disks run low on space, so that nodes accept deletions but no values; memory faults have this effect instead", func(s *Cluster) {
+	{LowDisks, "disks run low on space, so that nodes accept deletions but no values; memory faults have this effect instead", func(s *Cluster) {
 		s.LowDisks, s.ExtraFaults = true, append(s.ExtraFaults, lowDiskFaults)
 	}},
 	{Rollback, "a machine returns with an earlier image of its disk, and takes writes before it reaches its peers", func(s *Cluster) {

@@ -85,7 +85,7 @@ var modifiers = []Modifier{
 	clusterModifier("upgrade", 1),
 	clusterModifier("parts", 1),
 	clusterModifier(harness.AutoReplace, 2),
-	clusterModifier("low-disks", 1),
+	clusterModifier(harness.LowDisks, 1),
 	clusterModifier(harness.Rollback, 0),
 	clusterModifier(harness.Storm, 0).and(func(s *Scenario) {
 		s.Storm = harness.StormSettings{Begin: s.Workload.From}

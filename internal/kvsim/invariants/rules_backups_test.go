@@ -76,3 +76,11 @@ func postdateImport(t *testing.T, r *run) {
 	}
 	t.Fatal("no server has restored a backup")
 }
+
+var _ = injectDuringRun("restore.reaches_all_owners", func(r *run, o *harness.Observation) func() {
+	if !o.Before.AwaitsRestore() || r.Known.Newest.AwaitsRestore() {
+		return nil
+	}
+	backup := r.Backups[slices.IndexFunc(r.Backups, func(b []harness.Import) bool { return len(b) > 0 })]
+	return replace(&backup[0].Time, 1<<62)
+})

@@ -67,3 +67,12 @@ func skipRoundAfterDeath(r *run, o *harness.Observation) func() {
 		return replace(&a.Round, 0)
 	})(r, o)
 }
+
+var _ = injectDuringRun("removed.stays_out", func(r *run, o *harness.Observation) func() {
+	c := *r.Known.Newest
+	if r.Impact.Wipes > 0 || !c.HasEnded(o.Server.FormerLife) {
+		return nil
+	}
+	c.Members = nil
+	return undoAll(replace(&r.Known.Newest, &c), replace(&r.AdminCalls, nil))
+})

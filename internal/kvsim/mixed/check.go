@@ -1,6 +1,7 @@
 package mixed
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -43,7 +44,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		v = r.consultOracle()
 	}
 	if v == nil {
-		v = r.checkLiveness()
+		v = cmp.Or(r.checkLiveness(), r.checkIsolatedNodes())
 	}
 	if v == nil {
 		return nil

@@ -4,9 +4,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/impact"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // The rules for the final reads, and for the probes of a service run.
@@ -16,6 +21,11 @@ var (
 		Description: "every final read succeeds within 4 s; in a service run so does every probe at the core, once the core has been " +
 			"undisturbed for 5 s, although the other nodes stay broken",
 	}
+	minorityResponds = oracle.Rule{
+		Name: "liveness.minority_responds",
+		Description: "in a service run, a node that has been cut off for 5 s accepts a plain PUT of its own shard, and gives every " +
+			"other write of one key a definite response",
+	}
 	usesQuorum = oracle.Rule{
 		Name:        "liveness.default_uses_quorum",
 		Description: "under the default setting, a probe of a service run is a command if it writes, and is served by a node with a quorum if it reads",
@@ -23,7 +33,7 @@ var (
 )
 
 // Rules returns the correctness rules that are checked in every simulated run.
-func Rules() []oracle.Rule { return append(oracle.Rules(), liveness, usesQuorum) }
+func Rules() []oracle.Rule { return append(oracle.Rules(), liveness, minorityResponds, usesQuorum) }
 
 // callsByOperation returns the indexes of the calls of each operation in r.plan.
 func (r *run) callsByOperation() [][]int {
@@ -66,6 +76,46 @@ func (r *run) checkLiveness() *oracle.Violation {
 		}
 	}
 	return nil
+}
+
+// checkIsolatedNodes returns a violation if a node that is cut off from the core has left a write in doubt, or has
+// rejected one that needs no other node.
+func (r *run) checkIsolatedNodes() *oracle.Violation {
+	for i := range r.log.Calls {
+		call, a := &r.log.Calls[i], &r.log.Attempts[i]
+		request := r.plan[a.Operation].Request.(workload.Request)
+		isTrial := request.Once && request.Aside && len(call.Changes) == 1 && r.plan[a.Operation].Timeout >= workload.LongTimeout
+		if !isTrial || r.Tier() != harness.Service || !r.wasIsolated(a.Node, a.At-recoveryTime, netsim.Time(call.Returned)) {
+			continue
+		}
+		replicas, _ := r.Replicas(call.Changes[0].Key)
+		isPlainPut := !call.IsCommand() && call.Changes[0].Action == oracle.Put && a.Request.Copies == core.CopiesOne
+		problem := ""
+		switch {
+		case call.Status == oracle.Unknown:
+			problem = "has an unknown outcome"
+		case call.Status != oracle.OK && isPlainPut && slices.Contains(replicas, a.Node) && a.Response.Status != wire.StatusForming:
+			problem = "was rejected"
+		default:
+			continue
+		}
+		return &oracle.Violation{Rule: minorityResponds.Name, Call: i, Explanation: fmt.Sprintf(
+			"%s %s, although %s had been cut off for %v, and had no other fault", call.Name, problem, r.Names[a.Node], recoveryTime)}
+	}
+	return nil
+}
+
+// wasIsolated reports whether a node was cut off from the core throughout a period, and no node had a lesser fault.
+func (r *run) wasIsolated(node int, from, to netsim.Time) bool {
+	_, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to)
+	isolated, running := false, true
+	for f := range harness.PointersTo(r.faults) {
+		if impact.Overlaps(f, from, to) && f.Effect.Nodes.Has(r.hostOf(node)) {
+			isolated = true
+			running = running && f.Effect.Kind == netsim.Isolate && f.Effect.Peers != 0
+		}
+	}
+	return onlyOutages && isolated && running
 }
 
 // checkFallbacks returns a violation if a probe with the default setting did without a quorum.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -119,6 +120,28 @@ func TestEachTierRuns(t *testing.T) {
 		hasProbes, recovered := total.At("mixed operations that had to succeed", 0) > 20*seeds, total.At("recovered", 0) > 0
 		if total.At("tier "+contract.String(), 0) != seeds || hasProbes != (contract == harness.Service) || recovered != (contract == harness.Disaster) {
 			t.Errorf("%s: got the counts %v", s.ID, total)
+		}
+	}
+}
+
+// TestIsolatedNode checks that a node which is cut off must not leave a write in doubt, nor reject a plain PUT.
+func TestIsolatedNode(t *testing.T) {
+	const writes = `
+		at 17s F-0 n1 write n0 put 10000000000000 within 4s aside once
+		at 18s F-1 n1 write n1 add 1 within 4s id=F-1 aside once`
+	for faults, isChecked := range map[string]bool{"at 2s for 22s isolate n1 from n2,n3": true, "at 2s for 22s block n2,n3 -> n1": false} {
+		s, c := threeNodes(t, faults, writes, "service")
+		r, result := s.simulate(&c, lab.Options{})
+		if result.Verdict != lab.Holds {
+			t.Fatalf("%s: %v", faults, result.Failure)
+		}
+		for call, wrong := range []oracle.Status{oracle.Rejected, oracle.Unknown} {
+			right := r.log.Calls[call].Status
+			r.log.Calls[call].Status = wrong
+			if v := r.checkIsolatedNodes(); (v != nil) != isChecked {
+				t.Errorf("%s, call %d %s: got %+v", faults, call, wrong, v)
+			}
+			r.log.Calls[call].Status = right
 		}
 	}
 }

@@ -243,3 +243,18 @@ var _ = define(harness.MembersRules, harness.Rule{
 		return nil
 	},
 })
+
+var _ = define(harness.MembersRules, harness.Rule{
+	Name: "removed.stays_out", Spec: 12, Scenario: "membership", At: harness.AtNewIncarnation, NeedsHonestDisk: true,
+	Description: "A node that an operator has removed does not join again without an invitation.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s, c := o.Server, r.Known.Newest
+		address := r.Names[s.Index]
+		isInvited := slices.ContainsFunc(r.AdminCalls, func(f *harness.Call) bool { return f.Request.Op == wire.OpInvite && f.Member == address })
+		// A node with a new disk may have taken the address again, and been removed again.
+		if isInvited || c.MemberAt(address) >= 0 || c.WasEvicted(s.FormerLife) || !c.HasEnded(s.FormerLife) || r.Impact.Wipes > 0 {
+			return nil
+		}
+		return fmt.Errorf("%s was removed and not invited again, but has started over to join the cluster", address)
+	},
+})

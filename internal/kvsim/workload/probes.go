@@ -3,6 +3,7 @@ package workload
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -85,6 +86,29 @@ func (g *generator) addProbes() {
 			}
 		}
 	}
+	if g.Failing != 0 {
+		g.addWritesAtBrokenNodes()
+	}
+}
+
+// addWritesAtBrokenNodes lets the operator try single writes, plain ones and commands, outside the core. It spares any
+// reserved keys.
+func (g *generator) addWritesAtBrokenNodes() {
+	keys := Keys()[1:]
+	if len(g.keys) < len(Keys()) {
+		keys = slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(g.keys, key) })
+	}
+	g.conditions = g.drawPercentage(20)
+	g.resets = g.drawPercentage(60)
+	for at := g.Probe; at < g.Probe+ProbePeriod; at += g.Round / 2 {
+		o := lab.Operation{Client: Clients, At: at, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}
+		for !g.isFailing(o.Node) {
+			o.Node = (o.Node + 1) % g.Nodes
+		}
+		name := g.nextName(Clients)
+		change := g.drawChange(pick(g, keys...), name, false)
+		g.add(o, Request{Kind: Write, Changes: []oracle.Change{change}, ID: pick(g, "", AutoID, name), Aside: true, Once: true})
+	}
 }
 
 // reserveKeys leaves a few keys to the probes, so that they can be transactions. It drops the earlier writes of these keys.
@@ -119,13 +143,13 @@ func (g *generator) isolate(o *lab.Operation) {
 	o.Request = r
 }
 
-// withoutFalseProbes removes the operations from s.Probe on that need not succeed. They would keep the clients waiting.
-// It starts with the atomic ones, since the others may be probes without them.
+// withoutFalseProbes removes the clients' operations from s.Probe on that need not succeed, since they would keep
+// them waiting. It starts with the atomic ones, since the others may be probes without them.
 func (s Shape) withoutFalseProbes(plan []lab.Operation) []lab.Operation {
 	for _, onlyAtomic := range []bool{true, false} {
 		for i := len(plan) - 1; i >= 0; i-- {
 			r := plan[i].Request.(Request)
-			if plan[i].At >= s.Probe && (r.isAtomic() || !onlyAtomic) && !s.IsProbe(plan, i) {
+			if plan[i].At >= s.Probe && plan[i].Client < Clients && (r.isAtomic() || !onlyAtomic) && !s.IsProbe(plan, i) {
 				plan = slices.Delete(plan, i, i+1)
 			}
 		}

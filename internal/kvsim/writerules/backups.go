@@ -2,9 +2,11 @@ package writerules
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -55,13 +57,8 @@ var _ = define(harness.BackupsRules, harness.Rule{
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		for i := range r.Servers {
 			if len(r.BackupOf(i)) > 0 && HasRestored(r, i) {
-				for imported := range harness.PointersTo(r.BackupOf(i)) {
-					if imported.IsIdempotencyRecord() {
-						continue
-					}
-					if err := checkImportIsPresent(r, imported); err != nil {
-						return err
-					}
+				if err := checkImportsArePresent(r, i); err != nil {
+					return err
 				}
 			}
 		}
@@ -102,4 +99,38 @@ func describeVersionAndTime(v *store.Version) string {
 		return "nothing"
 	}
 	return fmt.Sprintf("%s with timestamp %s", v.Dot, v.Clock())
+}
+
+var _ = define(harness.BackupsRules, harness.Rule{
+	Name: "restore.reaches_all_owners", Spec: 27, Scenario: "standard+snapshot", At: harness.AtNewestConfig, NeedsHonestDisk: true,
+	Description: "When a cluster that starts from a snapshot begins to serve, all owners have each restored key. This is " +
+		"checked if no member has been lost, and the owners are not changing.",
+	Only: func(s *harness.Cluster) bool { return s.RestoresSnapshot && !s.RestoresParts },
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		c := r.Known.Newest
+		isChanging := slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving })
+		isWiped := slices.ContainsFunc(r.Servers, (*harness.Server).IsWiped)
+		if !o.Before.AwaitsRestore() || c.AwaitsRestore() || isChanging || isWiped || len(c.Ended) > 0 || r.Impact.Wipes > 0 {
+			return nil
+		}
+		for i := range r.Cluster.NumInitialMembers() {
+			if err := checkImportsArePresent(r, i); err != nil {
+				return fmt.Errorf("the restore has ended too early: %w", err)
+			}
+		}
+		return nil
+	},
+})
+
+// checkImportsArePresent calls checkImportIsPresent for each client's key in the backup of a server.
+func checkImportsArePresent(r *harness.Run, server int) error {
+	for imported := range harness.PointersTo(r.BackupOf(server)) {
+		if imported.IsIdempotencyRecord() {
+			continue
+		}
+		if err := checkImportIsPresent(r, imported); err != nil {
+			return err
+		}
+	}
+	return nil
 }
