@@ -15,7 +15,7 @@ import (
 
 // observeCauses records the causes of exemptions that a server's latest step shows.
 func (r *Run) observeCauses(s *Server) {
-	if s.Adopted != nil && slices.Contains(r.Output.Probes, core.ProbeExpired) && s.HearsFromNoPeer() {
+	if s.Adopted != nil && slices.Contains(r.Output.Probes, core.ProbeExpired) {
 		r.recordEarlyExpiries(s)
 	}
 	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
@@ -59,8 +59,21 @@ func (r *Run) RightTime() int64 {
 	return (netsim.DefaultEpoch + int64(r.World.Now())) / int64(milli)
 }
 
-// recordEarlyExpiries records the writes that a server has expired before their time.
+// recordEarlyExpiries records the writes that a server has expired before their time, because it followed its own clock
+// while it was cut off. Its hybrid clock keeps the time of such an expiry, which then applies to writes that arrive later.
 func (r *Run) recordEarlyExpiries(s *Server) {
+	reached := int64(0)
+	if s.HearsFromNoPeer() {
+		reached = s.Input.Wall
+	}
+	for _, e := range r.Impact.Early {
+		if e.Server == s.ID() {
+			reached = max(reached, e.Due)
+		}
+	}
+	if reached <= r.RightTime() {
+		return
+	}
 	for _, key := range r.Keys {
 		v := s.Machine.Lookup(key)
 		if v == nil || !v.Deleted || v.TTL == 0 {
@@ -68,7 +81,7 @@ func (r *Run) recordEarlyExpiries(s *Server) {
 		}
 		at := v.Expires().Millis()
 		e := EarlyExpiry{key, v.Dot, s.ID(), at}
-		if r.RightTime() < at && at <= s.Input.Wall && !slices.Contains(r.Impact.Early, e) {
+		if r.RightTime() < at && at <= reached && !slices.Contains(r.Impact.Early, e) {
 			r.Impact.Early = append(r.Impact.Early, e)
 		}
 	}

@@ -90,11 +90,12 @@ func (r *run) checkIsolatedNodes() *oracle.Violation {
 		}
 		replicas, _ := r.Replicas(call.Changes[0].Key)
 		isPlainPut := !call.IsCommand() && call.Changes[0].Action == oracle.Put && a.Request.Copies == core.CopiesOne
+		isOwner := slices.Contains(replicas, a.Node) && len(r.Losses) == 0 // with a new disk, it may not know that yet
 		problem := ""
 		switch {
 		case call.Status == oracle.Unknown:
 			problem = "has an unknown outcome"
-		case call.Status != oracle.OK && isPlainPut && slices.Contains(replicas, a.Node) && a.Response.Status != wire.StatusForming:
+		case call.Status != oracle.OK && isPlainPut && isOwner && a.Response.Status != wire.StatusForming:
 			problem = "was rejected"
 		default:
 			continue
