@@ -98,6 +98,9 @@ func (c *clockTracker) agreeOnMedianTime() {
 		}
 	}
 	c.spare = known
+	if c.confirmed && len(known) == 1 {
+		return // the notice came from a member that is down, and the local clock cannot confirm its own jump
+	}
 	if others := known[1:]; !c.confirmed && len(others) > 0 { // prefer the earlier time: timestamps cannot be taken back
 		slices.Sort(others)
 		c.agreed = min(c.agreed, others[(len(others)-1)/2])
