@@ -11,7 +11,7 @@ func enableRareBranches(s *Cluster) { s.TakesRareBranches = true }
 //
 // netsim.Outbox.Buggify chooses the sites of a run, but fires at every fourth call. A machine that asks in each step
 // would then make no progress. So a site pauses after it has fired, for up to 0.1, 0.4, 1.6 or 6.4 s, depending on the
-// run.
+// run. No site fires during an undisturbed rolling restart, whose guarantees do not cover a needless election.
 func (r *Run) rareBranchHook(node netsim.NodeID) func(site string) bool {
 	if !r.Cluster.TakesRareBranches {
 		return nil
@@ -19,7 +19,7 @@ func (r *Run) rareBranchHook(node netsim.NodeID) func(site string) bool {
 	pausedUntil := make(map[string]netsim.Time)
 	return func(site string) bool {
 		now := r.World.Now()
-		if now < pausedUntil[site] || !r.Outbox.Buggify(site) {
+		if r.Rolling.Orderly || now < pausedUntil[site] || !r.Outbox.Buggify(site) {
 			return false
 		}
 		longest := 100 * milli << (2 * (r.Seed.Draw("pace of "+site) % 4))

@@ -28,5 +28,6 @@ func (w swarmSystem) Review(seeds uint64, t lab.Tally) lab.Review {
 	if len(w.always) > 0 {
 		promised = (&Scenario{Cluster: harness.Cluster{Modifiers: w.always}}).requiredPairs()
 	}
-	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), harness.ReviewExemptions(seeds, t), reviewEffort(w.Name(), seeds, t)}
+	effort := reviewEffort(w.Name(), seeds-t.At(forcedRunsCounter, 0), t)
+	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), harness.ReviewExemptions(seeds, t), effort}
 }

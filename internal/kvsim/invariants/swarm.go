@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -197,8 +198,11 @@ func (w swarmSystem) With(judge string) (lab.System, error) {
 // Judge implements lab.OptionalChecker.
 func (w swarmSystem) Judge() string { return w.judge }
 
-// mixedRunsCounter is the row of a tally that counts the seeds that ran a swarm's substitute.
-const mixedRunsCounter = "mixed runs"
+// Rows of a tally that count the seeds of a swarm.
+const (
+	mixedRunsCounter  = "mixed runs"              // ran its substitute
+	forcedRunsCounter = "runs with rare branches" // ran a mix whose effort does not count
+)
 
 // swarmRunner runs each seed in the scenario that the seed selects.
 type swarmRunner struct{ swarmSystem }
@@ -207,8 +211,11 @@ type swarmRunner struct{ swarmSystem }
 func (r swarmRunner) Run(seed uint64) lab.Result {
 	system := r.Of(seed)
 	result := system.Runner().Run(seed)
-	if !ChecksInvariants(system) {
+	if mix, isMix := system.(scenarioSystem); !isMix {
 		result.Tally.Count(mixedRunsCounter, 1)
+	} else if mix.TakesRareBranches { // they cause work on purpose
+		maps.DeleteFunc(result.Tally, func(row string, _ []uint64) bool { return strings.HasPrefix(row, harness.EffortPrefix) })
+		result.Tally.Count(forcedRunsCounter, 1)
 	}
 	return result
 }
