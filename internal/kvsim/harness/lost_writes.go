@@ -110,8 +110,9 @@ func (r *Run) HasLostWriteOf(request core.RequestID, response *shell.Response, a
 	before, after := r.CallOf(request).Need, causal.Context{}
 	_, _, _ = r.Known.Tokens.Merge(&after, string(response.Token), nil, nil) // a node has issued it
 	for _, last := range after.Vector {
+		of := r.Known.Replica(last.Replica) // nil if a false sync has undone its assignment
 		for dot, w := range r.Known.WritesOf(last.Replica, before.Vector.Get(last.Replica)) {
-			if dot.Seq <= last.Seq && among(r.Known.Replica(dot.Replica)) && (w.WasDestroyed || r.Known.IsWriteLost(dot)) {
+			if dot.Seq <= last.Seq && of != nil && among(of) && (w.WasDestroyed || r.Known.IsWriteLost(dot)) {
 				return true
 			}
 		}

@@ -108,14 +108,14 @@ func (r *run) consultOracle() *oracle.Violation {
 }
 
 // endOfGuarantees returns when the faults first broke an assumption of the guarantees: a crash exposed a false sync, or
-// a retry came after a wrong clock had expired its idempotency record.
+// a retry came after a wrong clock had expired its idempotency record, or a disaster had destroyed it.
 func (r *run) endOfGuarantees() oracle.Time {
 	end := oracle.Time(math.MaxInt64)
 	if r.Impact.DiskLied {
 		end = r.Impact.DiskLiedAt.Duration()
 	}
 	for call := range harness.PointersTo(r.log.Calls) {
-		if r.mayHaveOutlivedRecord(call) {
+		if r.mayHaveOutlivedRecord(call) || r.repeatsDestroyedCommand(call) {
 			end = min(end, call.Invoked)
 		}
 	}

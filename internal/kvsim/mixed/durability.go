@@ -54,6 +54,23 @@ func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *ora
 	})
 }
 
+// repeatsDestroyedCommand reports whether call has the idempotency key of a completed command, and may have run again
+// because most disks of that command's shard were destroyed since. The oracle allows that only for unknown outcomes.
+func (r *run) repeatsDestroyedCommand(call *oracle.Call) bool {
+	if call.ID == "" || call.Replayed || call.Status == oracle.Rejected {
+		return false
+	}
+	at := slices.IndexFunc(r.log.Calls, func(c oracle.Call) bool { return c.ID == call.ID && c.Status.Definite() && c.Returned < call.Invoked })
+	for n := 0; at >= 0 && n < len(r.Losses); n++ {
+		first, lost := &r.log.Calls[at], r.Losses[n].At
+		isBetween := first.Invoked <= lost.Duration() && lost.Duration() <= call.Returned
+		if isBetween && destroysLogMajority(r.layoutAt(lost-1).Configuration, r.Losses[:n+1], first) {
+			return true
+		}
+	}
+	return false
+}
+
 func writesToSlots(call *oracle.Call, slots *shard.Set) bool {
 	return slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return slots.Has(shard.SlotOf(c.Key)) })
 }
