@@ -32,7 +32,7 @@ func (r *run) lostAt(i int) netsim.Time {
 		gone = append(gone, l.Life)
 		losesLog, losesPlain := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call), plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
 		if (losesLog || losesPlain) && (!call.Status.Definite() || r.HasLostWriteOf(r.log.Attempts[i].Request.ID, r.log.Attempts[i].Response, func(of *harness.ReplicaRecord) bool {
-			return losesLog && of.Log != nil || losesPlain && slices.Contains(gone, of.Life)
+			return losesLog || losesPlain && slices.Contains(gone, of.Life) // the writer may have handed its slots over
 		})) {
 			return max(l.At, invoked)
 		}
