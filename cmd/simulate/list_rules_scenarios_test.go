@@ -79,7 +79,7 @@ func TestFormerExemptionNames(t *testing.T) {
 // TestReviewOfParts checks that a swarm's tables are the same for one sweep as for two merged parts.
 func TestReviewOfParts(t *testing.T) {
 	tier.Slow(t)
-	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,exemptions,effort"
+	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..24"}, "--show=pairs,exemptions,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
 	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  [a-z-]+: [a-z ,-]+ \d`, ` messages per operation: Batch`)
 	for i := range 2 {

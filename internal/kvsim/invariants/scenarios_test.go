@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -60,6 +61,8 @@ func TestNamesOfMixes(t *testing.T) {
 func TestModifiersCombine(t *testing.T) {
 	tier.Long(t)
 	all := "standard"
+	// The tier safety adds no fault; see TestSafetySkipsDisasters.
+	modifiers := slices.DeleteFunc(Modifiers(), func(m Modifier) bool { return m.Name == harness.Safety.String() })
 	for i, first := range modifiers {
 		all += "+" + first.Name
 		runner, digests := NewRunner(scenarioNamed("standard+"+first.Name)), map[uint64]uint64{}
