@@ -143,7 +143,8 @@ func newScenariosCommand() *cobra.Command {
 		Short: "List the scenarios and modifiers, or describe one scenario",
 		Long: `scenarios lists each scenario with the number of seeds that "make seeds" runs, its purpose, and the
 base scenario and modifiers that it is built from. It then lists the modifiers. To add modifiers to
-any scenario, join the names with "+".
+any scenario, join the names with "+". The modifiers safety, service and disaster select the tier
+of a run: the faults that it may have, and what the store owes under them.
 
 Given a NAME, it prints that scenario's phases, its fault kinds, and the coverage probes that a
 sweep must reach.`,
@@ -153,7 +154,7 @@ sweep must reach.`,
 			if len(args) == 1 {
 				return describeScenario(c, args[0])
 			}
-			rows, modifiers := kvsim.Rows(), invariants.Modifiers()
+			rows, modifiers := kvsim.Rows(), kvsim.Modifiers()
 			return printJSONOrText(c, map[string]any{"scenarios": rows, "additions": modifiers}, func(w io.Writer) {
 				if seeds {
 					fmt.Fprintln(w, invariants.SwarmName, invariants.SwarmSeeds)

@@ -200,7 +200,7 @@ func keys(t *testing.T, text string) []string {
 
 func TestRunJSON(t *testing.T) {
 	stdout, _, code := start(t, binary, "run", "--seed", "5", "--json")
-	want := []string{"digest", "events", "operations", "scenario", "seed", "verdict", "virtual_seconds"}
+	want := []string{"digest", "events", "operations", "scenario", "seed", "tier", "verdict", "virtual_seconds"}
 	if got := keys(t, stdout); code != command.ExitHolds || !slices.Equal(got, want) {
 		t.Errorf("exit code %d, members %v, want %v", code, got, want)
 	}

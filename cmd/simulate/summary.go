@@ -16,7 +16,7 @@ import (
 // tiers describes the kinds of runs. Each run counts itself in the tally row "tier NAME".
 var tiers = []struct{ name, faults, checks string }{
 	{"safety", "with faults that the store is built to tolerate", "every guarantee must hold throughout, and afterwards all replicas must agree"},
-	{"service", "in which some nodes stay broken", "the other nodes must serve requests"},
+	{"service", "in which a minority of the nodes may stay broken", "the other nodes must serve requests in time"},
 	{"disaster", "with lost majorities or lying disks", "after the remedy in the manual, the cluster must serve again"},
 }
 
@@ -90,7 +90,7 @@ func (f *sweepStats) Lines() string {
 		fmt.Fprintf(b, "               %s waited for an earlier write, %s read from another replica, %s were forwarded to another node\n",
 			share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	}
-	if s.Mixed > 0 {
+	if s.MustSucceed > 0 {
 		fmt.Fprintf(b, "  liveness     %s of %s mixed operations had to succeed\n", formatPercent(s.MustSucceed, s.Mixed), words.Grouped(s.Mixed))
 	}
 	if s.Admin > 0 {

@@ -72,6 +72,20 @@ func Find(name string) (lab.System, error) {
 	return s.System(), nil
 }
 
+// Modifiers describes the modifiers of the plain workload, and then those that only the mixed scenarios take.
+func Modifiers() []invariants.Modifier {
+	all := invariants.Modifiers()
+	for _, m := range harness.Modifiers {
+		if m.Name == harness.Service.String() {
+			all = append(all, invariants.Modifier{Name: m.Name, Says: m.Description})
+		}
+	}
+	return append(all, invariants.Modifier{
+		Name: mixed.RareRequests,
+		Says: "authenticated clients, exhausted budgets of idempotency records, and decisions that expire; only for the mixed scenarios",
+	})
+}
+
 // ParseCapsule parses the capsule of a scenario. docs/simulator/reference.md describes the format.
 func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
 

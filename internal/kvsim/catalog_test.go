@@ -88,7 +88,7 @@ func TestSwarmNamesTiers(t *testing.T) {
 func TestInvalidTiers(t *testing.T) {
 	for name, want := range map[string]string{
 		"standard+service":         "only the mixed scenarios have the tier service",
-		"swarm+turns+service":      "only the mixed scenarios have the tier service",
+		"swarm+turns+service":      "use mixed+service+turns",
 		"standard+safety+disaster": "a run has one tier",
 		"mixed+service+safety":     "a run has one tier",
 		"swarm+safety+disaster":    "a run has one tier",

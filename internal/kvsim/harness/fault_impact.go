@@ -18,7 +18,7 @@ type faultImpact struct {
 	Expelled     bool // a removed member ended without a handover, for a valid cause
 
 	tier    Tier
-	skipped uint64               // faults and removals that the tier did not admit
+	skipped []string             // describes the faults and removals that the tier did not admit
 	hit     netsim.NodeSet       // the servers that have lost a disk, or are about to
 	doomed  []view.IncarnationID // their incarnations at that time
 	// MayNeedRecovery is set by a loss after which the guarantees do not promise that the cluster continues.

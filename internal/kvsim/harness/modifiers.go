@@ -123,7 +123,7 @@ var Modifiers = []Modifier{
 	{OwnClocks, "each process has a monotonic clock with its own origin and a rate error of up to 1/1000", enableOwnClocks},
 	{RareBranches, "nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more", enableRareBranches},
 	{Safety.String(), "the tier of the run: losses that the guarantees do not cover are skipped, and all checks apply", func(s *Cluster) { s.Tier = Safety }},
-	{Disaster.String(), "the tier of the run: most disks of a shard or of the cluster are lost, and the operator may have to recover it", enableDisaster},
+	{Disaster.String(), "the tier of the run, which admits every fault and adds the loss of many disks; the operator may have to recover the cluster", enableDisaster},
 	{Service.String(), "the tier of the run: a minority stays broken, and the other nodes must serve; only for the mixed scenarios", func(s *Cluster) { s.Tier = Service }},
 }
 

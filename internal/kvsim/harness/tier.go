@@ -3,7 +3,9 @@ package harness
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -86,6 +88,11 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 		needs = Disaster
 	}
 	if !r.enterTier(needs) {
+		why := "it would disturb the core, or is a fault that the other nodes may not have"
+		if needs == Disaster {
+			why = "the guarantees do not cover it"
+		}
+		r.recordSkipped(`"`+strings.TrimSpace(netsim.Schedule{f}.Format(r.Names))+`"`, why)
 		return false
 	}
 	if destroys {
@@ -101,6 +108,7 @@ func (r *Run) admitRemoval(server int) bool {
 		return true
 	}
 	if !r.enterTier(Disaster) {
+		r.recordSkipped("the removal of "+r.Names[server]+" at "+FormatSeconds(r.World.Now()), "the cluster still needs that member")
 		return false
 	}
 	r.recordDoomed(0, outcome)
@@ -110,20 +118,50 @@ func (r *Run) admitRemoval(server int) bool {
 // enterTier reports whether the run may do something that only the given tier and later ones admit.
 func (r *Run) enterTier(t Tier) bool {
 	if t > r.Tier() && r.Cluster.Tier != 0 {
-		r.Impact.skipped++
 		return false
 	}
 	r.Impact.tier = max(r.Impact.tier, t)
 	return true
 }
 
+func (r *Run) recordSkipped(what, why string) {
+	r.Impact.skipped = append(r.Impact.skipped, "skipped "+what+": "+why)
+}
+
 // ReportTier adds the tier of a finished run, and the operator's remedy, to its result.
 func (r *Run) ReportTier(result *lab.Result) {
+	result.Tier = append([]string{r.describeTier()}, r.Impact.skipped...)
 	result.Tally.Count("tier "+r.Tier().String(), 1)
-	if r.Impact.skipped > 0 {
-		result.Tally.Count("faults and removals outside the tier", r.Impact.skipped)
+	if len(r.Impact.skipped) > 0 {
+		result.Tally.Count("faults and removals outside the tier", uint64(len(r.Impact.skipped)))
 	}
-	if result.Ruin = r.Impact.Abandoned; result.Ruin != "" {
-		result.Tally.Count("recovered", 1)
+	if r.Impact.Abandoned == "" {
+		return
 	}
+	result.Tally.Count("recovered", 1)
+	result.Ruin = r.Impact.Abandoned
+	if result.Verdict == lab.Holds {
+		result.Ruin += "; the new cluster served the recovered values and committed writes"
+	}
+}
+
+// describeTier returns the name of the run's tier, and the nodes outside the core of a service run.
+func (r *Run) describeTier() string {
+	text := r.Tier().String()
+	if r.Cluster.Tier == 0 {
+		text += ", judging by the faults"
+	}
+	if r.Tier() != Service {
+		return text
+	}
+	var broken []string
+	for i, name := range r.Names[:len(r.Servers)] {
+		if r.Service.Broken.Has(r.hostOf(i)) {
+			broken = append(broken, name)
+		}
+	}
+	if broken == nil {
+		return text + ": all nodes must serve"
+	}
+	return text + ": all nodes but " + words.List(broken) + " must serve"
 }

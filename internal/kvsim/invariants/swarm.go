@@ -52,8 +52,9 @@ func Swarm(always []string, substitute func(seed uint64, tier harness.Tier) lab.
 	if err != nil {
 		return nil, fmt.Errorf("kvsim: %w", err)
 	}
-	if at := slices.Index(always, tier.String()); tier != 0 && (tier != harness.Service || len(always) == 1) {
-		always = slices.Delete(slices.Clone(always), at, at+1)
+	always = slices.DeleteFunc(slices.Clone(always), func(name string) bool { return tier != 0 && name == tier.String() })
+	if tier == harness.Service && len(always) > 0 {
+		return nil, fmt.Errorf("kvsim: with modifiers, the swarm runs only the plain workload, which has no tier service; use mixed+service+%s", always[0])
 	}
 	w, err := newSwarm(always)
 	w.tier = tier
@@ -160,6 +161,9 @@ func (w swarmSystem) Name() string {
 
 // String describes the swarm in one line.
 func (w swarmSystem) String() string {
+	if w.tier == harness.Service {
+		return w.Name() + ": each seed picks a cluster, a mixed workload and faults at random"
+	}
 	return fmt.Sprintf("%s: each seed picks a cluster, a workload and faults at random (from %s and %s)", w.Name(),
 		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "modifier"))
 }

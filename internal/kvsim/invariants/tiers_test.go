@@ -81,6 +81,9 @@ func TestSafetySkipsDisasters(t *testing.T) {
 		r := NewRunner(scenarioNamed("standard+safety"))
 		result := runWithOnly(t, r, test.faults)
 		skipped := slices.ContainsFunc(result.Faults, func(f netsim.FaultReport) bool { return f.Effect.Kind == 0 })
+		if isReported := len(result.Tier) > 1 && strings.HasPrefix(result.Tier[1], `skipped "at `); isReported != skipped {
+			t.Errorf("%s: the result describes its tier as %q", test.faults, result.Tier)
+		}
 		if skipped != (test.tier == harness.Disaster) || r.run.Tier() != harness.Safety || r.run.Impact.MayNeedRecovery || result.Ruin != "" {
 			t.Errorf("%s: skipped a fault: %t; tier %s; damage %q", test.faults, skipped, r.run.Tier(), result.Ruin)
 		}

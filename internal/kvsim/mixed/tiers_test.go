@@ -53,6 +53,9 @@ func TestServiceContract(t *testing.T) {
 		if began := r.Faults[0].Effect.Kind != 0; began != admitted || r.Verdict != lab.Holds || shell.StatsOf(&r).MustSucceed != 1 {
 			t.Errorf("%s in a service run: began: %t; %v; %d probes", faults, began, r.Failure, shell.StatsOf(&r).MustSucceed)
 		}
+		if want := "service: all nodes but n1 must serve"; r.Tier[0] != want {
+			t.Errorf("%s: got the tier %q, want %q", faults, r.Tier, want)
+		}
 		s, c = threeNodes(t, faults, probe)
 		r = s.Replay(&c, lab.Options{})
 		if r.Faults[0].Effect.Kind == 0 || r.Verdict != lab.Holds || (shell.StatsOf(&r).MustSucceed == 1) != admitted {

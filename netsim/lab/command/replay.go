@@ -114,7 +114,7 @@ func describeReplay(c *commandState, capsule *lab.Capsule, j *replayJSON, r *lab
 		writeTrace(&b, r.Story)
 	}
 	describeUnrecoverable(&b, r)
-	describeExemptions(&b, r)
+	describeContract(&b, r)
 	if j.Differs == "" {
 		fmt.Fprintf(&b, "  %s, digest %s\n", inGreen("as expected"), j.Digest)
 		if capsule.IsFromOtherRelease() {

@@ -62,7 +62,7 @@ func (c *commandState) describeRun(b *strings.Builder, r *lab.Result) {
 		names[i] = fmt.Sprintf("%s %s", p.Name, words.Grouped(p.Count))
 	}
 	fmt.Fprintf(b, "  probes       %s\n", textOrNone(strings.Join(names, " · ")))
-	describeExemptions(b, r)
+	describeContract(b, r)
 	fmt.Fprintf(b, "  events       %s in %v of virtual time\n", words.Grouped(r.Events), r.Virtual.Duration().Round(time.Millisecond))
 	fmt.Fprintf(b, "  digest       %016x\n", r.Digest)
 }
@@ -171,14 +171,17 @@ func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	}
 }
 
-// describeExemptions prints the checks that were waived in a run because an injected fault makes their violation
-// legitimate.
-func describeExemptions(b *strings.Builder, r *lab.Result) {
-	head := "exemptions"
-	for _, line := range r.Excused {
-		fmt.Fprintf(b, "  %-12s %s\n", head, line)
-		head = ""
+// describeContract prints the tier of a run, and the checks that were waived because an injected fault makes their
+// violation legitimate.
+func describeContract(b *strings.Builder, r *lab.Result) {
+	list := func(head string, lines []string) {
+		for _, line := range lines {
+			fmt.Fprintf(b, "  %-12s %s\n", head, line)
+			head = ""
+		}
 	}
+	list("tier", r.Tier)
+	list("exemptions", r.Excused)
 }
 
 func describeFailure(b *strings.Builder, c *commandState, r *lab.Result) {
@@ -328,13 +331,14 @@ type runJSON struct {
 	Failure        string   `json:"failure,omitempty"`
 	Ruin           string   `json:"ruin,omitempty"` // damage that exceeds the system's fault tolerance
 	Excused        []string `json:"excused,omitempty"`
+	Tier           []string `json:"tier,omitempty"`
 }
 
 func newRunJSON(r *lab.Result) runJSON {
 	j := runJSON{
 		Seed: r.Seed, Scenario: r.Scenario, Verdict: r.Verdict.String(), Digest: fmt.Sprintf("%016x", r.Digest),
 		Events: r.Events, Operations: r.Operations, VirtualSeconds: float64(r.Virtual) / float64(netsim.Second), Ruin: r.Ruin,
-		Excused: r.Excused,
+		Excused: r.Excused, Tier: r.Tier,
 	}
 	if r.Failure != nil {
 		j.Failure = r.Failure.Name + ": " + r.Failure.Explanation
