@@ -179,7 +179,7 @@ func expectRun(t *testing.T, c *lab.Capsule, rule string) {
 func TestShrinkTriggeredFault(t *testing.T) {
 	tier.Long(t)
 	s := Standard()
-	faults, err := netsim.ParseSchedule(`when 2nd lww.concurrent_loser_dropped at n4..n6 then after 20s kill n1,met
+	faults, err := netsim.ParseSchedule(`when 2nd lww.concurrent_loser_dropped at n1..n6 then after 20s kill n4,met
 		when what.never.happens then pause met for 1s`, s.nodeNames())
 	if err != nil {
 		t.Fatal(err)
