@@ -126,7 +126,7 @@ func (l *Log) filterHeartbeat(m *pb.Message) StepResult {
 }
 
 // conflictsWithCommittedEntry reports whether the leader has a different entry at an index that this node has
-// committed, or that a leader knew it to have. That is the entry before those of the message, or one of them.
+// committed, or that a leader knew it to have. It compares the message's entries and their predecessor.
 func (l *Log) conflictsWithCommittedEntry(m *pb.Message) bool {
 	conflicts := func(index, term uint64) bool {
 		if index > max(l.storage.hard.GetCommit(), l.heartbeatCommit) {

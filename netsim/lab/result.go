@@ -157,8 +157,8 @@ type Result struct {
 	// Excused lists the checks that were waived in this run because an injected fault justifies it. Each line names the
 	// rule and the fault.
 	Excused []string
-	// Tier is for a system whose runs have different contracts. Its first line describes that of this run, and the others
-	// what the run has skipped to keep it.
+	// Tier is for a system whose runs have different contracts. Its first line describes this run's contract, and
+	// the others list the skipped faults.
 	Tier []string
 }
 

@@ -19,7 +19,7 @@ const (
 )
 
 // runNewCluster starts a cluster whose first node has the recovered entries, and returns an error unless it serves
-// them. It has three nodes in each of one or two shards, whatever the size of the old one.
+// them. It has three nodes in each of one or two shards, regardless of the old cluster's size.
 func runNewCluster(old *harness.Run, entries []core.BackupEntry) error {
 	const milli = netsim.Millisecond
 	shards := 1 + int(old.Seed.Draw("recovered shards")%2)

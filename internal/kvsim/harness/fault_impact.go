@@ -23,7 +23,7 @@ type faultImpact struct {
 	doomed  []view.IncarnationID // their incarnations at that time
 	// MayNeedRecovery is set by a loss after which the guarantees do not promise that the cluster continues.
 	MayNeedRecovery bool
-	// Abandoned says why the operator has given the cluster up. If it is "", all final checks apply.
+	// Abandoned is the operator's reason to abandon the cluster. If it is "", all final checks apply.
 	Abandoned string
 
 	Reports    []netsim.FaultReport // cached reports of the run's faults

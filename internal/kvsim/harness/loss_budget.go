@@ -12,12 +12,12 @@ import (
 // This file decides, before a disk or a member is lost, whether the guarantees cover that loss (SPEC §28). It may be too
 // cautious: a safety run then skips one fault.
 
-// lossOutcome is what the guarantees say about a loss.
+// lossOutcome classifies a loss by the guarantees that still hold.
 type lossOutcome uint8
 
 const (
 	survivable      lossOutcome = iota // all guarantees hold, though plain writes can be lost with their only copies
-	losesCommands                      // a shard loses most of its disks, and the cluster must continue with what is left
+	losesCommands                      // a shard loses most of its disks, and the cluster must continue with the remaining ones
 	mayNeedRecovery                    // the cluster may be unable to continue
 )
 
@@ -34,7 +34,7 @@ func (r *Run) assessFault(f *netsim.Fault) lossOutcome {
 	first := r.Servers[bits.TrailingZeros64(uint64(f.Nodes))]
 	switch alone := f.Nodes.Len() == 1; {
 	case alone && f.Kind == netsim.Replace && r.isOrderlyReplacement(first):
-		return survivable // the cluster has said so, by reporting that it is ready
+		return survivable // the cluster has reported that it is ready
 	case alone && f.Kind == netsim.Wipe && first.Index == r.ServerWithWrongPart():
 		return survivable // the manual's remedy for a wrong part
 	case f.Kind == netsim.Kill && r.needsInitialMembers() && f.Nodes&netsim.FirstNodes(r.Cluster.NumInitialMembers()) != 0:
@@ -72,8 +72,8 @@ func (r *Run) isOrderlyReplacement(s *Server) bool {
 		!slices.ContainsFunc(c.Shards, func(sh view.Shard) bool { return len(sh.Serving) < 2 })
 }
 
-// assessLoss returns the outcome of losing nodes, on top of the earlier losses and the pending removals. returns says
-// whether these nodes will come back with empty disks.
+// assessLoss returns the outcome of losing nodes, on top of the earlier losses and the pending removals. returns is true
+// if these nodes will come back with empty disks.
 func (r *Run) assessLoss(nodes netsim.NodeSet, returns bool) lossOutcome {
 	l := loss{run: r, nodes: nodes}
 	c := r.Known.Newest

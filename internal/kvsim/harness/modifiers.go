@@ -127,7 +127,7 @@ var Modifiers = []Modifier{
 	{Service.String(), "the tier of the run: a minority stays broken, and the other nodes must serve; only for the mixed scenarios", func(s *Cluster) { s.Tier = Service }},
 }
 
-// SwarmShare returns the share of the swarm's seeds of a tier that get a modifier, whatever their workload and their
+// SwarmShare returns the share of the swarm's seeds of a tier that get a modifier, regardless of their workload and
 // other modifiers. ok is false for the modifiers that each workload picks in its own way.
 func SwarmShare(modifier string, tier Tier) (share netsim.Ratio, ok bool) {
 	var byTier [3]uint32 // of 20 seeds, for service, safety and disaster

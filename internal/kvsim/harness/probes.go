@@ -48,7 +48,7 @@ const (
 	ProbeTooFew        = "reshard.too_few_nodes"
 	ProbeRestores      = "restore.goes_on"
 
-	// ProbeDecisionExpired is detected there too, when a node is asked for a transaction's decision that has expired.
+	// ProbeDecisionExpired is detected there too, when a node receives a query for an expired decision.
 	ProbeDecisionExpired = "joint.decision_expired"
 
 	// Probes that a node reaches while it assembles a listing page.

@@ -9,7 +9,7 @@ func enableRareBranches(s *Cluster) { s.TakesRareBranches = true }
 
 // rareBranchHook returns core.Config.RareBranch for a new process of a node.
 //
-// netsim.Outbox.Buggify chooses the sites of a run, but fires at every fourth call. A machine that asks in each step
+// netsim.Outbox.Buggify chooses the sites of a run, but fires at every fourth call. A machine that calls it in each step
 // would then make no progress. So a site pauses after it has fired, for up to 0.1, 0.4, 1.6 or 6.4 s, depending on the
 // run. No site fires during an undisturbed rolling restart, whose guarantees do not cover a needless election.
 func (r *Run) rareBranchHook(node netsim.NodeID) func(site string) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// The names of the modifiers whose disks lose what they have reported as durable.
+// The names of the modifiers whose disks lose records after reporting them as durable.
 const (
 	LyingDisk = "lying-disk" // reports syncs that it has not performed
 	Rollback  = "rollback"   // an earlier image of a machine's disk is put back

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Tier is the contract of a run: the faults that it may have, and what the store owes under them. Each tier admits all
+// Tier is the contract of a run: the faults that it may have, and the store's obligations. Each tier admits all
 // faults of the ones before it.
 //
 // A run with a tier skips the faults that the tier does not admit. The zero value stands for a scenario that names no
@@ -27,7 +27,7 @@ const (
 	Disaster
 )
 
-// String returns the name of the tier, which is also that of the modifier that selects it.
+// String returns the name of the tier. The modifier with the same name selects it.
 func (t Tier) String() string { return [...]string{"", "service", "safety", "disaster"}[t] }
 
 // TierAmong returns the tier that a list of modifiers selects, or zero.

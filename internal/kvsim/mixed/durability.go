@@ -106,7 +106,7 @@ func (r *run) promisedDisks(call *oracle.Call) int {
 	return owners/2 + 1
 }
 
-// inRegionOf returns those of members that are in the same region as node.
+// inRegionOf returns the members that are in the same region as node.
 func (r *run) inRegionOf(node int, c *view.Configuration, members []int) []int {
 	return slices.DeleteFunc(slices.Clone(members), func(m int) bool {
 		return r.Regions > 0 && r.regionOf(slices.Index(r.Names, c.Members[m].Address)) != r.regionOf(node)

@@ -110,7 +110,7 @@ func countAdditions(operations []lab.Operation, key string) (count int) {
 	return count
 }
 
-// sortOperationsOf sorts operations by client, and those of one client by time. It gives the latter new numbers.
+// sortOperationsOf sorts operations by client, and renumbers one client's operations in order of time.
 func sortOperationsOf(client int, operations []lab.Operation) {
 	slices.SortStableFunc(operations, func(a, b lab.Operation) int {
 		if a.Client == client && b.Client == client {

@@ -53,8 +53,8 @@ func hasRejectionForBudget(r *run) bool {
 	})
 }
 
-// hasReplay returns a function that reports whether a write has been replayed through another node than that of all its
-// earlier attempts.
+// hasReplay returns a function that reports whether a write has been replayed through a node that received none of
+// its earlier attempts.
 func hasReplay(authentication workload.Authentication) func(r *run) bool {
 	return func(r *run) bool {
 		if r.log.Options.Authentication != authentication {

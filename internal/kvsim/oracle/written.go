@@ -2,8 +2,8 @@ package oracle
 
 import "slices"
 
-// CanResultIn reports whether the writes of the history can give a key a value, whatever their order, their outcomes
-// and how often each is applied.
+// CanResultIn reports whether the writes of the history can give a key a value, in any order, with any outcomes
+// and with any number of repetitions.
 func (h *History) CanResultIn(key, value string) bool {
 	var labels []string
 	for i := range h.Calls {
