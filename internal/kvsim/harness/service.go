@@ -1,6 +1,8 @@
 package harness
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -13,10 +15,13 @@ type ServiceContract struct {
 }
 
 // admits reports whether a fault that begins now keeps the contract. The other nodes may stay broken in any way that a
-// failure detector can notice. Once the core is healed, the only new fault is that they crash for good.
-func (c *ServiceContract) admits(f *netsim.Fault, cluster *Cluster) bool {
+// failure detector can notice. Once the core is healed, the only new fault is that they crash for good. Bootstrap
+// needs all nodes, so before it every fault must end in time.
+func (c *ServiceContract) admits(f *netsim.Fault, cluster *Cluster, bootstrapped bool) bool {
 	sparesCore := f.Nodes&^c.Broken == 0
 	switch {
+	case !bootstrapped && f.At+f.For > c.Healed:
+		return false
 	case f.Kind == netsim.Wipe || f.Kind == netsim.Kill || f.Kind == netsim.Replace:
 		// The change of owners needs the configuration log. Only if all members vote is the core sure to be its quorum.
 		return sparesCore && f.At <= c.Healed && cluster.Servers <= consensus.MaxVoters
@@ -27,4 +32,11 @@ func (c *ServiceContract) admits(f *netsim.Fault, cluster *Cluster) bool {
 	damage := impact.DamageDuring([]netsim.FaultReport{report}, cluster.Servers, c.Healed, cluster.ChaosEnd)
 	isOutsideCore := damage.Tolerable(func(broken netsim.NodeSet) bool { return broken&^c.Broken == 0 })
 	return isOutsideCore && damage.RandomUntil == 0
+}
+
+// hasCoreBootstrapped reports whether a node of the core has a configuration, which it can send to the others.
+func (r *Run) hasCoreBootstrapped() bool {
+	return r.Known.Witnessed && slices.ContainsFunc(r.Servers, func(s *Server) bool {
+		return !r.Service.Broken.Has(r.hostOf(s.Index)) && s.Adopted != nil
+	})
 }

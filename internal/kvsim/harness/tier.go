@@ -77,7 +77,7 @@ func (r *Run) initialTier() Tier {
 // admitFault reports whether a fault that is due may begin.
 func (r *Run) admitFault(f netsim.Fault) bool {
 	needs, outcome := Service, survivable
-	if r.Tier() == Service && !r.Service.admits(&f, r.Cluster) {
+	if r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
 		needs = Safety
 	}
 	destroys := f.Kind == netsim.Wipe || f.Kind == netsim.Kill || f.Kind == netsim.Replace

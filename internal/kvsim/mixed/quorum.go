@@ -54,3 +54,8 @@ func (r *run) Replicas(key string) (nodes []int, multiRegion bool) {
 
 // IsRunning implements workload.Cluster.
 func (r *run) IsRunning(node int) bool { return r.World.Up(netsim.NodeID(node)) }
+
+// MayStayBroken implements workload.Cluster.
+func (r *run) MayStayBroken(node int) bool {
+	return r.Tier() == harness.Service && r.Service.Broken.Has(r.hostOf(node)) && r.World.Now() < r.Cluster.ChaosEnd
+}

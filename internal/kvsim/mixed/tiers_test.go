@@ -40,6 +40,7 @@ func TestServiceContract(t *testing.T) {
 		"at 2s for 22s duplicate 1/2 all":     true,
 		"at 17s for 9s crash n1":              true,
 		"at 5s for 1s wipe n1":                true,
+		"at 0s for 22s isolate n1 from n2,n3": false,
 		"at 2s for 10s crash n2":              false,
 		"at 2s for 22s block n2 -> n3":        false,
 		"at 2s for 22s loss 1/5 n1 -> n2":     false,

@@ -348,11 +348,11 @@ func (t *task) leaveQueue(now netsim.Time) *task {
 }
 
 // nextNode returns the node for the next attempt of t. An operation with the long timeout skips the nodes that refuse
-// connections, as a real client does, since it has time for only one more attempt.
+// connections, as a real client does, since it has time for only one more attempt. A probe stays within the core.
 func (c *Client) nextNode(t *task) int {
 	if c.plan[t.operation].Timeout >= LongTimeout {
 		for i := range c.log.Nodes {
-			if node := (t.node + 1 + i) % c.log.Nodes; c.log.Cluster.IsRunning(node) {
+			if node := (t.node + 1 + i) % c.log.Nodes; c.log.Cluster.IsRunning(node) && !c.log.Cluster.MayStayBroken(node) {
 				return node
 			}
 		}

@@ -14,12 +14,15 @@ import (
 // briefAttempt is the timeout of a read that already has a result from a node without a quorum.
 const briefAttempt = 200 * netsim.Millisecond
 
-// Cluster provides the information that real clients get from discovery and from refused connections.
+// Cluster provides the information that real clients get from discovery and from refused connections, and the core of
+// a service run.
 type Cluster interface {
 	// Replicas returns the nodes that serve a key, and reports whether they are in several regions.
 	Replicas(key string) (nodes []int, multiRegion bool)
 	// IsRunning reports whether a node accepts connections.
 	IsRunning(node int) bool
+	// MayStayBroken reports whether a node is outside the core of a service run, whose faults have not ended.
+	MayStayBroken(node int) bool
 }
 
 // quorumSearch is the state of an operation that looks for a node with a quorum.

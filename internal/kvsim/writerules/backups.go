@@ -80,7 +80,9 @@ func checkImportIsPresent(r *harness.Run, o *harness.Import) error {
 	}
 	slot := shard.SlotOf(o.Key)
 	for i, s := range r.Servers {
-		if !r.IsMember(i) || !harness.IsSlotAssigned(s.Machine, slot) {
+		// The node's own configuration may still have an assignment that has been rolled back.
+		isOwner := func(a view.Assignment) bool { return a.Life == s.Life && a.Slots.Has(slot) }
+		if !r.IsMember(i) || !slices.ContainsFunc(r.Known.Newest.Assignments, isOwner) {
 			continue
 		}
 		v := s.Machine.Lookup(o.Key)
