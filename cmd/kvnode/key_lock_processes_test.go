@@ -242,7 +242,8 @@ func TestLockSuspendsCommand(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	for _, redirect := range []string{"", "</dev/null"} {
-		job := file(t, "job", `trap '' TSTP; trap 'echo resumed; kill $!; exit 7' CONT; sleep 600 & echo $$; wait`)
+		// On a terminal, the job gets SIGCONT both from the shell and from lock, so its handler must not run again.
+		job := file(t, "job", `trap '' TSTP; trap 'trap - CONT; echo resumed; kill $!; exit 7' CONT; sleep 600 & echo $$; wait`)
 		s := startOnTerminal(t, c, "set -m; $LOCK k --ttl 1m -- sh "+job+" "+redirect+"; echo suspended; read line; fg >/dev/null")
 		pid := s.readPid(t)
 		fmt.Fprint(s.keyboard, "\x1a")
