@@ -225,6 +225,10 @@ func (cmd *command) decideInLog() {
 	if cmd.replayDecision(earlier) {
 		return
 	}
+	// A later call of the stream may have replaced a commit of this attempt, so the response must not be an abort.
+	if cmd.transactionConflict() != "" && cmd.rejectIfUsedByOtherWrite(earlier) {
+		return
+	}
 	d.Final = true
 	switch floor := cmd.table(c.slot).Floor; {
 	case d.Verdict != hidden.Failed && d.Attempt.Time <= floor:

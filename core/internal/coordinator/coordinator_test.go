@@ -208,3 +208,18 @@ func TestRecoveryFollowsTheDecision(t *testing.T) {
 		n.expectResponse(wire.StatusDeleted)
 	}
 }
+
+// Another attempt would apply the transaction twice if the first proposal has committed.
+func TestLateAbortOfRepeatedProposalIsUnknown(t *testing.T) {
+	n := newNode(t)
+	n.in.HomeHasSpareVoter = false
+	n.write("", add(n.home), add(n.other))
+	n.grant()
+	n.grant()
+	n.replyWith(wire.StatusUnknown)
+	n.wait()
+	n.expect(hidden.Decide)
+	n.decide(hidden.Decision{}, briefWindow)
+	n.expectResponse(wire.StatusUnknown)
+	n.expect(hidden.Resolve, hidden.Resolve)
+}

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"slices"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -70,29 +69,19 @@ func (t *transaction) commitAtHome(homeKey string, home, other *keyGroup, locked
 // stay until the home shard has aborted the attempt. The request depends on no write, since a new leader may lack one
 // that the client has seen. A commit has its own context.
 func (t *transaction) abortUnlessCommitted() {
-	committedAfter := t.seen.Clock
-	known := causal.Context{Epoch: t.seen.Epoch, Clock: committedAfter}
+	known := causal.Context{Epoch: t.seen.Epoch, Clock: t.seen.Clock}
 	t.decide(&hidden.Decision{Attempt: t.try}, &t.whole, known, func(d *hidden.Decision, r Result) {
 		switch {
+		case r.Status == wire.StatusReused, t.mayHaveExpired(d, &r, known.Clock):
+			t.endWithoutDecision()
 		case d == nil && !t.leavesRetryToClient(&r) && t.retry(t.abortUnlessCommitted):
 			t.note(Repeated)
 		case d == nil:
 			t.respondToClient(Result{Status: wire.StatusUnknown})
-		case d.Verdict == hidden.Undecided && r.Clock.Millis()-committedAfter.Millis() > t.recordWindow().Milliseconds()/2:
-			t.undo()
-			t.respondToClient(Result{Status: wire.StatusUnknown}) // it may have committed, and its decision expired
 		default:
 			t.follow(d, nil, r)
 		}
 	})
-}
-
-// recordWindow returns how long the decision of a finished transaction is kept.
-func (t *transaction) recordWindow() time.Duration {
-	if t.whole.Brief {
-		return t.config.BriefWindow
-	}
-	return t.config.RepeatWindow
 }
 
 // DecisionOfCommit returns the decision that the step of the kind Commit makes if its own changes succeed with the

@@ -41,3 +41,15 @@ func TestOvertakenCommitIsUnknown(t *testing.T) {
 	n.replyWith(wire.StatusReused)
 	n.expectResponse(wire.StatusUnknown)
 }
+
+func TestOvertakenCommitAtHomeIsUnknown(t *testing.T) {
+	n := newNode(t)
+	n.write(keyOnStream, add(n.home), add(n.other))
+	n.grant()
+	n.expect(hidden.Commit)
+	n.replyWith(wire.StatusUnknown)
+	n.expect(hidden.Decide)
+	n.replyWith(wire.StatusReused)
+	n.expectResponse(wire.StatusUnknown)
+	n.expect(hidden.Resolve)
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -277,9 +278,12 @@ func (t *transaction) fail(outcome wire.Outcome) {
 // propose requests the decision until it is known. For a failure, whole is the proposal with its value, however large.
 // inDoubt is set if an earlier request may have been executed.
 func (t *transaction) propose(proposal, whole *hidden.Decision, inDoubt bool) {
+	proposedAt := t.seen.Clock
 	t.decide(proposal, &t.whole, t.seen, func(d *hidden.Decision, r Result) {
 		inDoubt = inDoubt || r.Status == wire.StatusUnknown
 		switch {
+		case inDoubt && t.mayHaveExpired(d, &r, proposedAt):
+			t.endWithoutDecision()
 		case d == nil && (!inDoubt || r.Status == wire.StatusReused):
 			t.giveWay(r)
 		case d == nil && !t.leavesRetryToClient(&r) && t.retry(func() { t.propose(proposal, whole, true) }):
@@ -290,6 +294,23 @@ func (t *transaction) propose(proposal, whole *hidden.Decision, inDoubt bool) {
 			t.follow(d, whole, r)
 		}
 	})
+}
+
+// mayHaveExpired reports whether d, which the result r has carried, is an abort that came too late to rule out a commit
+// after the time since. The decision of such a commit may have expired. d may be nil.
+func (t *transaction) mayHaveExpired(d *hidden.Decision, r *Result, since hlc.Time) bool {
+	window := t.config.RepeatWindow
+	if t.whole.Brief {
+		window = t.config.BriefWindow
+	}
+	return d != nil && d.Verdict == hidden.Undecided && r.Clock.Millis()-since.Millis() > window.Milliseconds()/2
+}
+
+// endWithoutDecision ends an attempt that can no longer commit, but may have done so before its decision was removed.
+// Only a finished decision is removed, so any intent that is left belongs to no commit.
+func (t *transaction) endWithoutDecision() {
+	t.undo()
+	t.respondToClient(Result{Status: wire.StatusUnknown})
 }
 
 // follow acts on the decision d, which the result r has carried. whole is as in propose.
