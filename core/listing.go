@@ -120,14 +120,19 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 }
 
 // respondWithListingPart sends one part of a key listing or of a watch's changes. The causal token in the response
-// covers every version that was examined, and the latest key expiry that was observed.
+// covers every version that was examined, and the latest key expiry that was observed. The response states the vector
+// of the shard, unless r has one.
 func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causal.Context, expired hlc.Time) {
 	if expired != 0 {
 		observed.Clock, r.after = max(observed.Clock, expired), l.advanceClock(expired)
 	}
 	observed.Merge(c.context)
 	observed.Vector = l.configuration.RemoveRetiredReplicas(observed.Vector, observed.Epoch)
-	r.status, r.context, r.merged, r.have = wire.StatusAnswered, causal.Pack(observed), true, l.encodeShardVector()
+	r.status = wire.StatusAnswered
+	r.context, r.merged = causal.Pack(observed), true
+	if r.have == nil {
+		r.have = causal.AppendVector(nil, l.shardVector())
+	}
 	l.responder.respond(c, r)
 	l.spare = observed.Vector
 }

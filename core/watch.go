@@ -51,7 +51,11 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 		a.part = wire.AppendVersionKinds(a.part, byte(traces))
 	}
 	up := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), next)
-	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
+	r := callResult{value: wire.AppendPartEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}
+	if len(q.Keys) > 0 {
+		r.have = causal.AppendVector(nil, l.vectorForKeys(since.Vector, c.context.Vector, a.context.Vector))
+	}
+	l.respondWithListingPart(c, r, a.context, a.expired)
 }
 
 // restartWatchers makes all current watchers start again with all keys. Their vectors cover a repaired version already,
@@ -180,9 +184,28 @@ func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 	return true
 }
 
-// encodeShardVector returns the encoded version vector of this node's shard. For each replica id it holds the lowest
-// sequence number applied in any slot of the shard that the id writes to.
-func (l *keyLister) encodeShardVector() []byte {
+// vectorForKeys is like shardVector, for a watcher of named keys that depends on the writes in needed.
+//
+// After a reshard, a replica id may also have written to another shard. This node has the numbers of those writes but
+// not their timestamps, and the watcher need not query that shard. Its token would then cover writes that are later than
+// its time. So such an id counts only as far as the watcher or the watermark needs it.
+func (l *keyLister) vectorForKeys(needed ...causal.Vector) (vector causal.Vector) {
+	for _, dot := range l.shardVector() {
+		if !l.servedShard.Slots.Contains(&l.configuration.Assignment(dot.Replica).Slots) {
+			most := l.collector.watermark.Vector.Get(dot.Replica)
+			for _, v := range needed {
+				most = max(most, v.Get(dot.Replica))
+			}
+			dot.Seq = min(dot.Seq, most)
+		}
+		vector = vector.Raise(dot)
+	}
+	return vector
+}
+
+// shardVector returns the version vector of this node's shard. For each replica id it holds the lowest sequence number
+// applied in any slot of the shard that the id writes to.
+func (l *keyLister) shardVector() causal.Vector {
 	var least causal.Vector
 	have := l.store.Applied()
 	for i := range have {
@@ -202,7 +225,7 @@ func (l *keyLister) encodeShardVector() []byte {
 			least = least.Raise(dot)
 		}
 	}
-	return causal.AppendVector(nil, least)
+	return least
 }
 
 // suspendUntilChange makes the watch query c wait for the next change. It returns false if c has waited long enough or
