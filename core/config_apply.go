@@ -217,11 +217,13 @@ func (m *Machine) processConfigLogOutput() {
 	for m.raft.HasReady() {
 		out := &m.raft.output
 		out.Reset()
+		voters := m.raft.Status().Voters
 		m.raft.Ready(out)
 		if len(out.Records)+len(out.Messages)+len(out.Committed) == 0 && out.Installed.Index == 0 && !out.Compact {
 			return
 		}
 		m.raft.persistRecords(out.Records)
+		m.raft.noteSettledVoters(voters)
 		for _, message := range out.Messages {
 			if to := m.configuration.MemberOf(view.IncarnationID(message.To)); to >= 0 && to != m.self {
 				m.sendToMember(to, m.latestPosition(), &wire.Raft{Payload: message.Payload})

@@ -26,6 +26,7 @@ type configLogState struct {
 	output         consensus.Output
 	committed      *view.Configuration // as of the applied entries; the current configuration may be newer; nil before the first snapshot
 	compactDue     bool                // the log has requested compaction
+	settledAt      Position            // where consensus.Status.Settled is durable; zero while that is false
 
 	reportAwaited bool          // the configuration needs a progress report from this node
 	nextReport    time.Duration // earliest time of the next report

@@ -95,14 +95,24 @@ func (l *configLog) majorityStatus() (up bool, missing string) {
 	return len(status.Voters) == 0 || l.HasQuorum(seen), missing
 }
 
+// noteSettledVoters updates settledAt after the log has produced records. before lists the voters until then.
+func (l *configLog) noteSettledVoters(before []consensus.ID) {
+	switch status := l.Status(); {
+	case !status.Settled:
+		l.settledAt = 0
+	case l.settledAt == 0 || !slices.Equal(before, status.Voters):
+		l.settledAt = l.latestPosition()
+	}
+}
+
 // isVoterSetReady reports whether, as far as this node knows, the Raft group can tolerate the loss of another voter.
 // That requires that no voter has been removed or lost its data, and that this node is a voter unless there are enough
 // others. With two voters, this node must also know that the last change of voters is complete, or it could not commit
-// entries alone.
+// entries alone. That knowledge must survive a crash.
 func (l *configLog) isVoterSetReady() bool {
 	status := l.Status()
 	voters := status.Voters
-	if len(voters) == 2 && !status.Settled {
+	if len(voters) == 2 && (!status.Settled || l.durable < l.settledAt) {
 		return false
 	}
 	gone := slices.ContainsFunc(voters, func(id consensus.ID) bool { return l.configuration.MemberOf(view.IncarnationID(id)) < 0 })

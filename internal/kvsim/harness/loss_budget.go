@@ -145,8 +145,8 @@ func (l *loss) keepsQuorumOf(log *consensus.Status) bool {
 			isIdle = isIdle && votes
 		case votes:
 			margin++
-			own := &l.run.Servers[l.run.Known.ServerOf(life)].Log
-			isIdle = isIdle && own.Settled && own.Last == log.Last && own.Applied == own.Last
+			s := l.run.Servers[l.run.Known.ServerOf(life)]
+			isIdle = isIdle && s.Log.Settled && s.Log.Last == log.Last && s.syncedIndex == log.Last
 		}
 	}
 	return margin > 0 || margin == 0 && isIdle && l.wipesOnly

@@ -59,6 +59,7 @@ type Server struct {
 	restored    []byte        // see restoreAgainIfNeeded
 	Ledger      DiskRecordTracker
 	syncedUnder *view.Configuration // the configuration when all records were last synced
+	syncedIndex uint64              // the applied index of the configuration log at that time
 }
 
 // processTimes records when events last happened to a process.
@@ -296,7 +297,10 @@ func (s *Server) AllRecords() []core.Record {
 }
 
 // markAllSynced records that the machine's entire state is on disk.
-func (s *Server) markAllSynced() { s.syncedUnder = s.Machine.Configuration() }
+func (s *Server) markAllSynced() {
+	s.syncedUnder = s.Machine.Configuration()
+	s.syncedIndex = s.Machine.LogStatus().Applied
+}
 
 // HasDurablyApplied reports whether DurablyApplied covers a write in a slot.
 func (s *Server) HasDurablyApplied(slot shard.Slot, write causal.Dot) bool {
