@@ -230,6 +230,7 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 		size = 1
 	}
 	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, size)
+	tm.receiver.NoteServed(from, state)
 	tm.sendToMember(from, tm.latestPosition(), state)
 }
 

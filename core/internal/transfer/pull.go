@@ -109,6 +109,7 @@ func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
 	f.size, f.sentAt = r.partSize(f.link, in, parts), in.Now
 	f.charge = t.fills[f.stage()].expectedBytes(f.size)
 	f.link.Add(f.charge)
+	f.served = f.link.served
 	return r.attempt(t, f, in)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Receiver runs the incoming transfers of a node. Create one with NewReceiver.
@@ -32,6 +33,7 @@ type link struct {
 	Window
 	source int
 	usedAt time.Duration
+	served uint64 // bytes of the parts that this node has sent to the source
 }
 
 // transfer is a sweep over the slots of a Request.
@@ -60,6 +62,7 @@ type flight struct {
 	due      time.Duration // when the last of them times out
 	size     int           // the size that they request
 	charge   int           // their cost in the window
+	served   uint64        // link.served at sentAt
 
 	// The state of a slot whose parts are arriving. They must all come from one boot of the source.
 	staged   *store.StagedTransfer
@@ -166,6 +169,15 @@ func (r *Receiver) Redirect(k Kind, source int) { r.transfers[k].Source = source
 
 // Turn returns a number that changes with every new pull, with which the node can rotate among equal sources.
 func (r *Receiver) Turn() uint64 { return r.lastID }
+
+// NoteServed records that the node has sent a part to member, on the way that its own pulls take.
+func (r *Receiver) NoteServed(member int, part *wire.State) {
+	for _, l := range r.links {
+		if l.source == member {
+			l.served += uint64(store.TransferSize(part.Versions))
+		}
+	}
+}
 
 // linkTo returns the link to source. One that has been unused for a while starts again with the smallest window.
 func (r *Receiver) linkTo(source int, now time.Duration) *link {

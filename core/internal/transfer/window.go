@@ -40,11 +40,15 @@ func (w *Window) Add(bytes int) { w.inFlight += bytes }
 func (w *Window) Remove(bytes int) { w.inFlight -= bytes }
 
 // Acknowledge removes a request whose response has arrived after roundTrip, and adapts the size.
-func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) {
+func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) { w.acknowledge(bytes, roundTrip, 0) }
+
+// acknowledge is like Acknowledge, for a node that has sent opposite bytes of bulk data to the same peer during the
+// round trip.
+func (w *Window) acknowledge(bytes int, roundTrip time.Duration, opposite int) {
 	isUsed := 2*w.inFlight >= w.size
 	w.Remove(bytes)
-	w.measure(max(roundTrip, 1), bytes)
-	queue := max(w.queue, w.base/2)
+	w.measure(max(roundTrip, 1), bytes, opposite)
+	queue := w.targetDelay()
 	delay := w.smoothed - w.base
 	switch w.hasQueued = w.hasQueued && w.size > 4*w.least || delay >= queue/2; {
 	case delay <= queue && !isUsed: // a larger size is untested
@@ -55,15 +59,32 @@ func (w *Window) Acknowledge(bytes int, roundTrip time.Duration) {
 	default: // in one round trip, goes half the way to the size at which the delay would be right; more would oscillate
 		w.resize(w.size + min(max(int(int64(bytes)*int64(queue-delay)/int64(2*w.smoothed)), -bytes/2), bytes/2))
 	}
+	w.keepUp(bytes, opposite)
 }
 
+// keepUp grows a window that is clearly smaller than the peer's window for the opposite direction.
+//
+// Requests wait behind the node's own responses, so both windows see the sum of both queues. The first to fill its
+// direction would keep that sum at the target, and the other would never grow. The larger window still obeys the delay,
+// and the margin lets both shrink. Far above the target, this window obeys it too, since its direction may be the slower
+// one. That bound allows for a peer that began later, and has mistaken the queue for a part of the round trip.
+func (w *Window) keepUp(bytes, opposite int) {
+	if w.smoothed-w.base <= 4*w.targetDelay() {
+		w.resize(max(w.size, min(w.size+bytes/2, opposite-opposite/4)))
+	}
+}
+
+// targetDelay returns the queueing delay that the window aims for.
+func (w *Window) targetDelay() time.Duration { return max(w.queue, w.base/2) }
+
 // measure updates the estimates of the round trip. A request weighs by its share of the window, but at least 1/8.
-func (w *Window) measure(roundTrip time.Duration, bytes int) {
+func (w *Window) measure(roundTrip time.Duration, bytes, opposite int) {
 	if w.smoothed == 0 {
 		w.smoothed, w.base = roundTrip, roundTrip
 	}
 	w.smoothed += (roundTrip - w.smoothed) / time.Duration(min(max(w.size/max(bytes, 1), 2), 8))
-	if w.smoothed < w.base || w.size == w.least && w.inFlight <= w.least && w.smoothed-w.base > max(w.queue, w.base/2) {
+	isSmallest := w.size == w.least && w.inFlight <= w.least && opposite <= 2*w.least
+	if w.smoothed < w.base || isSmallest && w.smoothed-w.base > w.targetDelay() {
 		w.base = w.smoothed // a delay that remains at the smallest size has another cause
 	}
 }
