@@ -69,7 +69,7 @@ func (r *Run) accountForLosses() {
 	g := &r.Known
 	for i, s := range r.Servers {
 		if s != nil && r.IsDead(i) {
-			r.recordLoss(s.Life, s.Stopping.EndedAt)
+			r.recordLostDisk(s)
 		}
 		if r.IsMember(i) {
 			s.Machine.Versions(func(v *store.Version) bool {

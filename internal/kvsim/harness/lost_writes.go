@@ -30,6 +30,13 @@ func (r *Run) recordLoss(life view.IncarnationID, at netsim.Time) {
 	}
 }
 
+// recordLostDisk records the loss of the disk on which the process s has run. A node that never started loses nothing.
+func (r *Run) recordLostDisk(s *Server) {
+	if s.Stopping.EndedAt != 0 {
+		r.recordLoss(s.Life, s.Stopping.EndedAt)
+	}
+}
+
 // recordLastSeqs records the last sequence numbers that a configuration has fixed for dead replicas. Their later writes
 // are lost.
 func (g *Knowledge) recordLastSeqs(c *view.Configuration) {

@@ -163,7 +163,7 @@ func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
 	r.Servers[s.Index] = s
 	if wiped { // a deliberate new incarnation, which need not retain anything
 		r.Impact.Wipes++
-		r.recordLoss(old.Life, old.Stopping.EndedAt)
+		r.recordLostDisk(old)
 		g.forgetRevealedState(s.Index)
 		if r.isClusterForgotten() && !r.isClusterLost() {
 			g.Founded = false // the nodes that heard of the cluster cannot use that knowledge
