@@ -52,3 +52,23 @@ func (m *Machine) NotReadyReason() string {
 	}
 	return ""
 }
+
+// HasCaughtUp reports whether each sibling that is up knows this process, and has reported no write that is missing here.
+// NotReadyReason stops waiting for a sibling once it counts as down. A shell that knows that the sibling is running can
+// use this method to wait longer.
+func (m *Machine) HasCaughtUp() bool {
+	if m.configuration == nil {
+		return false
+	}
+	for i := range m.sources {
+		member := m.sources[i].member
+		if !m.detector.Up(member) {
+			continue
+		}
+		p := &m.peers[member]
+		if _, _, lacks := m.findMissingPeerWrite(p.durableCoverage()); lacks || !p.restoreStateKnown || !p.knowsUs {
+			return false
+		}
+	}
+	return true
+}

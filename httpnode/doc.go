@@ -16,6 +16,7 @@
 //	http_server.go        timeouts, HTTP/2, draining, and the fast path (package httpnode/internal/fastpath)
 //	shutdown.go           graceful shutdown (--stop-after, --stop-within)
 //	health.go             /healthz, /readyz and /startupz
+//	first_contact.go      not ready while the members that a new process reaches cannot reach it
 //	engine.go             passing inputs to the state machine (stepMachine), and halting on a panic
 //	engine_requests.go    submitting and canceling requests, and delivering their responses
 //	request_rate.go       whether the node is busy, so that requests share their writes to peers

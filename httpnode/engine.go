@@ -85,6 +85,7 @@ type engine struct {
 
 	ready       chan struct{} // closed when the node first becomes ready
 	wasReady    bool
+	contact     firstContact
 	exitAllowed chan struct{} // closed when a stopping node may exit
 	mayExit     bool
 	// unreplicated is the warning to log at shutdown if only this node has some data (Machine.UnreplicatedWarning). It

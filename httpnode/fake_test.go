@@ -49,6 +49,7 @@ func (m *fakeMachine) NotReadyReason() string { return m.obstacle }
 func (m *fakeMachine) CanExit() bool { return true }
 
 func (m *fakeMachine) UnreplicatedWarning() string { return "" }
+func (m *fakeMachine) HasCaughtUp() bool           { return true }
 func (m *fakeMachine) RejoinWarning() string       { return "" }
 
 func (m *fakeMachine) Incarnation() view.IncarnationID { return 0xABC }

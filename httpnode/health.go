@@ -53,9 +53,14 @@ func (n *Node) notReadyReason(withCounts bool) (text string) {
 	}
 	progress := n.restoreProgressMessage(withCounts)
 	n.engine.inspectMachine(func(m stateMachine) {
-		text = cmp.Or(n.engine.removedDirectoryReason(), n.engine.rejectedByPeers(m), m.NotServingReason(), progress, m.NotReadyReason())
+		text = cmp.Or(n.engine.removedDirectoryReason(), n.engine.rejectedByPeers(m), m.NotServingReason(), progress, n.engine.machineNotReadyReason(m))
 	})
 	return text
+}
+
+// machineNotReadyReason is like m.NotReadyReason, and adds what the transport knows about silent members.
+func (e *engine) machineNotReadyReason(m stateMachine) string {
+	return cmp.Or(e.contact.notReadyReason(m), m.NotReadyReason())
 }
 
 // serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503

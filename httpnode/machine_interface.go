@@ -16,6 +16,7 @@ type stateMachine interface {
 	Configuration() *view.Configuration
 	NotServingReason() string
 	NotReadyReason() string
+	HasCaughtUp() bool
 	RestoringMember() string
 	SlotBytes() [shard.Slots]uint64
 	TombstoneBytes() uint64

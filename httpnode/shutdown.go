@@ -96,8 +96,9 @@ func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
 func (e *engine) signalLifecycleChanges(received bool) {
 	// NotReadyReason lists all missing members, which is too slow for each of the many messages of a bootstrap.
 	bootstrapping := !e.wasReady && received && e.machine.Configuration() == nil
-	if !e.wasReady && !bootstrapping && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
+	if !e.wasReady && !bootstrapping && e.machineNotReadyReason(e.machine) == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
+		e.contact.end()
 		close(e.ready)
 	}
 	if e.stopping && !e.mayExit && e.machine.CanExit() {

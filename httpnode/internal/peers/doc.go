@@ -14,6 +14,7 @@
 //	reachable_signal.go      retrying immediately when a silent peer is heard from again
 //	reversal.go              sending over a connection that the peer has opened, if this node cannot open one
 //	rejection.go             peers that reject this node, and when that makes the node not ready
+//	unheard.go               peers that this process reaches, but has not heard from
 //	min_release.go           rejecting peers whose release is older than the cluster's minimum
 //	clones.go                rejecting a second process that runs from a copy of a member's data directory
 //	query.go                 a single request to a peer, outside the stream of messages

@@ -92,6 +92,7 @@ func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 // the first malformed message, and skips messages of unknown kinds.
 func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
 	var messages []*wire.Message
+	isHeard := false
 	for size := 0; ; {
 		if !in.hasBufferedFrame() || len(messages) == maxFeedBatch || size > maxBodyBytes {
 			if len(messages) > 0 {
@@ -102,6 +103,10 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 			}
 			if err := rc.deliverAndFlush(messages); err != nil {
 				return err
+			}
+			if len(messages) > 0 && !isHeard {
+				isHeard = true
+				rc.transport.markHeard(from)
 			}
 			messages, size = messages[:0], 0
 			in.releaseMemory(&rc.Frames)

@@ -43,17 +43,11 @@ type Reversal struct {
 // EnableReversal lets the transport offer connections. It accepts the offers of its peers in any case.
 func (t *Transport) EnableReversal(r Reversal) { t.reversal.Store(&r) }
 
-// offerConnIfSilent counts a delivery to p, and offers it a connection if it has long sent nothing. A peer that has never
-// reached this process gets no offer, because the address of this node is then probably wrong.
+// offerConnIfSilent counts a delivery to p, and offers it a connection if it has long sent nothing. That includes a peer
+// that has never reached this process, perhaps because it has cached the node's previous IP address.
 func (t *Transport) offerConnIfSilent(p *peer) {
 	r := t.reversal.Load()
-	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer {
-		return
-	}
-	t.mu.Lock()
-	contacted := p.contacted
-	t.mu.Unlock()
-	if !contacted || !r.IsDown(p.address) {
+	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer || !r.IsDown(p.address) {
 		return
 	}
 	p.silentDeliveries.Store(0)

@@ -262,10 +262,12 @@ func (t *Transport) runSender(p *peer) {
 		}
 		if p.updateStats(unsent) {
 			delay = minBackoff
+			p.reached.Store(true)
 			t.offerConnIfSilent(p)
 		}
 		t.logDroppedMessages(p)
 		if err != nil {
+			p.reached.Store(false)
 			p.silentDeliveries.Store(0)
 			t.logFailure(p, err)
 			t.sleepBeforeRetry(delay, p.link.reachable.whenReachableAgain())

@@ -1,0 +1,118 @@
+package httpnode
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+)
+
+// keptLog is a log in memory that outlives its node.
+type keptLog struct {
+	memoryLog
+	records  []core.Record
+	position core.Position
+}
+
+func (l *keptLog) Restore() ([]core.Record, core.Position, error) {
+	return append([]core.Record(nil), l.records...), l.position, nil
+}
+
+func (l *keptLog) Append(forget bool, records []core.Record, position core.Position) core.Position {
+	if forget {
+		l.records = nil
+	}
+	l.records = append(l.records, records...)
+	l.position = position
+	return position
+}
+
+const missedWrites = 200
+
+// restartUnreachable restarts one of three nodes after it has missed some writes. Its peers can no longer connect to it,
+// and its own connections have the given faults.
+func restartUnreachable(t *testing.T, outgoing faultnet.Link) (*Node, *faultnet.Network) {
+	network := faultnet.InMemory(t)
+	var logs [3]keptLog
+	cluster := inproc.Start(t, network, len(logs), func(at inproc.Place) (*Node, error) {
+		return nodeWithFaults(t, at, Config{Machine: core.Config{ShardCount: 1}, Log: &logs[at.Index]}), nil
+	})
+	member := cluster.Members[0]
+	if err := member.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	for _, peer := range cluster.Addresses[1:] {
+		network.SetLink(peer, member.Address(), faultnet.Link{StallsDials: true})
+		network.SetLink(member.Address(), peer, outgoing)
+	}
+	body := fmt.Sprintf(`{"value":%q}`, strings.Repeat("x", 4<<10))
+	for i := range missedWrites {
+		if w := do(cluster.Nodes()[0].Handler(), "PUT", fmt.Sprint(keyPathPrefix, i, "?quorum=true"), body); w.Code != http.StatusCreated {
+			t.Fatalf("write %d: %d %s", i, w.Code, w.Body)
+		}
+	}
+	if err := member.Start(); err != nil {
+		t.Fatal(err)
+	}
+	node, _ := member.Node()
+	return node, network
+}
+
+func becomesReady(n *Node, within time.Duration) bool {
+	select {
+	case <-n.Ready():
+		return true
+	case <-time.After(within):
+		return false
+	}
+}
+
+func wantReadyWithMissedWrites(t *testing.T, n *Node) {
+	t.Helper()
+	if !becomesReady(n, 15*time.Second) {
+		t.Fatalf("the node is not ready: %s", n.notReadyReason(true))
+	}
+	if keys := n.Status().Keys; keys != missedWrites {
+		t.Errorf("the node is ready with %d of %d keys", keys, missedWrites)
+	}
+}
+
+func TestUnreachableNodeCatchesUpOverItsOwnConnections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := restartUnreachable(t, faultnet.Link{Delay: 20 * time.Millisecond})
+		wantReadyWithMissedWrites(t, n)
+	})
+}
+
+func TestNodeThatHearsNoPeerIsNotReady(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		isOffer := func(data []byte) bool { return bytes.Contains(data, []byte("Sequitur-Query: reverse")) }
+		n, network := restartUnreachable(t, faultnet.Link{Loses: isOffer})
+		if becomesReady(n, time.Minute) {
+			t.Fatal("the node is ready")
+		}
+		if w := do(n.Handler(), "GET", readyPath, ""); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "receives nothing") {
+			t.Errorf("the probe gets %d %s", w.Code, w.Body)
+		}
+		network.Heal()
+		wantReadyWithMissedWrites(t, n)
+	})
+}
+
+func TestNodeThatReachesNoPeerIsReady(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		if n, _ := restartUnreachable(t, faultnet.Link{StallsDials: true}); !becomesReady(n, 5*time.Second) {
+			t.Errorf("the node is not ready: %s", n.notReadyReason(true))
+		}
+	})
+}

@@ -1,0 +1,19 @@
+package peers
+
+// IsUnheard reports whether the peer at address accepts the messages of this process, but has sent it none. To the state
+// machine, such a peer looks as if it were down.
+func (t *Transport) IsUnheard(address string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[address]
+	return p != nil && p.reached.Load() && !p.heard.Load()
+}
+
+// markHeard records that the state machine has handled a message from the peer at address.
+func (t *Transport) markHeard(address string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[address]; p != nil {
+		p.heard.Store(true)
+	}
+}
