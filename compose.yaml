@@ -6,6 +6,7 @@
 #   docker compose build && docker compose run --rm --no-deps node1 certs /doors \
 #     node1 node2 node3 node4 node5 node6 localhost 127.0.0.1
 #   CERTS_DIR=/doors docker compose up -d
+# From then on, the nodes refuse to start without CERTS_DIR.
 # HOST_ALLOWLIST=localhost rejects requests under other host names, which keeps out
 # the pages of other sites. IP addresses keep working.
 # Only the first service builds the image, because concurrent builds of the same
@@ -20,6 +21,7 @@ x-store: &store
   HOST_ALLOWLIST: ${HOST_ALLOWLIST:-}
   CERTS_DIR: ${CERTS_DIR:-}
   DOORS: ${DOORS:-} # the older name of CERTS_DIR
+  SECURITY_DOWNGRADE: ${SECURITY_DOWNGRADE:-refuse}
 
 services:
   node1:

@@ -108,6 +108,9 @@ spec:
             - name: DOORS
               valueFrom:
                 secretKeyRef: {name: sequitur-doors, key: directory, optional: true}
+            # Once a pod has run with that secret, it does not start without it.
+            - name: SECURITY_DOWNGRADE
+              value: refuse
             # A terminating pod still receives requests for a moment.
             - name: STOP_AFTER
               value: 3s

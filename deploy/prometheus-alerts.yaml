@@ -263,6 +263,14 @@ groups:
           summary: "{{ $labels.instance }} has a certificate that peers reject, or cannot load its security files"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#bad-credentials
 
+      - alert: SequiturSecurityDowngrade
+        expr: sequitur_problems{kind="security-downgrade"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} runs without the TLS or authentication that it had before"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#security-downgrade
+
       - alert: SequiturCertificateExpiring
         expr: sequitur_problems{kind="certificate-expiry"} > 0
         for: 10m

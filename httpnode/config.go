@@ -96,6 +96,9 @@ type Config struct {
 	Stop      ShutdownConfig
 	Doors     Security // TLS and authentication
 
+	// SecurityDowngrade applies if Log is a data directory that has been used with a protection that Doors lacks.
+	SecurityDowngrade DowngradePolicy
+
 	// Logger, if not nil, receives the node's log. Logging never blocks the node: if the handler is too slow or
 	// fails, lines are dropped and counted. A process that logs to standard error should ignore SIGPIPE.
 	Logger *slog.Logger
@@ -105,6 +108,9 @@ type Config struct {
 // Check validates the configuration. It rejects malformed addresses, limits that are out of range, and a shard count
 // that leaves fewer than two nodes per shard. A single node with one shard is allowed, for trying out the store.
 func (c Config) Check() error {
+	if err := c.SecurityDowngrade.check(); err != nil {
+		return err
+	}
 	nodes := []string{c.Machine.Address}
 	for _, address := range append(nodes, c.Machine.View...) {
 		if err := CheckAddress(address); err != nil {

@@ -33,6 +33,7 @@ type Node struct {
 	handler   http.Handler
 	listener  atomic.Pointer[limitListener] // nil until Run
 	guard     *auth.Guard                   // nil if the node is not secured
+	downgrade string                        // describes the protections that the node has lost, if any
 	denied    [denialReasonCount]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
@@ -58,6 +59,10 @@ func New(config Config) (*Node, error) {
 	n := &Node{config: config, created: time.Now(), logger: config.Logger.With("node", config.Machine.Address)}
 	var err error
 	if n.guard, err = auth.New(config.Doors, n.logger); err != nil {
+		return nil, fmt.Errorf("httpnode: %w", err)
+	}
+	if n.downgrade, err = n.applyDowngradePolicy(); err != nil {
+		n.guard.Close()
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
 	n.lifetime, n.cancel = context.WithCancel(context.Background())

@@ -16,6 +16,7 @@ const (
 	problemMisspelledLocation core.ProblemKind = "misspelled-location"
 	problemCertificateExpiry  core.ProblemKind = "certificate-expiry"
 	problemBadCredentials     core.ProblemKind = "bad-credentials"
+	problemSecurityDowngrade  core.ProblemKind = "security-downgrade"
 	problemClone              core.ProblemKind = "clone"
 	problemDataLost           core.ProblemKind = "data-lost"
 )
@@ -42,6 +43,9 @@ func (n *Node) snapshotStats() statsSnapshot {
 	}
 	if fault := n.guard.Fault(); fault != "" {
 		add(problemBadCredentials, address, fmt.Sprintf("%s %s; its log has the details", address, fault))
+	}
+	if n.downgrade != "" {
+		add(problemSecurityDowngrade, address, n.downgrade)
 	}
 	for _, clone := range n.receiver.Clones() {
 		host, _, _ := net.SplitHostPort(clone.Remote) // empty if the connection has no such address

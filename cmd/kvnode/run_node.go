@@ -73,6 +73,9 @@ func newNode(config httpnode.Config, storage storageOptions) (node *httpnode.Nod
 		return nil, err
 	}
 	if node, err = httpnode.New(config); err != nil {
+		if config.Log != nil {
+			err = errors.Join(err, config.Log.Close())
+		}
 		return nil, usageError{err}
 	}
 	return node, nil

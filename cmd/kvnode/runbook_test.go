@@ -26,7 +26,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"placement-risk": drillPlacementRisk, "certificate-expiring": drillCertificateExpiring,
 	"missing-replica": drillMissingReplica, "restore-incomplete": drillRestoreIncomplete, "wrong-clock": drillWrongClock,
 	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved, "data-lost": drillDataLost,
-	"replicas-differed": drillReplicasDiffered,
+	"replicas-differed": drillReplicasDiffered, "security-downgrade": drillSecurityDowngrade,
 }
 
 // TestRunbook runs all drills. Each must use all commands of its entry, and end with a healthy cluster.

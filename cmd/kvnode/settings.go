@@ -77,6 +77,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{tlsCA, &o.Doors.CAFile, "PEM `FILE` with the CA that signs node certificates and no others; without a cluster secret, it authenticates peers"},
 			{"tls-optional", &o.Doors.PlainToo, "also accept clients without TLS, while they migrate"},
 			{"clients", &o.Doors.ClientsFile, "`FILE` of clients and their permissions; kvnode client generates its lines"},
+			{"security-downgrade", (*string)(&o.SecurityDowngrade), "`POLICY` if the data directory has been used with TLS or authentication that is now missing: refuse to start, report a problem, or allow it from now on (default report)"},
 			{"audit-log", &o.Doors.AuditFile, "record membership changes, shard changes and backups in `FILE`, with client and outcome (default the node's log)"},
 			{"host-allowlist", &o.AllowedHosts, "serve only requests for these comma-separated host `NAMES`, for the node's own address, for localhost and for IP addresses; this protects against DNS rebinding (default any host)"},
 			{"open-paths", &o.openPaths, "`PATHS` among /healthz, /readyz, /startupz and /metrics that need no client secret, or none (default the first three)"},

@@ -176,6 +176,9 @@ func TestSecurity(t *testing.T) {
 			}
 		}
 	}
+	if policy := environment(t, container.Env, "x")["SECURITY_DOWNGRADE"]; policy != "refuse" {
+		t.Errorf("SECURITY_DOWNGRADE is %q, so a secured pod would start open without the secret", policy)
+	}
 	mount := container.VolumeMounts[1]
 	if len(pod.Volumes) != 1 || pod.Volumes[0].Name != mount.Name || mount.MountPath != "/doors" || !mount.ReadOnly {
 		t.Fatalf("the secret is not at /doors: %+v %+v", mount, pod.Volumes)

@@ -30,6 +30,7 @@ const (
 	scratchName       = "set-aside" + tmpSuffix      // such a directory while it is being created or removed
 	uniqueKeysName    = "UNIQUE-KEYS"                // in such a directory: the keys for which it is kept
 	membershipName    = "MEMBERSHIP"                 // the last configuration in which a deleted node was a member
+	protectionsName   = "PROTECTIONS"                // see Log.SetProtections
 )
 
 // directoryFormat is the version of the directory layout. Records are versioned separately.

@@ -1,0 +1,25 @@
+package disk
+
+import (
+	"errors"
+	"os"
+	"strings"
+)
+
+// Protections returns the names that SetProtections last stored in the directory.
+func (l *Log) Protections() ([]string, error) {
+	text, err := readFile(l.fs, l.path(protectionsName))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, l.dirError("cannot be read", err)
+	}
+	return strings.Fields(string(text)), nil
+}
+
+// SetProtections durably stores the names of the security features that guard the directory's data, so that a later
+// process can notice that one is missing. The names must not contain white space. They outlast the node's incarnation.
+func (l *Log) SetProtections(names []string) error {
+	if err := writeFileAtomically(l.fs, l.path(protectionsName), []byte(strings.Join(names, "\n")+"\n")); err != nil {
+		return l.dirError("cannot be written", err)
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package httpnode
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+)
+
+// DowngradePolicy says what a node does if its data directory has been used with TLS or authentication that
+// Config.Doors now lacks. The zero value means DowngradeReport.
+type DowngradePolicy string
+
+// The values of Config.SecurityDowngrade.
+const (
+	DowngradeReport DowngradePolicy = "report" // the node starts, and reports a problem
+	DowngradeRefuse DowngradePolicy = "refuse" // New returns an error
+	DowngradeAllow  DowngradePolicy = "allow"  // the directory forgets the missing protections
+)
+
+func (p DowngradePolicy) check() error {
+	switch p {
+	case "", DowngradeReport, DowngradeRefuse, DowngradeAllow:
+		return nil
+	}
+	return fmt.Errorf("httpnode: --security-downgrade must be report, refuse or allow, got %q", string(p))
+}
+
+// protectedLog is a Log that remembers the protections of its node.
+type protectedLog interface {
+	Protections() ([]string, error)
+	SetProtections(names []string) error
+}
+
+// protection is a security feature that a missing setting or file turns off.
+type protection struct {
+	name        string // as it is stored
+	description string
+	isSet       bool
+}
+
+// protectionsOf returns all protections. One that is explicitly optional, as during a migration, counts as set.
+func protectionsOf(s *Security) []protection {
+	return []protection{
+		{"peer-authentication", "peer authentication", cmp.Or(s.Secret, s.SecretFile, s.CAFile) != ""},
+		{"client-tls", "TLS for clients", s.CertFile != ""},
+		{"client-authentication", "client authentication", s.ClientsFile != ""},
+	}
+}
+
+// applyDowngradePolicy compares the node's protections with those that its log remembers, and stores the new ones. It
+// returns the text of a problem, or "" if there is none.
+func (n *Node) applyDowngradePolicy() (problem string, err error) {
+	log, ok := n.config.Log.(protectedLog)
+	if !ok {
+		return "", nil
+	}
+	stored, err := log.Protections()
+	if err != nil {
+		return "", err
+	}
+	var kept, missing []string
+	for _, p := range protectionsOf(&n.config.Doors) {
+		isMissing := !p.isSet && slices.Contains(stored, p.name) && n.config.SecurityDowngrade != DowngradeAllow
+		if isMissing {
+			missing = append(missing, p.description)
+		}
+		if p.isSet || isMissing {
+			kept = append(kept, p.name)
+		}
+	}
+	if len(missing) > 0 {
+		problem = fmt.Sprintf("%s has run with %s, which its settings now lack; restore --certs-dir and its files, or start it once with "+
+			"SECURITY_DOWNGRADE=allow if that is intended", n.Address(), words.List(missing))
+		if n.config.SecurityDowngrade == DowngradeRefuse {
+			return "", fmt.Errorf("refusing to start: %s", problem)
+		}
+		n.logger.Error(problem)
+	}
+	if slices.Equal(kept, stored) {
+		return problem, nil
+	}
+	if err := log.SetProtections(kept); err != nil { // a node with a full disk must still start
+		n.logger.Error("cannot record the node's protections; the next start will try again", "error", err)
+	}
+	return problem, nil
+}
