@@ -223,3 +223,18 @@ func TestLateAbortOfRepeatedProposalIsUnknown(t *testing.T) {
 	n.expectResponse(wire.StatusUnknown)
 	n.expect(hidden.Resolve, hidden.Resolve)
 }
+
+func TestNoRetryOnceTheRecordMayHaveExpired(t *testing.T) {
+	for keys := 1; keys <= 2; keys++ {
+		n := newNode(t)
+		changes := []wire.Change{add(n.home), add(n.keyIn(2, "c"))}
+		n.write("own", changes[:keys]...)
+		n.in.Wall += n.config.RepeatWindow.Milliseconds() // a suspended machine's monotonic clock stands still
+		n.replyWith(wire.StatusUnknown)
+		if len(n.timers) > 0 {
+			n.wait()
+		}
+		n.expect()
+		n.expectResponse(wire.StatusUnknown)
+	}
+}

@@ -77,6 +77,10 @@ func (t *transaction) attempt() {
 	home := slices.MinFunc(t.Changes, compareKeys).Key
 	t.whole = hidden.Step{Kind: hidden.Transact, Changes: t.Changes}
 	t.identify(&t.whole, home)
+	if !t.admitAttempt(&t.whole) {
+		t.respondToClient(Result{Status: wire.StatusUnknown})
+		return
+	}
 	id := t.whole.ID
 	if t.ID == "" {
 		binary.BigEndian.PutUint64(id[:], t.try.Nonce)
@@ -299,11 +303,7 @@ func (t *transaction) propose(proposal, whole *hidden.Decision, inDoubt bool) {
 // mayHaveExpired reports whether d, which the result r has carried, is an abort that came too late to rule out a commit
 // after the time since. The decision of such a commit may have expired. d may be nil.
 func (t *transaction) mayHaveExpired(d *hidden.Decision, r *Result, since hlc.Time) bool {
-	window := t.config.RepeatWindow
-	if t.whole.Brief {
-		window = t.config.BriefWindow
-	}
-	return d != nil && d.Verdict == hidden.Undecided && r.Clock.Millis()-since.Millis() > window.Milliseconds()/2
+	return d != nil && d.Verdict == hidden.Undecided && t.exceedsHalfWindow(&t.whole, since, r.Clock)
 }
 
 // endWithoutDecision ends an attempt that can no longer commit, but may have done so before its decision was removed.

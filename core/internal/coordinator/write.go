@@ -28,6 +28,7 @@ type write struct {
 	decided bool     // the write of one key was last sent as a command
 	doubt   bool     // an earlier attempt may have taken effect
 	fence   hlc.Time // attempts up to this time are known to be rejected
+	sentAt  hlc.Time // of the latest attempt or, if doubt is set, of the first one that may have taken effect
 }
 
 // NewWrite returns the task for a valid request of a client that has seen the given context. now is the monotonic time.
@@ -64,7 +65,7 @@ func (w *write) sendSingleKeyWrite() {
 			step.OldID = hidden.IDOf(change.Key, w.ID)
 		}
 	}
-	if w.gone { // a late retry could overwrite what its client has written since
+	if w.gone || !w.admitAttempt(step) { // a late retry could overwrite what its client has written since
 		w.respondToClient(Result{Status: wire.StatusUnknown})
 		return
 	}
@@ -96,6 +97,24 @@ func (w *write) identify(step *hidden.Step, home string) {
 // attemptTime returns the time of a new attempt.
 func (w *write) attemptTime() hlc.Time {
 	return max(hlc.At(w.in.Wall), w.in.Clock, w.seen.Clock, w.fence) + 1
+}
+
+// admitAttempt reports whether another attempt, which step identifies, is sure to find the record of an earlier one. That
+// record may have expired while this node was paused. The leader allows the other half of the window for the transit.
+func (w *write) admitAttempt(step *hidden.Step) bool {
+	if !w.doubt {
+		w.sentAt = w.attemptTime()
+	}
+	return !w.exceedsHalfWindow(step, w.sentAt, w.attemptTime())
+}
+
+// exceedsHalfWindow reports whether more than half the lifetime of the record of step lies between two times.
+func (w *write) exceedsHalfWindow(step *hidden.Step, from, to hlc.Time) bool {
+	window := w.config.RepeatWindow
+	if step.Brief {
+		window = w.config.BriefWindow
+	}
+	return to.Millis()-from.Millis() > window.Milliseconds()/2
 }
 
 // recordResult records the result of the request in flight, and reports whether the leader has rejected it as outdated.
