@@ -66,7 +66,7 @@ func (e *engine) setAsideProblem() string {
 func (e *engine) reportReadinessToLog() {
 	if log, ok := e.log.(setAsideLog); ok {
 		e.inspectMachine(func(m stateMachine) {
-			if m.Configuration() != nil && m.NotReadyReason() == "" && e.removedDirectory == "" {
+			if m.Configuration() != nil && e.machineNotReadyReason(m) == "" && e.removedDirectory == "" {
 				log.NoteReady(m.Shard() != 0)
 			}
 		})

@@ -1,7 +1,6 @@
 package httpnode
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
 // keptLog is a log in memory that outlives its node.
@@ -65,6 +65,12 @@ func restartUnreachable(t *testing.T, outgoing faultnet.Link) (*Node, *faultnet.
 	return node, network
 }
 
+func setOutgoingLinks(network *faultnet.Network, n *Node, link faultnet.Link) {
+	for _, peer := range n.config.Machine.View {
+		network.SetLink(n.Address(), peer, link)
+	}
+}
+
 func becomesReady(n *Node, within time.Duration) bool {
 	select {
 	case <-n.Ready():
@@ -95,13 +101,16 @@ func TestUnreachableNodeCatchesUpOverItsOwnConnections(t *testing.T) {
 func TestNodeThatHearsNoPeerIsNotReady(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		isOffer := func(data []byte) bool { return bytes.Contains(data, []byte("Sequitur-Query: reverse")) }
 		n, network := restartUnreachable(t, faultnet.Link{Loses: isOffer})
 		if becomesReady(n, time.Minute) {
 			t.Fatal("the node is ready")
 		}
 		if w := do(n.Handler(), "GET", readyPath, ""); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "receives nothing") {
 			t.Errorf("the probe gets %d %s", w.Code, w.Body)
+		}
+		setOutgoingLinks(network, n, faultnet.Link{StallsDials: true, Loses: faultnet.Everything})
+		if becomesReady(n, time.Minute) {
+			t.Fatal("the node is ready because its own links have failed too")
 		}
 		network.Heal()
 		wantReadyWithMissedWrites(t, n)
@@ -111,8 +120,11 @@ func TestNodeThatHearsNoPeerIsNotReady(t *testing.T) {
 func TestNodeThatReachesNoPeerIsReady(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		if n, _ := restartUnreachable(t, faultnet.Link{StallsDials: true}); !becomesReady(n, 5*time.Second) {
-			t.Errorf("the node is not ready: %s", n.notReadyReason(true))
+		n, network := restartUnreachable(t, faultnet.Link{StallsDials: true})
+		if !becomesReady(n, 5*time.Second) {
+			t.Fatalf("the node is not ready: %s", n.notReadyReason(true))
 		}
+		setOutgoingLinks(network, n, faultnet.Link{Loses: isOffer})
+		poll.Until(t, "the end of its readiness once it reaches them", func() bool { return n.notReadyReason(true) != "" })
 	})
 }

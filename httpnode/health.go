@@ -60,7 +60,7 @@ func (n *Node) notReadyReason(withCounts bool) (text string) {
 
 // machineNotReadyReason is like m.NotReadyReason, and adds what the transport knows about silent members.
 func (e *engine) machineNotReadyReason(m stateMachine) string {
-	return cmp.Or(e.contact.notReadyReason(m), m.NotReadyReason())
+	return cmp.Or(e.contact.reason, m.NotReadyReason())
 }
 
 // serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503

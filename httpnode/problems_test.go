@@ -67,9 +67,10 @@ func (n *faultyNode) cutLinkTo(other *faultyNode) {
 	n.net.SetLink(n.Address(), other.Address(), faultnet.Link{Loses: faultnet.Everything})
 }
 
+func isOffer(data []byte) bool { return bytes.Contains(data, []byte("Sequitur-Query: reverse")) }
+
 // loseOffersTo kills only the connections that the node offers to another node, so that no link can be reversed.
 func (n *faultyNode) loseOffersTo(other *faultyNode) {
-	isOffer := func(data []byte) bool { return bytes.Contains(data, []byte("Sequitur-Query: reverse")) }
 	n.net.SetLink(n.Address(), other.Address(), faultnet.Link{Loses: isOffer})
 }
 

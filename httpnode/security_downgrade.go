@@ -38,14 +38,15 @@ type protection struct {
 	name        string // as it is stored
 	description string
 	isSet       bool
+	isOptional  bool // as during a migration: it is not missing, but does not secure the node either
 }
 
-// protectionsOf returns all protections. One that is explicitly optional, as during a migration, counts as set.
-func protectionsOf(s *Security) []protection {
+func (n *Node) protections() []protection {
+	s := &n.config.Doors
 	return []protection{
-		{"peer-authentication", "peer authentication", cmp.Or(s.Secret, s.SecretFile, s.CAFile) != ""},
-		{"client-tls", "TLS for clients", s.CertFile != ""},
-		{"client-authentication", "client authentication", s.ClientsFile != ""},
+		{"peer-authentication", "peer authentication", cmp.Or(s.Secret, s.SecretFile, s.CAFile) != "", n.guard.AcceptsUnauthenticatedPeers()},
+		{"client-tls", "TLS for clients", s.CertFile != "", s.PlainToo},
+		{"client-authentication", "client authentication", s.ClientsFile != "", false},
 	}
 }
 
@@ -60,14 +61,17 @@ func (n *Node) applyDowngradePolicy() (problem string, err error) {
 	if err != nil {
 		return "", err
 	}
-	var kept, missing []string
-	for _, p := range protectionsOf(&n.config.Doors) {
-		isMissing := !p.isSet && slices.Contains(stored, p.name) && n.config.SecurityDowngrade != DowngradeAllow
-		if isMissing {
-			missing = append(missing, p.description)
-		}
-		if p.isSet || isMissing {
+	var missing []string
+	kept := slices.Clone(stored) // including the names of later releases
+	for _, p := range n.protections() {
+		switch at := slices.Index(kept, p.name); {
+		case at < 0 && p.isSet && !p.isOptional:
 			kept = append(kept, p.name)
+		case at < 0 || p.isSet:
+		case n.config.SecurityDowngrade == DowngradeAllow:
+			kept = slices.Delete(kept, at, at+1)
+		default:
+			missing = append(missing, p.description)
 		}
 	}
 	if len(missing) > 0 {

@@ -25,6 +25,7 @@ func TestSecurityDowngrade(t *testing.T) {
 	}{
 		{name: "invalid policy", policy: "true", err: "report, refuse or allow"},
 		{name: "invalid secret", security: Security{Secret: "short"}, err: "secret"},
+		{name: "optional", security: Security{Secret: "open"}},
 		{name: "never secured", policy: DowngradeRefuse},
 		{name: "secured", security: both},
 		{name: "open", policy: DowngradeRefuse, err: "with peer authentication and client authentication,"},

@@ -94,11 +94,11 @@ func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
 // signalLifecycleChanges closes the channel e.ready when the node first becomes ready, and the channel e.exitAllowed
 // when a node that is shutting down may exit. received is whether the latest step handled a peer's message.
 func (e *engine) signalLifecycleChanges(received bool) {
+	e.contact.update(e.machine)
 	// NotReadyReason lists all missing members, which is too slow for each of the many messages of a bootstrap.
 	bootstrapping := !e.wasReady && received && e.machine.Configuration() == nil
 	if !e.wasReady && !bootstrapping && e.machineNotReadyReason(e.machine) == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
-		e.contact.end()
 		close(e.ready)
 	}
 	if e.stopping && !e.mayExit && e.machine.CanExit() {

@@ -372,6 +372,9 @@ func drillSecurityDowngrade(t *testing.T, d *drill) {
 	d.restartWith(t, 0, "CLUSTER_SECRET="+rand.Text())
 	d.restartWith(t, 0)
 	d.wantNoticed(t, "problem (security-downgrade)", "SequiturSecurityDowngrade")
+	command(t, exitOK, "certs", filepath.Join(d.dir, "certs"), "localhost")
+	d.restart(t, 0)
+	wantStatus(t, d.Addresses[0], exitOK)
 	d.restart(t, 0)
 	d.restartWith(t, 0, "SECURITY_DOWNGRADE=refuse")
 }
