@@ -57,6 +57,9 @@ func newFaultImpact(schedule netsim.Schedule) faultImpact {
 	}
 }
 
+// HasLostDisk reports whether a fault has destroyed a disk of the server, or is about to.
+func (r *Run) HasLostDisk(server int) bool { return r.Impact.hit.Has(r.hostOf(server)) }
+
 // hasFault reports whether a schedule has a fault of any of the given kinds.
 func hasFault(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 	return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return slices.Contains(kinds, f.Kind) })

@@ -90,7 +90,7 @@ func (r *run) checkIsolatedNodes() *oracle.Violation {
 		}
 		replicas, _ := r.Replicas(call.Changes[0].Key)
 		isPlainPut := !call.IsCommand() && call.Changes[0].Action == oracle.Put && a.Request.Copies == core.CopiesOne
-		isOwner := slices.Contains(replicas, a.Node) && len(r.Losses) == 0 // with a new disk, it may not know that yet
+		isOwner := slices.Contains(replicas, a.Node) && !r.HasLostDisk(a.Node) // with a new disk, it may not know that yet
 		problem := ""
 		switch {
 		case call.Status == oracle.Unknown:

@@ -252,7 +252,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 		address := r.Names[s.Index]
 		isInvited := slices.ContainsFunc(r.AdminCalls, func(f *harness.Call) bool { return f.Request.Op == wire.OpInvite && f.Member == address })
 		// A node with a new disk may have taken the address again, and been removed again.
-		if isInvited || c.MemberAt(address) >= 0 || c.WasEvicted(s.FormerLife) || !c.HasEnded(s.FormerLife) || r.Impact.Wipes > 0 {
+		if isInvited || c.MemberAt(address) >= 0 || c.WasEvicted(s.FormerLife) || !c.HasEnded(s.FormerLife) || r.HasLostDisk(s.Index) {
 			return nil
 		}
 		return fmt.Errorf("%s was removed and not invited again, but has started over to join the cluster", address)

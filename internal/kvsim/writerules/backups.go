@@ -106,16 +106,18 @@ func describeVersionAndTime(v *store.Version) string {
 var _ = define(harness.BackupsRules, harness.Rule{
 	Name: "restore.reaches_all_owners", Spec: 27, Scenario: "standard+snapshot", At: harness.AtNewestConfig, NeedsHonestDisk: true,
 	Description: "When a cluster that starts from a snapshot begins to serve, all owners have each restored key. This is " +
-		"checked if no member has been lost, and the owners are not changing.",
+		"checked for the backups of the nodes that were not lost or removed, unless the owners are changing.",
 	Only: func(s *harness.Cluster) bool { return s.RestoresSnapshot && !s.RestoresParts },
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		c := r.Known.Newest
 		isChanging := slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving })
-		isWiped := slices.ContainsFunc(r.Servers, (*harness.Server).IsWiped)
-		if !o.Before.AwaitsRestore() || c.AwaitsRestore() || isChanging || isWiped || len(c.Ended) > 0 || r.Impact.Wipes > 0 {
+		if !o.Before.AwaitsRestore() || c.AwaitsRestore() || isChanging {
 			return nil
 		}
 		for i := range r.Cluster.NumInitialMembers() {
+			if r.HasLostDisk(i) || c.MemberOf(r.Servers[i].Life) < 0 || r.Impact.Removed.Has(netsim.NodeID(i)) {
+				continue
+			}
 			if err := checkImportsArePresent(r, i); err != nil {
 				return fmt.Errorf("the restore has ended too early: %w", err)
 			}
