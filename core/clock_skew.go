@@ -33,7 +33,8 @@ type clockTracker struct {
 	agreed        int64 // offset in use: the median, or the lower of the two middle values
 	begun         bool
 	confirmed     bool          // no reachable member contradicts agreed
-	unconfirmedAt time.Duration // when confirmed became false, or the local clock last jumped
+	compared      bool          // the clock of another member has counted
+	unconfirmedAt time.Duration // when confirmed became false, the local clock last jumped, or a pause ended before confirmation
 	waitUntil     time.Duration // writes wait for confirmation until then
 	reported      bool          // the wrong local clock has been logged
 	next          time.Duration // when the next notices are due
@@ -85,15 +86,28 @@ func (c *clockTracker) requireClockConfirmation() {
 	c.waitUntil = c.mono + c.config.HeartbeatInterval
 }
 
+// noteResumed restarts the wait for the members' clocks after a pause, during which this node could not hear them.
+func (c *clockTracker) noteResumed() {
+	if !c.confirmed {
+		c.unconfirmedAt = c.mono
+	}
+}
+
+// isTrusted reports whether the wall time may expire keys and date commands. A node that has given up waiting for other
+// clocks uses its own only while no member is up.
+func (c *clockTracker) isTrusted() bool {
+	return c.confirmed && (c.compared || c.configuration == nil || !slices.ContainsFunc(c.others, c.detector.Up))
+}
+
 // agreeOnMedianTime sets the agreed time to the median of the wall clocks of the members that are up.
 func (c *clockTracker) agreeOnMedianTime() {
 	known, absent := append(c.spare[:0], c.local), 0
 	for _, i := range c.others {
 		switch p := &c.peers[i]; {
-		case !c.detector.Up(i):
-		case p.wallKnown:
+		case c.detector.Up(i) && p.wallKnown:
 			known = append(known, p.clock)
-		default:
+			c.compared = true
+		case c.detector.Up(i) || !c.confirmed: // after a pause of this node, all members look down
 			absent++
 		}
 	}
@@ -122,11 +136,11 @@ func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
 		c.agreeOnMedianTime()
 	}
 	c.alarmIfLocalClockWrong()
-	if c.mono < c.next && !c.stopping {
+	if c.mono < c.next && !c.stopping && c.isTrusted() {
 		return false, false
 	}
 	c.next = c.mono
-	if doubtful = !c.confirmed || c.isLocalClockWrong(); !doubtful {
+	if doubtful = !c.isTrusted() || c.isLocalClockWrong(); !doubtful {
 		c.next += heartbeatsPerNotice * c.config.HeartbeatInterval
 	}
 	return true, doubtful
@@ -160,7 +174,7 @@ func (c *clockTracker) reportedError() time.Duration {
 
 // confirmedWallTime returns the wall time of this Step, or zero until other members have confirmed it.
 func (c *clockTracker) confirmedWallTime() int64 {
-	if !c.confirmed {
+	if !c.isTrusted() {
 		return 0
 	}
 	return c.wall
@@ -169,7 +183,7 @@ func (c *clockTracker) confirmedWallTime() int64 {
 // timeForExpiry returns the time that decides whether a key has expired. It does not follow write timestamps that are
 // far ahead of the wall clock, nor a wall clock that other members have not confirmed.
 func (c *clockTracker) timeForExpiry() hlc.Time {
-	if !c.confirmed {
+	if !c.isTrusted() {
 		return min(hlc.At(c.wall), c.clock.Highest())
 	}
 	return max(hlc.At(c.wall), min(hlc.At(c.wall+maxClockLead.Milliseconds()), c.clock.Highest()))

@@ -163,7 +163,7 @@ func (q *commandQueue) settle() {
 // evaluateWaiting runs the waiting commands whose barrier is complete, and appends their effects to the log. They
 // wait for a confirmed clock, since a timestamp that is too early would shorten their leases and idempotency records.
 func (q *commandQueue) evaluateWaiting() {
-	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() && q.clocks.confirmed {
+	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() && q.clocks.isTrusted() {
 		batch, ok := q.logs.Begin()
 		if !ok || !q.unblocked && batch.IsEarly() {
 			return

@@ -273,6 +273,7 @@ func (m *Machine) resumeIfPaused(wall int64) {
 	paused, wasAway := m.catchUp.detectPause(wall)
 	if paused {
 		m.disk.restartTimeout() // the disk may have caught up during the pause
+		m.clocks.noteResumed()
 	}
 	if wasAway { // contact the other members at once
 		m.discovery.markAway()
