@@ -31,6 +31,11 @@ func (r *run) layoutAt(t netsim.Time) (newest timedConfiguration) {
 // checkHistory checks the requests and responses of a finished run.
 func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	r.faults = r.World.Faults()
+	for f := range harness.PointersTo(r.faults) {
+		if f.Effect.Kind != 0 && f.Ended == 0 { // a run ends at once if its cluster is lost
+			f.Ended = r.World.Now()
+		}
+	}
 	if r.World.Violation() != nil {
 		return nil // the run was cut short
 	}
