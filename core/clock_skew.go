@@ -38,6 +38,7 @@ type clockTracker struct {
 	waitUntil     time.Duration // writes wait for confirmation until then
 	reported      bool          // the wrong local clock has been logged
 	next          time.Duration // when the next notices are due
+	peerStartedAt time.Duration // when a new process of another member was last noticed
 	spare         []int64
 
 	leadBy       view.IncarnationID // author of the write that pushed the hybrid clock far ahead
@@ -99,20 +100,26 @@ func (c *clockTracker) isTrusted() bool {
 	return c.confirmed && (c.compared || c.configuration == nil || !slices.ContainsFunc(c.others, c.detector.Up))
 }
 
-// agreeOnMedianTime sets the agreed time to the median of the wall clocks of the members that are up.
+// agreeOnMedianTime sets the agreed time to the median of the wall clocks of the members that are up, or that still
+// support it.
 func (c *clockTracker) agreeOnMedianTime() {
 	known, absent := append(c.spare[:0], c.local), 0
+	hasWitness := false
 	for _, i := range c.others {
+		// Until confirmation, silence cancels no clock that has arrived. After a pause of this node, all members look down.
+		counts := c.detector.Up(i) || !c.confirmed
 		switch p := &c.peers[i]; {
-		case c.detector.Up(i) && p.wallKnown:
+		case counts && p.wallKnown:
 			known = append(known, p.clock)
-			c.compared = true
-		case c.detector.Up(i) || !c.confirmed: // after a pause of this node, all members look down
+			c.compared, hasWitness = true, true
+		case counts:
 			absent++
+		case c.stillSupportsAgreedTime(i):
+			known = append(known, p.clock)
 		}
 	}
 	c.spare = known
-	if c.confirmed && len(known) == 1 {
+	if c.confirmed && !hasWitness {
 		return // the notice came from a member that is down, and the local clock cannot confirm its own jump
 	}
 	if others := known[1:]; !c.confirmed && len(others) > 0 { // prefer the earlier time: timestamps cannot be taken back
@@ -128,6 +135,17 @@ func (c *clockTracker) agreeOnMedianTime() {
 	c.confirmed, c.agreed = true, earlier
 	c.useLocalClockIfClose()
 }
+
+// stillSupportsAgreedTime reports whether the last clock of a member that is down counts for the agreed time. Its silence
+// must not let one wrong clock tie with a right one. A process that has started since cannot know that clock, so then it
+// counts nowhere, and the members arrive at the same time.
+func (c *clockTracker) stillSupportsAgreedTime(member int) bool {
+	p := &c.peers[member]
+	return p.wallKnown && !clocksDisagree(p.clock, c.agreed) && c.detector.LastHeard(member) >= c.peerStartedAt
+}
+
+// notePeerStarted records that another member runs a new process.
+func (c *clockTracker) notePeerStarted() { c.peerStartedAt = c.mono }
 
 // scheduleClockReports reports whether this node should send its clock to the other members now, and if so schedules
 // the next time. doubtful is true if the local clock is wrong or unconfirmed.

@@ -133,6 +133,7 @@ func (nx *noticeExchange) checkBootNumber(from int, s wire.Serial) bool {
 	p := &nx.peers[from]
 	if s.Boot > p.boot {
 		nx.passes.RestartWith(from) // it may have come back with an older disk
+		nx.clocks.notePeerStarted()
 		if p.beginBoot(s.Boot); nx.monitor != nil {
 			nx.monitor.Restarted(nx.mono, from)
 		}
