@@ -34,7 +34,7 @@ func (s *Server) receiveRequest(now netsim.Clock, from netsim.NodeID, request *s
 		out.DiskFull() // marks a full-disk fault as having had an effect, which digests include
 		s.Run.CheckRules(AtWait, s.observationOf(c))
 	}
-	if c.hungUp {
+	if RunState[earlyCancels](s.Run).requests[request.ID] {
 		s.receiveCancel(now, request.ID, out)
 	}
 }
@@ -44,13 +44,17 @@ func (s *Server) observationOf(c *Call) Observation {
 	return Observation{Server: s, Call: c, Number: int32(c.ID) - 1}
 }
 
+// earlyCancels holds the requests whose disconnect has overtaken them; see Case.OrdersCancels.
+type earlyCancels struct{ requests map[core.RequestID]bool }
+
 // receiveCancel handles a client's disconnect.
 func (s *Server) receiveCancel(now netsim.Clock, id core.RequestID, out *shell.Outbox) {
 	c := s.Run.CallOf(id)
-	if c == nil {
+	if c == nil || !c.Delivered {
+		SetMapEntry(&RunState[earlyCancels](s.Run).requests, id, s.Run.OrdersCancels)
 		return
 	}
-	if c.hungUp = s.Run.OrdersCancels; !c.Delivered || c.Server != s.Index || c.Replies > 0 {
+	if c.hungUp = s.Run.OrdersCancels; c.Server != s.Index || c.Replies > 0 {
 		return
 	}
 	s.Waits.Open = slices.DeleteFunc(s.Waits.Open, func(request WaitingRequest) bool { return request.Call == c })

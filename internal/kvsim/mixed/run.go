@@ -82,7 +82,8 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 		At: harness.AtHistory, Check: r.checkHistory, Updates: harness.StateUpdates{harness.AtStep: r.afterStep, harness.AtNewWrite: r.afterWrite},
 	}))
 	config := r.Reset(harness.Case{
-		Seed: seed, Branches: c.Branches, Schedule: c.Faults, Names: names, Operator: firstOperator, Keys: workload.Keys(),
+		OrdersCancels: true,
+		Seed:          seed, Branches: c.Branches, Schedule: c.Faults, Names: names, Operator: firstOperator, Keys: workload.Keys(),
 		Backups: drawBackups(&cluster, seed), Begins: workloadStart, NeedsFastDisks: true, DefersViolations: true, Service: r.serviceContract(c),
 	})
 	for client := firstOperator; r.Nodes+client < len(names); client++ {
