@@ -175,11 +175,14 @@ type RemovalStartTimes map[string]netsim.Time
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "deletion.waits_for_nobody_absent", Spec: 12, Scenario: "replaced", At: harness.AtHeal,
 	Description: "A removal completes within 15 s even if a member is absent, provided that the others have all " +
-		"writes.",
+		"writes. That time begins again when an operator adds a replica, which must get those writes too.",
 	Only: func(s *harness.Cluster) bool { return s.ReplacesMembers },
-	Updates: harness.StateUpdates{harness.AtNewestConfig: func(r *harness.Run, _ *harness.Observation) {
+	Updates: harness.StateUpdates{harness.AtNewestConfig: func(r *harness.Run, o *harness.Observation) {
 		kept, c := harness.RunState[RemovalStartTimes](r), r.Known.Newest
 		before := *kept
+		if slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Replica >= o.Before.NextReplica }) {
+			before = nil
+		}
 		*kept = nil
 		for i := range c.Members {
 			// A restoring member has unreplicated keys, and each of its imports needs all replicas (§27).
