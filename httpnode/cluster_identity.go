@@ -35,7 +35,7 @@ func (e *engine) rejectOtherClusters(next http.Handler) http.Handler {
 			w.Header()[requestIDHeader] = id
 		}
 		switch {
-		case r.URL.Path == nodesPath: // it tells the client which cluster has the address now
+		case r.URL.Path == nodesPath: // a client needs it to find a restored cluster
 			next.ServeHTTP(w, r)
 		case !valid:
 			writeError(w, r, http.StatusBadRequest, fmt.Sprintf("%s must be one cluster id from %s, got %.40q", clusterHeader, nodesPath, values))

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// twoClusters starts two clusters of one node. The key "owner" tells them apart.
+// twoClusters starts two clusters of one node. The key "owner" distinguishes them.
 func twoClusters(t *testing.T) (ours, theirs *storetest.Node) {
 	t.Helper()
 	ours = storetest.Start(t, 1, 1).Nodes[0]
@@ -183,7 +183,7 @@ func testReplacedCluster(t *testing.T, d *driver) {
 			}
 			c.do("get", "owner").returns("them")
 
-			// A token of the previous cluster, as from a cookie, says nothing about the identity of a node.
+			// A token of the previous cluster, as from a cookie, must not make a node appear foreign.
 			c.session("returning", seen).do("get", "owner").returns("them")
 			d.open("new", object{}, addresses[0].host).session("new", seen).do("put", "k", 1).succeeds()
 		})

@@ -20,7 +20,7 @@ type reusableAddress struct {
 	server   *httptest.Server
 }
 
-// occupant describes what responds at a reusableAddress.
+// occupant describes the node at a reusableAddress.
 type occupant struct {
 	node    *storetest.Node    // nil if nothing responds
 	members []*reusableAddress // listed in its status; if they include the address, the node reports it as its own
