@@ -24,7 +24,7 @@ func (p DowngradePolicy) check() error {
 	case "", DowngradeReport, DowngradeRefuse, DowngradeAllow:
 		return nil
 	}
-	return fmt.Errorf("httpnode: --security-downgrade must be report, refuse or allow, got %q", string(p))
+	return fmt.Errorf("httpnode: --security-downgrade (SECURITY_DOWNGRADE) must be report, refuse or allow, got %q", string(p))
 }
 
 // protectedLog is a Log that remembers the protections of its node.
@@ -70,13 +70,14 @@ func (n *Node) applyDowngradePolicy() (problem string, err error) {
 		case at < 0 || p.isSet:
 		case n.config.SecurityDowngrade == DowngradeAllow:
 			kept = slices.Delete(kept, at, at+1)
+			n.logger.Warn("a protection is turned off, as --security-downgrade allows", "protection", p.description)
 		default:
 			missing = append(missing, p.description)
 		}
 	}
 	if len(missing) > 0 {
 		problem = fmt.Sprintf("%s has run with %s, which its settings now lack; restore --certs-dir and its files, or start it once with "+
-			"SECURITY_DOWNGRADE=allow if that is intended", n.Address(), words.List(missing))
+			"--security-downgrade=allow (SECURITY_DOWNGRADE) if that is intended", n.Address(), words.List(missing))
 		if n.config.SecurityDowngrade == DowngradeRefuse {
 			return "", fmt.Errorf("refusing to start: %s", problem)
 		}
