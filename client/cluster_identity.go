@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
 )
 
@@ -24,16 +22,15 @@ var (
 type clusterIdentity struct {
 	configured []string
 
-	mu      sync.Mutex
-	id      string            // "" until a node has reported one
-	settled bool              // a discovery has found no conflict between the configured nodes
-	foreign map[string]bool   // nodes that last reported another cluster
-	direct  map[string]bool   // configured addresses that a member has reported as its own, unlike a proxy's
-	reports map[string]string // the cluster of each node that has reported one in the current discovery
+	mu       sync.Mutex
+	id       string            // "" until a node has reported one
+	foreign  map[string]bool   // nodes that last reported another cluster
+	belonged map[string]bool   // nodes that have reported the client's cluster at some time
+	reports  map[string]string // the cluster of each node that has reported one in the current discovery
 }
 
 func newClusterIdentity() *clusterIdentity {
-	return &clusterIdentity{foreign: map[string]bool{}, direct: map[string]bool{}, reports: map[string]string{}}
+	return &clusterIdentity{foreign: map[string]bool{}, belonged: map[string]bool{}, reports: map[string]string{}}
 }
 
 // current returns the id of the client's cluster, or "" if it is not known yet.
@@ -49,8 +46,8 @@ func (c *clusterIdentity) isForeign(baseURL string) bool {
 	return c.foreign[baseURL]
 }
 
-// record notes the cluster and the address in a node's status. The first cluster becomes the client's.
-func (c *clusterIdentity) record(baseURL, cluster, address string) {
+// record notes the cluster in a node's status. The first cluster becomes the client's.
+func (c *clusterIdentity) record(baseURL, cluster string) {
 	if cluster == "" {
 		return
 	}
@@ -60,17 +57,9 @@ func (c *clusterIdentity) record(baseURL, cluster, address string) {
 		c.id = cluster
 	}
 	c.reports[baseURL] = cluster
-	ownAddress := strings.HasSuffix(baseURL, "://"+address)
+	c.foreign[baseURL] = cluster != c.id
 	if cluster == c.id {
-		delete(c.foreign, baseURL)
-		if ownAddress && slices.Contains(c.configured, baseURL) {
-			c.direct[baseURL] = true
-		}
-		return
-	}
-	c.foreign[baseURL] = true
-	if c.direct[baseURL] && !ownAddress { // the member's name resolves to an unrelated node, and not to a successor
-		delete(c.reports, baseURL)
+		c.belonged[baseURL] = true
 	}
 }
 
@@ -80,8 +69,9 @@ func (c *clusterIdentity) beginDiscovery() {
 	clear(c.reports)
 }
 
-// endDiscovery moves to another cluster if every configured node has reported it, and no node has reported the present
-// one. It returns an error if the configured nodes disagree from the start.
+// endDiscovery moves to another cluster if the configured nodes that have responded agree on it, and no node has reported
+// the present one. It returns an error if a configured node of another cluster has never been in the present one, because
+// the client cannot know which of the two is meant.
 func (c *clusterIdentity) endDiscovery() (moved bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,22 +81,26 @@ func (c *clusterIdentity) endDiscovery() (moved bool, err error) {
 			member = max(member, baseURL)
 		}
 	}
+	next, agreed := "", true
 	for _, baseURL := range c.configured {
-		if !c.settled && member != "" && c.foreign[baseURL] {
+		cluster := c.reports[baseURL]
+		if cluster == "" {
+			continue
+		}
+		if member != "" && !c.belonged[baseURL] {
 			return false, fmt.Errorf("%s and %s belong to different clusters; list only the nodes of one cluster", member, baseURL)
 		}
+		agreed = agreed && (next == "" || next == cluster)
+		next = cluster
 	}
-	c.settled = c.id != ""
-	next := c.reports[c.configured[0]]
-	disagrees := func(baseURL string) bool { return c.reports[baseURL] != next }
-	if member != "" || next == "" || slices.ContainsFunc(c.configured, disagrees) {
+	if member != "" || next == "" || !agreed {
 		return false, nil
 	}
 	c.id = next
+	clear(c.belonged)
 	for baseURL, cluster := range c.reports {
-		if cluster == next {
-			delete(c.foreign, baseURL)
-		}
+		c.foreign[baseURL] = cluster != next
+		c.belonged[baseURL] = cluster == next
 	}
 	return true, nil
 }

@@ -148,7 +148,7 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 			st = new(clusterStatus)
 		}
 	}
-	s.identity.record(n.baseURL, st.Cluster, st.Address)
+	s.identity.record(n.baseURL, st.Cluster)
 	if s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}

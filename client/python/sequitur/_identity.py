@@ -20,47 +20,42 @@ class Identity:
     def __init__(self, configured: list[str]) -> None:
         self.cluster = ""  # "" until a node has reported one
         self._configured = configured
-        self._settled = False  # a discovery has found no conflict between the configured nodes
         self._foreign: set[str] = set()  # nodes that last reported another cluster
-        self._direct: set[str] = set()  # configured addresses that a member has reported as its own, unlike a proxy's
+        self._belonged: set[str] = set()  # nodes that have reported the client's cluster at some time
         self._reports: dict[str, str] = {}  # the cluster of each node that has reported one in the current discovery
 
     def is_foreign(self, base: str) -> bool:
         return base in self._foreign
 
-    def record(self, base: str, cluster: str, address: str) -> None:
-        """Record the cluster and the address in a node's status. The first cluster becomes the client's."""
+    def record(self, base: str, cluster: str) -> None:
+        """Record the cluster in a node's status. The first cluster becomes the client's."""
         if not cluster:
             return
         self.cluster = self.cluster or cluster
         self._reports[base] = cluster
-        own_address = base.endswith(f"://{address}")
         if cluster == self.cluster:
             self._foreign.discard(base)
-            if own_address and base in self._configured:
-                self._direct.add(base)
-            return
-        self._foreign.add(base)
-        if base in self._direct and not own_address:  # the member's name resolves to an unrelated node
-            del self._reports[base]
+            self._belonged.add(base)
+        else:
+            self._foreign.add(base)
 
     def begin_discovery(self) -> None:
         self._reports.clear()
 
     def end_discovery(self) -> Literal["stayed", "moved", "conflict"]:
-        """Move to another cluster if every configured node has reported it, and no node has reported the present one.
+        """Move to the cluster on which the responding configured nodes agree, if no node has reported the present one.
 
-        It is a conflict if the configured nodes disagree from the start.
+        It is a conflict if a configured node of another cluster has never been in the present one.
         """
-        has_member = self.cluster in self._reports.values()
-        if not self._settled and has_member and self._foreign.intersection(self._configured):
-            return "conflict"
-        self._settled = bool(self.cluster)
-        clusters = {self._reports.get(base, "") for base in self._configured}
-        if has_member or "" in clusters or len(clusters) > 1:
+        responding = [base for base in self._configured if base in self._reports]
+        if self.cluster in self._reports.values():
+            return "stayed" if self._belonged.issuperset(responding) else "conflict"
+        clusters = {self._reports[base] for base in responding}
+        if len(clusters) != 1:
             return "stayed"
         self.cluster = clusters.pop()
-        self._foreign -= {base for base, cluster in self._reports.items() if cluster == self.cluster}
+        self._belonged = {base for base, cluster in self._reports.items() if cluster == self.cluster}
+        self._foreign -= self._belonged
         return "moved"
 
 

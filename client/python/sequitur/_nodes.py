@@ -220,7 +220,7 @@ class Nodes:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
         status = self._fetch(node, NODES_PATH, timeout)
         with self.threads.get().lock:
-            self.identity.record(node.base, status.get("cluster", ""), status.get("address", ""))
+            self.identity.record(node.base, status.get("cluster", ""))
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
         if status.get("cluster"):

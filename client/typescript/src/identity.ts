@@ -13,9 +13,8 @@ export class OtherCluster extends Error {
 /** Decides which cluster a client belongs to. It does no IO, and identifies nodes by their base URLs. */
 export class Identity {
   cluster = ""; // "" until a node has reported one
-  #settled = false; // a discovery has found no conflict between the configured nodes
   readonly #foreign = new Set<string>(); // nodes that last reported another cluster
-  readonly #direct = new Set<string>(); // configured addresses that a member has reported as its own, unlike a proxy's
+  readonly #belonged = new Set<string>(); // nodes that have reported the client's cluster at some time
   readonly #reports = new Map<string, string>(); // the cluster of each node that has reported one in this discovery
 
   constructor(private readonly configured: string[]) {}
@@ -24,21 +23,17 @@ export class Identity {
     return this.#foreign.has(base);
   }
 
-  /** Records the cluster and the address in a node's status. The first cluster becomes the client's. */
-  record(base: string, cluster = "", address = ""): void {
+  /** Records the cluster in a node's status. The first cluster becomes the client's. */
+  record(base: string, cluster = ""): void {
     if (!cluster) return;
     this.cluster ||= cluster;
     this.#reports.set(base, cluster);
-    const defaultPort = base.startsWith("https:") ? 443 : 80; // a base omits it
-    const ownAddress = [base, `${base}:${defaultPort}`].some((url) => url.endsWith(`://${address}`));
     if (cluster === this.cluster) {
       this.#foreign.delete(base);
-      if (ownAddress && this.configured.includes(base)) this.#direct.add(base);
-      return;
+      this.#belonged.add(base);
+    } else {
+      this.#foreign.add(base);
     }
-    this.#foreign.add(base);
-    // The member's name resolves to an unrelated node, and not to a successor.
-    if (this.#direct.has(base) && !ownAddress) this.#reports.delete(base);
   }
 
   beginDiscovery(): void {
@@ -46,19 +41,19 @@ export class Identity {
   }
 
   /**
-   * Moves to another cluster if every configured node has reported it, and no node has reported the present one. It is
-   * a conflict if the configured nodes disagree from the start.
+   * Moves to the cluster on which the responding configured nodes agree, if no node has reported the present one. It is
+   * a conflict if a configured node of another cluster has never been in the present one.
    */
   endDiscovery(): "stayed" | "moved" | "conflict" {
-    const hasMember = [...this.#reports.values()].includes(this.cluster);
-    if (!this.#settled && hasMember && this.configured.some((base) => this.isForeign(base))) return "conflict";
-    this.#settled = this.cluster !== "";
-    const [next, ...others] = new Set(this.configured.map((base) => this.#reports.get(base)));
-    if (hasMember || !next || others.length > 0) return "stayed";
-    this.cluster = next;
-    for (const [base, cluster] of this.#reports) {
-      if (cluster === next) this.#foreign.delete(base);
+    const responding = this.configured.filter((base) => this.#reports.has(base));
+    if ([...this.#reports.values()].includes(this.cluster)) {
+      return responding.every((base) => this.#belonged.has(base)) ? "stayed" : "conflict";
     }
+    const [next, ...others] = new Set(responding.map((base) => this.#reports.get(base)));
+    if (!next || others.length > 0) return "stayed";
+    this.cluster = next;
+    this.#belonged.clear();
+    for (const [base, cluster] of this.#reports) this.record(base, cluster);
     return "moved";
   }
 }

@@ -126,8 +126,13 @@ export class Nodes {
     else delete headers[CLUSTER_HEADER];
     const response = await abortable(this.#fetch(node.base + path, { ...init, headers, redirect: "manual" }), init.signal);
     this.#crossOrigin ||= response.type === "cors";
-    if (response.headers.get(CLUSTER_HEADER) === "other") throw new OtherCluster();
-    checkTokenCluster(response.headers.get(TOKEN_HEADER) ?? "", cluster);
+    try {
+      if (response.headers.get(CLUSTER_HEADER) === "other") throw new OtherCluster();
+      checkTokenCluster(response.headers.get(TOKEN_HEADER) ?? "", cluster);
+    } catch (error) {
+      response.body?.cancel().catch(() => undefined); // frees the connection
+      throw error;
+    }
     node.recordContact(response);
     const leader = response.headers.get("Sequitur-Leader");
     if (leader && node.member) this.#leaders.set(node.member["shard-id"], leader);
@@ -154,7 +159,7 @@ export class Nodes {
     } catch {
       // Not JSON, such as the error page of a proxy.
     }
-    this.identity.record(node.base, status?.cluster, status?.address);
+    this.identity.record(node.base, status?.cluster);
     if (this.identity.isForeign(node.base)) throw new OtherCluster();
     node.recordStatus(code, status);
     this.#multiRegion = undefined;

@@ -122,28 +122,19 @@ func testNoProofOfReplacement(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
 	busy := rejection(http.StatusServiceUnavailable, "unavailable", "")
 	for _, test := range []struct {
-		name       string
-		configured int
-		ownAddress bool // the other cluster reports the first address as its own
-		forming    bool // the node at the first address reports no cluster
-		second     occupant
+		name    string
+		forming bool // the node at the first address reports no cluster
+		second  occupant
 	}{
-		{"a configured node is silent", 2, true, false, occupant{}},
-		{"a configured node has no cluster", 2, true, false, occupant{node: theirs, forming: true}},
-		{"a member remains", 1, true, false, occupant{node: ours, onKeys: busy}},
-		{"the node has another address", 1, false, false, occupant{}},
-		{"only a discovered node has a cluster", 1, true, true, occupant{node: theirs}},
+		{"a member remains", false, occupant{node: ours, onKeys: busy}},
+		{"only a discovered node has a cluster", true, occupant{node: theirs}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			d := newDriver(t, d.command)
 			addresses := newAddresses(t, 2, ours)
-			c := d.openAndDiscover("a", addresses, test.configured)
-			foreign := occupant{node: theirs, forming: test.forming}
-			if test.ownAddress {
-				foreign.members = addresses[:1]
-			}
-			addresses[0].assign(foreign)
+			c := d.openAndDiscover("a", addresses, 1)
+			addresses[0].assign(occupant{node: theirs, forming: test.forming, members: addresses[:1]})
 			addresses[1].assign(test.second)
 			c.send("get", "owner")
 			addresses[0].awaitDiscoveries(t)
@@ -156,6 +147,10 @@ func testNoProofOfReplacement(t *testing.T, d *driver) {
 // testReplacedCluster gives all configured addresses to a new cluster, in which a discovered one no longer exists.
 func testReplacedCluster(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
+	t.Run("one address of two", func(t *testing.T) {
+		t.Parallel()
+		followRestoreAtOneAddress(t, newDriver(t, d.command), ours, theirs)
+	})
 	for _, test := range []struct {
 		name          string
 		configured    int
@@ -188,6 +183,27 @@ func testReplacedCluster(t *testing.T, d *driver) {
 			d.open("new", object{}, addresses[0].host).session("new", seen).do("put", "k", 1).succeeds()
 		})
 	}
+}
+
+// followRestoreAtOneAddress restores a cluster on a node with another name, to which only one configured address leads.
+// If the previous cluster then returns at the other one, the client must not choose between them.
+func followRestoreAtOneAddress(t *testing.T, d *driver, ours, theirs *storetest.Node) {
+	addresses := newAddresses(t, 2, ours)
+	c := d.openAndDiscover("a", addresses, 2)
+	addresses[1].vacate()
+	addresses[0].assign(occupant{node: theirs})
+	c.do("get", "owner").returns("them")
+
+	addresses[1].assign(occupant{node: ours})
+	addresses[0].assign(occupant{node: theirs, onKeys: func(w http.ResponseWriter, r *http.Request) {
+		if addresses[0].requests.Load()%2 == 0 { // a rejection causes another discovery
+			rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
+		} else {
+			proxyTo(theirs, w, r)
+		}
+	}})
+	await(t, "a call fails", func() bool { return c.do("get", "owner").Error != "" })
+	c.do("get", "owner").fails("invalid").wantMessage("different clusters")
 }
 
 // testRecreatedCluster erases the disk of a cluster's only node under a watch.
