@@ -58,7 +58,7 @@ func (n *Node) notReadyReason(withCounts bool) (text string) {
 	return text
 }
 
-// machineNotReadyReason is like m.NotReadyReason, and adds what the transport knows about silent members.
+// machineNotReadyReason is like m.NotReadyReason, but also waits for the first contact with the members.
 func (e *engine) machineNotReadyReason(m stateMachine) string {
 	return cmp.Or(e.contact.reason, m.NotReadyReason())
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// DowngradePolicy says what a node does if its data directory has been used with TLS or authentication that
+// DowngradePolicy selects the behavior of a node if its data directory has been used with TLS or authentication that
 // Config.Doors now lacks. The zero value means DowngradeReport.
 type DowngradePolicy string
 
@@ -76,7 +76,7 @@ func (n *Node) applyDowngradePolicy() (problem string, err error) {
 		}
 	}
 	if len(missing) > 0 {
-		problem = fmt.Sprintf("%s has run with %s, which its settings now lack; restore --certs-dir and its files, or start it once with "+
+		problem = fmt.Sprintf("%s has run with %s, which its settings no longer enable; restore --certs-dir and its files, or start it once with "+
 			"--security-downgrade=allow (SECURITY_DOWNGRADE) if that is intended", n.Address(), words.List(missing))
 		if n.config.SecurityDowngrade == DowngradeRefuse {
 			return "", fmt.Errorf("refusing to start: %s", problem)
