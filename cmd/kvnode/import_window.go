@@ -61,11 +61,12 @@ func (w *importWindow) run(bytes int, request func()) {
 	fitting := importWindowBytes / max(bytes, 1)
 	least := max(min(w.least, fitting), leastImportRequests)
 	most := min(int(w.shortest/timePerImportRequest), fitting, mostImportRequests)
+	isFull := len(w.permits) == 0 // otherwise a short round trip does not show that a larger window would fit
 	switch {
 	case w.limit > least && (w.limit > most || took > 2*w.shortest):
 		w.limit--
 		return
-	case w.limit < least, w.limit < most && took <= w.shortest*3/2:
+	case w.limit < least, isFull && w.limit < most && took <= w.shortest*3/2:
 		w.limit++
 		w.permits <- struct{}{}
 	}
