@@ -34,7 +34,6 @@ func (e *engine) updatePeers() {
 		e.setIncarnation(e.machine.Incarnation())
 	}
 	configuration := e.machine.Configuration()
-	e.publishCluster(configuration)
 	if configuration == nil || configuration == e.configuration {
 		return
 	}
