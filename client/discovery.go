@@ -3,16 +3,18 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 )
 
-const nodesPath = "/sequitur/nodes"
+const (
+	nodesPath  = "/sequitur/nodes"
+	statusPath = "/sequitur/status"
+)
 
 // clusterStatus is a node's description of its cluster. Nodes of the first release report Members instead of Nodes, and
 // only to clients with the observe permission.
@@ -47,21 +49,21 @@ func (s *Store) discoverMembersIfDue() {
 // listed in the Config stays in use even if it returns no status.
 func (s *Store) discoverMembers() {
 	known := s.nodes.nodesByPreference(-1, anyNode)
+	s.identity.beginDiscovery()
 	found := s.fetchStatuses(known, func(*node, *clusterStatus) {})
-	cluster, conflict := s.nodes.updateCluster(known, found)
-	if conflict != "" {
-		s.nodes.setConfigError(conflict)
+	moved, err := s.identity.endDiscovery()
+	if err != nil {
+		s.nodes.setConfigError(err.Error())
 		return
+	}
+	if moved { // the statuses of the new cluster were discarded as foreign
+		found = s.fetchStatuses(known, func(*node, *clusterStatus) {})
 	}
 	members, reached := map[string]clusterMember{}, map[string]bool{} // by address
 	var others []*node
-	for i, st := range slices.Backward(found) {
-		switch {
-		case st == nil:
-		case st.Cluster == cluster:
+	for _, st := range found {
+		if st != nil {
 			reached[st.Address] = true
-		default: // another cluster has taken over the address of a discovered node
-			known, found = slices.Delete(known, i, i+1), slices.Delete(found, i, i+1)
 		}
 	}
 	for i, n := range known {
@@ -77,35 +79,14 @@ func (s *Store) discoverMembers() {
 		}
 	}
 	useAtOnce := func(n *node, st *clusterStatus) { // another node may hang for discoveryTimeout
-		if st.Cluster == cluster {
-			s.nodes.addDiscoveredNode(n, members[st.Address])
-		}
+		s.nodes.addDiscoveredNode(n, members[st.Address])
 	}
 	for i, st := range s.fetchStatuses(others, useAtOnce) {
-		if st != nil && st.Cluster == cluster { // from this client, the address may reach a node of another cluster
+		if st != nil {
 			known, found = append(known, others[i]), append(found, st)
 		}
 	}
 	s.nodes.updateFromMemberLists(known, found, members)
-}
-
-// updateCluster records and returns the id of the cluster that the configured nodes report, or the previous id if none
-// of them has a status. If they disagree with each other, or with a node that still has the previous id, conflict is
-// the error message.
-func (s *nodeSet) updateCluster(nodes []*node, statuses []*clusterStatus) (cluster, conflict string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	firstNode, previous := "", s.cluster
-	for i, n := range nodes {
-		switch st := statuses[i]; {
-		case st == nil || !n.configured && st.Cluster != previous:
-		case firstNode == "":
-			s.cluster, firstNode = st.Cluster, n.baseURL
-		case st.Cluster != s.cluster:
-			return "", fmt.Sprintf("%s and %s belong to different clusters; list only the nodes of one cluster", firstNode, n.baseURL)
-		}
-	}
-	return s.cluster, ""
 }
 
 // fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.
@@ -116,10 +97,7 @@ func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)
 	for i, n := range nodes {
 		wg.Go(func() {
 			begin := time.Now()
-			st, err := s.fetchStatus(s.ctx, n, nodesPath)
-			if st == nil && err == nil {
-				st, err = s.fetchStatus(s.ctx, n, "/sequitur/status")
-			}
+			st, err := s.fetchAnyStatus(s.ctx, n)
 			found[i] = st
 			if s.nodes.recordLatency(n, err == nil, time.Since(begin)); st != nil {
 				arrived(n, st)
@@ -130,16 +108,38 @@ func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)
 	return found
 }
 
-// fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status.
+// fetchAnyStatus is like fetchStatus, and also tries the path that the first release has.
+func (s *Store) fetchAnyStatus(ctx context.Context, n *node) (*clusterStatus, error) {
+	st, err := s.fetchStatus(ctx, n, nodesPath)
+	if st == nil && err == nil {
+		return s.fetchStatus(ctx, n, statusPath)
+	}
+	return st, err
+}
+
+// confirmCluster returns an error unless n shows that it belongs to the client's cluster, if that is known. A node that
+// ignores clusterHeader may have rejected a token because the node is foreign, and not the token.
+func (s *Store) confirmCluster(ctx context.Context, n *node) error {
+	if s.identity.current() == "" {
+		return nil
+	}
+	st, err := s.fetchAnyStatus(ctx, n)
+	if st == nil && err == nil {
+		return errors.New("it does not report its cluster")
+	}
+	return err
+}
+
+// fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status, and an error if n
+// belongs to another cluster.
 func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clusterStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
-	response, err := s.sendHTTP(ctx, http.MethodGet, n.baseURL+path, nil, nil)
+	response, err := s.sendHTTP(ctx, n, http.MethodGet, path, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	s.nodes.markResponsive(n, response.Header)
 	st = new(clusterStatus)
 	if response.StatusCode == http.StatusOK {
 		if err := json.NewDecoder(response.Body).Decode(st); err != nil && ctx.Err() != nil {
@@ -148,6 +148,11 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 			st = new(clusterStatus)
 		}
 	}
+	s.identity.record(n.baseURL, st.Cluster)
+	if s.identity.isForeign(n.baseURL) {
+		return nil, errOtherCluster
+	}
+	s.nodes.markResponsive(n, response.Header)
 	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
 		s.nodes.recordFeatures(n, nodeFeatures{
 			window: max(0, time.Duration(st.Window*float64(time.Second))), oldRelease: st.Cluster != "" && st.Window == 0, hasStreams: st.MinRelease != "",

@@ -101,6 +101,7 @@
 //	node_quorum.go                       which nodes lack a quorum, and which shards span regions
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node
+//	cluster_identity.go                  which cluster the client belongs to, and when it follows a new one
 //	cluster_prefix.go                    filtering out the tokens of other clusters
 //	session_middleware.go                Handler, CookieHandler and Transport
 //	watch.go, watch_stream.go            Watch and its failover; reading the event stream

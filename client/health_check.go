@@ -53,7 +53,7 @@ func (s *Store) monitorHealth(ctx context.Context, n *node, abort context.Cancel
 // failsHealthCheck runs a health check of n, or waits for the one in flight, and reports whether it has failed.
 func (s *Store) failsHealthCheck(ctx context.Context, n *node) bool {
 	return shareCheck(ctx, &n.healthCheck, func(ctx context.Context) bool {
-		response, err := s.sendHTTP(ctx, http.MethodGet, n.baseURL+"/healthz", nil, nil)
+		response, err := s.sendHTTP(ctx, n, http.MethodGet, "/healthz", nil, nil)
 		if err == nil {
 			response.Body.Close()
 		}

@@ -148,9 +148,11 @@ const (
 	codeDropMetadata Code = "drop-metadata" // the cluster rejects one of the session's tokens
 )
 
-// sendHTTP sends an HTTP request with the given session tokens and extra headers.
-func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, tokens []string, headers ...[2]string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+// sendHTTP sends an HTTP request to n, with the given session tokens and extra headers.
+func (s *Store) sendHTTP(
+	ctx context.Context, n *node, method, path string, body []byte, tokens []string, headers ...[2]string,
+) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, method, n.baseURL+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +163,29 @@ func (s *Store) sendHTTP(ctx context.Context, method, url string, body []byte, t
 	for _, header := range headers {
 		r.Header[header[0]] = []string{header[1]}
 	}
-	return s.send(r)
+	return s.sendToMember(n, r)
+}
+
+// sendToMember is like send, but a node of another cluster fails like one that is down. It sets clusterHeader unless r
+// has it already.
+func (s *Store) sendToMember(n *node, r *http.Request) (*http.Response, error) {
+	if r.URL.Path != nodesPath && r.URL.Path != statusPath && s.identity.isForeign(n.baseURL) {
+		return nil, errOtherCluster
+	}
+	cluster := r.Header.Get(clusterHeader)
+	if current := s.identity.current(); cluster == "" && current != "" {
+		cluster = current
+		r.Header[clusterHeader] = []string{cluster}
+	}
+	response, err := s.send(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkResponseCluster(response.Header, cluster); err != nil {
+		response.Body.Close()
+		return nil, err
+	}
+	return response, nil
 }
 
 // send is like Do of an http.Client that follows no redirects, and returns the same errors. It saves the copy of the
@@ -199,7 +223,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		traced, dialing = traceDialing(ctx)
 	}
 	begin := time.Now()
-	response, err := s.sendHTTP(traced, r.method, n.baseURL+path, r.body, tokens, headers...)
+	response, err := s.sendHTTP(traced, n, r.method, path, r.body, tokens, headers...)
 	var text []byte
 	if err == nil {
 		text, err = io.ReadAll(response.Body)
@@ -207,7 +231,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	}
 	if err != nil {
 		failure := noResponseError(ctx, n, r.key, err)
-		if r.isWrite() && !dialing.Load() {
+		if r.isWrite() && !dialing.Load() && !errors.Is(err, errOtherCluster) {
 			failure.Code = Unknown
 		}
 		return attemptOutcome{node: n, sent: begin, err: failure}
@@ -221,6 +245,11 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		s.nodes.recordSlotOwnerAndLatency(r.slot, resp.Shard, time.Since(begin))
 	}
 	code := resp.errorCode(r)
+	if code == codeDropMetadata {
+		if err := s.confirmCluster(ctx, n); err != nil {
+			return attemptOutcome{node: n, sent: begin, err: noResponseError(ctx, n, r.key, err)}
+		}
+	}
 	// A 404 without the field doesExist means that the path is unknown, for example because a proxy has changed it.
 	if code == "" || code == codeNotFound && r.key != "" && bytes.Contains(text, []byte(`"doesExist"`)) {
 		return attemptOutcome{node: n, response: resp}

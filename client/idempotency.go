@@ -40,6 +40,7 @@ type retryState struct {
 
 	id            string    // the idempotency key of the next attempt; "" if none
 	maybeApplied  bool      // an earlier attempt may have been applied
+	cluster       string    // the cluster of the last attempt; it is fixed once maybeApplied is set
 	settledAt     time.Time // after this time, no earlier attempt can still be applied
 	retryDeadline time.Time // the end of retries with the idempotency key; zero if unlimited
 
@@ -160,6 +161,8 @@ func (o *retryState) resetNoQuorumTimer() {
 // giveUpReason returns why a write that may have been applied cannot be retried any longer, or "" if it can.
 func (c *writeCall) giveUpReason(ctx context.Context) string {
 	switch {
+	case c.maybeApplied && c.cluster != "" && c.cluster != c.store.identity.current():
+		return "stopped retrying because the cluster was replaced"
 	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
 		return "stopped retrying because the idempotency key may have expired"
 	case c.missedQuorum && c.tried == len(c.nodes) && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:

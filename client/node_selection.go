@@ -69,7 +69,6 @@ type nodeSet struct {
 	here          location // of the client
 	mu            sync.Mutex
 	all           []*node
-	cluster       string              // the cluster id that the configured nodes last reported
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
 	leaders       map[string]string   // by shard, the address of its leader, learned from responses
 	avgLatency    time.Duration       // moving average of the response time

@@ -71,7 +71,7 @@ func (s *Store) isReadyWithQuorum(ctx context.Context, n *node) bool {
 func (s *Store) checkReadiness(ctx context.Context, n *node) (ready, warns bool) {
 	ctx, cancel := context.WithTimeout(ctx, healthCheckTimeout)
 	defer cancel()
-	response, err := s.sendHTTP(ctx, http.MethodGet, n.baseURL+"/readyz", nil, nil)
+	response, err := s.sendHTTP(ctx, n, http.MethodGet, "/readyz", nil, nil)
 	if err != nil {
 		return false, false
 	}

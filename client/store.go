@@ -47,6 +47,7 @@ type Store struct {
 	streams        streamPool
 	defaultSession *session // used by calls whose context has no session
 	nodes          nodeSet
+	identity       *clusterIdentity
 	prefix         clusterTokenPrefix
 	inFlight       chan struct{} // holds an element for each call in flight
 
@@ -64,7 +65,7 @@ func New(config Config) (*Store, error) {
 	s := &Store{
 		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
 		inFlight: make(chan struct{}, maxConcurrentCalls), consistency: cmp.Or(config.Consistency, Default), onFallback: config.OnFallback,
-		transport: config.Transport,
+		transport: config.Transport, identity: newClusterIdentity(),
 	}
 	if config.Transport == nil {
 		protocols := new(http.Protocols)
@@ -97,6 +98,7 @@ func New(config Config) (*Store, error) {
 			return nil, err
 		}
 		s.nodes.addConfiguredNode(base)
+		s.identity.configured = append(s.identity.configured, base)
 	}
 	s.nodes.here = location{Zone: config.Zone, Region: config.Region}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -51,7 +51,7 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 	healthCtx, stopHealthChecks := context.WithCancel(ctx)
 	defer stopHealthChecks()
 	defer time.AfterFunc(healthCheckAfter, func() { w.store.monitorHealth(healthCtx, n, abort) }).Stop()
-	response, err := w.store.send(r)
+	response, err := w.store.sendToMember(n, r)
 	if err != nil {
 		return noResponseError(ctx, n, "", err)
 	}
@@ -108,6 +108,9 @@ func (w *watchIteration) readEvents(ctx context.Context, in *eventStream) error 
 			var e watchEvent
 			if err := json.Unmarshal([]byte(text), &e); err != nil {
 				return err
+			}
+			if isForeignToken(e.Token, w.store.identity.current()) {
+				return errForeignResponse
 			}
 			if e.All {
 				step = Step{All: true}

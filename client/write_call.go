@@ -110,7 +110,13 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 		return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
 	}
 	attempt.upload = s.uploads.allowance(ctx, len(r.body))
-	headers := make([][2]string, 0, 2)
+	headers := make([][2]string, 0, 3)
+	if !c.maybeApplied || c.cluster == "" {
+		c.cluster = s.identity.current()
+	}
+	if c.cluster != "" {
+		headers = append(headers, [2]string{clusterHeader, c.cluster})
+	}
 	if attempt.probe {
 		headers = append(headers, [2]string{"If-Match", etagOf(nil)})
 	} else if r.condition[0] != "" {

@@ -42,6 +42,7 @@
 //
 //	connlimit.go             the connection limit; JSON error responses for malformed HTTP
 //	open_file_limit_unix.go  the process's file descriptor limit (open_file_limit_other.go elsewhere)
+//	cluster_identity.go      rejecting requests that are meant for another cluster
 //	foreign_requests.go      rejecting cross-site forms, and hosts that are not allowed
 //	auth_middleware.go       TLS, permissions and auditing (package internal/auth); --open-paths; the secret cookie
 //	requestlog.go            request logging, and rejecting requests during shutdown

@@ -61,6 +61,7 @@ type engine struct {
 	tombstones    *ProblemStatus // see checkTombstones; nil if there is no problem
 	snapshots     atomic.Int32   // see pauseTombstoneCollection
 	lagging       atomic.Bool    // see core.Output.Lagging
+	cluster       atomic.Uint64  // see publishCluster
 
 	removedDirectory string // see handleRemovedDirectory; "" while the data directory is in place
 

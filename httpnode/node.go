@@ -73,6 +73,7 @@ func New(config Config) (*Node, error) {
 	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
 	n.clients.setLimits(&config)
 	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
+	n.handler = n.engine.rejectOtherClusters(n.handler)
 	n.start = n.bootMachine
 	return n, nil
 }

@@ -12,6 +12,8 @@ info:
     - HEAD works wherever GET does, except for backups and snapshots. OPTIONS returns 204 and an unsupported method
       405, both with `Allow`. An unknown path returns 404.
     - A response echoes the request's `X-Request-Id`, except for operations with the tag `node`.
+    - Every operation except `listNodes` checks the header `Sequitur-Cluster` as the operations on keys do, and can
+      then return 400 or 503.
     - Later releases may add fields to responses.
 servers:
   - {url: /, description: The node that serves this description.}
@@ -39,6 +41,7 @@ paths:
       - $ref: "#/components/parameters/IfMatch"
       - $ref: "#/components/parameters/IfNoneMatch"
       - $ref: "#/components/parameters/RequestId"
+      - $ref: "#/components/parameters/Cluster"
     get:
       operationId: getKey
       tags: [keys]
@@ -272,6 +275,7 @@ paths:
         - $ref: "#/components/parameters/TokenHeader"
         - $ref: "#/components/parameters/SessionMarker"
         - $ref: "#/components/parameters/RequestId"
+        - $ref: "#/components/parameters/Cluster"
       responses:
         "200":
           description: A page of keys, or a watch stream.
@@ -317,6 +321,7 @@ paths:
         - $ref: "#/components/parameters/Session"
         - $ref: "#/components/parameters/SessionMarker"
         - $ref: "#/components/parameters/RequestId"
+        - $ref: "#/components/parameters/Cluster"
       requestBody:
         required: true
         content:
@@ -359,6 +364,7 @@ paths:
         - $ref: "#/components/parameters/Session"
         - $ref: "#/components/parameters/SessionMarker"
         - $ref: "#/components/parameters/RequestId"
+        - $ref: "#/components/parameters/Cluster"
       requestBody:
         required: true
         content:
@@ -855,6 +861,13 @@ components:
       in: header
       description: Printable ASCII without spaces, quotes or backslashes. It appears in the response and the log.
       schema: {type: string, minLength: 1, maxLength: 128}
+    Cluster:
+      name: Sequitur-Cluster
+      in: header
+      description: >-
+        The `cluster` from `/sequitur/nodes`. A node that is not in that cluster returns 503 without executing the
+        request. If it is in another one, the response has `Sequitur-Cluster: other`.
+      schema: {type: string}
     W: {name: w, in: query, schema: {$ref: "#/components/schemas/W"}}
     Quorum: {name: quorum, in: query, schema: {$ref: "#/components/schemas/Quorum"}}
     Until: {name: until, in: query, schema: {$ref: "#/components/schemas/Until"}}

@@ -34,6 +34,7 @@ func (e *engine) updatePeers() {
 		e.setIncarnation(e.machine.Incarnation())
 	}
 	configuration := e.machine.Configuration()
+	e.publishCluster(configuration)
 	if configuration == nil || configuration == e.configuration {
 		return
 	}

@@ -33,6 +33,7 @@ Reading order:
     _slot.py         the slot of a key
     _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        node preference, discovery and health checks
+    _identity.py     which cluster the client belongs to, and when it follows a new one
     _regions.py      which shards span several regions
     _http.py         a single HTTP request; the connection pool
     _watch.py        Watch: the event stream, and failover

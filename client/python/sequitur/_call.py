@@ -11,9 +11,7 @@ from contextlib import suppress
 from typing import NoReturn
 
 from ._cancel import Canceled, sleep
-from ._compact import (
-    COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, compact, count_fitting, fold, with_tokens,
-)
+from ._compact import COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, compact, count_fitting, fold, with_tokens
 from ._detour import Detour, can_serve
 from ._errors import Error, Invalid, Unavailable
 from ._escape import path_of
@@ -23,7 +21,7 @@ from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
 from ._quorum import QuorumSearch, checked_strong
 from ._request import Reply, Request, read_reply
 from ._session import MAX_DISPLACED, Session
-from ._token import CLUSTER_PREFIX_LEN
+from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
 
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
 FIRST_READ_TIMEOUT = 0.5  # seconds that a read waits for its first node; doubles after each slow node
@@ -115,7 +113,7 @@ class Call:
         while True:
             untrusted, search = True, QuorumSearch(self._nodes, self._request)
             for node in self._round(search):
-                if self._remaining() <= 0:
+                if self._remaining() <= 0 or self._retry.cluster_was_replaced:
                     self._give_up()
                 reply = self._try_node(node)
                 if other := self._seek_detour(node, reply):
@@ -336,13 +334,15 @@ class Call:
             if (left := self._remaining()) <= 0:
                 raise TimeoutError("timed out")
             sent = True
-            with self._nodes.transport.send(
-                node.base, request.method, path, headers, request.body, left,
+            with self._nodes.send(
+                node, request.method, path, headers, request.body, left,
                 self._wait_check(node, request), request.attempt_timeout,
             ) as response:
                 node.record_contact(response)
                 self._nodes.record_leader(node, response)
                 reply = read_reply(response, request.writes)
+            if reply.code == "drop-metadata":
+                self._nodes.confirm_cluster(node, min(DISCOVERY_TIMEOUT, self._remaining()))
         except NETWORK_ERRORS as error:
             if sent and request.writes and not isinstance(error, NotSent):
                 reply = Reply("unknown", f"the write may have been applied: {error!r}", cause=error)

@@ -16,8 +16,8 @@ from ._http import NETWORK_ERRORS, until
 from ._nodes import Node, Nodes
 from ._request import Reply, Request, read_reply
 from ._session import Session
+from ._token import TOKEN_HEADER
 
-TOKEN_HEADER = "X-Causal-Metadata"
 MAX_HEADER = 4096  # bytes of tokens in a request header: half of nginx's default limit for a line
 MAX_IDLE = 1024  # in a session with no call in flight: they fit a response header or cookies
 COMPACT_TIMEOUT = 2.0
@@ -64,7 +64,7 @@ def merger(nodes: Nodes, node: Node, scope: str, timeout: float) -> Callable[[li
     def read(tokens: list[str]) -> Reply:
         headers = {TOKEN_HEADER: ",".join(tokens)}
         try:
-            with nodes.transport.send(node.base, "GET", path, headers, None, timeout, wait_check) as response:
+            with nodes.send(node, "GET", path, headers, None, timeout, wait_check) as response:
                 return read_reply(response, writes=False)
         except NETWORK_ERRORS as error:
             return Reply("unavailable", str(error), cause=error.__cause__ or error)

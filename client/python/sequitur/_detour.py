@@ -14,11 +14,11 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from ._cancel import sleep
-from ._compact import TOKEN_HEADER
 from ._escape import path_of
 from ._http import NETWORK_ERRORS, until
 from ._nodes import HEALTH_CHECK_TIME, Node, Nodes
 from ._request import read_reply
+from ._token import TOKEN_HEADER
 
 CHECK_INTERVAL = 1.0  # seconds between checks, while there are calls
 FIRST_CHECK_WAIT = 0.5  # how long a refused command waits for the first check
@@ -74,7 +74,7 @@ def can_serve(nodes: Nodes, node: Node, key: str, tokens: list[str], timeout: fl
     headers, timeout = {TOKEN_HEADER: ",".join(tokens)} if tokens else {}, min(timeout, READ_TIMEOUT)
     in_time = until(time.monotonic() + timeout)
     try:
-        with nodes.transport.send(node.base, "GET", path_of(key), headers, None, timeout, in_time) as response:
+        with nodes.send(node, "GET", path_of(key), headers, None, timeout, in_time) as response:
             reply = read_reply(response, False)
     except NETWORK_ERRORS:
         return False

@@ -28,7 +28,7 @@ WaitCheck = Callable[[float], None]
 
 
 class NotSent(OSError):
-    """The connection could not be established, so the node received no part of the request."""
+    """The request did not reach the cluster: no connection could be established, or the node is in another one."""
 
 
 class _Reader(io.RawIOBase):

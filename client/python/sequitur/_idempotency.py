@@ -9,6 +9,7 @@ from urllib.parse import urlencode
 
 from ._attempt import Attempt, WritePlan
 from ._change import NO_TAG
+from ._identity import CLUSTER_HEADER
 from ._nodes import Node, Nodes
 from ._request import Reply, Request
 from ._streams import first_key
@@ -30,6 +31,7 @@ class RetryState:
         self._nodes, self._request, self._size = nodes, request, len(request.body or b"")
         self._stream_key = nodes.streams.take(request.keys) if request.id is True and self.plan.has_id else None
         self._id = request.id if isinstance(request.id, str) else str(self._stream_key or "")
+        self._cluster = ""  # of the last attempt; it is fixed once maybe_applied is set
         self._sent = 0.0  # when the last attempt was sent
         self._in_flight = False  # the last attempt has no result yet
         self._fallback_applied = False  # a fallback attempt was or may have been applied
@@ -44,6 +46,11 @@ class RetryState:
     def degraded(self) -> bool:
         """Whether any attempt was or may have been applied as a plain write, because a command was impossible."""
         return self._fallback_applied or self._in_flight and self.last.fallback
+
+    @property
+    def cluster_was_replaced(self) -> bool:
+        """Whether the client has left the cluster that may have applied the write. No other knows the outcome."""
+        return self.maybe_applied and self._cluster not in ("", self._nodes.identity.cluster)
 
     @property
     def _latest_arrival(self) -> float:
@@ -71,6 +78,10 @@ class RetryState:
         headers = {"Idempotency-Key": self._id} if self.last.window else {}
         if self.last.probe:
             headers["If-Match"] = NO_TAG
+        if not (self.maybe_applied and self._cluster):
+            self._cluster = self._nodes.identity.cluster
+        if self._cluster:
+            headers[CLUSTER_HEADER] = self._cluster
         return f"{self._request.path}?{urlencode(query)}", headers
 
     def record_reply(self, reply: Reply) -> None:

@@ -7,8 +7,8 @@ import math
 import random
 import threading
 import time
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from http.client import HTTPResponse
@@ -18,14 +18,17 @@ from urllib.parse import urlsplit
 from ._cancel import sleep
 from ._errors import Invalid
 from ._fork import ProcessLocal
-from ._http import NETWORK_ERRORS, Transport, until
+from ._http import CONNECT_TIMEOUT, NETWORK_ERRORS, NotSent, Transport, WaitCheck, until
+from ._identity import CLUSTER_HEADER, FOREIGN_RESPONSE, OTHER_CLUSTER, Identity, is_foreign_token
 from ._regions import Regions
 from ._streams import Streams
+from ._token import TOKEN_HEADER
 from ._upload import UploadTimer
 
 if TYPE_CHECKING:
     from ._detour import Detour
 
+NODES_PATH = "/sequitur/nodes"
 DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
 DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
@@ -122,7 +125,7 @@ class Nodes:
         self._regions = Regions()
         self._last_discovery = -math.inf
         self._config_error = ""
-        self._cluster = ""  # the cluster id that the configured nodes last reported
+        self.identity = Identity([node.base for node in self._all])
 
     def order(self, key: str = "", prefer_quorum: bool = False, prefer_leader: bool = False) -> list[Node]:
         """Return the nodes for a call to try, after checking the configuration and starting a discovery if due."""
@@ -172,10 +175,40 @@ class Nodes:
             self._owners.clear()
         self._owners[key] = shard
 
+    @contextmanager
+    def send(
+        self, node: Node, method: str, path: str, headers: dict[str, str], body: bytes | None,
+        timeout: float, wait_check: WaitCheck, connect_timeout: float = CONNECT_TIMEOUT,
+    ) -> Iterator[HTTPResponse]:
+        """Like Transport.send, but a node of another cluster fails like one that is down."""
+        if path != NODES_PATH and self.identity.is_foreign(node.base):
+            raise NotSent(OTHER_CLUSTER)
+        if cluster := headers.get(CLUSTER_HEADER, self.identity.cluster):
+            headers = {**headers, CLUSTER_HEADER: cluster}
+        exchange = self.transport.send(node.base, method, path, headers, body, timeout, wait_check, connect_timeout)
+        with exchange as response:
+            if response.getheader(CLUSTER_HEADER) == "other":
+                raise NotSent(OTHER_CLUSTER)
+            if is_foreign_token(response.getheader(TOKEN_HEADER, ""), cluster):
+                raise OSError(FOREIGN_RESPONSE)
+            yield response
+
+    def confirm_cluster(self, node: Node, timeout: float) -> None:
+        """Raise NotSent unless a node shows that it belongs to the client's cluster, if that is known.
+
+        A node that ignores CLUSTER_HEADER may have rejected a token because the node is foreign, and not the token.
+        """
+        try:
+            confirmed = not self.identity.cluster or self.fetch_status(node, timeout).get("cluster")
+        except NETWORK_ERRORS as error:
+            raise NotSent(str(error)) from error
+        if not confirmed:
+            raise NotSent("it does not report its cluster")
+
     def _fetch(self, node: Node, path: str, timeout: float) -> dict[str, Any]:
         """GET a JSON object from a node, or {} if the response is none. Any response shows that the node is alive."""
         begin = time.monotonic()
-        with self.transport.send(node.base, "GET", path, {}, None, timeout, until(begin + timeout)) as response:
+        with self.send(node, "GET", path, {}, None, timeout, until(begin + timeout)) as response:
             node.record_contact(response, begin)
             text = response.read()
         with suppress(ValueError):
@@ -185,7 +218,11 @@ class Nodes:
 
     def fetch_status(self, node: Node, timeout: float) -> dict[str, Any]:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
-        status = self._fetch(node, "/sequitur/nodes", timeout)
+        status = self._fetch(node, NODES_PATH, timeout)
+        with self.threads.get().lock:
+            self.identity.record(node.base, status.get("cluster", ""))
+        if self.identity.is_foreign(node.base):
+            raise NotSent(OTHER_CLUSTER)
         if status.get("cluster"):
             self._regions.record(status)
         if "address" in status or node.window is None:
@@ -263,15 +300,16 @@ class Nodes:
     def _run_discovery(self) -> None:
         """Discover the members that are reachable at their own address, and measure their latency."""
         known = self._all
+        with self.threads.get().lock:
+            self.identity.begin_discovery()
         found = self._fetch_statuses(known)
-        clusters = {s["cluster"] for n, s in found.items() if n.configured or s["cluster"] == self._cluster}
-        if len(clusters) > 1:
+        with self.threads.get().lock:
+            outcome = self.identity.end_discovery()
+        if outcome == "conflict":
             self._config_error = "the nodes belong to different clusters; list only the nodes of one cluster"
             return
-        self._cluster = next(iter(clusters), self._cluster)
-        # Another cluster may have taken over the address of a discovered node.
-        known = [node for node in known if node not in found or found[node]["cluster"] == self._cluster]
-        found = {node: status for node, status in found.items() if status["cluster"] == self._cluster}
+        if outcome == "moved":  # the statuses of the new cluster were discarded as foreign
+            found = self._fetch_statuses(known)
         members = {
             member["address"]: (node.base.partition(":")[0], member)
             for node, status in found.items()
@@ -280,7 +318,7 @@ class Nodes:
         reached = {status["address"] for status in found.values()}
         bases = {f"{scheme}://{at}" for at, (scheme, _) in members.items() if at not in reached}
         others = [Node(base) for base in bases - {node.base for node in known} if self._discover]
-        found.update((n, s) for n, s in self._fetch_statuses(others).items() if s["cluster"] == self._cluster)
+        found.update(self._fetch_statuses(others))
         for node, status in found.items():
             member = members.get(status["address"], ("", {}))[1]
             node.address, node.shard = member.get("address", ""), member.get("shard-id", "")

@@ -7,6 +7,8 @@ from collections import Counter
 from dataclasses import dataclass
 from itertools import accumulate
 
+TOKEN_HEADER = "X-Causal-Metadata"
+
 CLUSTER_PREFIX_LEN = 12
 """The number of leading characters that all tokens of one cluster share."""
 

@@ -11,15 +11,16 @@ from http.client import HTTPResponse
 
 from ._call import MIN_BACKOFF, MAX_BACKOFF
 from ._cancel import raise_if_canceled
-from ._compact import COMPACT_TIMEOUT, MAX_HEADER, TOKEN_HEADER, compact, fold, merger
+from ._compact import COMPACT_TIMEOUT, MAX_HEADER, compact, fold, merger
 from ._entry import PREFER_TAGS, Entry, entry_of, key_of
 from ._fork import ProcessLocal
 from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT, TICK
+from ._identity import FOREIGN_RESPONSE, is_foreign_token
 from ._json import decode
 from ._nodes import Node, Nodes
 from ._request import Reply, read_reply
 from ._session import Session
-from ._token import CLUSTER_PREFIX_LEN
+from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
 
 FIRST_EVENT_TIMEOUT = 15.0  # seconds before the first event; a node may queue a new watcher
 HEARTBEAT_TIMEOUT = 2.5  # seconds between events, which arrive every second
@@ -129,9 +130,7 @@ class Watch:
                 return seen
             headers[TOKEN_HEADER] = ",".join(seen)
         try:
-            with self._nodes.transport.send(
-                node.base, "GET", self._path, headers, None, CONNECT_TIMEOUT, wait_check
-            ) as response:
+            with self._nodes.send(node, "GET", self._path, headers, None, CONNECT_TIMEOUT, wait_check) as response:
                 node.record_contact(response)
                 if response.status != 200:
                     return read_reply(response, writes=False)
@@ -152,6 +151,8 @@ class Watch:
             if not (line.startswith(b"data:") and line.endswith(b"\n")):
                 continue
             event = decode(line[len("data:"):])
+            if is_foreign_token(event.get("causal-metadata", ""), self._nodes.identity.cluster):
+                raise OSError(FOREIGN_RESPONSE)
             if event.get("all"):
                 step = Step(all=True)
             for change in event["entries"]:

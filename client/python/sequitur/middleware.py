@@ -8,9 +8,9 @@ from typing import Any
 from urllib.request import BaseHandler, Request
 
 from ._async import AsyncStore
-from ._compact import TOKEN_HEADER
 from ._cookies import replace_tokens, request_tokens
 from ._store import Store
+from ._token import TOKEN_HEADER
 
 __all__ = ["SESSION", "SessionHandler", "asgi", "wsgi"]
 

@@ -244,7 +244,7 @@ class Call {
   #checkProgress(): void {
     // After a possible write, "invalid" would claim that it was not applied.
     if (this.nodes.configError) throw this.#retry.maybeApplied ? this.#failure : this.nodes.configError;
-    if (this.signal.aborted || now() >= this.#retry.deadline) throw this.#failure;
+    if (this.signal.aborted || now() >= this.#retry.deadline || this.#retry.clusterWasReplaced) throw this.#failure;
   }
 
   #endTurn(): void {

@@ -1,4 +1,5 @@
 import { NO_TAG } from "./change.js";
+import { CLUSTER_HEADER } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { isWrite, type Reply, type Request } from "./request.js";
@@ -29,6 +30,7 @@ export class RetryState {
   #commandRejected = false; // a node has rejected the option or the idempotency key that made the write a command
   #plainUnknown = false; // a plain attempt may have been applied
   #mustProbe = false; // a node has reported an unknown outcome for a put or delete without an idempotency key
+  #cluster = ""; // of the last attempt; it is fixed once maybeApplied is set
   #sent = 0; // when the last attempt was sent
   #quorumSeenAt = Infinity; // when a quorum last seemed available, once maybeApplied is set
 
@@ -105,6 +107,11 @@ export class RetryState {
     return this.#mustProbe && !this.fallingBack;
   }
 
+  /** Whether the client has left the cluster that may have applied the write. No other knows the outcome. */
+  get clusterWasReplaced(): boolean {
+    return this.maybeApplied && this.#cluster !== "" && this.#cluster !== this.nodes.identity.cluster;
+  }
+
   /** The deadline of the last attempt. The node's clock is known only to a second. */
   get #latestArrival(): number {
     return this.#sent + 1000 + MAX_WRITE_DELAY + this.upload;
@@ -145,8 +152,11 @@ export class RetryState {
     if (node.clockOffset !== undefined) {
       query.set("until", new Date(this.#latestArrival + node.clockOffset).toISOString());
     }
-    if (this.probing) return [`${path}?${query}`, { "If-Match": NO_TAG }];
-    return [`${path}?${query}`, this.#window ? { "Idempotency-Key": this.#id } : {}];
+    if (!this.maybeApplied || !this.#cluster) this.#cluster = this.nodes.identity.cluster;
+    const headers: Record<string, string> = { [CLUSTER_HEADER]: this.#cluster };
+    if (this.probing) headers["If-Match"] = NO_TAG;
+    else if (this.#window) headers["Idempotency-Key"] = this.#id;
+    return [`${path}?${query}`, headers];
   }
 
   /** Reports whether the write was rejected only for what the client has added, and is to be resent without it. */

@@ -40,6 +40,7 @@
  *     upload.ts        the extra time that a large value needs on a slow link
  *     nodes.ts         node preference, discovery and health checks
  *     node.ts          what is known about one node
+ *     identity.ts      which cluster the client belongs to, and when it follows a new one
  *     regions.ts       which shards span regions
  *     time.ts          sleeping, timeouts and cancellation
  *     watch.ts         Watch: the event stream, and failover

@@ -1,4 +1,6 @@
+import { TOKEN_HEADER } from "./compact.js";
 import { StoreError } from "./errors.js";
+import { checkTokenCluster, CLUSTER_HEADER, Identity, OtherCluster } from "./identity.js";
 import { Node, type Location, type Member, type Status } from "./node.js";
 import { Queue } from "./queue.js";
 import { MultiRegionShards } from "./regions.js";
@@ -6,6 +8,7 @@ import { Streams } from "./streams.js";
 import { abortable, now, Scope, sleep } from "./time.js";
 import { UploadTimer } from "./upload.js";
 
+const NODES_PATH = "/sequitur/nodes";
 const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
 const DISCOVERY_RETRY_INTERVAL = 1000; // ms between discoveries after a failure
 const LAG_CHECK_INTERVAL = 5000; // ms between discoveries while a node lags
@@ -31,6 +34,7 @@ export function parseNodeUrl(text: string): string {
 export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
   mixedUntil = -Infinity; // until then, some member is assumed not to support idempotency keys
+  readonly identity: Identity;
   readonly queue = new Queue();
   readonly streams = new Streams();
   readonly uploads = new UploadTimer();
@@ -43,12 +47,13 @@ export class Nodes {
   #discovery?: { done: Promise<unknown>; awaitedUntil: number }; // the one that is running
   #multiRegion?: MultiRegionShards; // undefined after a status has changed
   #configError = "";
-  #cluster = ""; // the cluster id that the configured nodes last reported
+  #crossOrigin = false; // a browser reaches the nodes through CORS, whose rules may not allow CLUSTER_HEADER
 
   constructor(
     bases: string[], secret: string, private readonly config: Location & { discover?: boolean }, send: typeof fetch,
   ) {
     this.#all = bases.map((base) => new Node(base, true));
+    this.identity = new Identity(bases);
     this.#headers = secret ? { Authorization: "Bearer " + secret } : {};
     this.#fetch = (url, init) => send(url, init); // a browser's fetch throws if it is called as a method
   }
@@ -112,9 +117,22 @@ export class Nodes {
     this.#owners.set(key, shard);
   }
 
+  /** Sends a request. A node of another cluster fails like one that is down. */
   async send(node: Node, path: string, init: RequestInit & { headers?: Record<string, string> }): Promise<Response> {
-    const headers = { ...this.#headers, ...init.headers };
+    if (path !== NODES_PATH && this.identity.isForeign(node.base)) throw new OtherCluster();
+    const headers: Record<string, string> = { ...this.#headers, ...init.headers };
+    const cluster = headers[CLUSTER_HEADER] || this.identity.cluster;
+    if (cluster && !this.#crossOrigin) headers[CLUSTER_HEADER] = cluster;
+    else delete headers[CLUSTER_HEADER];
     const response = await abortable(this.#fetch(node.base + path, { ...init, headers, redirect: "manual" }), init.signal);
+    this.#crossOrigin ||= response.type === "cors";
+    try {
+      if (response.headers.get(CLUSTER_HEADER) === "other") throw new OtherCluster();
+      checkTokenCluster(response.headers.get(TOKEN_HEADER) ?? "", cluster);
+    } catch (error) {
+      response.body?.cancel().catch(() => undefined); // frees the connection
+      throw error;
+    }
     node.recordContact(response);
     const leader = response.headers.get("Sequitur-Leader");
     if (leader && node.member) this.#leaders.set(node.member["shard-id"], leader);
@@ -134,16 +152,28 @@ export class Nodes {
 
   /** Fetches a node's cluster status. A rejection, or a response from something else, has no status fields. */
   async fetchStatus(node: Node, signal?: AbortSignal): Promise<Status | undefined> {
-    const [code, text] = await this.fetchPath(node, "/sequitur/nodes", DISCOVERY_TIMEOUT, signal);
+    const [code, text] = await this.fetchPath(node, NODES_PATH, DISCOVERY_TIMEOUT, signal);
     let status: Status | undefined;
     try {
       status = JSON.parse(text);
     } catch {
       // Not JSON, such as the error page of a proxy.
     }
+    this.identity.record(node.base, status?.cluster);
+    if (this.identity.isForeign(node.base)) throw new OtherCluster();
     node.recordStatus(code, status);
     this.#multiRegion = undefined;
     return status;
+  }
+
+  /**
+   * Throws unless a node shows that it belongs to the client's cluster, if that is known. A node that ignores
+   * CLUSTER_HEADER may have rejected a token because the node is foreign, and not the token.
+   */
+  async confirmCluster(node: Node, signal: AbortSignal): Promise<void> {
+    if (!this.identity.cluster) return;
+    const status = await this.fetchStatus(node, signal);
+    if (!status?.cluster) throw new Error("it does not report its cluster");
   }
 
   /** Reports whether a node is ready, and does not warn that it has no quorum. */
@@ -193,21 +223,15 @@ export class Nodes {
 
   /** Discovers the members that are reachable at their own address, and measures their latency. */
   async #runDiscovery(): Promise<void> {
-    let known = this.#all;
-    const found = await this.#fetchStatuses(known);
-    const trusted = [...found].filter(([node, status]) => node.configured || status.cluster === this.#cluster);
-    const clusters = new Set(trusted.map(([, status]) => status.cluster));
-    if (clusters.size > 1) {
+    const known = this.#all;
+    this.identity.beginDiscovery();
+    let found = await this.#fetchStatuses(known);
+    const outcome = this.identity.endDiscovery();
+    if (outcome === "conflict") {
       this.#configError = "the nodes belong to different clusters; list only the nodes of one cluster";
       return;
     }
-    this.#cluster = [...clusters][0] ?? this.#cluster;
-    for (const [node, status] of found) {
-      if (status.cluster === this.#cluster) continue;
-      // Another cluster has taken over the address of a discovered node.
-      known = known.filter((other) => other !== node);
-      found.delete(node);
-    }
+    if (outcome === "moved") found = await this.#fetchStatuses(known); // its statuses were discarded as foreign
     const reached = new Set([...found.values()].map((status) => status.address));
     const members = new Map<string, Member>();
     const others: Node[] = [];
@@ -220,9 +244,7 @@ export class Nodes {
         members.set(address, member);
       }
     }
-    for (const [node, status] of await this.#fetchStatuses(others)) {
-      if (status.cluster === this.#cluster) found.set(node, status);
-    }
+    for (const [node, status] of await this.#fetchStatuses(others)) found.set(node, status);
     for (const [node, status] of found) node.member = members.get(status.address);
     // If no node reported members, keep all nodes: any of them may be the first to come back.
     this.#all = [...known, ...others].filter((node) => node.configured || found.has(node) || members.size === 0);

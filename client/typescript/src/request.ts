@@ -1,6 +1,7 @@
 import type { ListedResult } from "./change.js";
 import { entryOf, keyOf, type Entry, type ListedEntry, type ListedKey } from "./entry.js";
 import { StoreError, type Code } from "./errors.js";
+import { OtherCluster } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Consistency } from "./options.js";
 
@@ -130,7 +131,7 @@ export function isUntrusted(error: unknown): boolean {
 export function isUnsent(error: unknown): boolean {
   const { code, syscall } = causeOf(error);
   const unreached = syscall === "connect" || syscall === "getaddrinfo" || code === "UND_ERR_CONNECT_TIMEOUT";
-  return unreached || isUntrusted(error);
+  return unreached || isUntrusted(error) || error instanceof OtherCluster;
 }
 
 export function noReply(cause: unknown, maybeApplied = false): Reply {

@@ -32,6 +32,10 @@ export class Sender {
     try {
       const full = { ...request, headers };
       const reply = await (isWrite(request) ? this.#write(node, full, scope) : this.#read(node, full, scope));
+      if (reply.code === "drop-metadata") {
+        const failed = (error: unknown) => ({ ...noReply(error), abandoned: this.signal.aborted });
+        return await this.nodes.confirmCluster(node, this.signal).then(() => reply, failed);
+      }
       const shard = reply.fields?.["shard-id"];
       if (shard) this.nodes.recordShard(request.key, shard);
       if (scope.timedOut) this.#patience *= 2;

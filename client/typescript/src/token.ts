@@ -20,10 +20,22 @@ export class Token {
   }
 }
 
+function bytesOf(text: string): Uint8Array {
+  return Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
+}
+
+/** Returns the cluster id in a token of format 1 (SPEC §6), and "" for any other text. */
+export function clusterOfToken(text: string): string {
+  const prefix = text.slice(0, CLUSTER_PREFIX_LEN);
+  if (prefix.length < CLUSTER_PREFIX_LEN || /[^\w-]/.test(prefix)) return "";
+  const [format, ...id] = bytesOf(prefix);
+  return format === 1 ? id.map((byte) => byte.toString(16).padStart(2, "0")).join("") : "";
+}
+
 /** Returns the components of a token in format 1 (SPEC §6), and none for any other text. */
 function decode(text: string): [id: string, value: bigint][] {
   if (text.length % 4 === 1) return [];
-  const raw = Uint8Array.from(atob(text.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
+  const raw = bytesOf(text);
   const numbers: bigint[] = []; // a clock exceeds 2⁵³
   let number = 0n;
   let shift = 0n;

@@ -1,6 +1,7 @@
 import { MIN_BACKOFF, MAX_BACKOFF } from "./call.js";
 import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, PREFER_TAGS, type Entry, type ListedEntry } from "./entry.js";
+import { checkTokenCluster } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
@@ -106,6 +107,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
       if (line.startsWith("id:")) id = line.slice("id:".length).trim();
       if (!line.startsWith("data:")) continue;
       const event: Event = JSON.parse(line.slice("data:".length));
+      checkTokenCluster(event["causal-metadata"] ?? "", this.nodes.identity.cluster);
       if (event.all) step = { all: true, changes: new Map() };
       for (const change of event.entries) {
         step.changes.set(keyOf(change.key), change.deleted ? undefined : entryOf(change));

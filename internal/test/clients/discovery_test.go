@@ -2,61 +2,221 @@ package clients
 
 import (
 	"net/http"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// reportCluster makes f describe itself as a node of the cluster with the given id and members.
-func (f *faultProxy) reportCluster(id string, members ...*faultProxy) {
-	nodes := list{}
-	for _, m := range members {
-		nodes = append(nodes, object{"address": strings.TrimPrefix(m.url, "http://"), "shard-id": "1"})
-	}
-	f.status.Store(&object{"address": strings.TrimPrefix(f.url, "http://"), "cluster": id, "nodes": nodes, "repeat-window-seconds": 300})
+// twoClusters starts two clusters of one node. The key "owner" distinguishes them.
+func twoClusters(t *testing.T) (ours, theirs *storetest.Node) {
+	t.Helper()
+	ours = storetest.Start(t, 1, 1).Nodes[0]
+	theirs = storetest.Start(t, 1, 1).Nodes[0]
+	must(t, ours.Client().Put(t.Context(), "owner", "us"))
+	must(t, theirs.Client().Put(t.Context(), "owner", "them"))
+	return ours, theirs
 }
 
-// testReusedAddress gives the address of a discovered node to another cluster. The client must drop that node, even if
-// the configured node reports no cluster at the time. If the configured node changes its cluster instead, the client
-// must fail rather than follow it.
-func testReusedAddress(t *testing.T, d *driver) {
-	node := storetest.Start(t, 1, 1).Nodes[0]
-	for name, reported := range map[string]string{"serving": "ours", "starting": "", "taken over": "theirs"} {
-		configured, discovered := newFaultProxy(t, node), newFaultProxy(t, node)
-		configured.reportCluster("ours", configured, discovered)
-		discovered.reportCluster("ours", configured, discovered)
-		c := d.open(name, object{}, configured.url)
-
-		// A rejection makes the client try its other node, if it has one, and repeat the discovery soon.
-		rejectNext := func() {
-			var rejected atomic.Bool
-			rejectOnce := func(_ int64, w http.ResponseWriter, r *http.Request) {
-				if rejected.Swap(true) {
-					proxyTo(node, w, r)
-				} else {
-					rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
-				}
-			}
-			configured.set(rejectOnce)
-			discovered.set(rejectOnce)
+// wantUntouched checks that a cluster of twoClusters has no further key.
+func wantUntouched(t *testing.T, node *storetest.Node) {
+	t.Helper()
+	for e, err := range node.Client().Entries(t.Context(), "") {
+		must(t, err)
+		if e.Key != "owner" {
+			t.Errorf("the client has written %q to the other cluster", e.Key)
 		}
-		usesDiscovered := func() bool {
-			rejectNext()
-			c.do("put", "k", 1).succeeds()
-			return len(discovered.attempts()) > 0
-		}
-		await(t, "the client uses the discovered node", usesDiscovered)
-		configured.reportCluster(reported, configured, discovered)
-		if reported == "theirs" {
-			await(t, "a call fails", func() bool { rejectNext(); return c.do("put", "k", 1).Error != "" })
-			c.do("get", "k").fails("invalid").wantMessage("different clusters")
-			continue
-		}
-		discovered.reportCluster("theirs", discovered)
-		await(t, "the client drops the discovered node", func() bool { return !usesDiscovered() })
 	}
+}
+
+// openAndDiscover creates a client for the first few of the addresses, and waits until it has completed a discovery and
+// used all of them. Its session has a token.
+func (d *driver) openAndDiscover(name string, addresses []*reusableAddress, configured int) remote {
+	d.t.Helper()
+	var hosts []string
+	for _, a := range addresses[:configured] {
+		hosts = append(hosts, a.host)
+	}
+	c := d.open(name, object{"timeout": 50}, hosts...)
+	isPending := func(a *reusableAddress) bool { return a.requests.Load() == 0 || a.statuses.Load() < 2 }
+	for _, a := range addresses {
+		o := *a.occupant.Load()
+		defer a.assign(o)
+		o.onKeys = func(w http.ResponseWriter, r *http.Request) {
+			if slices.ContainsFunc(addresses, isPending) { // a rejection causes a failover, and another discovery
+				rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
+			} else {
+				proxyTo(o.node, w, r)
+			}
+		}
+		a.assign(o)
+	}
+	c.do("get", "owner").returns("us")
+	return c
+}
+
+// awaitDiscoveries waits until a client that is retrying a read has completed a discovery from start to end. One
+// discovery can send two status requests.
+func (a *reusableAddress) awaitDiscoveries(t *testing.T) {
+	t.Helper()
+	want := a.statuses.Load() + 4
+	await(t, "the client has repeated its discovery", func() bool { return a.statuses.Load() >= want })
+}
+
+// testReusedAddress gives the address that the client prefers to another cluster. Each kind of call must fail over.
+func testReusedAddress(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	read := func(c remote) { c.do("get", "owner").returns("us") }
+	write := func(c remote) { c.do("put", "k", 1).succeeds() }
+	watch := func(c remote) {
+		c.do("watch", "owner").succeeds()
+		c.do("step").returns(step(true, object{"owner": "us"}))
+		c.do("unwatch").succeeds()
+	}
+	for _, test := range []struct {
+		name       string
+		configured int
+		old, token bool
+		call       func(remote)
+	}{
+		{"read", 1, false, false, read},
+		{"write", 2, false, false, write},
+		{"write with a token", 1, false, true, write},
+		{"watch", 1, false, false, watch},
+		{"listing", 1, false, false, func(c remote) { c.do("entries", "owner").returns(list{entry("owner", "us", false)}) }},
+		{"several keys", 2, false, false, func(c remote) { c.do("read", list{"owner"}).returns(object{"owner": "us"}) }},
+		{"lease", 1, false, false, func(c remote) { c.do("acquire", "lease", "me", 600, 20).succeeds() }},
+		{"read at an old node", 1, true, false, read},
+		{"write at an old node", 2, true, true, write},
+		{"watch at an old node", 1, true, true, watch},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			d := newDriver(t, d.command)
+			addresses := newAddresses(t, 2, ours)
+			c := d.openAndDiscover("a", addresses, test.configured)
+			if !test.token {
+				c = c.session("b", "")
+			}
+			var reused atomic.Bool
+			for _, a := range addresses {
+				a.assign(occupant{node: ours, members: addresses, onKeys: func(w http.ResponseWriter, r *http.Request) {
+					if reused.Swap(true) {
+						proxyTo(ours, w, r)
+						return
+					}
+					a.assign(occupant{node: theirs, old: test.old})
+					a.ServeHTTP(w, r)
+				}})
+			}
+			test.call(c)
+			wantUntouched(t, theirs)
+		})
+	}
+}
+
+// testNoProofOfReplacement gives the first address to another cluster, while no node of the client's cluster serves it.
+// The client must wait, and use the address again once it leads to a member.
+func testNoProofOfReplacement(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	busy := rejection(http.StatusServiceUnavailable, "unavailable", "")
+	for _, test := range []struct {
+		name    string
+		forming bool // the node at the first address reports no cluster
+		second  occupant
+	}{
+		{"a member remains", false, occupant{node: ours, onKeys: busy}},
+		{"only a discovered node has a cluster", true, occupant{node: theirs}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			d := newDriver(t, d.command)
+			addresses := newAddresses(t, 2, ours)
+			c := d.openAndDiscover("a", addresses, 1)
+			addresses[0].assign(occupant{node: theirs, forming: test.forming, members: addresses[:1]})
+			addresses[1].assign(test.second)
+			c.send("get", "owner")
+			addresses[0].awaitDiscoveries(t)
+			addresses[0].assign(occupant{node: ours, members: addresses})
+			c.receive().returns("us")
+		})
+	}
+}
+
+// testReplacedCluster gives all configured addresses to a new cluster, in which a discovered one no longer exists.
+func testReplacedCluster(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	t.Run("one address of two", func(t *testing.T) {
+		t.Parallel()
+		followRestoreAtOneAddress(t, newDriver(t, d.command), ours, theirs)
+	})
+	for _, test := range []struct {
+		name          string
+		configured    int
+		balancer, old bool
+	}{
+		{"one address", 1, false, false},
+		{"two addresses", 2, false, false},
+		{"load balancer", 1, true, false},
+		{"old nodes", 1, false, true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			d := newDriver(t, d.command)
+			addresses := newAddresses(t, test.configured+1, ours)
+			successor := occupant{node: theirs, members: addresses[:test.configured], old: test.old}
+			if test.balancer {
+				addresses[0].assign(occupant{node: ours, members: addresses[1:]})
+				successor.members = nil
+			}
+			c := d.openAndDiscover("a", addresses, test.configured)
+			seen := c.do("seen").text()
+			addresses[test.configured].vacate()
+			for _, a := range addresses[:test.configured] {
+				a.assign(successor)
+			}
+			c.do("get", "owner").returns("them")
+
+			// A token of the previous cluster, as from a cookie, must not make a node appear foreign.
+			c.session("returning", seen).do("get", "owner").returns("them")
+			d.open("new", object{}, addresses[0].host).session("new", seen).do("put", "k", 1).succeeds()
+		})
+	}
+}
+
+// followRestoreAtOneAddress restores a cluster on a node with another name, to which only one configured address leads.
+// If the previous cluster then returns at the other one, the client must not choose between them.
+func followRestoreAtOneAddress(t *testing.T, d *driver, ours, theirs *storetest.Node) {
+	addresses := newAddresses(t, 2, ours)
+	c := d.openAndDiscover("a", addresses, 2)
+	addresses[1].vacate()
+	addresses[0].assign(occupant{node: theirs})
+	c.do("get", "owner").returns("them")
+
+	addresses[1].assign(occupant{node: ours})
+	addresses[0].assign(occupant{node: theirs, onKeys: func(w http.ResponseWriter, r *http.Request) {
+		if addresses[0].requests.Load()%2 == 0 { // a rejection causes another discovery
+			rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
+		} else {
+			proxyTo(theirs, w, r)
+		}
+	}})
+	await(t, "a call fails", func() bool { return c.do("get", "owner").Error != "" })
+	c.do("get", "owner").fails("invalid").wantMessage("different clusters")
+}
+
+// testRecreatedCluster erases the disk of a cluster's only node under a watch.
+func testRecreatedCluster(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	c := d.open("a", object{}, node.Address)
+	c.do("add", "n", 5).returns(5)
+	c.do("watch", "").succeeds()
+	c.do("step").returns(step(true, object{"n": 5}))
+	node.LoseDisk()
+	node.Start()
+	c.do("step").returns(step(true, object{}))
+	c.do("add", "n", 1).returns(1)
 }
 
 // testTwoClusters configures a client with nodes of two clusters.
@@ -66,21 +226,32 @@ func testTwoClusters(t *testing.T, d *driver) {
 	c.do("get", "k").fails("invalid").wantMessage("different clusters")
 }
 
-// testOtherClusterAfterWrite lets another cluster take over a node while a write is being retried. The write may have been
-// applied, so it must not fail as invalid.
+// testOtherClusterAfterWrite replaces the cluster after it has applied a write, whose response is lost. The new cluster
+// cannot determine the outcome, so the write must not be retried there.
 func testOtherClusterAfterWrite(t *testing.T, d *driver) {
-	node := storetest.Start(t, 1, 1).Nodes[0]
-	one, two := newFaultProxy(t, node), newFaultProxy(t, node)
-	for _, f := range []*faultProxy{one, two} {
-		f.reportCluster("ours", one, two)
-	}
-	c := d.open("a", object{"timeout": 5}, one.url, two.url)
-	c.do("put", "k", 1).succeeds()
-	for _, f := range []*faultProxy{one, two} {
-		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-			two.reportCluster("theirs", two)
-			cutOff(node, -1)(w, r)
-		})
-	}
+	ours, theirs := twoClusters(t)
+	addresses := newAddresses(t, 1, ours)
+	c := d.openAndDiscover("a", addresses, 1)
+	addresses[0].assign(occupant{node: ours, members: addresses, onKeys: func(w http.ResponseWriter, r *http.Request) {
+		addresses[0].assign(occupant{node: theirs, members: addresses})
+		cutOff(ours, -1)(w, r)
+	}})
 	c.do("add", "n", 1).fails("unknown")
+	wantUntouched(t, theirs)
+	c.do("get", "owner").returns("them")
+}
+
+// testForeignHealthCheck reuses the address of a node while a write waits for it. The health of the new occupant must
+// not keep the write waiting.
+func testForeignHealthCheck(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	addresses := newAddresses(t, 1, ours)
+	c := d.openAndDiscover("a", addresses, 1)
+	addresses[0].assign(occupant{node: ours, members: addresses, onKeys: func(_ http.ResponseWriter, r *http.Request) {
+		recordResponse(ours, r)
+		addresses[0].assign(occupant{node: theirs})
+		<-r.Context().Done()
+		addresses[0].assign(occupant{node: ours, members: addresses})
+	}})
+	c.do("add", "n", 1).returns(1)
 }

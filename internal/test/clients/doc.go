@@ -16,7 +16,7 @@
 //	strict_proxy_test.go  a proxy with nginx's limits, which records tokens
 //	go_driver_test.go     the driver for the Go client; go_commands_test.go has its commands
 //	faults_test.go        cases: node failures and lost responses
-//	discovery_test.go     cases: nodes of other clusters
+//	discovery_test.go     cases: nodes of other clusters; reusable_address_test.go moves their addresses
 //	idempotency_test.go   cases: idempotency keys and retry limits
 //	slots_test.go         a case: the streams of idempotency keys follow the cluster's slots
 //	shared_stream_test.go a case: a copy of the process continues the client's streams

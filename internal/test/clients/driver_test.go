@@ -38,6 +38,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
 	"reused address": testReusedAddress, "two clusters": testTwoClusters, "lagging node": testLaggingNode,
 	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
+	"no proof of replacement": testNoProofOfReplacement, "replaced cluster": testReplacedCluster,
+	"recreated cluster": testRecreatedCluster, "foreign health check": testForeignHealthCheck,
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,
 	"detour":        testDetour,

@@ -25,7 +25,6 @@ type faultProxy struct {
 	url    string
 	handle atomic.Pointer[interceptor]
 	edit   atomic.Pointer[func(object)] // if set, changes the status that the node reports
-	status atomic.Pointer[object]       // if set, replaces the whole status
 	lags   atomic.Bool                  // if set, all responses say that the node lags
 
 	silent atomic.Bool // if set, only requests on keys get a response
@@ -63,8 +62,6 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 			n := len(f.requests)
 			f.mu.Unlock()
 			(*f.handle.Load())(int64(n), w, r)
-		case strings.HasPrefix(r.URL.Path, "/sequitur/") && f.status.Load() != nil:
-			_ = json.NewEncoder(w).Encode(f.status.Load()) // the client may be gone
 		case r.URL.Path == "/sequitur/nodes" && edit != nil:
 			var status object
 			if json.Unmarshal(recordResponse(node, r).Body.Bytes(), &status) != nil {

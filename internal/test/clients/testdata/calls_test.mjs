@@ -119,3 +119,15 @@ test("invalid options are rejected", async () => {
   }
   assert.equal(await store.get("options/a"), 1);
 });
+
+for (const [type, namesCluster] of [["basic", true], ["cors", false]]) {
+  test(`after a response of type ${type}, a write ${namesCluster ? "names" : "omits"} the cluster`, async () => {
+    let headers;
+    const send = async (url, init) => {
+      if (init.method === "PUT") ({ headers } = init);
+      return Object.defineProperty(await fetch(url, init), "type", { value: type });
+    };
+    await new Store(node, { fetch: send }).put(`origin/${type}`, 1);
+    assert.equal("Sequitur-Cluster" in headers, namesCluster);
+  });
+}

@@ -1,0 +1,51 @@
+package httpnode
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core"
+)
+
+func TestOtherClusterIsRejected(t *testing.T) {
+	const key, other = keyPathPrefix + "k", "0123456789abcdef"
+	n := realNode(t, Config{})
+	own := n.Status().Cluster
+	for _, c := range []struct {
+		method, path, body, cluster string
+		status                      int
+		closes                      bool
+	}{
+		{http.MethodPut, key, `{"value":1}`, other, http.StatusServiceUnavailable, true},
+		{http.MethodPut, key, `{"value":1}`, "staging", http.StatusBadRequest, true},
+		{http.MethodGet, key, "", own, http.StatusNotFound, false},
+		{http.MethodGet, key, "", "", http.StatusNotFound, false},
+		{http.MethodGet, listingPath, "", other, http.StatusServiceUnavailable, true},
+		{http.MethodGet, healthPath, "", other, http.StatusServiceUnavailable, true},
+		{http.MethodGet, nodesPath, "", other, http.StatusOK, true},
+	} {
+		w := do(n.Handler(), c.method, c.path, c.body, clusterHeader, c.cluster)
+		marked := w.Header().Get(clusterHeader) == "other"
+		closes := w.Header().Get("Connection") == "close"
+		if w.Code != c.status || closes != c.closes || marked != (c.status == http.StatusServiceUnavailable) {
+			t.Errorf("%+v: got %d %v %s", c, w.Code, w.Header(), w.Body)
+		}
+	}
+}
+
+func TestClusterIsCheckedBeforeHost(t *testing.T) {
+	n := realNode(t, Config{AllowedHosts: []string{"staging.test"}})
+	w := do(n.Handler(), http.MethodGet, "http://production.test"+listingPath, "", clusterHeader, "0123456789abcdef")
+	if w.Code != http.StatusServiceUnavailable {
+		t.Errorf("got %d %s, want 503", w.Code, w.Body)
+	}
+}
+
+func TestNodeWithoutClusterIsNotForeign(t *testing.T) {
+	var requests []core.Request
+	n := fakeNode(t, respondingMachine(core.Response{}, &requests), Config{})
+	w := do(n.Handler(), http.MethodDelete, keyPathPrefix+"k", "", clusterHeader, "0123456789abcdef")
+	if w.Code != http.StatusServiceUnavailable || w.Header().Get(clusterHeader) != "" || len(requests) > 0 {
+		t.Errorf("got %d %v %s, and the machine got %d requests", w.Code, w.Header(), w.Body, len(requests))
+	}
+}
