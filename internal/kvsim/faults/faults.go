@@ -5,7 +5,8 @@
 //	aimed.go          the faults that begin in a phase of a command, a transaction or a transfer of leadership
 //	leader_change.go  a fault that begins in an election or a handover
 //	minority.go       the faults of the minority that stays broken
-//	outages.go        which nodes were out of the cluster, and which clocks were wrong
+//	outages.go        which nodes were out of the cluster
+//	clocks.go         which clocks were wrong
 package faults
 
 import (

@@ -2,7 +2,6 @@ package faults
 
 import (
 	"github.com/sequitur-kv/sequitur/internal/impact"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -23,14 +22,4 @@ func Outages(reports []netsim.FaultReport, nodes int, from, to netsim.Time) (out
 		}
 	}
 	return out, true
-}
-
-// ClockErrors returns the periods in which a wall clock was wrong.
-func ClockErrors(reports []netsim.FaultReport) (errors []oracle.ClockError) {
-	for i := range reports {
-		if f := &reports[i]; impact.ClockError(f) > 0 {
-			errors = append(errors, oracle.ClockError{From: f.Began.Duration(), To: f.Ended.Duration(), Amount: impact.ClockError(f).Duration()})
-		}
-	}
-	return errors
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -15,9 +14,6 @@ import (
 
 // observeCauses records the causes of exemptions that a server's latest step shows.
 func (r *Run) observeCauses(s *Server) {
-	if s.Adopted != nil && slices.Contains(r.Output.Probes, core.ProbeExpired) {
-		r.recordEarlyExpiries(s)
-	}
 	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
 		r.Impact.HadSoleOwner = true
 	}
@@ -46,45 +42,9 @@ func (r *Run) MayHaveIgnoredForward(since netsim.Time) bool {
 	return r.Cluster.VariesSettings && r.Impact.tooOld >= max(1, since) && r.Exempt(LowLimits, since)
 }
 
-// EarlyExpiry is a write that a server has expired early, while it was cut off from all members.
-type EarlyExpiry struct {
-	Key    string
-	Dot    causal.Dot
-	Server netsim.NodeID
-	Due    int64 // the correct expiry time, in milliseconds
-}
-
 // RightTime returns the time of a correct wall clock, in milliseconds.
 func (r *Run) RightTime() int64 {
 	return (netsim.DefaultEpoch + int64(r.World.Now())) / int64(milli)
-}
-
-// recordEarlyExpiries records the writes that a server has expired before their time, because it followed its own clock
-// while it was cut off. Its hybrid clock keeps the time of such an expiry, which then applies to writes that arrive later.
-func (r *Run) recordEarlyExpiries(s *Server) {
-	reached := int64(0)
-	if s.HearsFromNoPeer() {
-		reached = s.Input.Wall
-	}
-	for _, e := range r.Impact.Early {
-		if e.Server == s.ID() {
-			reached = max(reached, e.Due)
-		}
-	}
-	if reached <= r.RightTime() {
-		return
-	}
-	for _, key := range r.Keys {
-		v := s.Machine.Lookup(key)
-		if v == nil || !v.Deleted || v.TTL == 0 {
-			continue
-		}
-		at := v.Expires().Millis()
-		e := EarlyExpiry{key, v.Dot, s.ID(), at}
-		if r.RightTime() < at && at <= reached && !slices.Contains(r.Impact.Early, e) {
-			r.Impact.Early = append(r.Impact.Early, e)
-		}
-	}
 }
 
 // MayHaveLostWrites reports whether the run has destroyed a disk, or removed a member without a handover.

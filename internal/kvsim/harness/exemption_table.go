@@ -66,7 +66,7 @@ var (
 	})
 	ClockShiftsExpiry = defineExemption(Exemption{
 		Name: "clock-shifts-expiry", faults: clockFaults,
-		description: "A value may expire early or late at a node whose clock is wrong and uncorrected, or far behind another.",
+		description: "A plain write may expire early or late if its node has a wrong clock, and hears from no member.",
 	})
 	StopDisturbed = defineExemption(Exemption{
 		Name: "stop-is-disturbed", faults: disruptions, grace: second,

@@ -37,10 +37,9 @@ type faultImpact struct {
 	emptied           netsim.NodeSet // the servers that started on an empty disk after a loss, and have not joined since
 	voters            []consensus.ID // of the configuration log, as a leader last saw them, followed by the learners
 	VotersChanged     netsim.Time
-	EmptyEntryAt      netsim.Time   // when the leader of a shard log last appended an entry without writes
-	tooOld            netsim.Time   // when a node last ignored a forwarded request as too old for its deduplication window
-	overloaded        netsim.Time   // when a node last rejected a request because too many were waiting
-	Early             []EarlyExpiry // writes that a single node expired early
+	EmptyEntryAt      netsim.Time // when the leader of a shard log last appended an entry without writes
+	tooOld            netsim.Time // when a node last ignored a forwarded request as too old for its deduplication window
+	overloaded        netsim.Time // when a node last rejected a request because too many were waiting
 
 	// DiskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
 	// its peers, it may reuse a dot, be missing data that it revealed, and execute a forwarded request twice. Rules

@@ -173,41 +173,6 @@ func redeliveryFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// wrongClockFaults skews the clock of one node once or twice, possibly from its start.
-func wrongClockFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
-	draw := seed.Stream("wrong clock")
-	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-	for i := range 1 + draw.Below(2) {
-		f := netsim.Fault{Kind: netsim.Skew, Nodes: node, For: netsim.Second << draw.Below(5)}
-		f.Amount = 2 * 60 * netsim.Second << draw.Below(7) // up to two hours
-		if draw.Below(3) == 0 {
-			f.Amount = -f.Amount
-		}
-		// The faults must not overlap, or their offsets would add up.
-		half := s.ChaosEnd / 2
-		f.For = min(f.For, half)
-		f.At = half*netsim.Time(i) + draw.Between(0, half-f.For)
-		if i == 0 && draw.Below(4) == 0 {
-			f.At = 0
-		}
-		schedule = append(schedule, f)
-	}
-	return schedule
-}
-
-// SlowClockAndWipeFaults wipes the disk of a node whose clock is behind. The skew lasts at least until the node can be
-// an owner again.
-func SlowClockAndWipeFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
-	draw := seed.Stream("slow amnesiac")
-	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-	slow := netsim.Fault{Kind: netsim.Skew, Nodes: node, Amount: -(2 * 60 * netsim.Second << draw.Below(7)), At: draw.Between(5*netsim.Second, s.ChaosEnd/3)}
-	slow.For = draw.Between(10*netsim.Second, s.ChaosEnd-slow.At)
-	loss := netsim.Fault{
-		Kind: netsim.Wipe, Nodes: node, For: draw.Between(100*netsim.Millisecond, 4*netsim.Second), At: slow.At + draw.Between(0, 5*netsim.Second),
-	}
-	return netsim.Schedule{slow, loss}
-}
-
 // LastNodeNeverStarts prevents the last node from ever running.
 func LastNodeNeverStarts(s *Cluster, _ netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{{Kind: netsim.Kill, Nodes: netsim.Nodes(netsim.NodeID(s.Servers - 1))}}

@@ -79,6 +79,9 @@ var Modifiers = []Modifier{
 		s.ExtraFaults = append(s.ExtraFaults, wrongClockFaults)
 		s.RequireProbes(core.ProbeClockFloor)
 	}},
+	{ClockAtBoot, "a minority starts alone, with clocks that are off by up to several weeks", func(s *Cluster) {
+		s.ExtraFaults = append(s.ExtraFaults, clockAtBootFaults)
+	}},
 	{"echoes", "messages are delivered again, up to 8 s later", func(s *Cluster) { s.ExtraFaults = append(s.ExtraFaults, redeliveryFaults) }},
 	{"turns", "a quarter of the seeds perform a rolling restart, with slowdowns as the only other faults", func(s *Cluster) {
 		s.RollingRestarts = ratio(1, 4)
@@ -136,6 +139,8 @@ func SwarmShare(modifier string, tier Tier) (share netsim.Ratio, ok bool) {
 		byTier = [3]uint32{4, 5, 2}
 	case OwnClocks:
 		byTier = [3]uint32{10, 10, 10}
+	case ClockAtBoot:
+		byTier = [3]uint32{0, 3, 0}
 	case RareBranches:
 		byTier = [3]uint32{0, 10, 5}
 	case LyingDisk:

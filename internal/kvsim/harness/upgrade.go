@@ -11,8 +11,8 @@ import (
 // their first records are in its formats. They run this tree's code throughout. Each is then restarted without that
 // limit, regardless of other faults, and the cluster switches once all have been.
 
-// previousFormats is the release whose formats the nodes have before their upgrade: the last one before
-// release.Formats.
+// previousFormats is the release whose formats the nodes have before their upgrade. One upgrade from there
+// enables the formats of all later releases.
 const previousFormats = release.V050
 
 // upgradeTime returns the time from which a node starts as this release.

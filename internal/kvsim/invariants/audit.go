@@ -3,7 +3,6 @@ package invariants
 import (
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/checker"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -128,17 +127,6 @@ func (r *run) timedOutOnSlowSyncs(o *harness.Observation) bool {
 	return r.World.Now()-f.Invoked >= timeout && forwardSyncs*r.Disk.Sync.Max > timeout && r.Exempt(harness.SlowDisk, f.Invoked)
 }
 
-// normalizeEarlyExpiries replaces the values that some replica expired early with the tombstones they will become.
-func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
-	for _, e := range r.Impact.Early {
-		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.Key && held.Version == e.Dot.String() })
-		if w := r.Known.LookupWrite(e.Dot); at >= 0 && w != nil && r.ExemptAt(harness.ClockShiftsExpiry, 0, netsim.Nodes(e.Server)) {
-			list[at] = r.deletionEntry(e.Key, w.Order, true)
-		}
-	}
-	return list
-}
-
 // mayOverloadNode reports whether more than MaxWaiting audit writes may queue at a node that handles the given write.
 // All conditional writes go to the leader of the shard's log, which can be any owner.
 func (r *run) mayOverloadNode(last *Operation) bool {
@@ -170,12 +158,9 @@ func (r *run) countKeys() keyCounts {
 		if at := slices.IndexFunc(r.Servers, func(s *harness.Server) bool { return r.IsMember(s.Index) && s.Machine.Shard() == id }); at >= 0 {
 			v = r.Servers[at].Machine.Lookup(key)
 		}
-		early := slices.ContainsFunc(r.Impact.Early, func(e harness.EarlyExpiry) bool {
-			return e.Key == key && e.Due > r.RightTime() && (v == nil || v.Dot == e.Dot)
-		})
-		if early || v != nil && !v.Deleted {
+		if v != nil && !v.Deleted {
 			c.live[id]++
-			if early || v.TTL != 0 {
+			if v.TTL != 0 {
 				c.transient[id]++
 			}
 		}

@@ -242,9 +242,6 @@ func (r *run) finalContents() (final []checker.Final) {
 			if gone := r.DroppedTombstone(s, e.Key); e.Deleted && gone != nil && r.Known.IsOmittedFromHistory(gone.Order.Dot) {
 				continue // no node has any earlier version either
 			}
-			if v := s.Machine.Lookup(e.Key); !e.Deleted && slices.Contains(r.history.expiries, v.Dot) && r.expiresTooFarAhead(s, v.Expires()) {
-				e = r.deletionEntry(e.Key, harness.OrderOf(v), true)
-			}
 			final = append(final, checker.Final{Key: e.Key, Version: e.Version, Stamp: e.Stamp})
 		}
 	}

@@ -67,6 +67,7 @@ var modifiers = []Modifier{
 	}),
 	clusterModifier(harness.LyingDisk, 0),
 	clusterModifier("wrong-clock", 2),
+	clusterModifier(harness.ClockAtBoot, 0),
 	clusterModifier("echoes", 2),
 	clusterModifier("turns", 4),
 	{"variety", "clients send every form of request that the HTTP API accepts: unusual keys, values, tokens, conditions and listings, and cluster queries", true, 4, func(s *Scenario) {

@@ -31,20 +31,3 @@ func replayed(t *testing.T, name string, s Scenario) *Runner {
 	runner.Replay(&capsule.Case, lab.Options{})
 	return runner
 }
-
-// TestExpiredAheadNeedsAPlainRequest checks that a key must not reappear if only conditional requests found it
-// expired.
-func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
-	r := replayed(t, "expired-for-one-token", scenarioNamed("standard+expiry+wrong-clock")).run
-	read := slices.IndexFunc(r.plan, func(o Operation) bool { return o.name() == "A-1" })
-	at := r.Known.LookupWrite(r.opStates[read].dot).Expires()
-	if !r.expiresTooFarAhead(r.Servers[0], at) {
-		t.Error("a plain read is no excuse")
-	}
-	for number := range r.plan { // the audit reads that key, too
-		r.plan[number].If = ifSeen
-	}
-	if r.expiresTooFarAhead(r.Servers[0], at) {
-		t.Error("a conditional request is an excuse")
-	}
-}

@@ -15,7 +15,7 @@ var _ = define(harness.ReplicationRules, workloadRule{
 		var replicas []checker.Replica
 		for i, s := range r.Servers {
 			if r.IsMember(i) && s.Machine.Shard() != 0 {
-				entries := r.normalizeEarlyExpiries(r.storedEntries(s))
+				entries := r.storedEntries(s)
 				replicas = append(replicas, checker.Replica{Name: r.Names[i], Shard: s.Machine.Shard().String(), Entries: entries})
 			}
 		}

@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -27,30 +25,6 @@ var _ = define(harness.ExpiryRules, workloadRule{
 		return nil
 	},
 })
-
-// longestLead is how far a token can advance a node's hybrid clock beyond its wall clock.
-const longestLead = 60 * second
-
-// expiresTooFarAhead reports whether an expiry time is so far ahead of a server's clock that it binds only the sessions
-// whose tokens have reached it, and not the server that has seen those tokens. Only another node can have issued such a
-// token.
-func (r *run) expiresTooFarAhead(s *harness.Server, at hlc.Time) bool {
-	return len(r.Servers) > 1 && at > hlc.At(s.Machine.WallTimeMillis()+longestLead.Duration().Milliseconds()) &&
-		r.plainRequestSawExpiry(at) && r.Exempt(harness.ClockShiftsExpiry, 0)
-}
-
-// plainRequestSawExpiry reports whether an unconditional request has found a key expired whose expiry time is at. An
-// expiry that only conditional requests have seen binds all sessions.
-func (r *run) plainRequestSawExpiry(at hlc.Time) bool {
-	for number := range r.opStates {
-		f := &r.opStates[number]
-		heard := core.Response{ID: f.ID, Status: f.Status, Dot: f.dot}
-		if r.plan[number].If == unconditional && r.IsExpiredResponse(&heard) && r.Known.LookupWrite(f.dot).Expires() == at {
-			return true
-		}
-	}
-	return false
-}
 
 var _ = define(harness.ExpiryRules, workloadRule{
 	name: "key.stays_expired", spec: 19, scenario: "expiring", at: harness.AtClientResponse, severity: harness.SeverityNonFatal, needsHonestDisk: true,

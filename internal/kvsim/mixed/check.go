@@ -43,7 +43,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		call := &r.log.Calls[i]
 		call.QuorumUp, call.LostAt, call.Unlogged = r.hadQuorum(i), r.lostAt(i).Duration(), r.isUnlogged(i)
 	}
-	r.log.ClockErrors = faults.ClockErrors(r.faults)
+	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.toleratedClocks())
 	v := r.checkFallbacks()
 	if v == nil {
 		v = r.consultOracle()
@@ -113,14 +113,14 @@ func (r *run) consultOracle() *oracle.Violation {
 }
 
 // endOfGuarantees returns when the faults first broke an assumption of the guarantees: a crash exposed a false sync, or
-// a retry came after a wrong clock had expired its idempotency record, or a disaster had destroyed it.
+// a retry came after a disaster had destroyed its idempotency record.
 func (r *run) endOfGuarantees() oracle.Time {
 	end := oracle.Time(math.MaxInt64)
 	if r.Impact.DiskLied {
 		end = r.Impact.DiskLiedAt.Duration()
 	}
 	for call := range harness.PointersTo(r.log.Calls) {
-		if r.mayHaveOutlivedRecord(call) || r.repeatsDestroyedCommand(call) {
+		if r.repeatsDestroyedCommand(call) {
 			end = min(end, call.Invoked)
 		}
 	}
@@ -175,22 +175,18 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 	return s
 }
 
-// afterStep records the configurations and the leaps of clocks.
-func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
-	s := o.Server
+// afterStep records the configurations.
+func (r *run) afterStep(*harness.Run, *harness.Observation) {
 	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash has undone the bootstrap
 		r.layouts = nil
 	}
 	if c, n := r.Known.Newest, len(r.layouts); c != nil && (n == 0 || c.Index > r.layouts[n-1].Index) {
 		r.layouts = append(r.layouts, timedConfiguration{c, r.World.Now()})
 	}
-	r.observeWallClock(s)
-	r.observeHybridClock(s)
 }
 
-// afterWrite records leaps of the timestamps, and the writes of system keys, which include idempotency records.
+// afterWrite records the writes of system keys, which include idempotency records.
 func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
-	r.observeTimestamp(o.Server, o.NewWrite.Order.Clock.Millis())
 	if shard.IsSystemKey(o.NewWrite.Key) {
 		r.systemWrites = append(r.systemWrites, *o.NewWrite)
 	}

@@ -71,7 +71,8 @@ func (s Scenario) operators() int {
 // needsScaling reports whether a modifier is made for the longer runs of the plain workload.
 func needsScaling(modifier string) bool {
 	return !slices.Contains([]string{
-		harness.Storm, harness.OwnClocks, harness.RareBranches, RareRequests, harness.Safety.String(), harness.Service.String(),
+		harness.Storm, harness.OwnClocks, harness.ClockAtBoot, harness.RareBranches, RareRequests,
+		harness.Safety.String(), harness.Service.String(),
 	}, modifier)
 }
 

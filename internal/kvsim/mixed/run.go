@@ -33,8 +33,7 @@ type run struct {
 	shape        workload.Shape
 	layouts      []timedConfiguration // in time order
 	systemWrites []harness.Write      // in time order, committed or not
-	leaps        clockLeaps
-	finished     netsim.NodeSet // the indexes of the clients that have no operations left
+	finished     netsim.NodeSet       // the indexes of the clients that have no operations left
 }
 
 // Replay implements lab.Runner.

@@ -17,7 +17,6 @@
 //	tiers.go         the phases of each tier, and the contract of a service run
 //	quorum.go        the owners of a key, and whether a quorum of them was up
 //	liveness.go      the operations that must succeed
-//	clock_leaps.go   wrong clocks that expire idempotency records
 package mixed
 
 import (

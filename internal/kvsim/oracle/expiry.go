@@ -18,19 +18,33 @@ func (a *historyChecker) isExpiringUpdate(w *write) bool { return w.isUpdate() &
 
 // startedExpiry returns the range of the expiry time that w sets if it starts its time to live.
 func (a *historyChecker) startedExpiry(w *write) (earliest, latest Time) {
-	return w.invoked + w.TTL - a.maxClockError(w.invoked), w.knownAt + w.TTL + a.maxClockError(w.knownAt)
+	early := a.maxClockError(w.invoked)
+	if w.command {
+		early = a.agreedTimeError(w.invoked)
+	}
+	return w.invoked + w.TTL - early, w.knownAt + w.TTL + a.maxLateness(w, w.knownAt)
+}
+
+// maxLateness returns how far wrong clocks at time t can delay the expiry that w sets. Outvoted clocks do not delay that
+// of a command once they have been corrected, and a quorum has had time to notice.
+func (a *historyChecker) maxLateness(w *write, t Time) Time {
+	isCorrected := !slices.ContainsFunc(a.ClockErrors, func(e ClockError) bool { return e.Outvoted && e.To >= w.invoked })
+	if w.command && isCorrected && a.Calls[w.calls[0]].QuorumUp {
+		return a.agreedTimeError(t)
+	}
+	return a.maxClockError(t)
 }
 
 // earliestExpiry returns the earliest time at which the value of a write may expire.
 func (a *historyChecker) earliestExpiry(w *write) Time {
 	if w.expires != 0 {
-		return max(w.invoked, w.expires-a.maxClockError(w.expires))
+		return max(w.invoked, w.expires-a.agreedTimeError(w.expires))
 	}
 	earliest := never
 	for _, start := range a.writes[w.Key] {
 		if start.TTL != 0 && (start == w || w.keepsExpiry() && a.mayExpire(w)) {
 			at, _ := a.startedExpiry(start)
-			earliest = min(earliest, at-a.maxClockError(start.invoked+start.TTL))
+			earliest = min(earliest, at-a.agreedTimeError(start.invoked+start.TTL))
 		}
 	}
 	return max(w.invoked, earliest)
@@ -41,12 +55,12 @@ func (a *historyChecker) earliestExpiry(w *write) Time {
 func (a *historyChecker) latestExpiry(w *write) Time {
 	switch {
 	case w.expires != 0:
-		return w.expires + a.maxClockError(w.expires)
+		return w.expires + a.maxLateness(w, w.expires)
 	case w.TTL == 0:
 		return never
 	}
 	_, at := a.startedExpiry(w)
-	return at + a.maxClockError(w.knownAt+w.TTL)
+	return at + a.maxLateness(w, w.knownAt+w.TTL)
 }
 
 // mayBeGone reports whether the value that w leaves may have expired by the given time. A change of a set also expires

@@ -15,7 +15,10 @@ type History struct {
 }
 
 // ClockError is a period in which the wall clock of a node was wrong by up to Amount, in either direction.
-type ClockError struct{ From, To, Amount Time }
+type ClockError struct {
+	From, To, Amount Time
+	Outvoted         bool // the nodes of all such errors together are a minority of each shard
+}
 
 // Call is one request to one node, with its response. Each retry is a separate call.
 type Call struct {
@@ -203,4 +206,19 @@ func (h *History) maxClockError(t Time) Time {
 		}
 	}
 	return sum
+}
+
+// expiryTolerance is the published limit on how far outvoted clocks can shorten a time to live. Half of it applies to
+// the start, and half to the end.
+const expiryTolerance = time.Second
+
+// agreedTimeError returns the maximum error at time t of the time on which a majority of the clocks agrees.
+func (h *History) agreedTimeError(t Time) Time {
+	sum := expiryTolerance / 2
+	for _, e := range h.ClockErrors {
+		if !e.Outvoted {
+			sum += e.Amount
+		}
+	}
+	return min(sum, h.maxClockError(t))
 }
