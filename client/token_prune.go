@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
 // splitTokens parses a comma-separated list of causal tokens. It skips text that cannot be a token.
@@ -41,7 +42,8 @@ func decodeToken(token string) []tokenComponent {
 		return nil
 	}
 	r := codec.NewReader(raw[header : len(raw)-mac])
-	c := causal.ReadContext(&r, nil)
+	// ReadContext would remove the reached time from the vector.
+	c := causal.Context{Epoch: r.Uint(), Clock: hlc.Time(r.Uint()), Vector: causal.ReadVector(&r, nil)}
 	if r.Close() != nil {
 		return nil
 	}

@@ -44,6 +44,7 @@ func (b *BackupScanner) Add(record Record) error {
 		r.Uint()          // the clock
 		shard.ReadSet(&r) // the complete slots
 		b.mergeLoggedWrites(causal.ReadCoverage(&r))
+		readReached(&r)
 	default:
 		return b.addKey(record)
 	}

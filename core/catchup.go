@@ -90,7 +90,7 @@ func (cu *catchUpTracker) writesDelayedUntil() time.Duration {
 	if cu.catchingUp {
 		by = max(by, cu.catchUpBy)
 	}
-	if cu.configuration != nil && !cu.clocks.confirmed {
+	if cu.configuration != nil && !cu.clocks.settled {
 		by = max(by, cu.clocks.waitUntil)
 	}
 	return by

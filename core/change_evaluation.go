@@ -14,12 +14,15 @@ import (
 type changeEvaluator struct {
 	*replicaState
 	collector *tombstoneCollector
-	clocks    *clockTracker
+	expiry    *expiryClock
 }
 
 // evaluateChange returns the version that a change writes if its key has the version current, and the effect to report
-// to the client. mark identifies the change, and holds its timestamp.
-func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Version, mark merge.Mark) (next store.Version, effect wire.Effect) {
+// to the client. mark identifies the change, and holds its timestamp. expires is the end of its time to live, if it has
+// one.
+func (ev *changeEvaluator) evaluateChange(
+	change *wire.Change, current *store.Version, mark merge.Mark, expires hlc.Time,
+) (next store.Version, effect wire.Effect) {
 	exists, failure := current != nil && !current.Deleted, wire.Effect{Status: wire.StatusUnmet}
 	next, effect.Status = store.Version{Key: change.Key, Value: change.Value, TTL: change.TTL}, wire.StatusCreated
 	if exists {
@@ -29,7 +32,7 @@ func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Ve
 		return next, failure
 	}
 	if change.TTL != 0 {
-		effect.Expires = mark.Time + hlc.At(int64(change.TTL)*1000)
+		effect.Expires = expires
 	}
 	switch change.Action {
 	case wire.Check, wire.Delete:
@@ -65,7 +68,10 @@ func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Ve
 		return next, failure
 	}
 	if change.KeepsValueOrExpiry() && effect.Expires != 0 { // a relative time would move with the commit of a transaction
-		next.SetExpiry(mark.Time, effect.Expires)
+		passOnExpiry(&next, mark.Time, effect.Expires)
+	}
+	if next.TTL != 0 && len(next.Notes) == 0 && expires != afterSeconds(mark.Time, change.TTL) {
+		next.SetExpiry(mark.Time, expires)
 	}
 	if receipts := ev.inheritedReceipts(current); receipts != nil {
 		notes := next.Metadata()
@@ -73,6 +79,14 @@ func (ev *changeEvaluator) evaluateChange(change *wire.Change, current *store.Ve
 		next.Notes = notes.Encode()
 	}
 	return next, effect
+}
+
+// passOnExpiry gives v, whose timestamp is now, an expiry time that commands pass on. See store.Metadata.Expires.
+func passOnExpiry(v *store.Version, now, at hlc.Time) {
+	if at.EndsMillisecond() {
+		at--
+	}
+	v.SetExpiry(now, at)
 }
 
 // writesKey reports whether a successful change of a transaction writes its key. Deleting a missing key does.
@@ -128,7 +142,7 @@ func (ev *changeEvaluator) applyCounterOrSetChange(change *wire.Change, current,
 		next.SetState(&state, nil)
 	} else {
 		next.Value = state.Value()
-		next.SetExpiry(now, expires)
+		passOnExpiry(next, now, expires)
 	}
 	if len(change.Insert) > 0 && len(next.Value) > ev.config.MaxSetBytes {
 		return wire.StatusUnfit

@@ -23,7 +23,9 @@ type command struct {
 	batch    shardlog.Batch
 	call     *call
 
-	time    hlc.Time       // the timestamp of its writes, and the time at which it judges expiry
+	time    hlc.Time       // the timestamp of its writes
+	now     hlc.Time       // the time at which it judges expiry
+	start   hlc.Time       // the time at which it starts a time to live
 	context causal.Context // the request's dependencies, and the versions that it has read
 	writes  []commandWrite
 
@@ -87,13 +89,14 @@ func (cmd *command) read(key string) *store.Version {
 		cmd.collector.absence.MergeInto(&cmd.context)
 		return nil
 	}
-	if v.ExpiredBy(cmd.time) {
+	if v.ExpiredBy(cmd.now) {
 		v = v.ExpiryTombstone()
 	}
 	v.Context.MergeInto(&cmd.context)
 	cmd.context.Clock = max(cmd.context.Clock, v.ObservedTime())
-	// Once an entry after the expiry is committed, the clock of every later leader is past it too.
-	cmd.needsEntry = cmd.needsEntry || v.Deleted && v.Expires() > cmd.batch.CommittedTime()
+	if v.Deleted && v.TTL != 0 {
+		cmd.commitExpiry(v.Expires())
+	}
 	return v
 }
 
@@ -113,7 +116,7 @@ func (cmd *command) rejectIfMemoryShort(change *wire.Change, current *store.Vers
 
 // evaluate returns the version that a change writes if its key has the version current, and the change's effect.
 func (cmd *command) evaluate(change *wire.Change, current *store.Version) (store.Version, wire.Effect) {
-	return cmd.evaluateChange(change, current, merge.Mark{Author: merge.Decided, Seq: uint64(cmd.time), Time: cmd.time})
+	return cmd.evaluateChange(change, current, merge.Mark{Author: merge.Decided, Seq: uint64(cmd.time), Time: cmd.time}, cmd.expiryAfter(change.TTL))
 }
 
 // leaseBits is the number of low bits that are dropped from a timestamp to form a lease's fencing token, so that the
@@ -131,7 +134,7 @@ func (cmd *command) advanceForLeases(changes ...wire.Change) {
 // evaluateSingleChange evaluates the only change of a command, and adds its write. ok is false if the call has to wait
 // or was rejected.
 func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Version, effect wire.Effect, ok bool) {
-	if cmd.isLocked(change) {
+	if cmd.isLocked(change) || cmd.rejectIfTimeDisputed(*change) {
 		return nil, effect, false
 	}
 	cmd.advanceForLeases(*change)
@@ -198,7 +201,7 @@ func (cmd *command) firstDot() causal.Dot { return cmd.batch.NextDot() }
 func (cmd *command) contextAt(t hlc.Time, last causal.Dot) causal.Context {
 	epoch := cmd.configuration.Epoch
 	vector := cmd.context.Vector.Clone().Raise(last)
-	return causal.Context{Epoch: epoch, Clock: t, Vector: cmd.configuration.RemoveRetiredReplicas(vector, epoch)}
+	return causal.Context{Epoch: epoch, Clock: t, Vector: cmd.configuration.RemoveRetiredReplicas(vector, epoch), Reached: cmd.context.Reached}
 }
 
 // appendWrites adds the command's writes and changed tables to the batch, and returns them. Each depends on all of
@@ -216,6 +219,7 @@ func (cmd *command) appendWrites() []commandWrite {
 	packed := causal.Pack(context)
 	for i := range cmd.writes {
 		w := &cmd.writes[i]
+		cmd.extendRecord(&w.Version)
 		if w.Context = packed; w.at != 0 {
 			context.Clock = w.at
 			w.Context = causal.Pack(context)
@@ -247,7 +251,7 @@ func (cmd *command) reject(r callResult) { cmd.verdict, cmd.result = verdictReje
 func (cmd *command) isStillValid(first *heldReading) bool {
 	next := cmd.firstDot()
 	if first.Unsettled || first.log != next.Replica || first.Next/wire.IDsPerTerm != next.Seq/wire.IDsPerTerm ||
-		first.expires != 0 && first.expires <= max(cmd.time, cmd.context.Clock) {
+		first.expires != 0 && first.expires <= max(cmd.now, cmd.expiry.nowFor(&cmd.context)) {
 		return false
 	}
 	return !slices.ContainsFunc(cmd.call.step.Keys, func(key string) bool {

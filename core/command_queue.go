@@ -161,9 +161,9 @@ func (q *commandQueue) settle() {
 }
 
 // evaluateWaiting runs the waiting commands whose barrier is complete, and appends their effects to the log. They
-// wait for a confirmed clock, since a timestamp that is too early would shorten their leases and idempotency records.
+// wait for an upper bound on the time, from which their leases and idempotency records count.
 func (q *commandQueue) evaluateWaiting() {
-	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() && q.clocks.isTrusted() {
+	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() && q.clocks.canDateCommands() {
 		batch, ok := q.logs.Begin()
 		if !ok || !q.unblocked && batch.IsEarly() {
 			return
@@ -207,6 +207,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, awaited: q.awaited,
 		batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
 	}
+	cmd.now, cmd.start = q.evaluator.expiry.commandTimes(c)
 	if cmd.run(); cmd.unlocked {
 		q.unblock()
 	}

@@ -85,7 +85,8 @@ func (cmd *command) noteSender() {
 	}
 	current := cmd.lookup(s.NamesKey())
 	// The next leader may not have a version that a plain write has made.
-	if next, needed := renewedNames(s, current, cmd.time, cmd.config.RepeatWindow); needed || current.Dot.Replica != cmd.firstDot().Replica {
+	next, needed := renewedNames(s, current, cmd.now, max(cmd.time, cmd.start), cmd.config.RepeatWindow)
+	if needed || current.Dot.Replica != cmd.firstDot().Replica {
 		cmd.writes = append(cmd.writes, commandWrite{Version: next})
 	}
 }

@@ -25,6 +25,10 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.restartAsNewIncarnation(next)
 		return // without persisting next, which would hide the loss after a crash
 	}
+	if m.expiresByTimestamps() && next.MinRelease >= release.V070 {
+		m.expiry.upgrade()
+		m.collector.noteUnknownTombstones()
+	}
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.seeker.restored {
 		if next.MinRelease >= release.V060 {
@@ -65,7 +69,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.commands.adopt()
 	m.replication.rebuildReplicationStreams()
 	if old == nil {
-		m.clocks.requireClockConfirmation()
+		m.clocks.beginComparison()
 	}
 	if old == nil || old.Epoch != next.Epoch {
 		if m.transfers.abortAll() { // a state transfer is valid only within one epoch

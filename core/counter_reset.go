@@ -18,7 +18,8 @@ func (px *plainExecutor) promoteCounterReset(c *call, current *store.Version) bo
 	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || px.stopRequested {
 		return false
 	}
-	decided := current.Metadata().Expires != 0 && !current.Deleted
+	expires := current.Metadata().Expires
+	decided := expires != 0 && !expires.EndsMillisecond() && !current.Deleted
 	if !decided && current.IsCounterOrSet() {
 		state := current.State()
 		decided = state.Kind() == merge.Counter && state.DecidedAt() != 0

@@ -91,6 +91,7 @@
 //	listing.go               one shard's keys for a page
 //	watch.go                 its changes for watchers
 //	ttl.go                   expiry of keys
+//	expiry_time.go           the time that decides it
 //
 // Conditional writes and transactions:
 //
@@ -113,6 +114,7 @@
 //	idempotency_budget.go       rejecting writes whose records would take too much memory
 //	idempotency_streams.go      keeping only the record of a stream's latest call
 //	command_records.go          the idempotency records of commands
+//	command_expiry.go           the expiry times that a command sets and observes
 //	transaction_log.go          locks, decisions and resolutions as commands
 //	key_locks.go                which commands those locks block
 //	transaction_commit.go       the command that evaluates the home shard and decides
@@ -151,7 +153,9 @@
 //	failure_detection.go  deciding which members are up
 //	sparse_heartbeats.go  failure detection in a large cluster
 //	notice.go             clocks, boot numbers and shutdowns of other members
-//	clock_skew.go         wrong wall clocks: the time that a node uses, and the alarms
+//	clock_skew.go         the time of the majority, and the time for timestamps
+//	clock_bounds.go       bounds on the time from several clocks
+//	clock_alarms.go       reporting wrong clocks
 //	problems.go           the bad links, slow disks and failing shards that an operator should know of
 //	lag.go                how far this node is behind the other replicas
 //	progress.go           the progress of state transfers and restores, for the operator

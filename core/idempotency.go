@@ -91,7 +91,7 @@ func (ev *changeEvaluator) inheritedReceipts(v *store.Version) []byte {
 	}
 	list := v.Metadata().Receipts
 	for _, first, rest := hidden.Next(list); len(first) > 0; _, first, rest = hidden.Next(rest) {
-		if ev.clocks.timeForExpiry().Millis()-hidden.ReadReceipt(first).Clock.Millis() <= ev.config.RepeatWindow.Milliseconds() {
+		if ev.expiry.now().Millis()-hidden.ReadReceipt(first).Clock.Millis() <= ev.config.RepeatWindow.Milliseconds() {
 			return list
 		}
 	}

@@ -45,10 +45,10 @@ func recordID(step *hidden.Step, lookup func(key string) *store.Version) hidden.
 
 // renewedNames returns a version that lists the sender's name for two windows from the time t, so that a busy client
 // needs one in each window. current is the existing version, or nil. needed reports whether current fails to list the
-// name for as long as a record from the time t is valid.
-func renewedNames(s *hidden.Sender, current *store.Version, t hlc.Time, window time.Duration) (next store.Version, needed bool) {
+// name for as long as a record from the time t is valid. The names that have expired by now are omitted.
+func renewedNames(s *hidden.Sender, current *store.Version, now, t hlc.Time, window time.Duration) (next store.Version, needed bool) {
 	ttl, names := secondsOf(window), hidden.NamesOf(current)
 	length := hlc.At(int64(ttl) * 1000)
-	value := names.EncodeWith(hidden.Name{Name: s.Name, Until: t + 2*length}, t)
+	value := names.EncodeWith(hidden.Name{Name: s.Name, Until: t + 2*length}, now)
 	return store.Version{Key: s.NamesKey(), Value: value, TTL: 2 * ttl}, !names.Covers(s.Name, t+length)
 }

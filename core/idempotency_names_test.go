@@ -85,7 +85,7 @@ func TestNamesWaitForUpgrade(t *testing.T) {
 	for i := range 3 { // no command fails during the upgrade
 		c.wantReplayed(increment([]string{"n"}, fmt.Sprint("during ", i), "ada"), false)
 	}
-	c.wantMinRelease(release.V060)
+	c.wantMinRelease(release.Formats)
 	c.wantReplayed(increment([]string{"n"}, "before", "ada"), true)
 	c.wantReplayed(increment([]string{"n"}, "after", "ada"), false)
 	c.wantReplayed(increment([]string{"n"}, "after", ""), true)

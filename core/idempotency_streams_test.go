@@ -158,7 +158,7 @@ func TestStreamSpansUpgrade(t *testing.T) {
 	}
 	clear(c.cut)
 	c.advance(3 * time.Second)
-	c.wantMinRelease(release.V060)
+	c.wantMinRelease(release.Formats)
 	for _, w := range []wire.Write{single, transaction, putOnStream(3)} {
 		c.wantReplayed(w, true)
 	}

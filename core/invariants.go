@@ -67,6 +67,8 @@ func (m *Machine) CheckRestored(next *Machine) error {
 		return fmt.Errorf("restart changes the record format from %d to %d", m.schema, next.schema)
 	case m.clock.Highest() != next.clock.Highest():
 		return fmt.Errorf("restart changes the hybrid logical clock from %s to %s", m.clock.Highest(), next.clock.Highest())
+	case m.reached != next.reached:
+		return fmt.Errorf("restart changes the latest expiry time from %d to %d", m.reached, next.reached)
 	case m.complete != next.complete:
 		return fmt.Errorf("restart changes the set of completely copied slots (%d before, %d after)", m.complete.Len(), next.complete.Len())
 	case !m.persistedCoverage().Equal(next.store.Applied()):

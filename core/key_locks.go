@@ -67,7 +67,11 @@ func (cmd *command) blocksReaders(v *store.Version) bool {
 		return true
 	}
 	current := cmd.lookup(intent.Next.Key)
-	return current != nil && v.Clock() < current.Expires() && (current.Deleted || current.Expires() <= cmd.time)
+	checkedAt := v.Context.Unpack().ReachedTime()
+	if cmd.expiresByTimestamps() {
+		checkedAt = v.Clock()
+	}
+	return current != nil && checkedAt < current.Expires() && (current.Deleted || current.Expires() <= cmd.now)
 }
 
 // awaitedKeys holds the keys that the locked commands want to write, as far as the leader has come in its current pass

@@ -98,7 +98,8 @@ func (q *leaseQueue) notifyFirst() {
 	}
 	stored, _ := q.node.store.Lookup(q.key)
 	v := mergeOptional(stored, q.node.commands.logs.Open().Unapplied(q.key))
-	if v != nil && !v.Deleted && !v.ExpiredBy(q.node.minTimestamp(new(call))) {
+	now, _ := q.node.commands.evaluator.expiry.commandTimes(new(call))
+	if v != nil && !v.Deleted && !v.ExpiredBy(now) {
 		q.remove(func(w *leaseWaiter) bool { return w.notified }) // one that has lost a race returns with its ticket
 	} else if first := q.waiters[0]; first.request != nil {
 		first.notified = true

@@ -21,7 +21,7 @@ type keyLister struct {
 	*replicaState
 	waiting   *waitingCalls
 	collector *tombstoneCollector
-	clocks    *clockTracker
+	expiry    *expiryClock
 	responder *responder
 
 	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
@@ -89,7 +89,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	if len(l.servedShard.Serving) == 1 { // otherwise another replica has confirmed the watermark's writes, so they are durable
 		after = l.collector.watermarkSavedAt
 	}
-	now, expired := max(l.clocks.timeForExpiry(), c.context.Clock), hlc.Time(0)
+	now, expired := l.expiry.nowFor(&c.context), hlc.Time(0)
 	up, last := l.forEachSelectedKey(q, min(scale, l.config.Limits.PartScale), func(v *store.Version, position uint64) bool {
 		switch {
 		case v.Deleted || v.ExpiredBy(now):
@@ -123,10 +123,17 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 // covers every version that was examined, and the latest key expiry that was observed. The response states the vector
 // of the shard, unless r has one.
 func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causal.Context, expired hlc.Time) {
-	if expired != 0 {
-		observed.Clock, r.after = max(observed.Clock, expired), l.advanceClock(expired)
-	}
 	observed.Merge(c.context)
+	if expired != 0 {
+		observed.Clock = max(observed.Clock, expired)
+		r.after = l.expiry.reveal(expired, &observed)
+	}
+	// A watcher resumes from the reached time of its token, or from the hybrid time if there is none.
+	now := l.expiry.now()
+	isAhead := observed.Clock.Millis()-now.Millis() >= maxClockSkew.Milliseconds()
+	if !l.expiresByTimestamps() && (isAhead || observed.Reached != 0) {
+		observed.Reached = max(observed.Reached, min(now, observed.Clock).Millis()-1, 1)
+	}
 	observed.Vector = l.configuration.RemoveRetiredReplicas(observed.Vector, observed.Epoch)
 	r.status = wire.StatusAnswered
 	r.context, r.merged = causal.Pack(observed), true

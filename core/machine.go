@@ -39,6 +39,7 @@ type Machine struct {
 	logs            *shardlog.Logs
 
 	clocks         clockTracker
+	expiry         expiryClock
 	imports        backupImporter
 	collector      tombstoneCollector
 	expirer        keyExpirer
@@ -159,6 +160,9 @@ func (m *Machine) Step(input Input, output *Output) {
 	}
 	if !m.mustStartOver() {
 		m.runPendingWork()
+	}
+	if len(output.Sends) > 0 {
+		m.expiry.addTimes()
 	}
 	m.timeWrites()
 	m.lastStepAt = m.mono

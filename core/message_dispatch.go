@@ -62,6 +62,9 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	}
 	m.failures.markHeardFrom(from, message)
 	caughtUp := m.configs.syncConfigurationWith(from, message.Epoch)
+	if message.Times != (wire.Times{}) {
+		m.expiry.receiveTimes(from, message)
+	}
 	m.dispatchMessage(from, message)
 	if caughtUp {
 		m.transfers.resendPulls(from)

@@ -49,8 +49,7 @@ func (nx *noticeExchange) announceShutdown() {
 }
 
 // sendNotice reports this node's clock and shutdown state to a member. peerTime is the current time by that member's
-// clock. The notice carries the local wall clock uncorrected, since the receiver takes the median of all members' own
-// clocks.
+// clock. The notice carries the local wall clock uncorrected, since the receiver counts each member's own clock.
 func (nx *noticeExchange) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	notice := &wire.Notice{
 		Wall: uint64(max(0, nx.clocks.local+nx.mono.Milliseconds())), Stamp: nx.currentClockStamp(), Sent: peerTime, Asked: wantReply, Stopping: nx.stopping,
@@ -114,17 +113,18 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice) {
 	if !overtaken && !n.Asked && n.Sent != 0 && nx.wasInFlightTooLong(n.Sent) && p.allowClockResync(nx.mono, nx.config.HeartbeatInterval) {
 		nx.sendNotice(from, n.Stamp, true)
 	}
+	roundTrip := nx.currentClockStamp().Since(n.Sent)
 	switch {
 	case overtaken || n.Sent == 0:
 		return
 	case !nx.wasInFlightTooLong(n.Sent):
-		p.updateClockOffsets(n, nx.mono)
+		p.updateClockOffsets(n, nx.mono, roundTrip)
 	case !p.clockKnown && nx.isEchoedTimeAtOrAfter(n.Sent, max(0, nx.mono-maxClockSkew/2)):
-		p.updateWallOffset(n, nx.mono) // too slow for the send times of writes, but precise enough to detect a wrong clock
+		p.updateWallOffset(n, nx.mono, roundTrip) // too slow for the send times of writes, but precise enough to detect a wrong clock
 	default:
 		return
 	}
-	nx.clocks.agreeOnMedianTime()
+	nx.clocks.compareClocks()
 }
 
 // checkBootNumber reports whether a message with the serial s comes from the latest known boot of its sender. If not,
@@ -133,7 +133,6 @@ func (nx *noticeExchange) checkBootNumber(from int, s wire.Serial) bool {
 	p := &nx.peers[from]
 	if s.Boot > p.boot {
 		nx.passes.RestartWith(from) // it may have come back with an older disk
-		nx.clocks.notePeerStarted()
 		if p.beginBoot(s.Boot); nx.monitor != nil {
 			nx.monitor.Restarted(nx.mono, from)
 		}

@@ -23,7 +23,7 @@ func (cu *catchUpTracker) detectPause(wall int64) (paused, wasAway bool) {
 		for i := range cu.peers {
 			cu.peers[i].fresh = false
 		}
-		cu.beginCatchUp(cu.pauseDelayUntil)
+		cu.beginCatchUp(cu.mono + cu.config.HeartbeatInterval)
 	}
 	return true, wasAway
 }

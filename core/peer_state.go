@@ -48,7 +48,7 @@ type peerState struct {
 	knowsUs           bool          // it has received a notice from this process
 	clockKnown        bool          // clock and stamp are known
 	wallKnown         bool          // clock is known, perhaps only from a slow notice
-	clock             int64         // offset of its wall clock from the local monotonic clock, in milliseconds
+	clock             timeBounds    // its wall clock
 	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
 	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
 	timeRequestsUntil time.Duration
@@ -59,6 +59,7 @@ type peerState struct {
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
 	fresh             bool                   // report was made after this node's last restart or pause
 	ready             bool                   // it no longer imports writes with old timestamps
+	reached           int64                  // the reached time on its disk; see expiry_time.go
 	reportRequestedAt time.Duration          // when a report was last requested
 	reportPending     bool                   // that request is unanswered
 
@@ -164,19 +165,20 @@ func (p *peerState) applyNotice(n *wire.Notice) bool {
 }
 
 // updateClockOffsets records how far the peer's clocks differ from the local monotonic clock. n is a clock report from
-// the peer that arrived promptly.
-func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration) {
+// the peer that arrived promptly, after at most roundTrip milliseconds.
+func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration, roundTrip int64) {
 	if n.Stamp == p.clockNoticeStamp {
 		return // a duplicate, which was in flight for longer
 	}
 	p.clockKnown, p.clockNoticeStamp = true, n.Stamp
 	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
-	p.updateWallOffset(n, now)
+	p.updateWallOffset(n, now, roundTrip)
 }
 
 // updateWallOffset is like updateClockOffsets, but only for the peer's wall clock.
-func (p *peerState) updateWallOffset(n *wire.Notice, now time.Duration) {
-	p.wallKnown, p.clock = true, int64(min(n.Wall, 1<<48))-now.Milliseconds()
+func (p *peerState) updateWallOffset(n *wire.Notice, now time.Duration, roundTrip int64) {
+	offset := int64(min(n.Wall, 1<<48)) - now.Milliseconds()
+	p.wallKnown, p.clock = true, timeBounds{offset, offset + max(0, roundTrip)}
 }
 
 // siblingReplica is another member that holds some of the same slots as this node.

@@ -129,7 +129,7 @@ func (cmd *command) readPosition() {
 		}
 	}
 	c.after = cmd.latestPosition()
-	applied := causal.Context{Epoch: cmd.configuration.Epoch, Clock: cmd.clock.Highest()}
+	applied := causal.Context{Epoch: cmd.configuration.Epoch, Clock: cmd.clock.Highest(), Reached: cmd.reached}
 	for _, group := range cmd.store.Applied() { // after a reshard, each former owner's writes are in only some of the slots
 		if group.Slots.Intersects(cmd.batch.Slots()) {
 			applied.Vector = applied.Vector.RaiseAll(group.Vector)

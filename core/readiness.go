@@ -18,11 +18,11 @@ type readinessTracker struct {
 // them without one of the other owners. That also requires that the members know that this node is back. It does not
 // wait for members that are down.
 func (rd *readinessTracker) updateVotingReadiness() {
-	if rd.votingReady || rd.configuration == nil || rd.catchUp.catchingUp || !rd.clocks.confirmed || rd.isCopyingOwnShard() {
+	if rd.votingReady || rd.configuration == nil || rd.catchUp.catchingUp || !rd.clocks.settled || rd.isCopyingOwnShard() {
 		return
 	}
 	for _, i := range rd.others {
-		if rd.isPeerAvailable(i) && !rd.peers[i].knowsUs && rd.mono-rd.clocks.unconfirmedAt < rd.config.SuspectAfter {
+		if rd.isPeerAvailable(i) && !rd.peers[i].knowsUs && rd.mono-rd.clocks.waitingAt < rd.config.SuspectAfter {
 			return
 		}
 	}
@@ -41,7 +41,7 @@ func (m *Machine) NotReadyReason() string {
 		return "This node is copying its shard from other nodes"
 	case m.diskHangs, m.readOnly && m.catchUp.catchingUp: // it cannot catch up until it can write
 		return m.describeOutOfSpace(m.self)
-	case !m.clocks.confirmed:
+	case !m.clocks.settled:
 		return "This node is comparing its clock with the clocks of other nodes"
 	case m.catchUp.catchingUp:
 		return "This node is catching up on the writes that it missed"

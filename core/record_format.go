@@ -14,7 +14,7 @@ const (
 	recordBootstrapVote   = 'p' // the bootstrap vote
 	recordConfiguration   = 'g' // the current configuration
 	recordConfigLog       = 'r' // + key: a record of the configuration log
-	recordReplicaState    = 's' // the applied vector, the complete slots, and the highest hybrid time seen
+	recordReplicaState    = 's' // the applied vector, the complete slots, the highest hybrid time seen, and the reached time
 	recordCounters        = 'c' // request numbers up to this value may have been used
 	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forwarded write that must not run again
 	recordVersion         = 'v' // + key: the current version of a key
@@ -34,7 +34,8 @@ const (
 	metadataSchema  = 5 // system keys or version metadata
 	shardLogSchema  = 6 // the configuration has shard logs
 	namesSchema     = 7 // the minimum release is 0.6.0, so slots may list the names of clients; or imports identify their backup
-	newestSchema    = namesSchema
+	reachedSchema   = 8 // the minimum release is 0.7.0, so expiry times are independent of timestamps
+	newestSchema    = reachedSchema
 )
 
 // isLogEntryRecord reports whether the record with the given key holds a shard log entry.

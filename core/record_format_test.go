@@ -25,8 +25,8 @@ func TestFormatOfNewCluster(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(3 * time.Second)
 	for _, name := range c.names {
-		if got := c.nodes[name].format(); got != 7 {
-			t.Errorf("the records of %s have format %d, want 7", name, got)
+		if got := c.nodes[name].format(); got != 8 {
+			t.Errorf("the records of %s have format %d, want 8", name, got)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestFormatOfNewCluster(t *testing.T) {
 func TestFormatOfPreviousRelease(t *testing.T) {
 	c := newClusterOfRelease(t, release.V050)
 	c.wantReplayed(increment([]string{"n"}, "id", "ada"), false)
-	for _, want := range []byte{6, 7} {
+	for _, want := range []byte{6, 8} {
 		for _, name := range c.names {
 			if got := c.nodes[name].format(); got != want {
 				t.Errorf("the records of %s have format %d, want %d", name, got, want)
@@ -78,5 +78,5 @@ func TestFormatsBeforeUpgrade(t *testing.T) {
 	c.do("n1", core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &add)})
 	want(5)
 	clear(c.cut)
-	want(7)
+	want(8)
 }

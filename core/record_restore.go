@@ -45,6 +45,7 @@ func (m *Machine) restoreFromRecords(records []Record) error {
 		onlyImports = onlyImports && (record.Key[0] == recordFormat || record.Key[0] == recordImport)
 	}
 	m.store.FinishRestore(have)
+	m.collector.noteUnknownTombstones()
 	m.advertised.have, m.advertised.at = have.Clone(), m.position
 	if err := m.seeker.restoreIncarnation(onlyImports && m.imports.inProgress); err != nil || m.seeker.restored == nil {
 		return err
@@ -98,8 +99,9 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.clock.Observe(hlc.Time(r.Uint()))
 		m.complete = shard.ReadSet(&r)
 		*have = causal.ReadCoverage(&r)
+		m.reached = readReached(&r)
 	case recordWatermark:
-		m.collector.restoreWatermark(causal.ReadContext(&r, nil))
+		m.collector.setWatermark(causal.ReadContext(&r, nil))
 	case recordPromiseBound:
 		m.promises = promiseBound{upTo: hlc.Time(r.Uint()), epoch: r.Uint(), ownSeq: r.Uint(), saved: true}
 	case recordLeaseVote:

@@ -18,6 +18,7 @@ type replicaState struct {
 	*journal
 	*placement
 	clock        hlc.Clock
+	reached      int64 // the latest expiry time that this node has seen pass, in milliseconds; see expiry_time.go
 	store        *store.Store
 	lastWriteSeq uint64    // sequence number of the last write under this node's replica id
 	complete     shard.Set // slots that this node has fully transferred or has served
@@ -39,7 +40,31 @@ func (rs *replicaState) persistReplicaState() {
 	rs.scratch = codec.AppendUint(rs.scratch[:0], uint64(rs.clock.Highest()))
 	rs.scratch = shard.AppendSet(rs.scratch, &rs.complete)
 	rs.scratch = causal.AppendCoverage(rs.scratch, rs.persistedCoverage())
+	if rs.reached != 0 {
+		rs.scratch = codec.AppendUint(rs.scratch, uint64(rs.reached))
+	}
 	rs.addRecord(recordReplicaState, nil, rs.scratch)
+}
+
+// readReached decodes the optional last field of the record that persistReplicaState writes.
+func readReached(r *codec.Reader) int64 {
+	if r.Remaining() == 0 {
+		return 0
+	}
+	reached := int64(r.Uint())
+	if reached <= 0 {
+		r.Fail()
+	}
+	return reached
+}
+
+// advanceReached is like advanceClock, for a time in milliseconds that a majority of the clocks has reached.
+func (rs *replicaState) advanceReached(millis int64) {
+	if millis > rs.reached && !rs.readOnly {
+		rs.reached = millis
+		rs.clock.Observe(hlc.At(millis))
+		rs.persistReplicaState()
+	}
 }
 
 // advanceClock advances the hybrid clock to at least t, unless the node is read-only. The advance survives a restart

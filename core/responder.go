@@ -140,7 +140,7 @@ func (rp *responder) responseToken(c *call, r *callResult) []byte {
 // contexts of the request c and the result r, without the replica ids that had retired by the union's configuration
 // epoch. The replica that serves the key does this, because the forwarding node may not know that epoch yet.
 func (rp *responder) mergeContexts(c *call, r *callResult) {
-	rp.reply.Epoch, rp.reply.Clock, rp.reply.Vector = 0, 0, rp.reply.Vector[:0]
+	rp.reply = causal.Context{Vector: rp.reply.Vector[:0]}
 	rp.reply.Merge(c.context)
 	r.context.MergeInto(&rp.reply)
 	rp.reply.Vector = rp.configuration.RemoveRetiredReplicas(rp.reply.Vector, rp.reply.Epoch)

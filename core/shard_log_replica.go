@@ -63,6 +63,8 @@ func (r *logReplica) Latest() shardlog.Position { return shardlog.Position(r.lat
 
 func (r *logReplica) Clock() *hlc.Clock { return &r.clock }
 
+func (r *logReplica) Reached() int64 { return r.reached }
+
 func (r *logReplica) ObserveTime(t hlc.Time, author view.IncarnationID) {
 	r.clocks.observeTimestamp(t, author)
 }

@@ -141,6 +141,7 @@ type Stats struct {
 	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 	ClockError   time.Duration // how far this node's clock is ahead of the members' time; negative if behind, zero if close
+	ClockDispute time.Duration // how far the clocks of a majority are apart, if commands therefore cannot start a time to live
 
 	Lag         time.Duration    // how long this node has been missing a write that a replica has reported, or has copied its shard
 	Transfer    TransferProgress // progress of the data that it is receiving
@@ -161,8 +162,9 @@ func (m *Machine) Stats() Stats {
 	f := Stats{
 		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
 		Outstanding: len(m.waiting.forwarded), Copying: !m.transfers.receiver.IsIdle(),
-		Expiring:  m.schema >= expiringSchema,
-		ClockLead: m.clocks.hybridClockLead(), ClockError: m.clocks.reportedError(), Records: m.store.RecordBytes(),
+		Expiring:     m.schema >= expiringSchema,
+		ClockDispute: m.clocks.dispute(),
+		ClockLead:    m.clocks.hybridClockLead(), ClockError: m.clocks.reportedError(), Records: m.store.RecordBytes(),
 	}
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total

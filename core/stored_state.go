@@ -50,6 +50,7 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 		s.Configuration = view.ReadConfiguration(&r)
 	case kind == recordReplicaState:
 		s.Clock, s.Complete, s.Applied = hlc.Time(r.Uint()), shard.ReadSet(&r), causal.ReadCoverage(&r)
+		readReached(&r)
 	case kind == recordWatermark:
 		w := causal.ReadContext(&r, nil)
 		s.Watermark, s.WatermarkEpoch, s.WatermarkVector = w.Clock, w.Epoch, w.Vector

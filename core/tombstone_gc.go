@@ -40,6 +40,7 @@ type tombstoneCollector struct {
 	agreed       causal.Context // that watermark, with the vector of those writes; zero if none is pending
 	epoch        uint64
 	dropBelow    hlc.Time
+	allReached   int64 // the lowest reached time of the members; a key that expired later may still be alive at one
 	dropping     bool
 	rescan       bool          // scan again from the start: there are new tombstones below dropBelow
 	nextScanSlot shard.Slot    // slot at which the scan continues
@@ -204,11 +205,6 @@ func (c *tombstoneCollector) setWatermark(to causal.Context) {
 	c.store.SetWatermark(to.Epoch, to.Clock)
 }
 
-func (c *tombstoneCollector) restoreWatermark(to causal.Context) {
-	c.setWatermark(to)
-	c.expiredUpTo = to.Clock
-}
-
 // beginEpoch discards the candidate for the watermark, since reports are valid only within one epoch.
 func (c *tombstoneCollector) beginEpoch() { c.next, c.ready = causal.Context{}, false }
 
@@ -219,6 +215,7 @@ func (c *tombstoneCollector) updateAgreedWatermark() {
 	if c.isWaitingForLocalDiskSync() {
 		return
 	}
+	c.updateAllReached()
 	lowest := c.watermark
 	for _, i := range c.others {
 		report := c.peers[i].report

@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -13,6 +14,18 @@ func (c *tombstoneCollector) startDroppingIfCaughtUp() {
 	if c.agreed.Clock != 0 && c.memberHasWrites(c.self, c.agreed.Vector) {
 		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
 		c.rescan, c.progressAt = true, c.mono // a scan in progress goes on, or it might never reach the last slots
+	}
+}
+
+// updateAllReached advances the time up to which keys have expired at all members.
+func (c *tombstoneCollector) updateAllReached() {
+	lowest := c.reached
+	for _, i := range c.others {
+		lowest = min(lowest, c.peers[i].reached)
+	}
+	if lowest > c.allReached {
+		c.rescan = c.rescan || hlc.EndOf(c.allReached) < c.dropBelow
+		c.allReached = lowest
 	}
 }
 
@@ -30,7 +43,12 @@ func (c *tombstoneCollector) dropTombstoneBatch() {
 		c.rescan, c.nextScanSlot = false, 0
 	}
 	before := len(c.out.Collected)
-	c.nextScanSlot, c.dropping = c.store.CollectTombstones(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
+	expired := hlc.EndOf(c.allReached)
+	if c.expiresByTimestamps() {
+		expired = c.dropBelow
+	}
+	limit := c.config.Limits.Tombstones
+	c.nextScanSlot, c.dropping = c.store.CollectTombstonesExpiredBy(expired, c.epoch, c.dropBelow, c.nextScanSlot, limit, c.dropTombstone)
 	if len(c.out.Collected) > before {
 		c.probe(ProbeCollected)
 	}
@@ -81,6 +99,15 @@ func (c *tombstoneCollector) noteTombstone(v *store.Version) {
 
 // noteFullTransfer must be called when a full transfer has brought new slots.
 func (c *tombstoneCollector) noteFullTransfer() {
-	c.expiredUpTo = max(c.expiredUpTo, c.watermark.Clock) // the source may have dropped their tombstones
-	c.rescan = c.rescan || c.dropBelow != 0               // or it may have sent tombstones that can be dropped
+	c.noteUnknownTombstones()
+	c.rescan = c.rescan || c.dropBelow != 0 // the source may have sent tombstones that can be dropped
+}
+
+// noteUnknownTombstones must be called when this node has got data from which tombstones may have been dropped, or its
+// records have changed to reachedSchema.
+func (c *tombstoneCollector) noteUnknownTombstones() {
+	c.expiredUpTo = max(c.expiredUpTo, c.watermark.Clock)
+	if !c.expiresByTimestamps() {
+		c.expiredUpTo = min(c.expiredUpTo, hlc.EndOf(c.reached))
+	}
 }

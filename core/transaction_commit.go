@@ -16,6 +16,9 @@ func (cmd *command) commit() {
 	if earlier := cmd.decisionKeyToReplay(step.Attempt.Decision); cmd.replayDecision(earlier) || cmd.rejectIfUsedByOtherWrite(earlier) {
 		return
 	}
+	if cmd.wouldDelayExpiries(&step.Attempt) { // the next attempt has a later time
+		cmd.abort(&step.Attempt)
+	}
 	if floor := cmd.table(cmd.call.slot).Floor; step.Attempt.Time <= floor {
 		cmd.submitDecision(&hidden.Decision{Final: true, Fence: floor, Context: cmd.context})
 		return

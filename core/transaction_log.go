@@ -82,6 +82,9 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(&c) }) {
 		return nil, outcome, false
 	}
+	if cmd.rejectIfTimeDisputed(step.Changes...) {
+		return nil, outcome, false
+	}
 	awaitsDependencies := func(c wire.Change) bool { return cmd.awaitsDependencies(c.Key) }
 	cmd.advanceForLeases(step.Changes...)
 	for i := range step.Changes {
@@ -235,7 +238,7 @@ func (cmd *command) decideInLog() {
 		d = hidden.Decision{Final: true, Fence: floor, Context: cmd.context}
 	case d.Verdict == hidden.Undecided:
 		cmd.changeTable(c.key).Floor, d.Fence = d.Attempt.Time, d.Attempt.Time
-	case cmd.spansUpgrade(c.step): // its coordinator makes another attempt
+	case cmd.spansUpgrade(c.step), d.Verdict == hidden.Committed && cmd.wouldDelayExpiries(&d.Attempt): // its coordinator makes another attempt
 		d = hidden.Decision{Final: true, Fence: cmd.abort(&d.Attempt), Context: cmd.context}
 	case cmd.rejectIfUsedByOtherWrite(earlier):
 		return

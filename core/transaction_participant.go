@@ -37,7 +37,7 @@ func (px *plainExecutor) decide(c *call) {
 		d.Fence, d.Attempt.Arbiter = date, arbiter
 	default:
 		d = *proposal
-		d.Context = causal.Context{Epoch: px.configuration.Epoch, Clock: date, Vector: c.context.Vector.Clone()}
+		d.Context = causal.Context{Epoch: px.configuration.Epoch, Clock: date, Vector: c.context.Vector.Clone(), Reached: c.context.Reached}
 		d.Context.Vector = px.configuration.RemoveRetiredReplicas(d.Context.Vector.Raise(causal.Dot{Replica: px.replica, Seq: px.lastWriteSeq + 1}), d.Context.Epoch)
 	}
 	d.Final = true

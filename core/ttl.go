@@ -3,19 +3,19 @@ package core
 import (
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// A key with a time to live expires at each replica when the time there reaches the write's timestamp plus the TTL.
-// Expiry needs no messages. A session that observes an expiry also gets the expiry time in its token, so the key
-// never reappears for it or for any session that depends on it (§19).
+// A key with a time to live expires at each replica when the time there reaches the expiry time of its version. Expiry
+// needs no messages (§19).
 
 // keyExpirer turns expired keys into tombstones.
 type keyExpirer struct {
 	*replicaState
 	collector *tombstoneCollector
-	clocks    *clockTracker
+	expiry    *expiryClock
 }
 
 // lookupWithExpiry returns the version of the call's key, as a tombstone if it has expired, and the position at which
@@ -30,16 +30,20 @@ func (e *keyExpirer) lookupWithExpiryInto(c *call, into *store.Version) (*store.
 		stored, _ := e.store.Lookup(c.key) // a second lookup, so that into does not escape to the heap
 		v, position = c.hold.addCommitted(c.key, stored), uint64(e.latestPosition())
 	}
-	if v == nil || !v.ExpiredBy(max(e.clocks.timeForExpiry(), c.context.Clock)) {
+	if v == nil || v.TTL == 0 || !v.Deleted && !v.ExpiredBy(e.expiry.nowFor(&c.context)) {
 		return v, Position(position)
 	}
-	return v.ExpiryTombstone(), e.advanceClock(v.Expires())
+	after := e.expiry.reveal(v.Expires(), &c.context)
+	if v.Deleted {
+		return v, Position(position)
+	}
+	return v.ExpiryTombstone(), after
 }
 
 // hasExpiredKeys reports whether expireKeyBatch may have work.
 func (e *keyExpirer) hasExpiredKeys() bool {
 	due := e.store.NextExpiryTime()
-	return due != 0 && due <= e.clocks.timeForExpiry() && !e.readOnly
+	return due != 0 && due <= e.expiry.now() && !e.readOnly && e.configuration != nil
 }
 
 // expireKeyBatch removes a bounded number of expired values.
@@ -48,8 +52,8 @@ func (e *keyExpirer) expireKeyBatch() {
 		return
 	}
 	last := hlc.Time(0)
-	e.store.Expire(e.clocks.timeForExpiry(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
-		last = max(last, v.ObservedTime())
+	e.store.Expire(e.expiry.now(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
+		last = max(last, v.Expires())
 		e.collector.noteTombstone(v)
 		if kept, _ := e.store.Lookup(v.Key); kept != nil {
 			e.persistVersion(v)
@@ -59,8 +63,7 @@ func (e *keyExpirer) expireKeyBatch() {
 	})
 	if last != 0 {
 		e.probe(ProbeExpired)
-		e.clock.Observe(last)
-		e.persistReplicaState()
+		e.expiry.reveal(last, new(causal.Context))
 	}
 }
 
@@ -70,8 +73,8 @@ func (e *keyExpirer) nextExpiryTime() time.Duration {
 	if due == 0 || e.readOnly {
 		return e.nextHeartbeat
 	}
-	left := due.Millis() + 1 - e.wall
-	if left <= 0 { // the local time is unconfirmed
+	left := due.Millis() + 1 - e.expiry.clocks.agreedMillis()
+	if left <= 0 { // the pacer has postponed the batch
 		return e.nextHeartbeat
 	}
 	return e.mono + time.Duration(min(left, 1000))*time.Millisecond

@@ -139,7 +139,7 @@ func TestBootstrapWithVotesOfOldRelease(t *testing.T) {
 func TestUpgradeFollowsOldestMember(t *testing.T) {
 	c := newOldCluster(t)
 	leader := c.nodes[c.nodes["n1"].machine.Stats().Leader]
-	for _, round := range [][2]release.Number{{release.V050, release.V060}, {release.V060, release.V050}, {release.V060 + 1000, release.V060 + 1000}} {
+	for _, round := range [][2]release.Number{{release.V050, release.V060}, {release.V060, release.V050}, {release.Formats + 1000, release.Formats + 1000}} {
 		m, numbers := leader.machine, round[:]
 		for _, name := range c.names {
 			if from := c.nodes[name]; from != leader {
@@ -161,7 +161,7 @@ func TestLaterUpgradeAddsNoRequests(t *testing.T) {
 	c := newClusterOfRelease(t, release.V050)
 	clear(c.cut)
 	c.advance(5 * time.Second)
-	c.wantMinRelease(release.V060)
+	c.wantMinRelease(release.Formats)
 	if at := c.nodes["n1"].machine.Configuration().UpgradedAt; at != 0 {
 		t.Errorf("the cluster never ran 0.4.0, but claims to have left it at %v", at)
 	}

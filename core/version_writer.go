@@ -30,6 +30,7 @@ func (vw *versionWriter) createVersion(c *call, v store.Version) (store.Version,
 	floor := max(vw.clock.Highest(), c.context.Clock)
 	context := &vw.newVersionContext
 	context.Epoch, context.Vector = vw.configuration.Epoch, append(context.Vector[:0], c.context.Vector...)
+	context.Reached = c.context.Reached
 	if c.isImport() {
 		context.Clock = c.importTime
 		vw.clock.Observe(c.importTime)

@@ -31,7 +31,10 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	}
 	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
 	// timestamps, so that time must not make them count as expired.
-	now := max(l.clocks.timeForExpiry(), c.context.Clock, min(since.Expired, l.clock.Highest()))
+	now := l.expiry.nowFor(&c.context)
+	if l.expiresByTimestamps() {
+		now = max(now, min(since.Expired, l.clock.Highest()))
+	}
 	scale := l.scaleOfChanges(c, q)
 	a := watchResponseBuilder{
 		limit: scale * l.config.ChunkBytes, q: q, configuration: l.configuration, now: now, context: causal.Context{Vector: l.spare[:0]},
@@ -60,11 +63,11 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 
 // restartWatchers makes all current watchers start again with all keys. Their vectors cover a repaired version already,
 // so no query for changes would return it.
-func (l *keyLister) restartWatchers() { l.repairedAt = l.clocks.timeForExpiry() + 1 }
+func (l *keyLister) restartWatchers() { l.repairedAt = l.expiry.now() + 1 }
 
 // mayMissRepairs reports whether a watcher's state is older than the last repair.
 func (l *keyLister) mayMissRepairs(since *wire.ChangesSince) bool {
-	return l.repairedAt != 0 && since.Expired < min(l.repairedAt, l.clocks.timeForExpiry()) // the clock may have been set back
+	return l.repairedAt != 0 && since.Expired < min(l.repairedAt, l.expiry.now()) // the clock may have been set back
 }
 
 // scaleOfChanges returns the size of a part of changes, as a multiple of Config.ChunkBytes.

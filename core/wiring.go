@@ -33,13 +33,14 @@ func (m *Machine) reset(e nodeEnv) {
 func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfer.Receiver) {
 	env, journal, placement, state := &m.nodeEnv, &m.journal, &m.placement, &m.replicaState
 	m.clocks = clockTracker{replicaState: state}
+	m.expiry = expiryClock{replicaState: state, clocks: &m.clocks}
 	m.imports = backupImporter{
 		nodeEnv: env, journal: journal, placement: placement, pacer: &m.pacer,
 		flow: importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)},
 	}
 	m.collector = tombstoneCollector{replicaState: state, imports: &m.imports, logs: m.logs, verifier: passes}
-	m.expirer = keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks}
-	m.evaluator = changeEvaluator{replicaState: state, collector: &m.collector, clocks: &m.clocks}
+	m.expirer = keyExpirer{replicaState: state, collector: &m.collector, expiry: &m.expiry}
+	m.evaluator = changeEvaluator{replicaState: state, collector: &m.collector, expiry: &m.expiry}
 	m.writer = versionWriter{nodeEnv: env, journal: journal, placement: placement, replicaState: state}
 	m.raft = configLog{replicaState: state, imports: &m.imports}
 	m.transfers = transferManager{replicaState: state, collector: &m.collector, receiver: receiver}
@@ -72,7 +73,7 @@ func (m *Machine) connectCalls() {
 	}
 	m.losses = lossDetector{replicaState: state, collector: &m.collector, waiting: &m.waiting, responder: &m.responder}
 	m.confirmer = writeConcernTracker{replicaState: state, waiting: &m.waiting, collector: &m.collector, responder: &m.responder}
-	m.lister = keyLister{replicaState: state, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks, responder: &m.responder}
+	m.lister = keyLister{replicaState: state, waiting: &m.waiting, collector: &m.collector, expiry: &m.expiry, responder: &m.responder}
 	m.forwarding = callForwarder{
 		replicaState: state, logs: m.logs, counters: &m.counters, dedup: &m.dedup, waiting: &m.waiting, catchUp: &m.catchUp, notices: &m.notices,
 		responder: &m.responder,

@@ -96,7 +96,8 @@ func (px *plainExecutor) applyOrPrepareChange(c *call) {
 	if c.step.Kind == hidden.Apply && !merges && px.promoteCounterReset(c, current) {
 		return
 	}
-	next, effect := px.evaluator.evaluateChange(change, current, merge.Mark{Author: px.replica, Seq: px.lastWriteSeq + 1, Time: px.minTimestamp(c)})
+	mark := merge.Mark{Author: px.replica, Seq: px.lastWriteSeq + 1, Time: px.minTimestamp(c)}
+	next, effect := px.evaluator.evaluateChange(change, current, mark, afterSeconds(mark.Time, change.TTL))
 	writes := isWriteStatus(effect.Status)
 	if px.lacksMemoryFor(c, change, current, &effect) {
 		px.responder.respond(c, px.collector.resultForLowMemory())
@@ -161,7 +162,7 @@ func (px *plainExecutor) appendSenderName(versions []store.Version, c *call) []s
 		return versions
 	}
 	current, _ := px.store.Lookup(s.NamesKey())
-	if next, needed := renewedNames(s, current, px.minTimestamp(c), px.config.RepeatWindow); needed {
+	if next, needed := renewedNames(s, current, px.evaluator.expiry.now(), px.minTimestamp(c), px.config.RepeatWindow); needed {
 		return append(versions, next)
 	}
 	return versions

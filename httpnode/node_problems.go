@@ -65,8 +65,13 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 		text := fmt.Sprintf("the clock of %s is %v %s the clocks of other nodes; synchronize it", address, s.ClockError.Abs().Round(time.Second), direction)
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Member: address, Text: text})
 	}
+	if s.ClockDispute != 0 {
+		text := fmt.Sprintf("the clocks that %s can reach differ by %v, so it refuses leases and other commands with a time to live; "+
+			"synchronize them, or start the missing nodes", address, s.ClockDispute.Round(time.Second))
+		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
+	}
 	if s.ClockLead >= maxClockLead {
-		text := fmt.Sprintf("the newest write is %v ahead of the clock of %s, so new keys expire late; a clock is or was wrong", s.ClockLead.Round(time.Second), address)
+		text := fmt.Sprintf("the newest write is %v ahead of the clock of %s, so plain writes expire late; a clock is or was wrong", s.ClockLead.Round(time.Second), address)
 		problems = append(problems, ProblemStatus{Kind: problemClockLead, Text: text})
 	}
 	return problems

@@ -46,19 +46,26 @@ func (p Packed) Epoch() uint64 {
 }
 
 // Dots calls yield for each element of the context's version vector, in order of replica id, until yield returns false.
-func (p Packed) Dots(yield func(Dot) bool) {
+func (p Packed) Dots(yield func(Dot) bool) { p.scan(yield) }
+
+// scan is like Dots, and returns Context.Reached unless yield ends it early.
+func (p Packed) scan(yield func(Dot) bool) (reached int64) {
 	if len(p) == 0 {
-		return
+		return 0
 	}
 	r, _, _ := p.readHeader()
 	dot := Dot{}
 	for n := r.Count(2); n > 0; n-- {
 		dot.Replica += ReplicaID(r.Uint())
 		dot.Seq = r.Uint()
+		if dot.Replica == reachedID {
+			return int64(dot.Seq)
+		}
 		if !yield(dot) {
-			return
+			break
 		}
 	}
+	return 0
 }
 
 // Covers reports whether the context includes the write that dot names.
@@ -79,9 +86,11 @@ func (p Packed) MergeInto(c *Context) {
 	_, epoch, clock := p.readHeader()
 	c.Epoch = max(c.Epoch, epoch)
 	c.Clock = max(c.Clock, clock)
-	for dot := range p.Dots {
+	reached := p.scan(func(dot Dot) bool {
 		c.Vector = c.Vector.Raise(dot)
-	}
+		return true
+	})
+	c.Reached = max(c.Reached, reached)
 }
 
 // Unpack decodes p into a Context.

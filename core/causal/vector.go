@@ -15,7 +15,7 @@ import (
 )
 
 // ReplicaID identifies a node as the author of writes. The cluster assigns a new one each time that a node is given a
-// shard. The ids are small numbers, and zero means none.
+// shard. The ids are small numbers, zero means none, and the highest value is reserved.
 type ReplicaID uint32
 
 // Dot identifies one write by its replica id and its sequence number, which starts at 1. The zero value means no
@@ -133,14 +133,18 @@ func (v Vector) String() string {
 
 // AppendVector appends the canonical encoding of v.
 func AppendVector(buf []byte, v Vector) []byte {
-	buf = codec.AppendUint(buf, uint64(len(v)))
-	last := ReplicaID(0)
+	buf, _ = appendDots(codec.AppendUint(buf, uint64(len(v))), v)
+	return buf
+}
+
+// appendDots appends the elements of v, and also returns the last replica id.
+func appendDots(buf []byte, v Vector) (_ []byte, last ReplicaID) {
 	for _, dot := range v {
 		buf = codec.AppendUint(buf, uint64(dot.Replica-last))
 		buf = codec.AppendUint(buf, dot.Seq)
 		last = dot.Replica
 	}
-	return buf
+	return buf, last
 }
 
 // ReadVector decodes the output of AppendVector. It reuses the memory of into, which may be nil.
@@ -175,16 +179,34 @@ type Context struct {
 	Epoch  uint64
 	Clock  hlc.Time
 	Vector Vector
+	// Reached is the latest expiry time that it has seen pass, in milliseconds since the Unix epoch, or zero. One fast
+	// clock can raise Clock, but only a majority of the clocks can raise Reached.
+	Reached int64
+}
+
+// reachedID is the replica id under which Context.Reached is encoded, as the last element of the vector. Clients that
+// compare the vectors of two tokens thus compare it too.
+const reachedID ReplicaID = 1<<32 - 1
+
+// ReachedTime returns the time up to which keys have expired for c, or zero.
+func (c Context) ReachedTime() hlc.Time {
+	if c.Reached == 0 {
+		return 0
+	}
+	return hlc.EndOf(c.Reached)
 }
 
 // IsZero reports whether c is the empty context.
-func (c Context) IsZero() bool { return c.Epoch == 0 && c.Clock == 0 && len(c.Vector) == 0 }
+func (c Context) IsZero() bool {
+	return c.Epoch == 0 && c.Clock == 0 && len(c.Vector) == 0 && c.Reached == 0
+}
 
 // Merge sets c to the pointwise maximum of c and other. The vector of c may be reallocated, and never shares memory
 // with other's.
 func (c *Context) Merge(other Context) {
 	c.Epoch = max(c.Epoch, other.Epoch)
 	c.Clock = max(c.Clock, other.Clock)
+	c.Reached = max(c.Reached, other.Reached)
 	c.Vector = c.Vector.RaiseAll(other.Vector)
 }
 
@@ -198,10 +220,19 @@ func (c Context) Clone() Context {
 func AppendContext(buf []byte, c Context) []byte {
 	buf = codec.AppendUint(buf, c.Epoch)
 	buf = codec.AppendUint(buf, uint64(c.Clock))
-	return AppendVector(buf, c.Vector)
+	if c.Reached == 0 {
+		return AppendVector(buf, c.Vector)
+	}
+	buf, last := appendDots(codec.AppendUint(buf, uint64(len(c.Vector))+1), c.Vector)
+	return codec.AppendUint(codec.AppendUint(buf, uint64(reachedID-last)), uint64(c.Reached))
 }
 
 // ReadContext decodes the output of AppendContext. The vector reuses the memory of into, which may be nil.
 func ReadContext(r *codec.Reader, into Vector) Context {
-	return Context{Epoch: r.Uint(), Clock: hlc.Time(r.Uint()), Vector: ReadVector(r, into)}
+	c := Context{Epoch: r.Uint(), Clock: hlc.Time(r.Uint()), Vector: ReadVector(r, into)}
+	if last := len(c.Vector) - 1; last >= 0 && c.Vector[last].Replica == reachedID {
+		c.Reached = int64(c.Vector[last].Seq)
+		c.Vector = c.Vector[:last]
+	}
+	return c
 }

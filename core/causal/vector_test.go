@@ -14,7 +14,7 @@ import (
 
 func drawDot(t *rapid.T) causal.Dot {
 	return causal.Dot{
-		Replica: causal.ReplicaID(rapid.OneOf(rapid.Uint32Range(1, 8), rapid.Uint32Range(1, 1<<32-1)).Draw(t, "replica")),
+		Replica: causal.ReplicaID(rapid.OneOf(rapid.Uint32Range(1, 8), rapid.Uint32Range(1, 1<<32-2)).Draw(t, "replica")),
 		Seq:     rapid.OneOf(rapid.Uint64Range(0, 5), rapid.Uint64()).Draw(t, "seq"),
 	}
 }
@@ -29,6 +29,7 @@ func drawVector(t *rapid.T) (v causal.Vector) {
 func drawContext(t *rapid.T) causal.Context {
 	return causal.Context{
 		Epoch: rapid.Uint64Range(0, 3).Draw(t, "epoch"), Clock: hlc.Time(rapid.Uint64().Draw(t, "clock")), Vector: drawVector(t),
+		Reached: rapid.Int64Min(0).Draw(t, "reached"),
 	}
 }
 

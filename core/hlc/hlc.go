@@ -16,6 +16,12 @@ func At(millis int64) Time {
 	return Time(min(uint64(max(millis, 0)), 1<<(64-counterBits)-1) << counterBits)
 }
 
+// EndOf returns the last time in a wall-clock millisecond.
+func EndOf(millis int64) Time { return At(millis) | (1<<counterBits - 1) }
+
+// EndsMillisecond reports whether t is a result of EndOf.
+func (t Time) EndsMillisecond() bool { return t == EndOf(t.Millis()) }
+
 // Millis returns the wall-clock part, in milliseconds since the Unix epoch.
 func (t Time) Millis() int64 { return int64(t >> counterBits) }
 

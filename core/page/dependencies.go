@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
@@ -228,7 +229,7 @@ func ParseWatchPosition(c *view.Configuration, token string) (*WatchPosition, er
 	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {
 		return nil, err
 	}
-	if ms := k.Clock.Millis(); ms > expiryOverlap {
+	if ms := cmp.Or(k.Reached, k.Clock.Millis()); ms > expiryOverlap {
 		k.Expired = hlc.At(ms - expiryOverlap)
 	}
 	return k, nil

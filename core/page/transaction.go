@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -164,8 +165,16 @@ func joinOptionalVersions(here, v *store.Version) *store.Version {
 // addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
-	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, v.Clock())) { // the commit may be later than the shard's response
+	hasReachedTime := p.configuration.MinRelease >= release.V070
+	committed := v.Clock()
+	if hasReachedTime {
+		committed = p.seen.ReachedTime()
+	}
+	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, committed)) { // the commit may be later than the shard's response
 		e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
+		if hasReachedTime {
+			p.seen.Reached = max(p.seen.Reached, v.Expires().Millis())
+		}
 	}
 	if !e.Deleted {
 		if e.Expires = v.Expires(); p.query.Values {

@@ -26,7 +26,7 @@ const (
 	// must name the release that introduced it instead.
 	Current = V070
 	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
-	Formats = V060
+	Formats = V070
 )
 
 // Release describes one release of Sequitur: its number, its git commit and its date.

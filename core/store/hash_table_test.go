@@ -44,7 +44,7 @@ func TestTableIsAMap(t *testing.T) {
 				model[key] = s.order[len(s.order)-1].entry
 			} else {
 				s.stageTransferredVersion(&Version{Key: key, Deleted: true})
-				s.dropTombstones(watermark{clock: 1}, func(*entry) {})
+				s.dropTombstones(watermark{clock: 1}, 1, func(*entry) {})
 				delete(model, key)
 			}
 			for _, key := range keys {

@@ -83,7 +83,7 @@ func TestVersionIsKeptAsItIs(t *testing.T) {
 		return append([]byte(nil), bytes.Repeat(rapid.SliceOfN(rapid.Byte(), 0, 3).Draw(t, "bytes"), times)...)
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		dot := causal.Dot{Replica: causal.ReplicaID(rapid.Uint32Min(1).Draw(t, "replica")), Seq: rapid.Uint64Min(1).Draw(t, "seq")}
+		dot := causal.Dot{Replica: causal.ReplicaID(rapid.Uint32Range(1, 1<<32-2).Draw(t, "replica")), Seq: rapid.Uint64Min(1).Draw(t, "seq")}
 		want := store.Version{Key: string(text.Draw(t, "key")), Dot: dot, Deleted: rapid.Bool().Draw(t, "deleted"), TTL: rapid.Uint32().Draw(t, "ttl")}
 		context := causal.Context{Epoch: 1, Clock: 1}
 		for replica := range rapid.SampledFrom([]causal.ReplicaID{0, 100}).Draw(t, "others") {

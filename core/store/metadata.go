@@ -21,6 +21,9 @@ type Metadata struct {
 	State    []byte // an encoded merge.State; nil for a plain version
 	// Expires is an expiry time that commands pass on from version to version, as for a counter or set with a time to
 	// live. Such a version has a State only if it is a set that has been merged with concurrent insertions.
+	//
+	// A time that ends a millisecond belongs to an ordinary value instead, whose timestamp was too far from the present
+	// for its TTL to count from there.
 	Expires hlc.Time
 }
 

@@ -60,6 +60,14 @@ func (e *entry) tombstoneMemory() uint64 {
 // each. It starts at the slot from, and stops after the slot in which the total of examined tombstones reaches limit.
 // If more is true, the next call should start at next.
 func (s *Store) CollectTombstones(epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version)) (next shard.Slot, more bool) {
+	return s.CollectTombstonesExpiredBy(clock, epoch, clock, from, limit, dropped)
+}
+
+// CollectTombstonesExpiredBy is like CollectTombstones, but keeps the tombstones of the keys that expired after the
+// time expired.
+func (s *Store) CollectTombstonesExpiredBy(
+	expired hlc.Time, epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version),
+) (next shard.Slot, more bool) {
 	w := watermark{epoch: epoch, clock: clock}
 	var u slabAllocator
 	for slot, st := range s.tables.all {
@@ -70,18 +78,21 @@ func (s *Store) CollectTombstones(epoch uint64, clock hlc.Time, from shard.Slot,
 			return slot, true
 		}
 		limit -= len(st.deleted)
-		s.keys -= st.dropTombstones(w, func(e *entry) { dropped(u.copyVersion(e)) })
+		s.keys -= st.dropTombstones(w, expired, func(e *entry) { dropped(u.copyVersion(e)) })
 	}
 	return 0, false
 }
 
-// dropTombstones drops the tombstones that w covers, and returns their number.
-func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int) {
+// dropTombstones drops the tombstones that w covers, except for keys that expired after the given time, and returns
+// their number.
+func (s *slotTable) dropTombstones(w watermark, expired hlc.Time, dropped func(*entry)) (count int) {
 	kept := s.deleted[:0]
 	for _, e := range s.deleted {
 		switch v := e.version(); {
 		case !v.Deleted:
 			e.inTombstoneList = false // the key has been written again
+		case v.Expires() > expired:
+			kept = append(kept, e)
 		case !w.covers(&v) || s.system.hasIntentOn(e):
 			kept = append(kept, e)
 		default:

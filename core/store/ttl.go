@@ -14,7 +14,7 @@ func (v *Version) Expires() hlc.Time {
 		return 0
 	}
 	if at := v.Metadata().Expires; at != 0 {
-		return max(at, v.Clock()) // a transaction may commit after that time
+		return at // it can precede the timestamp, which a fast clock may have raised
 	}
 	return v.Clock() + hlc.At(int64(v.TTL)*1000)
 }
@@ -36,10 +36,10 @@ func (v *Version) ExpiryTombstone() *Version {
 }
 
 // ObservedTime returns the time to which the clock of a node or session must advance once it has seen v. That is the
-// timestamp of the write or, for an expired key, the expiry time, so that the key stays expired for later readers.
+// timestamp of the write or, for an expired key, the expiry time if that is later.
 func (v *Version) ObservedTime() hlc.Time {
 	if v.Deleted && v.TTL != 0 {
-		return v.Expires()
+		return max(v.Expires(), v.Clock())
 	}
 	return v.Clock()
 }

@@ -33,7 +33,18 @@ type Message struct {
 	To      view.IncarnationID // the target's incarnation; zero only in Hello, which discovers it
 	Body    Body
 	Route   *Route // nil unless other members relay the message
+	Times   Times  // zero in most messages, and until the minimum release is 0.7.0
 }
+
+// Times is what the sender of a message knows about the time of the majority (SPEC §17), in milliseconds since the Unix
+// epoch. A field is zero if the receiver has no use for it.
+type Times struct {
+	Reached int64 // the latest expiry time that the sender has seen pass
+	Passed  int64 // a lower bound on the present time
+}
+
+// maxMillis is the latest time that a hybrid timestamp can hold.
+const maxMillis = 1<<48 - 1
 
 // Body is a pointer to one of the message types of this package.
 type Body interface {
@@ -92,7 +103,9 @@ const (
 	kindDeferral        kind = 37
 	kindCounterNotice   kind = 38
 
-	kindEnd kind = 39
+	kindTimed kind = 39 // since 0.7.0: the header and any Route are followed by Times, and then by the type of the body
+
+	kindEnd kind = 40
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -206,7 +219,11 @@ func (e *Encoder) Append(buf []byte, m *Message) []byte {
 }
 
 func appendHeader(buf []byte, m *Message) []byte {
-	k := m.Body.kind()
+	inner := m.Body.kind()
+	if m.Times != (Times{}) {
+		inner = kindTimed
+	}
+	k := inner
 	if m.Route != nil {
 		k = kindRelayed
 	}
@@ -216,7 +233,11 @@ func appendHeader(buf []byte, m *Message) []byte {
 	buf = codec.AppendFixed64(buf, uint64(m.From))
 	buf = codec.AppendFixed64(buf, uint64(m.To))
 	if m.Route != nil {
-		buf = append(m.Route.append(buf), byte(m.Body.kind()))
+		buf = append(m.Route.append(buf), byte(inner))
+	}
+	if inner == kindTimed {
+		buf = codec.AppendUint(codec.AppendUint(buf, uint64(m.Times.Reached)), uint64(m.Times.Passed))
+		buf = append(buf, byte(m.Body.kind()))
 	}
 	return buf
 }
@@ -251,6 +272,14 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 	if m.Route = nil; k == kindRelayed {
 		m.Route = readRoute(&r, lastRoute)
 		if k = kind(r.Byte()); k == 0 || k == kindRelayed {
+			r.Fail()
+		}
+	}
+	m.Times = Times{}
+	if k == kindTimed {
+		m.Times = Times{Reached: int64(r.UintMax(maxMillis)), Passed: int64(r.UintMax(maxMillis))}
+		k = kind(r.Byte())
+		if k == 0 || k == kindRelayed || k == kindTimed || m.Times == (Times{}) {
 			r.Fail()
 		}
 	}

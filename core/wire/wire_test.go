@@ -26,7 +26,7 @@ import (
 func drawVector(t *rapid.T) (v causal.Vector) {
 	for range rapid.IntRange(0, 4).Draw(t, "dots") {
 		v = v.Raise(causal.Dot{
-			Replica: causal.ReplicaID(rapid.Uint32Min(1).Draw(t, "replica")), Seq: rapid.Uint64Min(1).Draw(t, "seq"),
+			Replica: causal.ReplicaID(rapid.Uint32Range(1, 1<<32-2).Draw(t, "replica")), Seq: rapid.Uint64Min(1).Draw(t, "seq"),
 		})
 	}
 	return v
@@ -205,10 +205,12 @@ func drawCoverage(t *rapid.T) causal.Coverage {
 
 func drawMessage(t *rapid.T) *wire.Message {
 	all := bodies()
+	millis := rapid.OneOf(rapid.Just[int64](0), rapid.Int64Range(1, 1<<48-1))
 	return &wire.Message{
 		Cluster: token.ClusterID(rapid.Uint64().Draw(t, "cluster")), Epoch: rapid.Uint64().Draw(t, "epoch"),
 		From: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "from")), To: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "to")),
 		Body: all[rapid.IntRange(0, len(all)-1).Draw(t, "kind")](t), Route: drawRoute(t),
+		Times: wire.Times{Reached: millis.Draw(t, "reached"), Passed: millis.Draw(t, "passed")},
 	}
 }
 
@@ -328,10 +330,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 39, 255} {
+	for _, kind := range []byte{0, 10, 39, 40, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 39) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 40) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}

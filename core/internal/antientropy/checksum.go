@@ -27,7 +27,15 @@ func fingerprint(keyHash uint64, v *store.Version) uint64 {
 	if v.IsCounterOrSet() {
 		return h
 	}
-	return mix(mix(mix(mix(h, uint64(v.Dot.Replica)), v.Dot.Seq), uint64(v.Clock())), uint64(v.Expires()))
+	return mix(mix(mix(mix(h, uint64(v.Dot.Replica)), v.Dot.Seq), uint64(v.Clock())), uint64(comparedExpiry(v)))
+}
+
+// comparedExpiry returns the expiry time of v as all releases compute it: never before the timestamp.
+func comparedExpiry(v *store.Version) hlc.Time {
+	if v.TTL == 0 {
+		return 0
+	}
+	return max(v.Expires(), v.Clock())
 }
 
 // isIdempotencyRecord reports whether a key expires without a tombstone, so that its absence proves nothing.
@@ -39,7 +47,7 @@ func isIdempotencyRecord(key []byte) bool {
 // mayBeDropped reports whether a replica with the given watermark may have dropped v as a tombstone.
 func mayBeDropped(v *store.Version, watermark hlc.Time) bool {
 	if v.TTL != 0 {
-		return v.Expires() <= watermark
+		return comparedExpiry(v) <= watermark
 	}
 	return v.Deleted && v.Clock() <= watermark
 }

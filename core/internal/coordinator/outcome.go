@@ -61,6 +61,9 @@ func outcomeOf(d *hidden.Decision, changes []wire.Change) wire.Outcome {
 		}
 	}
 	for i := range min(len(outcome.Effects), len(changes)) {
+		if outcome.Effects[i].Expires.EndsMillisecond() {
+			continue // it does not count from a timestamp
+		}
 		if ttl := changes[i].TTL; ttl != 0 && !changes[i].IsUpdate() && !changes[i].KeepsValueOrExpiry() && d.Verdict == hidden.Committed {
 			outcome.Effects[i].Expires = d.Context.Clock + hlc.At(int64(ttl)*1000)
 		}

@@ -56,6 +56,8 @@ type Replica interface {
 
 	// Clock returns the node's hybrid clock.
 	Clock() *hlc.Clock
+	// Reached returns the latest expiry time that the node has seen pass. Send must pass it on with entries and votes.
+	Reached() int64
 	// ObserveTime advances that clock to a time that author has assigned.
 	ObserveTime(t hlc.Time, author view.IncarnationID)
 

@@ -74,6 +74,9 @@ func (b Batch) Confirmed() uint64 { return b.log.confirmed }
 // every later leader is past it.
 func (b Batch) CommittedTime() hlc.Time { return b.log.lastTime }
 
+// CommittedReached is like CommittedTime, for Replica.Reached.
+func (b Batch) CommittedReached() int64 { return b.log.committedReached }
+
 // NextDot returns the dot of the next write.
 func (b Batch) NextDot() causal.Dot { return causal.Dot{Replica: b.log.id, Seq: b.log.nextSeq} }
 
@@ -103,6 +106,9 @@ func (b Batch) Full() bool {
 func (b Batch) Append(r *Ready) {
 	r.reset()
 	if b.log.ready, r.Log = r, b.log.id; b.log.building != nil {
+		if l := b.log; l.reachedEntry <= l.applied {
+			l.reachedEntry, l.reached = l.building.ID, l.replica.Reached()
+		}
 		b.log.appendEntry()
 	}
 }

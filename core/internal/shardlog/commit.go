@@ -42,6 +42,9 @@ func (l *Log) applyEntry(e *wire.LogEntry) {
 		l.endBackOff()
 		if l.role == leader {
 			l.lastTime = e.Time
+			if e.ID == l.reachedEntry {
+				l.committedReached = l.reached
+			}
 		}
 	}
 	l.ready.Committed = append(l.ready.Committed, e.ID)

@@ -26,6 +26,10 @@ type leaderState struct {
 	overlay  map[string]overlayVersion // the writes of the unapplied entries, by key
 	lastTime hlc.Time                  // time of the last applied entry of this term
 
+	reachedEntry     uint64 // an entry of this term
+	reached          int64  // Replica.Reached when that entry was appended
+	committedReached int64  // the same for an entry of this term that has been applied
+
 	needsEntry        bool           // an entry is needed even without commands
 	appendedAt        Position       // position of the last entry of this term
 	emptyEntryBarrier uint64         // the barrier that the next empty entry is waiting for, or zero

@@ -202,6 +202,8 @@ func (r *replica) Latest() shardlog.Position {
 	return shardlog.Position(len(r.disk) - 1)
 }
 
+func (*replica) Reached() int64 { return 0 }
+
 func (r *replica) Clock() *hlc.Clock { return &r.hybrid }
 
 func (r *replica) ObserveTime(t hlc.Time, _ view.IncarnationID) { r.hybrid.Observe(t) }

@@ -36,6 +36,7 @@
 //	server.go, shell.go              a node: the core, plus the IO that httpnode does in production
 //	server_requests.go, waits.go     a node's requests, and those that wait
 //	clocks.go                        a node's monotonic clock, and the time of the simulation
+//	wrong_clocks.go                  the faults of wall clocks
 //	call.go                          the record of a request
 //	arena.go                         the memory of network packets
 //	probes.go                        coverage probes that the harness detects

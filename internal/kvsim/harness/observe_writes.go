@@ -33,7 +33,7 @@ func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
 		panic(fmt.Errorf("%s made the write %s for request %d, which no client sent", r.Names[s.Index], a.Dot, a.Request))
 	}
 	if a.Made == nil {
-		w.Context, w.Order = r.contextAndOrderOfNewWrite(s.Machine, a.Dot, w.Key)
+		r.completeFromVersion(w, s.Machine, a.Dot)
 	}
 	if shard.IsSystemKey(w.Key) {
 		w.Imported = nil // the rules for imports concern the keys of clients
@@ -70,11 +70,25 @@ func (r *Run) recordEffect(s *Server, w *Write) {
 	r.Known.addWrite(w.Order.Dot, *w, r.KeyIndex(w.Key))
 }
 
-// contextAndOrderOfNewWrite returns the context and order of a write made in this step. The version is in the local
-// store or in a log entry. If it was overwritten in the same step, it may be in the messages or disk records.
-func (r *Run) contextAndOrderOfNewWrite(m *core.Machine, dot causal.Dot, key string) (causal.Context, WriteOrder) {
+// completeFromVersion sets the fields of w, a write of this step, that its request does not determine.
+func (r *Run) completeFromVersion(w *Write, m *core.Machine, dot causal.Dot) {
+	v := r.findNewVersion(m, dot, w.Key)
+	if v == nil {
+		_, clock := r.responseAboutWrite(dot)
+		w.Order = WriteOrder{clock, dot}
+		return
+	}
+	w.Context, w.Order = v.Context.Unpack(), OrderOf(v)
+	if w.TTL != 0 && r.Known.Log(dot.Replica) != nil && v.Metadata().Expires != 0 { // it does not count from the timestamp
+		w.notes = slices.Clone(v.Notes)
+	}
+}
+
+// findNewVersion returns the version of a write made in this step, or nil. The version is in the local store or in a log
+// entry. If it was overwritten in the same step, it may be in the messages or disk records.
+func (r *Run) findNewVersion(m *core.Machine, dot causal.Dot, key string) *store.Version {
 	if v := m.Lookup(key); v != nil && v.Dot == dot {
-		return v.Context.Unpack(), OrderOf(v)
+		return v
 	}
 	var made []store.Version
 	for _, batch := range SentBodies[*wire.Batch](r) {
@@ -92,10 +106,9 @@ func (r *Run) contextAndOrderOfNewWrite(m *core.Machine, dot causal.Dot, key str
 		}
 	}
 	if at := slices.IndexFunc(made, func(v store.Version) bool { return v.Dot == dot }); at >= 0 {
-		return made[at].Context.Unpack(), OrderOf(&made[at])
+		return &made[at]
 	}
-	_, clock := r.responseAboutWrite(dot)
-	return causal.Context{}, WriteOrder{clock, dot}
+	return nil
 }
 
 // responseAboutWrite returns the status and timestamp that the current step sends to a client or peer about a write, or

@@ -251,7 +251,7 @@ func (s *Server) appendRecords(out *core.Output, outbox *shell.Outbox) {
 // applyOutput performs the effects in a machine's output.
 func (s *Server) applyOutput(now netsim.Clock, out *core.Output, outbox *shell.Outbox) {
 	r := s.Run
-	s.Waits.recordStep(now, out)
+	s.Waits.recordStep(now, out, s.Settings.SuspectAfter)
 	for i := range out.Sends {
 		s.sendOrBatch(now, &out.Sends[i], outbox)
 		r.observeForwarding(s, &out.Sends[i])

@@ -17,7 +17,7 @@ type waitTracker struct {
 	Now   time.Duration // time of the latest step
 	Wake  time.Duration // wake-up time requested by that step
 	Slept time.Duration // total time by which wake-ups were late
-	First time.Duration // time of the first step, or of joining a cluster
+	First time.Duration // time of the first step, of joining a cluster, or of returning after the others have counted it as down
 	Awake time.Duration // when the process resumed after a real or apparent pause
 	ahead time.Duration // wall clock minus monotonic clock in the latest step
 }
@@ -37,12 +37,15 @@ func (w *waitTracker) addRequest(c *Call) {
 }
 
 // recordStep records the timing of a step.
-func (w *waitTracker) recordStep(now netsim.Clock, output *core.Output) {
+func (w *waitTracker) recordStep(now netsim.Clock, output *core.Output, suspectAfter time.Duration) {
 	ahead := time.Duration(now.Wall) - now.Mono.Duration()
 	if late := now.Mono.Duration() - w.Wake; w.Wake != 0 {
 		w.Slept += max(0, late)
 		if late > pauseThreshold || ahead-w.ahead > time.Second {
 			w.Awake = now.Mono.Duration()
+		}
+		if max(late, ahead-w.ahead) > suspectAfter {
+			w.First = now.Mono.Duration()
 		}
 	} else {
 		w.First = now.Mono.Duration()

@@ -268,7 +268,7 @@ func (r *run) checkEndedOperation(opIndex int32, response *core.Response) {
 func (r *run) observeResponse(opIndex int32, response *core.Response) {
 	f := &r.opStates[opIndex]
 	f.token, f.Status, f.dot = string(response.Token), response.Status, response.Dot
-	f.got.Epoch, f.got.Clock, f.got.Vector = 0, 0, f.got.Vector[:0]
+	f.got = causal.Context{Vector: f.got.Vector[:0]}
 	r.scratch, r.vector, f.tokenErr = r.Known.Tokens.Merge(&f.got, f.token, r.scratch, r.vector)
 	page := r.plan[opIndex].Op == wire.OpList && response.Status == wire.StatusAnswered
 	if !r.CheckRules(harness.AtClientResponse|harness.AtPage.OnlyIf(page), harness.Observation{Response: response, Number: opIndex, Token: &f.got}) {

@@ -62,7 +62,7 @@ var _ = define(harness.ListingsRules, workloadRule{
 			if l.w == nil {
 				return fmt.Errorf("a page shows a value of %q that was never written, or has the wrong expiry time", l.key)
 			}
-			if at := l.w.Expires(); at != 0 && at <= r.opStates[o.Number].Need.Clock && r.plan[o.Number].Kind != listChanges && !r.plan[o.Number].OmitValues {
+			if at := l.w.Expires(); at != 0 && at <= r.expiredFor(&r.opStates[o.Number].Need) && r.plan[o.Number].Kind != listChanges && !r.plan[o.Number].OmitValues {
 				return fmt.Errorf("a page shows %s, although the request's token has passed its expiry time", l.key)
 			}
 		}
@@ -163,7 +163,7 @@ var _ = define(harness.ListingsRules, workloadRule{
 			return o.Token.Vector.Covers(w.Order.Dot) || r.Known.Newest.Retired(w.Order.Dot.Replica, o.Token.Epoch)
 		}
 		need := &r.opStates[o.Number].Need
-		if o.Token.Epoch < need.Epoch || o.Token.Clock < need.Clock {
+		if o.Token.Epoch < need.Epoch || o.Token.Clock < need.Clock || o.Token.Reached < need.Reached {
 			return fmt.Errorf("the token of a page has epoch %d and time %s, but the request's token had epoch %d and time %s",
 				o.Token.Epoch, o.Token.Clock, need.Epoch, need.Clock)
 		}
@@ -179,7 +179,7 @@ var _ = define(harness.ListingsRules, workloadRule{
 			if at := r.KeyIndex(key); shown == nil && least != nil && len(r.Known.Collected[at]) == 0 &&
 				!slices.ContainsFunc(r.Known.ByKey[at], func(dot causal.Dot) bool {
 					w := r.Known.LookupWrite(dot)
-					gone := w.Deleted || w.Expires() != 0 && w.Expires() <= o.Token.Clock
+					gone := w.Deleted || w.Expires() != 0 && r.recordsExpiry(o.Token, w)
 					return gone && w.Order.Compare(least.Order) >= 0 && covers(w)
 				}) {
 				return fmt.Errorf("a page omits %s, but its token covers no deletion after %s", key, least.Order.Dot)

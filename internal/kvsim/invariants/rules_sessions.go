@@ -146,10 +146,16 @@ var _ = define(harness.SessionsRules, workloadRule{
 			want.Merge(w.Context)
 			if r.IsExpiredResponse(o.Response) {
 				want.Clock = max(want.Clock, w.Expires())
+				if !r.recordsExpiry(o.Token, w) {
+					return fmt.Errorf("the response found %s expired, but its token does not record that", w.Order.Dot)
+				}
 			}
 		}
 		want.Vector = r.Known.Newest.RemoveRetiredReplicas(want.Vector, want.Epoch)
 		r.vector = want.Vector
+		if got := o.Token.Reached; got < want.Reached || got > r.Known.Clock {
+			return fmt.Errorf("the response's token has the reached time %d, which must be between %d and %d", got, want.Reached, r.Known.Clock)
+		}
 		if got := o.Token; got.Epoch != want.Epoch || got.Clock != want.Clock || !slices.Equal(got.Vector, want.Vector) {
 			return fmt.Errorf("the response's token has epoch %d, time %s and vector %s, but the request and the version imply epoch %d, time %s and vector %s",
 				got.Epoch, got.Clock, got.Vector, want.Epoch, want.Clock, want.Vector)

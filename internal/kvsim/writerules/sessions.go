@@ -43,6 +43,9 @@ var _ = define(harness.SessionsRules, harness.Rule{
 		if context.Clock <= need.Clock {
 			return fmt.Errorf("the write %s has the timestamp %s, which is not above its token's %s", dot, context.Clock, need.Clock)
 		}
+		if context.Reached < need.Reached {
+			return fmt.Errorf("the write %s has the reached time %d, which is below its token's %d", dot, context.Reached, need.Reached)
+		}
 		for _, past := range need.Vector {
 			if !context.Vector.Covers(past) && !r.Known.Newest.Retired(past.Replica, context.Epoch) {
 				return fmt.Errorf("the write %s has the causal context %s, which does not include its token's %s", dot, context.Vector, need.Vector)

@@ -1,0 +1,63 @@
+package core
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// expiryAfter returns the expiry time for a time to live that the command starts. Normally that counts from the
+// timestamp. Otherwise the result is the end of a millisecond (see store.Metadata.Expires), and does not move with the
+// commit of a transaction.
+func (cmd *command) expiryAfter(ttl uint32) hlc.Time {
+	if isWithinSlack(cmd.time.Millis(), cmd.start.Millis()) {
+		return afterSeconds(cmd.time, ttl)
+	}
+	return hlc.EndOf(afterSeconds(cmd.start, ttl).Millis())
+}
+
+func afterSeconds(t hlc.Time, seconds uint32) hlc.Time { return t + hlc.At(int64(seconds)*1000) }
+
+// extendRecord lengthens the time to live of v if it is an idempotency record and the timestamp may be too early.
+func (cmd *command) extendRecord(v *store.Version) {
+	early := cmd.start.Millis() - cmd.time.Millis()
+	if early > clockSlack && v.TTL != 0 && shard.IsSystemKey(v.Key) {
+		v.TTL = uint32(min(int64(v.TTL)+(early+999)/1000, math.MaxUint32))
+	}
+}
+
+// commitExpiry makes the result of the command wait until every later leader will find a key expired too. at is the
+// key's expiry time.
+func (cmd *command) commitExpiry(at hlc.Time) {
+	if cmd.expiresByTimestamps() {
+		cmd.needsEntry = cmd.needsEntry || at > cmd.batch.CommittedTime()
+		return
+	}
+	cmd.call.after = cmd.expiry.reveal(at, &cmd.context)
+	cmd.call.context.Reached = cmd.context.Reached
+	cmd.needsEntry = cmd.needsEntry || at.Millis() > cmd.batch.CommittedReached()
+}
+
+// rejectIfTimeDisputed rejects the command if it would start a time to live while the clocks disagree, and reports
+// whether it did. The key could otherwise outlive it by as much as they differ.
+func (cmd *command) rejectIfTimeDisputed(changes ...wire.Change) bool {
+	apart := cmd.expiry.clocks.dispute()
+	if apart == 0 || !slices.ContainsFunc(changes, func(c wire.Change) bool { return c.TTL != 0 }) {
+		return false
+	}
+	cmd.reject(cmd.call.rejection(wire.StatusNoMajority, fmt.Sprintf(
+		"A time to live needs a majority of the clocks to agree, but they differ by %s: synchronize them", formatDuration(apart))))
+	return true
+}
+
+// wouldDelayExpiries reports whether the command's timestamp is far ahead of both the present and an attempt of a
+// transaction. The intents of that attempt may have times to live that would count from this timestamp.
+func (cmd *command) wouldDelayExpiries(a *hidden.Attempt) bool {
+	return cmd.time.Millis()-max(cmd.start, a.Time).Millis() >= maxClockSkew.Milliseconds()
+}

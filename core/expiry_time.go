@@ -1,0 +1,123 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// A node that is cut off takes its timestamps from its own clock, so they do not show that a time has passed. Expiry
+// follows a second logical clock instead, the reached time: the latest expiry time that a majority of the clocks is known
+// to have passed. Nodes persist it, and tokens and messages carry it, so an expired key does not come back (§19).
+
+// expiryClock decides which expiry times have passed.
+type expiryClock struct {
+	*replicaState
+	clocks *clockTracker
+}
+
+// expiresByTimestamps reports whether the cluster has yet to be upgraded to release 0.7.0. Earlier releases have no
+// reached time, and use the hybrid time in its place.
+func (rs *replicaState) expiresByTimestamps() bool { return rs.schema < reachedSchema }
+
+// now returns the time up to which keys have expired at this node. It is never zero.
+func (e *expiryClock) now() hlc.Time {
+	now := max(hlc.At(e.clocks.agreedMillis()), hlc.EndOf(e.reached))
+	if !e.expiresByTimestamps() {
+		return now
+	}
+	limit := e.wall
+	if e.clocks.bounds.isBounded() {
+		limit += maxClockLead.Milliseconds()
+	}
+	return max(now, min(hlc.At(limit), e.clock.Highest()))
+}
+
+// nowFor returns the time up to which keys have expired for a request with the given context.
+func (e *expiryClock) nowFor(context *causal.Context) hlc.Time {
+	if e.expiresByTimestamps() {
+		return max(e.now(), context.Clock)
+	}
+	return max(e.now(), context.ReachedTime())
+}
+
+// commandTimes returns the time at which the command c judges expiry, and the time at which it starts a time to live.
+// They are the two bounds on the present, so that no uncertainty shortens a lease.
+func (e *expiryClock) commandTimes(c *call) (now, start hlc.Time) {
+	if e.expiresByTimestamps() {
+		return e.minTimestamp(c), e.minTimestamp(c)
+	}
+	now = e.nowFor(&c.context)
+	latest, _ := e.clocks.latestMillis()
+	return now, max(now, hlc.At(latest))
+}
+
+// reveal records, at this node and in context, that a key has been found expired whose expiry time is at. A response
+// that shows this must wait for the returned position.
+func (e *expiryClock) reveal(at hlc.Time, context *causal.Context) Position {
+	if !e.expiresByTimestamps() {
+		reached := min(at, e.nowFor(context)).Millis() // an earlier release may have expired the key too soon
+		context.Reached = max(context.Reached, reached)
+		e.advanceReached(reached)
+	}
+	return e.advanceClock(at)
+}
+
+// upgrade switches to the reached time. The keys that have expired by the hybrid time stay expired.
+func (e *expiryClock) upgrade() {
+	e.requireSchema(reachedSchema)
+	limit := hlc.At(e.clocks.agreedMillis() + maxClockLead.Milliseconds())
+	e.advanceReached(min(e.clock.Highest(), limit).Millis())
+}
+
+// addTimes sets Message.Times in the messages of this Step.
+//
+// The reached time travels with the entries and votes of the shard logs, so every later leader has it; with data that
+// may include expired keys; and with the reports that allow their tombstones to be dropped.
+func (e *expiryClock) addTimes() {
+	if e.configuration == nil || e.expiresByTimestamps() {
+		return
+	}
+	for i := range e.out.Sends {
+		send := &e.out.Sends[i]
+		if send.Message.From != e.identity.Life {
+			continue // relayed
+		}
+		times := &send.Message.Times
+		switch body := send.Message.Body.(type) {
+		case *wire.LogAppend:
+			if body.Entry != nil {
+				times.Reached = e.reached
+			}
+		case *wire.LogVote, *wire.State, *wire.Mismatches:
+			times.Reached = e.reached
+		case *wire.DurabilityReport:
+			if e.reached != 0 {
+				times.Reached = e.reached
+				send.After = e.latestPosition()
+			}
+		case *wire.LogAck:
+			if body.Barrier != 0 {
+				times.Passed = hlc.At(e.clocks.passedMillis()).Millis()
+			}
+		case *wire.Notice:
+			times.Passed = hlc.At(e.clocks.passedMillis()).Millis()
+		}
+	}
+}
+
+// receiveTimes handles Message.Times, before the body of the message.
+func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
+	if e.expiresByTimestamps() {
+		return
+	}
+	e.advanceReached(message.Times.Reached)
+	switch message.Body.(type) {
+	case *wire.DurabilityReport:
+		e.peers[from].reached = max(e.peers[from].reached, message.Times.Reached)
+	case *wire.LogAck:
+		e.clocks.raiseUpperBound(message.Times.Passed)
+	case *wire.Notice:
+		e.clocks.adoptLowerBound(message.Times.Passed)
+	}
+}
