@@ -28,5 +28,5 @@ func (l *keyLister) addRecords(a *watchResponseBuilder, v *store.Version) bool {
 		a.count++
 		record.Context.MergeInto(&a.context)
 	}
-	return a.addVersion(v) // for its timestamp
+	return true
 }

@@ -84,7 +84,7 @@ func (ev *changeEvaluator) evaluateChange(
 // passOnExpiry gives v, whose timestamp is now, an expiry time that commands pass on. See store.Metadata.Expires.
 func passOnExpiry(v *store.Version, now, at hlc.Time) {
 	if at.EndsMillisecond() {
-		at--
+		at-- // it would mark an ordinary value
 	}
 	v.SetExpiry(now, at)
 }

@@ -17,6 +17,8 @@ const (
 	clockSlack = 250
 	// maxUncertainty is the width of the bounds at which a command can no longer start a time to live.
 	maxUncertainty = time.Minute
+	// driftPeriod is the time in which a monotonic clock may gain or lose a millisecond.
+	driftPeriod = time.Second
 	// heartbeatsPerNotice is the number of heartbeat intervals between the messages in which a node reports its clock,
 	// in normal operation.
 	heartbeatsPerNotice = 16
@@ -26,10 +28,11 @@ const (
 // local monotonic clock, which never jumps.
 type clockTracker struct {
 	*replicaState
-	local     int64      // offset of this node's wall clock
-	announced int64      // local, when it last moved by more than clockSlack
-	bounds    timeBounds // on the time of the majority
-	inUse     int64      // offset for timestamps: local, unless that is wrong
+	local     int64         // offset of this node's wall clock
+	announced int64         // local, when it last moved by more than clockSlack
+	bounds    timeBounds    // on the time of the majority
+	movedAt   time.Duration // when a majority last confirmed them
+	inUse     int64         // offset for timestamps: local, unless that is wrong
 
 	settled   bool          // the wait for the members' clocks has ended; this proves nothing about the time
 	waitingAt time.Duration // when that wait began, or a pause during it ended
@@ -55,9 +58,13 @@ func (c *clockTracker) updateWallTime(wall int64) {
 	case c.configuration == nil || len(c.others) == 0:
 		c.announced = c.local
 		c.bounds = exactly(c.local)
+		c.movedAt = c.mono
 	case !isWithinSlack(c.local, c.announced):
 		if clocksDisagree(c.local, c.announced) {
 			c.hastenReports()
+		}
+		if c.isSoleOwner() { // it may have been suspended, and no response to a barrier would show that
+			c.raiseUpperBound(wall)
 		}
 		c.announced = c.local
 		c.next = c.mono
@@ -73,6 +80,7 @@ func (c *clockTracker) beginComparison() {
 	c.inUse = c.local
 	c.announced = c.local
 	c.bounds = timeBounds{earliest: min(c.wall, c.reached) - c.mono.Milliseconds(), latest: unbounded}
+	c.movedAt = c.mono
 	c.waitingAt = c.mono
 	c.waitUntil = c.mono + c.config.HeartbeatInterval
 	c.next = c.mono
@@ -97,13 +105,21 @@ func (c *clockTracker) compareClocks() {
 	if c.settled && c.servedShard != nil && !c.isSoleOwner() {
 		owners := c.servedShard.Serving
 		if ofOwners, ok := c.readClocks(owners).majority(len(owners)); ok {
-			c.bounds = c.bounds.within(ofOwners)
+			c.moveBoundsInto(ofOwners)
 		}
 	}
 	if hasMajority {
-		c.bounds = c.bounds.within(ofMembers)
+		c.moveBoundsInto(ofMembers)
 	}
 	c.chooseWallTime()
+}
+
+// moveBoundsInto applies the range of a majority. It first widens the bounds by the possible drift of the monotonic
+// clock, which would otherwise add up while the range is wide.
+func (c *clockTracker) moveBoundsInto(majority timeBounds) {
+	drift := int64(c.mono/driftPeriod - c.movedAt/driftPeriod)
+	c.movedAt = c.mono
+	c.bounds = timeBounds{c.bounds.earliest - drift, c.bounds.latest + drift}.within(majority)
 }
 
 func (c *clockTracker) isClockUnknown(member int) bool { return !c.peers[member].wallKnown }
@@ -120,7 +136,8 @@ func (c *clockTracker) readClocks(members []int) *clockReadings {
 	for _, i := range members {
 		switch reading := c.peers[i].clock; {
 		case i == c.self || c.isClockUnknown(i) || c.bounds.isBounded() && !c.detector.Up(i):
-		case reading.clamp(c.local) == c.local: // the delay of the notice explains any difference
+		case reading.clamp(c.local) == c.local && reading.width() <= c.config.RetryInterval.Milliseconds():
+			// A short delay of the notice explains any difference.
 			c.readings.add(exactly(c.local))
 		default:
 			c.readings.add(reading)
@@ -169,11 +186,14 @@ func (c *clockTracker) adoptLowerBound(millis int64) {
 	}
 }
 
-// raiseUpperBound corrects the bounds if a member's passedMillis exceeds them. Both clocks of this node may have stood
+// raiseUpperBound corrects the bounds if the given time may have passed. The monotonic clock of this node may have stood
 // still, as in a suspended virtual machine.
 func (c *clockTracker) raiseUpperBound(millis int64) {
 	if offset := millis - c.mono.Milliseconds(); offset > c.bounds.latest+clockSlack {
 		c.bounds.latest = offset
+		for _, i := range c.others {
+			c.peers[i].wallKnown = false // these readings are just as far behind
+		}
 		c.next = c.mono
 	}
 }

@@ -24,9 +24,14 @@ func (cmd *command) expiryAfter(ttl uint32) hlc.Time {
 
 func afterSeconds(t hlc.Time, seconds uint32) hlc.Time { return t + hlc.At(int64(seconds)*1000) }
 
-// extendRecord lengthens the time to live of v if it is an idempotency record and the timestamp may be too early.
+// extendRecord lengthens the time to live of v if it is an idempotency record and the timestamp may be too early. The
+// record must also last for a window by the time of the coordinator, which decides how long to retry.
 func (cmd *command) extendRecord(v *store.Version) {
-	early := cmd.start.Millis() - cmd.time.Millis()
+	start := cmd.start
+	if step := cmd.call.step; step != nil {
+		start = max(start, step.Attempt.Time)
+	}
+	early := start.Millis() - cmd.time.Millis()
 	if early > clockSlack && v.TTL != 0 && shard.IsSystemKey(v.Key) {
 		v.TTL = uint32(min(int64(v.TTL)+(early+999)/1000, math.MaxUint32))
 	}

@@ -89,8 +89,11 @@ func (e *expiryClock) addTimes() {
 			if body.Entry != nil {
 				times.Reached = e.reached
 			}
-		case *wire.LogVote, *wire.State, *wire.Mismatches:
+		case *wire.LogVote, *wire.Mismatches:
 			times.Reached = e.reached
+		case *wire.State:
+			times.Reached = e.reached
+			times.Clock = e.clock.Highest() // it covers writes that have lost against an earlier timestamp (§25)
 		case *wire.DurabilityReport:
 			if e.reached != 0 {
 				times.Reached = e.reached
@@ -115,6 +118,8 @@ func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
 	switch message.Body.(type) {
 	case *wire.DurabilityReport:
 		e.peers[from].reached = max(e.peers[from].reached, message.Times.Reached)
+	case *wire.State:
+		e.peers[from].sourceClock = max(e.peers[from].sourceClock, message.Times.Clock)
 	case *wire.LogAck:
 		e.clocks.raiseUpperBound(message.Times.Passed)
 	case *wire.Notice:

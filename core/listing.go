@@ -132,7 +132,8 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 	now := l.expiry.now()
 	isAhead := observed.Clock.Millis()-now.Millis() >= maxClockSkew.Milliseconds()
 	if !l.expiresByTimestamps() && (isAhead || observed.Reached != 0) {
-		observed.Reached = max(observed.Reached, min(now, observed.Clock).Millis()-1, 1)
+		passed := min(now, observed.Clock).Millis() - 1     // the last whole millisecond
+		observed.Reached = max(observed.Reached, passed, 1) // zero would mean none
 	}
 	observed.Vector = l.configuration.RemoveRetiredReplicas(observed.Vector, observed.Epoch)
 	r.status = wire.StatusAnswered

@@ -20,6 +20,7 @@ type peerState struct {
 	nextPongAt   time.Duration // earliest time to respond to its next ping
 	nextPingAt   time.Duration // earliest time to ping it because of a message
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
+	sourceClock  hlc.Time      // its hybrid time in the last part of a state transfer
 	deferred     deferral      // see replication_deferral.go
 
 	leads   bool           // an owner of its shard has named it as the leader, when it relayed a command of this node

@@ -222,6 +222,9 @@ func (rs *replicaState) deletePromiseBound() {
 
 // mergeVersion merges v into the local store, and persists the key's version if it changed.
 func (rs *replicaState) mergeVersion(v *store.Version, position Position) {
+	if !rs.expiresByTimestamps() { // a reader of v must not find a key that its writer has seen expire
+		rs.reached = max(rs.reached, v.Context.Reached())
+	}
 	switch rs.store.PutIfNewer(v, uint64(position)) {
 	case store.Stored:
 		rs.persistVersion(v)

@@ -165,7 +165,7 @@ func (tm *transferManager) install(r *transfer.Range) bool {
 	}
 	position := tm.markDirty()
 	tm.unsynced = append(tm.unsynced, installedRange{position: position, slots: r.Slots, bytes: r.Staged.Bytes()})
-	tm.clock.Observe(r.Staged.Clock())
+	tm.clock.Observe(max(r.Staged.Clock(), tm.peers[r.Source].sourceClock))
 	if full {
 		tm.complete, tm.voided = tm.complete.Union(&r.Whole), tm.voided.RemoveSlots(&r.Whole)
 		tm.collector.noteFullTransfer()

@@ -19,6 +19,7 @@ type StoredState struct {
 	Incarnation   view.IncarnationID
 	Configuration *view.Configuration // nil if the node has not joined a cluster
 	Clock         hlc.Time            // the highest hybrid time seen
+	Expired       hlc.Time            // keys have expired up to this time
 	Applied       causal.Coverage
 	Complete      shard.Set // the slots that the node has fully copied or served
 	Watermark     hlc.Time  // tombstones up to this time may have been dropped
@@ -27,6 +28,8 @@ type StoredState struct {
 	WatermarkVector causal.Vector // the writes that all of them had
 
 	Entries map[causal.ReplicaID][]*wire.LogEntry // the unapplied entries of each shard log
+
+	schema uint64
 }
 
 // Add adds a record to s. If the record holds the version of a key, Add returns that version instead of keeping it.
@@ -40,8 +43,9 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 	case kind == recordVersion:
 		v = new(store.ReadVersion(&r))
 	case kind == recordFormat:
-		if schema := r.Uint(); schema > newestSchema {
-			return nil, fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, schema, newestSchema)
+		s.schema = r.Uint()
+		if s.schema > newestSchema {
+			return nil, fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, s.schema, newestSchema)
 		}
 	case kind == recordIncarnation:
 		s.Incarnation = view.IncarnationID(r.Fixed64())
@@ -50,7 +54,10 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 		s.Configuration = view.ReadConfiguration(&r)
 	case kind == recordReplicaState:
 		s.Clock, s.Complete, s.Applied = hlc.Time(r.Uint()), shard.ReadSet(&r), causal.ReadCoverage(&r)
-		readReached(&r)
+		s.Expired = hlc.EndOf(readReached(&r))
+		if s.schema < reachedSchema {
+			s.Expired = s.Clock
+		}
 	case kind == recordWatermark:
 		w := causal.ReadContext(&r, nil)
 		s.Watermark, s.WatermarkEpoch, s.WatermarkVector = w.Clock, w.Epoch, w.Vector

@@ -39,6 +39,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	a := watchResponseBuilder{
 		limit: scale * l.config.ChunkBytes, q: q, configuration: l.configuration, now: now, context: causal.Context{Vector: l.spare[:0]},
 	}
+	a.context.Clock = l.clock.Highest() // the watcher's token also covers writes of other keys, and those that lost a conflict
 	next, last := cursor, true
 	if len(q.Keys) > 0 {
 		l.addChangesOfKeys(&a)
@@ -78,7 +79,7 @@ func (l *keyLister) scaleOfChanges(c *call, q *wire.Listing) int {
 
 // addChangesOfKeys adds the changes of the keys that the query names. They all go into one part.
 func (l *keyLister) addChangesOfKeys(a *watchResponseBuilder) {
-	a.unlimited, a.context.Clock = true, l.clock.Highest() // covers the other keys, which are not examined
+	a.unlimited = true
 	since := a.q.Since
 	for _, key := range a.q.Keys {
 		v, _ := l.store.Lookup(key)
@@ -161,7 +162,6 @@ func (a *watchResponseBuilder) isUnseen(dot causal.Dot) bool {
 func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 	gone := v.Deleted || v.ExpiredBy(a.now)
 	if !a.q.SelectsKey(v.Key) {
-		a.context.Clock = max(a.context.Clock, v.Clock()) // the watcher's token covers this write too
 		return true
 	}
 	if gone && v.TTL != 0 {

@@ -71,7 +71,8 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
 	}
 	if s.ClockLead >= maxClockLead {
-		text := fmt.Sprintf("the newest write is %v ahead of the clock of %s, so plain writes expire late; a clock is or was wrong", s.ClockLead.Round(time.Second), address)
+		text := fmt.Sprintf("the newest write is %v ahead of the clock of %s, so plain writes and idempotency keys expire late; "+
+			"a clock is or was wrong", s.ClockLead.Round(time.Second), address)
 		problems = append(problems, ProblemStatus{Kind: problemClockLead, Text: text})
 	}
 	return problems

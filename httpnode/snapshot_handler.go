@@ -132,9 +132,8 @@ func backupEntryOfChange(e *wire.Entry) core.BackupEntry {
 	entry := core.BackupEntry{Key: string(e.Key), Value: e.Value, Deleted: e.Deleted, Time: e.Clock}
 	if e.Expires != 0 {
 		second := hlc.At(1000)
-		expires := max(e.Expires, e.Clock) // a much lower timestamp would lose against an earlier entry of the key
-		seconds := max(1, (expires-e.Clock+second-1)/second)
-		entry.Time, entry.TTL = expires-seconds*second, uint32(seconds)
+		seconds := max(1, (e.Expires-min(e.Clock, e.Expires)+second-1)/second)
+		entry.Time, entry.TTL = e.Expires-seconds*second, uint32(seconds)
 	}
 	return entry
 }

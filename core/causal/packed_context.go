@@ -48,6 +48,9 @@ func (p Packed) Epoch() uint64 {
 // Dots calls yield for each element of the context's version vector, in order of replica id, until yield returns false.
 func (p Packed) Dots(yield func(Dot) bool) { p.scan(yield) }
 
+// Reached returns Context.Reached.
+func (p Packed) Reached() int64 { return p.scan(func(Dot) bool { return true }) }
+
 // scan is like Dots, and returns Context.Reached unless yield ends it early.
 func (p Packed) scan(yield func(Dot) bool) (reached int64) {
 	if len(p) == 0 {

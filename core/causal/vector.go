@@ -179,7 +179,7 @@ type Context struct {
 	Epoch  uint64
 	Clock  hlc.Time
 	Vector Vector
-	// Reached is the latest expiry time that it has seen pass, in milliseconds since the Unix epoch, or zero. One fast
+	// Reached is the time up to which it has seen keys expire, in milliseconds since the Unix epoch, or zero. One fast
 	// clock can raise Clock, but only a majority of the clocks can raise Reached.
 	Reached int64
 }

@@ -64,9 +64,6 @@ func baseExpiry(here, v *Version, a, b *merge.State) (at hlc.Time, expired bool)
 	if here.TTL == 0 || v.TTL == 0 {
 		return 0, false
 	}
-	if v.IsCounterOrSet() { // its timestamp, which Expires takes into account, depends on the order of merging
-		return v.Metadata().Expires, here.Deleted || v.Deleted
-	}
 	return v.Expires(), here.Deleted || v.Deleted
 }
 

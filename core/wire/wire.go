@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -36,11 +37,12 @@ type Message struct {
 	Times   Times  // zero in most messages, and until the minimum release is 0.7.0
 }
 
-// Times is what the sender of a message knows about the time of the majority (SPEC §17), in milliseconds since the Unix
-// epoch. A field is zero if the receiver has no use for it.
+// Times is what the sender of a message knows about the time (SPEC §17, §19). A field is zero if the receiver has no use
+// for it.
 type Times struct {
-	Reached int64 // the latest expiry time that the sender has seen pass
-	Passed  int64 // a lower bound on the present time
+	Reached int64    // the latest expiry time that the sender has seen pass, in milliseconds since the Unix epoch
+	Passed  int64    // a lower bound on the present time, in the same unit
+	Clock   hlc.Time // the highest hybrid time that the sender has seen
 }
 
 // maxMillis is the latest time that a hybrid timestamp can hold.
@@ -237,7 +239,7 @@ func appendHeader(buf []byte, m *Message) []byte {
 	}
 	if inner == kindTimed {
 		buf = codec.AppendUint(codec.AppendUint(buf, uint64(m.Times.Reached)), uint64(m.Times.Passed))
-		buf = append(buf, byte(m.Body.kind()))
+		buf = append(codec.AppendUint(buf, uint64(m.Times.Clock)), byte(m.Body.kind()))
 	}
 	return buf
 }
@@ -277,7 +279,7 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 	}
 	m.Times = Times{}
 	if k == kindTimed {
-		m.Times = Times{Reached: int64(r.UintMax(maxMillis)), Passed: int64(r.UintMax(maxMillis))}
+		m.Times = Times{Reached: int64(r.UintMax(maxMillis)), Passed: int64(r.UintMax(maxMillis)), Clock: hlc.Time(r.Uint())}
 		k = kind(r.Byte())
 		if k == 0 || k == kindRelayed || k == kindTimed || m.Times == (Times{}) {
 			r.Fail()

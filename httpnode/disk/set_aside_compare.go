@@ -146,7 +146,7 @@ func (c *copyComparison) compareLogEntries() (err error) {
 
 // compare adds the key of v, a version of the copy, to c.unique if the cluster may not have it.
 func (c *copyComparison) compare(v *store.Version) error {
-	if shard.IsSystemKey(v.Key) || v.ExpiredBy(c.current.Clock) || c.wasReplicated(v) {
+	if shard.IsSystemKey(v.Key) || v.ExpiredBy(c.current.Expired) || c.wasReplicated(v) {
 		return nil
 	}
 	if (c.sameCluster || c.old.Configuration == nil) && c.current.Complete.Has(shard.SlotOf(v.Key)) {

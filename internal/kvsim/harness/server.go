@@ -98,7 +98,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	config.Limits.VerifyPeriod = r.Cluster.verifyPeriod(config.Limits.VerifyPeriod)
 	config.ReplaceAfter = r.chooseReplaceAfter(int(boot.ID))
 	if r.isBeforeUpgrade(int(boot.ID)) {
-		config.MaxRelease = previousFormats
+		config.MaxRelease = r.previousFormats()
 	}
 	if r.Cluster.Locations != nil {
 		config.Location = r.Cluster.Locations[boot.ID]

@@ -11,9 +11,13 @@ import (
 // their first records are in its formats. They run this tree's code throughout. Each is then restarted without that
 // limit, regardless of other faults, and the cluster switches once all have been.
 
-// previousFormats is the release whose formats the nodes have before their upgrade. One upgrade from there
-// enables the formats of all later releases.
-const previousFormats = release.V050
+// previousFormats returns the release whose formats the nodes have before their upgrade.
+func (r *Run) previousFormats() release.Number {
+	if r.Cluster.Upgrades && r.Seed.Draw("previous release")%2 == 0 {
+		return release.V060
+	}
+	return release.V050
+}
 
 // upgradeTime returns the time from which a node starts as this release.
 func (s *Cluster) upgradeTime(seed netsim.Seed, node int) netsim.Time {
@@ -38,7 +42,7 @@ func upgradeFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 
 // HasOldNode reports whether a node still acts like the previous release, because it was not restarted in time.
 func (r *Run) HasOldNode() bool {
-	return slices.ContainsFunc(r.Servers, func(s *Server) bool { return s != nil && s.Settings.MaxRelease == previousFormats })
+	return slices.ContainsFunc(r.Servers, func(s *Server) bool { return s != nil && s.Settings.MaxRelease == r.previousFormats() })
 }
 
 // isBeforeUpgrade reports whether a node that starts now must act like the previous release.

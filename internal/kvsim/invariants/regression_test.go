@@ -2,7 +2,6 @@ package invariants
 
 import (
 	"os"
-	"slices"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/netsim/lab"
