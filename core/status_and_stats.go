@@ -48,6 +48,9 @@ func (m *Machine) ReshardKeysCopied() uint64 { return m.transfers.totalProgress(
 // members contradict it.
 func (m *Machine) WallTimeMillis() int64 { return m.wall }
 
+// AgreedTimeMillis is like WallTimeMillis, for the time that a majority of the clocks is known to have reached.
+func (m *Machine) AgreedTimeMillis() int64 { return m.clocks.agreedMillis() }
+
 // Incarnation returns the id of this node's incarnation, which changes only when the node starts over without its data.
 func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"time"
@@ -132,7 +133,7 @@ func backupEntryOfChange(e *wire.Entry) core.BackupEntry {
 	entry := core.BackupEntry{Key: string(e.Key), Value: e.Value, Deleted: e.Deleted, Time: e.Clock}
 	if e.Expires != 0 {
 		second := hlc.At(1000)
-		seconds := max(1, (e.Expires-min(e.Clock, e.Expires)+second-1)/second)
+		seconds := min(max(1, (e.Expires-min(e.Clock, e.Expires)+second-1)/second), math.MaxUint32)
 		entry.Time, entry.TTL = e.Expires-seconds*second, uint32(seconds)
 	}
 	return entry

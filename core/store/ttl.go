@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/sequitur-kv/sequitur/core/heap"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -23,7 +24,8 @@ func (v *Version) Expires() hlc.Time {
 func (v *Version) SetExpiry(now, at hlc.Time) {
 	notes := v.Metadata()
 	notes.Expires = at
-	v.Notes, v.TTL = notes.Encode(), uint32(max(1, (at.Millis()-now.Millis()+999)/1000))
+	seconds := (at.Millis() - now.Millis() + 999) / 1000
+	v.Notes, v.TTL = notes.Encode(), uint32(min(max(1, seconds), math.MaxUint32))
 }
 
 // ExpiredBy reports whether v is a value that has expired at the time now.

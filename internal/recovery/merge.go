@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -31,7 +32,7 @@ func (k *mergedKey) entry() (e core.BackupEntry, ok bool) {
 	if expires := v.Expires(); expires != 0 {
 		// An entry expires a whole number of seconds after its timestamp, so that is lowered to keep the expiry time.
 		second := hlc.At(1000)
-		seconds := max(1, (expires-min(e.Time, expires)+second-1)/second)
+		seconds := min(max(1, (expires-min(e.Time, expires)+second-1)/second), math.MaxUint32)
 		e.Time, e.TTL = expires-seconds*second, uint32(seconds)
 	}
 	return e, !v.Deleted

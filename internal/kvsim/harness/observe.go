@@ -89,6 +89,13 @@ func (s *Server) WatchNextStep() { s.watched = true }
 // which a peer's notice corrects the node's time has also used the uncorrected one.
 func (s *Server) observeClock() {
 	g, wall, mono := &s.Run.Known, s.Machine.WallTimeMillis(), s.Input.Mono.Milliseconds()
+	// A node follows a majority of fast clocks until it learns of their correction. One clock is never such a majority.
+	if s.Input.Wall > s.Run.RightTime() {
+		s.Run.Impact.fastClocks |= netsim.Nodes(s.ID() % netsim.MaxNodes)
+	}
+	if s.Run.Impact.fastClocks.Len() > 1 {
+		wall = max(wall, s.Machine.AgreedTimeMillis())
+	}
 	if _, ok := ReceivedBody[*wire.Notice](s.Run); ok {
 		g.Clock = max(g.Clock, s.wallOffset+mono)
 	}
