@@ -1,17 +1,23 @@
 package httpnode
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strconv"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
 // clusterHeader has the id of the cluster that a request is meant for. A node of another cluster sets it to "other" in
 // its rejection. It does not reveal its own id, because the client has not been authenticated.
 const clusterHeader = "Sequitur-Cluster"
+
+// wantedClusterKey is the context key for the id in clusterHeader.
+type wantedClusterKey struct{}
 
 // rejectOtherClusters is middleware that rejects a request unless this node belongs to the cluster that the request
 // names, if any. It must precede the checks of secrets and hosts: the client of another cluster would fail those, and
@@ -27,7 +33,7 @@ func (e *engine) rejectOtherClusters(next http.Handler) http.Handler {
 		valid := err == nil && wanted != 0 && len(values) == 1
 		own := e.cluster.Load()
 		if valid && wanted == own {
-			next.ServeHTTP(w, r)
+			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), wantedClusterKey{}, wanted)))
 			return
 		}
 		w.Header().Set("Connection", "close") // a new connection resolves the name again, and may reach the right node
@@ -46,6 +52,21 @@ func (e *engine) rejectOtherClusters(next http.Handler) http.Handler {
 			writeUnavailable(w, r, fmt.Sprintf("This node belongs to another cluster than %016x; try another node", wanted))
 		}
 	})
+}
+
+// rejectIfClusterChanged responds to c, and reports true, if the node has left the cluster that the request of ctx names.
+// That can happen while the body arrives, or between the queries of a listing. The caller holds the mutex until the
+// machine has the request. From then on, the machine ends the request itself if it leaves.
+func (e *engine) rejectIfClusterChanged(ctx context.Context, c *machineCall) bool {
+	wanted, named := ctx.Value(wantedClusterKey{}).(uint64)
+	if !named || wanted == e.cluster.Load() {
+		return false
+	}
+	c.setResponse(&core.Response{
+		Status: wire.StatusForming,
+		Reason: fmt.Sprintf("This node has left the cluster %016x; try another node", wanted),
+	})
+	return true
 }
 
 // publishCluster lets requests check the node's cluster without the mutex. configuration is nil if there is none.

@@ -25,6 +25,10 @@ func (e *engine) submitWithMetrics(ctx context.Context, request core.Request) *m
 // submit passes a request to the state machine and waits until c has the response, ctx ends or the engine halts.
 func (e *engine) submit(ctx context.Context, c *machineCall, request core.Request) {
 	e.mu.Lock()
+	if e.rejectIfClusterChanged(ctx, c) {
+		e.mu.Unlock()
+		return
+	}
 	e.lastID++
 	c.id, request.ID = e.lastID, e.lastID
 	e.current = c
