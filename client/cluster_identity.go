@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 )
 
@@ -22,15 +24,18 @@ var (
 type clusterIdentity struct {
 	configured []string
 
-	mu       sync.Mutex
-	id       string            // "" until a node has reported one
-	foreign  map[string]bool   // nodes that last reported another cluster
-	belonged map[string]bool   // nodes that have reported the client's cluster at some time
-	reports  map[string]string // the cluster of each node that has reported one in the current discovery
+	mu      sync.Mutex
+	id      string                  // "" until a node has reported one
+	foreign map[string]bool         // nodes that last reported another cluster
+	members map[string]string       // the own address of each node that has reported the client's cluster at some time
+	reports map[string]nodeIdentity // from the current discovery
 }
 
+// nodeIdentity is what a node reports about itself. Its own address is the one by which its cluster knows it.
+type nodeIdentity struct{ cluster, address string }
+
 func newClusterIdentity() *clusterIdentity {
-	return &clusterIdentity{foreign: map[string]bool{}, belonged: map[string]bool{}, reports: map[string]string{}}
+	return &clusterIdentity{foreign: map[string]bool{}, members: map[string]string{}, reports: map[string]nodeIdentity{}}
 }
 
 // current returns the id of the client's cluster, or "" if it is not known yet.
@@ -46,20 +51,24 @@ func (c *clusterIdentity) isForeign(baseURL string) bool {
 	return c.foreign[baseURL]
 }
 
-// record notes the cluster in a node's status. The first cluster becomes the client's.
-func (c *clusterIdentity) record(baseURL, cluster string) {
-	if cluster == "" {
+// record notes the identity in a node's status. The first cluster becomes the client's.
+func (c *clusterIdentity) record(baseURL string, report nodeIdentity) {
+	if report.cluster == "" {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.id == "" {
-		c.id = cluster
+		c.id = report.cluster
 	}
-	c.reports[baseURL] = cluster
-	c.foreign[baseURL] = cluster != c.id
-	if cluster == c.id {
-		c.belonged[baseURL] = true
+	c.reports[baseURL] = report
+	c.classify(baseURL, report)
+}
+
+func (c *clusterIdentity) classify(baseURL string, report nodeIdentity) {
+	c.foreign[baseURL] = report.cluster != c.id
+	if report.cluster == c.id {
+		c.members[baseURL] = report.address
 	}
 }
 
@@ -69,41 +78,73 @@ func (c *clusterIdentity) beginDiscovery() {
 	clear(c.reports)
 }
 
-// endDiscovery moves to another cluster if the configured nodes that have responded agree on it, and no node has reported
-// the present one. It returns an error if a configured node of another cluster has never been in the present one, because
-// the client cannot know which of the two is meant.
+// endDiscovery moves to the successor of the client's cluster, if there is one and no node has reported the present
+// cluster. It returns an error if the client is configured with two clusters.
 func (c *clusterIdentity) endDiscovery() (moved bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	member := ""
-	for baseURL, cluster := range c.reports {
-		if cluster == c.id {
+	for baseURL, report := range c.reports {
+		if report.cluster == c.id {
 			member = max(member, baseURL)
 		}
 	}
-	next, agreed := "", true
-	for _, baseURL := range c.configured {
-		cluster := c.reports[baseURL]
-		if cluster == "" {
-			continue
+	if member != "" {
+		if i := slices.IndexFunc(c.configured, c.isMisconfigured); i >= 0 {
+			return false, fmt.Errorf("%s and %s belong to different clusters; list only the nodes of one cluster", member, c.configured[i])
 		}
-		if member != "" && !c.belonged[baseURL] {
-			return false, fmt.Errorf("%s and %s belong to different clusters; list only the nodes of one cluster", member, baseURL)
-		}
-		agreed = agreed && (next == "" || next == cluster)
-		next = cluster
+		return false, nil
 	}
-	if member != "" || next == "" || !agreed {
+	next := c.successor()
+	if next == "" {
 		return false, nil
 	}
 	c.id = next
-	clear(c.belonged)
-	for baseURL, cluster := range c.reports {
-		c.foreign[baseURL] = cluster != next
-		c.belonged[baseURL] = cluster == next
+	clear(c.members)
+	for baseURL, report := range c.reports {
+		c.classify(baseURL, report)
 	}
 	return true, nil
 }
+
+// isMisconfigured reports whether a configured node is in another cluster, and nothing shows that its address was reused.
+func (c *clusterIdentity) isMisconfigured(baseURL string) bool {
+	report, responded := c.reports[baseURL]
+	_, wasMember := c.members[baseURL]
+	reused := wasMember || c.usesOwnAddresses() && !hasHost(baseURL, report.address)
+	return responded && !reused
+}
+
+// usesOwnAddresses reports whether the client is configured with a member's own address, and not only with proxies.
+func (c *clusterIdentity) usesOwnAddresses() bool {
+	return slices.ContainsFunc(c.configured, func(baseURL string) bool { return hasHost(baseURL, c.members[baseURL]) })
+}
+
+// successor returns the cluster that has replaced the client's, or "". The silence of the members does not show that, so
+// the new cluster must have taken the name of one, or all configured addresses. A node that has merely received a
+// member's IP address has another name.
+func (c *clusterIdentity) successor() string {
+	next := ""
+	tookName, tookAll := false, len(c.configured) > 1 || !c.usesOwnAddresses()
+	for _, baseURL := range c.configured {
+		report, responded := c.reports[baseURL]
+		if !responded {
+			tookAll = false
+			continue
+		}
+		if next != "" && next != report.cluster {
+			return ""
+		}
+		next = report.cluster
+		tookName = tookName || hasHost(baseURL, report.address) || report.address == c.members[baseURL]
+	}
+	if !tookName && !tookAll {
+		return ""
+	}
+	return next
+}
+
+func hasHost(baseURL, address string) bool { return strings.HasSuffix(baseURL, "://"+address) }
 
 // checkResponseCluster returns an error if the header of a response shows that it is not from the given cluster.
 func checkResponseCluster(header http.Header, cluster string) error {

@@ -148,7 +148,7 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 			st = new(clusterStatus)
 		}
 	}
-	s.identity.record(n.baseURL, st.Cluster)
+	s.identity.record(n.baseURL, nodeIdentity{cluster: st.Cluster, address: st.Address})
 	if s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}

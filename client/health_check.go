@@ -35,11 +35,13 @@ type healthCheck struct {
 	failed bool // set before done is closed
 }
 
-// monitorHealth checks the health of n periodically until ctx ends. If a check fails, it calls abort.
-func (s *Store) monitorHealth(ctx context.Context, n *node, abort context.CancelCauseFunc) {
+// monitorHealth checks the health of n periodically until ctx ends, for a request to the given cluster, if that is known.
+// It calls abort if a check fails, or if the client has moved to another cluster, whose nodes would pass the checks.
+func (s *Store) monitorHealth(ctx context.Context, n *node, cluster string, abort context.CancelCauseFunc) {
 	for ctx.Err() == nil {
 		next := time.After(healthCheckAfter)
-		if s.failsHealthCheck(ctx, n) && ctx.Err() == nil {
+		replaced := cluster != "" && cluster != s.identity.current()
+		if (replaced || s.failsHealthCheck(ctx, n)) && ctx.Err() == nil {
 			abort(unresponsiveError{})
 			return
 		}

@@ -130,7 +130,8 @@ func (c *readCall) nextAttempt() readAttempt {
 func (c *readCall) send(ctx context.Context, abort context.CancelCauseFunc, a readAttempt) (o attemptOutcome) {
 	defer abort(nil)
 	if a.linearizable {
-		defer time.AfterFunc(healthCheckAfter, func() { c.store.monitorHealth(ctx, a.node, abort) }).Stop()
+		cluster := c.store.identity.current()
+		defer time.AfterFunc(healthCheckAfter, func() { c.store.monitorHealth(ctx, a.node, cluster, abort) }).Stop()
 		o = c.store.readLinearizablyAtNode(ctx, a.node, c.request, a.tokens)
 	} else {
 		o = c.store.readAtNode(ctx, a.node, c.request, a.tokens)

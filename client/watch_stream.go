@@ -50,7 +50,8 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 	defer in.idleTimer.Stop()
 	healthCtx, stopHealthChecks := context.WithCancel(ctx)
 	defer stopHealthChecks()
-	defer time.AfterFunc(healthCheckAfter, func() { w.store.monitorHealth(healthCtx, n, abort) }).Stop()
+	cluster := w.store.identity.current()
+	defer time.AfterFunc(healthCheckAfter, func() { w.store.monitorHealth(healthCtx, n, cluster, abort) }).Stop()
 	response, err := w.store.sendToMember(n, r)
 	if err != nil {
 		return noResponseError(ctx, n, "", err)
@@ -60,7 +61,13 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 	if in.body, in.stopHealthChecks = response.Body, stopHealthChecks; response.StatusCode != http.StatusOK {
 		a := &nodeResponse{status: response.StatusCode}
 		_ = json.NewDecoder(io.LimitReader(in, 64<<10)).Decode(a) // on failure, the status serves as the reason
-		return &Error{Code: a.errorCode(&request{method: http.MethodGet}), Node: n.baseURL, Reason: a.errorReason()}
+		code := a.errorCode(&request{method: http.MethodGet})
+		if code == codeDropMetadata {
+			if err := w.store.confirmCluster(ctx, n); err != nil {
+				return noResponseError(ctx, n, "", err)
+			}
+		}
+		return &Error{Code: code, Node: n.baseURL, Reason: a.errorReason()}
 	}
 	if err := w.readEvents(ctx, in); err != nil {
 		if strings.Contains(err.Error(), "exceeded max depth") { // every node would send the same event

@@ -125,7 +125,9 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	if attempt.id != "" {
 		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
 	}
-	defer time.AfterFunc(healthCheckAfter+attempt.upload, func() { s.monitorHealth(ctx, n, abort) }).Stop() // a check would queue behind the body
+	cluster := c.cluster
+	firstCheck := healthCheckAfter + attempt.upload // an earlier one would queue behind the body
+	defer time.AfterFunc(firstCheck, func() { s.monitorHealth(ctx, n, cluster, abort) }).Stop()
 	if slot := r.slot; r.idSource == callerIdempotencyKey {
 		defer time.AfterFunc(quorumCheckAfter, func() { s.monitorQuorum(ctx, n, slot, abort) }).Stop()
 	}

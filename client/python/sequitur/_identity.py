@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import base64
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from ._token import CLUSTER_PREFIX_LEN, HEADER
 
@@ -14,6 +14,13 @@ OTHER_CLUSTER = "its address leads to another cluster"
 FOREIGN_RESPONSE = "another cluster has served the request"
 
 
+class Report(NamedTuple):
+    """What a node reports about itself. Its own address is the one by which its cluster knows it."""
+
+    cluster: str
+    address: str
+
+
 class Identity:
     """The caller must serialize the methods that change it."""
 
@@ -21,21 +28,21 @@ class Identity:
         self.cluster = ""  # "" until a node has reported one
         self._configured = configured
         self._foreign: set[str] = set()  # nodes that last reported another cluster
-        self._belonged: set[str] = set()  # nodes that have reported the client's cluster at some time
-        self._reports: dict[str, str] = {}  # the cluster of each node that has reported one in the current discovery
+        self._members: dict[str, str] = {}  # the own address of each node that has ever reported the client's cluster
+        self._reports: dict[str, Report] = {}  # from the current discovery
 
     def is_foreign(self, base: str) -> bool:
         return base in self._foreign
 
-    def record(self, base: str, cluster: str) -> None:
-        """Record the cluster in a node's status. The first cluster becomes the client's."""
-        if not cluster:
+    def record(self, base: str, report: Report) -> None:
+        """Record the identity in a node's status. The first cluster becomes the client's."""
+        if not report.cluster:
             return
-        self.cluster = self.cluster or cluster
-        self._reports[base] = cluster
-        if cluster == self.cluster:
+        self.cluster = self.cluster or report.cluster
+        self._reports[base] = report
+        if report.cluster == self.cluster:
             self._foreign.discard(base)
-            self._belonged.add(base)
+            self._members[base] = report.address
         else:
             self._foreign.add(base)
 
@@ -43,20 +50,43 @@ class Identity:
         self._reports.clear()
 
     def end_discovery(self) -> Literal["stayed", "moved", "conflict"]:
-        """Move to the cluster on which the responding configured nodes agree, if no node has reported the present one.
-
-        It is a conflict if a configured node of another cluster has never been in the present one.
-        """
-        responding = [base for base in self._configured if base in self._reports]
-        if self.cluster in self._reports.values():
-            return "stayed" if self._belonged.issuperset(responding) else "conflict"
-        clusters = {self._reports[base] for base in responding}
-        if len(clusters) != 1:
+        """Move to the successor of the client's cluster, if there is one and no node has reported the present one."""
+        if any(report.cluster == self.cluster for report in self._reports.values()):
+            return "conflict" if any(map(self._is_misconfigured, self._configured)) else "stayed"
+        successor = self._successor()
+        if not successor:
             return "stayed"
-        self.cluster = clusters.pop()
-        self._belonged = {base for base, cluster in self._reports.items() if cluster == self.cluster}
-        self._foreign -= self._belonged
+        self.cluster = successor
+        self._members.clear()
+        for base, report in self._reports.items():
+            self.record(base, report)
         return "moved"
+
+    def _is_misconfigured(self, base: str) -> bool:
+        """Report whether a configured node is in another cluster, and nothing shows that its address was reused."""
+        if base not in self._reports or base in self._members:
+            return False
+        return not self._uses_own_addresses() or self._reports[base].address == _host(base)
+
+    def _uses_own_addresses(self) -> bool:
+        """Report whether the client is configured with a member's own address, and not only with proxies."""
+        return any(self._members.get(base) == _host(base) for base in self._configured)
+
+    def _successor(self) -> str:
+        """Return the cluster that has replaced the client's, or "".
+
+        The silence of the members does not show that, so the new cluster must have taken the name of one, or all
+        configured addresses. A node that has merely received a member's IP address has another name.
+        """
+        reports = [(base, self._reports[base]) for base in self._configured if base in self._reports]
+        clusters = {report.cluster for _, report in reports}
+        took_name = any(report.address in (_host(base), self._members.get(base)) for base, report in reports)
+        took_all = len(reports) == len(self._configured) and (len(reports) > 1 or not self._uses_own_addresses())
+        return clusters.pop() if len(clusters) == 1 and (took_name or took_all) else ""
+
+
+def _host(base: str) -> str:
+    return base.partition("://")[2]
 
 
 def is_foreign_token(token: str, cluster: str) -> bool:

@@ -19,7 +19,7 @@ from ._cancel import sleep
 from ._errors import Invalid
 from ._fork import ProcessLocal
 from ._http import CONNECT_TIMEOUT, NETWORK_ERRORS, NotSent, Transport, WaitCheck, until
-from ._identity import CLUSTER_HEADER, FOREIGN_RESPONSE, OTHER_CLUSTER, Identity, is_foreign_token
+from ._identity import CLUSTER_HEADER, FOREIGN_RESPONSE, OTHER_CLUSTER, Identity, Report, is_foreign_token
 from ._regions import Regions
 from ._streams import Streams
 from ._token import TOKEN_HEADER
@@ -185,8 +185,13 @@ class Nodes:
             raise NotSent(OTHER_CLUSTER)
         if cluster := headers.get(CLUSTER_HEADER, self.identity.cluster):
             headers = {**headers, CLUSTER_HEADER: cluster}
-        exchange = self.transport.send(node.base, method, path, headers, body, timeout, wait_check, connect_timeout)
-        with exchange as response:
+
+        def check(silent: float) -> None:
+            if cluster not in ("", self.identity.cluster):  # the new cluster would pass the health checks
+                raise OSError("the cluster was replaced")
+            wait_check(silent)
+
+        with self.transport.send(node.base, method, path, headers, body, timeout, check, connect_timeout) as response:
             if response.getheader(CLUSTER_HEADER) == "other":
                 raise NotSent(OTHER_CLUSTER)
             if is_foreign_token(response.getheader(TOKEN_HEADER, ""), cluster):
@@ -220,7 +225,7 @@ class Nodes:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
         status = self._fetch(node, NODES_PATH, timeout)
         with self.threads.get().lock:
-            self.identity.record(node.base, status.get("cluster", ""))
+            self.identity.record(node.base, Report(status.get("cluster", ""), status.get("address", "")))
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
         if status.get("cluster"):

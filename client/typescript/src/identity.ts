@@ -10,12 +10,18 @@ export class OtherCluster extends Error {
   }
 }
 
+/** What a node reports about itself. Its own address is the one by which its cluster knows it. */
+interface Report {
+  cluster: string;
+  address: string;
+}
+
 /** Decides which cluster a client belongs to. It does no IO, and identifies nodes by their base URLs. */
 export class Identity {
   cluster = ""; // "" until a node has reported one
   readonly #foreign = new Set<string>(); // nodes that last reported another cluster
-  readonly #belonged = new Set<string>(); // nodes that have reported the client's cluster at some time
-  readonly #reports = new Map<string, string>(); // the cluster of each node that has reported one in this discovery
+  readonly #members = new Map<string, string>(); // the own address of each node that has ever been a member
+  readonly #reports = new Map<string, Report>(); // from the current discovery
 
   constructor(private readonly configured: string[]) {}
 
@@ -23,14 +29,14 @@ export class Identity {
     return this.#foreign.has(base);
   }
 
-  /** Records the cluster in a node's status. The first cluster becomes the client's. */
-  record(base: string, cluster = ""): void {
+  /** Records the identity in a node's status. The first cluster becomes the client's. */
+  record(base: string, { cluster = "", address = "" }: Partial<Report>): void {
     if (!cluster) return;
     this.cluster ||= cluster;
-    this.#reports.set(base, cluster);
+    this.#reports.set(base, { cluster, address });
     if (cluster === this.cluster) {
       this.#foreign.delete(base);
-      this.#belonged.add(base);
+      this.#members.set(base, address);
     } else {
       this.#foreign.add(base);
     }
@@ -40,22 +46,56 @@ export class Identity {
     this.#reports.clear();
   }
 
-  /**
-   * Moves to the cluster on which the responding configured nodes agree, if no node has reported the present one. It is
-   * a conflict if a configured node of another cluster has never been in the present one.
-   */
+  /** Moves to the successor of the client's cluster, if there is one and no node has reported the present one. */
   endDiscovery(): "stayed" | "moved" | "conflict" {
-    const responding = this.configured.filter((base) => this.#reports.has(base));
-    if ([...this.#reports.values()].includes(this.cluster)) {
-      return responding.every((base) => this.#belonged.has(base)) ? "stayed" : "conflict";
+    if ([...this.#reports.values()].some((report) => report.cluster === this.cluster)) {
+      return this.configured.some((base) => this.#isMisconfigured(base)) ? "conflict" : "stayed";
     }
-    const [next, ...others] = new Set(responding.map((base) => this.#reports.get(base)));
-    if (!next || others.length > 0) return "stayed";
-    this.cluster = next;
-    this.#belonged.clear();
-    for (const [base, cluster] of this.#reports) this.record(base, cluster);
+    const successor = this.#successor();
+    if (!successor) return "stayed";
+    this.cluster = successor;
+    this.#members.clear();
+    for (const [base, report] of this.#reports) this.record(base, report);
     return "moved";
   }
+
+  /** Reports whether a configured node is in another cluster, and nothing shows that its address was reused. */
+  #isMisconfigured(base: string): boolean {
+    const report = this.#reports.get(base);
+    if (!report || this.#members.has(base)) return false;
+    return !this.#usesOwnAddresses() || hasHost(base, report.address);
+  }
+
+  /** Reports whether the client is configured with a member's own address, and not only with proxies. */
+  #usesOwnAddresses(): boolean {
+    return this.configured.some((base) => hasHost(base, this.#members.get(base) ?? ""));
+  }
+
+  /**
+   * Returns the cluster that has replaced the client's, or "". The silence of the members does not show that, so the
+   * new cluster must have taken the name of one, or all configured addresses. A node that has merely received a
+   * member's IP address has another name.
+   */
+  #successor(): string {
+    let next = "";
+    let tookName = false;
+    let tookAll = this.configured.length > 1 || !this.#usesOwnAddresses();
+    for (const base of this.configured) {
+      const report = this.#reports.get(base);
+      if (!report) {
+        tookAll = false;
+        continue;
+      }
+      if (next && next !== report.cluster) return "";
+      next = report.cluster;
+      tookName ||= hasHost(base, report.address) || report.address === this.#members.get(base);
+    }
+    return tookName || tookAll ? next : "";
+  }
+}
+
+function hasHost(base: string, address: string): boolean {
+  return base.endsWith("://" + address);
 }
 
 /** Throws if the token of a response names another cluster than the given one, if any. */

@@ -159,7 +159,7 @@ export class Nodes {
     } catch {
       // Not JSON, such as the error page of a proxy.
     }
-    this.identity.record(node.base, status?.cluster);
+    this.identity.record(node.base, status ?? {});
     if (this.identity.isForeign(node.base)) throw new OtherCluster();
     node.recordStatus(code, status);
     this.#multiRegion = undefined;
@@ -188,9 +188,14 @@ export class Nodes {
    * node with more connections.
    */
   async monitorHealth(node: Node, request: Scope, isNeeded = () => true, initialDelay = 0): Promise<void> {
+    const { cluster } = this.identity;
     for (let delay = initialDelay; ; delay = 0) {
       await sleep(delay + HEALTH_CHECK_TIME, request.signal);
       if (request.signal.aborted || !isNeeded()) return;
+      if (cluster && cluster !== this.identity.cluster) {
+        request.end(new Error("the cluster was replaced")); // the new one would pass the checks
+        return;
+      }
       node.healthCheck ??= this.fetchPath(node, "/healthz", HEALTH_CHECK_TIME).finally(() => delete node.healthCheck);
       await node.healthCheck.catch(() => {
         if (isNeeded()) request.end(new Error("the node stopped responding"));

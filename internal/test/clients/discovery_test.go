@@ -3,6 +3,7 @@ package clients
 import (
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -122,19 +123,28 @@ func testNoProofOfReplacement(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
 	busy := rejection(http.StatusServiceUnavailable, "unavailable", "")
 	for _, test := range []struct {
-		name    string
-		forming bool // the node at the first address reports no cluster
-		second  occupant
+		name       string
+		configured int
+		ownAddress bool // the node at the first address reports it as its own
+		forming    bool // it reports no cluster
+		second     occupant
 	}{
-		{"a member remains", false, occupant{node: ours, onKeys: busy}},
-		{"only a discovered node has a cluster", true, occupant{node: theirs}},
+		{"a member remains", 1, true, false, occupant{node: ours, onKeys: busy}},
+		{"only a discovered node has a cluster", 1, true, true, occupant{node: theirs}},
+		{"a discovered node is silent", 1, false, false, occupant{}},
+		{"a configured node is silent", 2, false, false, occupant{}},
+		{"a configured node has no cluster", 2, false, false, occupant{node: theirs, forming: true}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			d := newDriver(t, d.command)
 			addresses := newAddresses(t, 2, ours)
-			c := d.openAndDiscover("a", addresses, 1)
-			addresses[0].assign(occupant{node: theirs, forming: test.forming, members: addresses[:1]})
+			c := d.openAndDiscover("a", addresses, test.configured)
+			first := occupant{node: theirs, forming: test.forming}
+			if test.ownAddress {
+				first.members = addresses[:1]
+			}
+			addresses[0].assign(first)
 			addresses[1].assign(test.second)
 			c.send("get", "owner")
 			addresses[0].awaitDiscoveries(t)
@@ -152,14 +162,15 @@ func testReplacedCluster(t *testing.T, d *driver) {
 		followRestoreAtOneAddress(t, newDriver(t, d.command), ours, theirs)
 	})
 	for _, test := range []struct {
-		name          string
-		configured    int
-		balancer, old bool
+		name                   string
+		configured             int
+		balancer, renamed, old bool
 	}{
-		{"one address", 1, false, false},
-		{"two addresses", 2, false, false},
-		{"load balancer", 1, true, false},
-		{"old nodes", 1, false, true},
+		{"one address", 1, false, false, false},
+		{"two addresses", 2, false, false, false},
+		{"two addresses of nodes with other names", 2, false, true, false},
+		{"load balancer", 1, true, true, false},
+		{"old nodes", 1, false, false, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -168,6 +179,8 @@ func testReplacedCluster(t *testing.T, d *driver) {
 			successor := occupant{node: theirs, members: addresses[:test.configured], old: test.old}
 			if test.balancer {
 				addresses[0].assign(occupant{node: ours, members: addresses[1:]})
+			}
+			if test.renamed {
 				successor.members = nil
 			}
 			c := d.openAndDiscover("a", addresses, test.configured)
@@ -185,17 +198,17 @@ func testReplacedCluster(t *testing.T, d *driver) {
 	}
 }
 
-// followRestoreAtOneAddress restores a cluster on a node with another name, to which only one configured address leads.
+// followRestoreAtOneAddress restores a cluster on only one of its two nodes.
 // If the previous cluster then returns at the other one, the client must not choose between them.
 func followRestoreAtOneAddress(t *testing.T, d *driver, ours, theirs *storetest.Node) {
 	addresses := newAddresses(t, 2, ours)
 	c := d.openAndDiscover("a", addresses, 2)
 	addresses[1].vacate()
-	addresses[0].assign(occupant{node: theirs})
+	addresses[0].assign(occupant{node: theirs, members: addresses[:1]})
 	c.do("get", "owner").returns("them")
 
-	addresses[1].assign(occupant{node: ours})
-	addresses[0].assign(occupant{node: theirs, onKeys: func(w http.ResponseWriter, r *http.Request) {
+	addresses[1].assign(occupant{node: ours, members: addresses})
+	addresses[0].assign(occupant{node: theirs, members: addresses[:1], onKeys: func(w http.ResponseWriter, r *http.Request) {
 		if addresses[0].requests.Load()%2 == 0 { // a rejection causes another discovery
 			rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
 		} else {
@@ -241,17 +254,103 @@ func testOtherClusterAfterWrite(t *testing.T, d *driver) {
 	c.do("get", "owner").returns("them")
 }
 
-// testForeignHealthCheck reuses the address of a node while a write waits for it. The health of the new occupant must
-// not keep the write waiting.
+// testForeignHealthCheck gives the address of a node to another cluster while a write waits for it, and a discovery is
+// running. The health of the new occupant must not keep the write waiting, whether or not the client follows it.
 func testForeignHealthCheck(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
-	addresses := newAddresses(t, 1, ours)
-	c := d.openAndDiscover("a", addresses, 1)
-	addresses[0].assign(occupant{node: ours, members: addresses, onKeys: func(_ http.ResponseWriter, r *http.Request) {
-		recordResponse(ours, r)
-		addresses[0].assign(occupant{node: theirs})
-		<-r.Context().Done()
-		addresses[0].assign(occupant{node: ours, members: addresses})
-	}})
-	c.do("add", "n", 1).returns(1)
+	for name, restored := range map[string]bool{"unrelated": false, "restored": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addresses := newAddresses(t, 1, ours)
+			a := addresses[0]
+			c := newDriver(t, d.command).openAndDiscover("a", addresses, 1)
+			during, after := occupant{node: theirs}, occupant{node: ours, members: addresses}
+			if restored {
+				during.members = addresses
+				after = during
+			}
+			var discovering atomic.Bool
+			reassigned := make(chan struct{})
+			release := sync.OnceFunc(func() { close(reassigned) })
+			defer release()
+			holdStatus := func() {
+				if !discovering.Swap(true) {
+					<-reassigned
+				}
+			}
+			a.assign(occupant{node: ours, members: addresses, beforeStatus: holdStatus, onKeys: func(w http.ResponseWriter, r *http.Request) {
+				if !discovering.Load() { // a rejection causes a discovery
+					rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
+					return
+				}
+				recordResponse(ours, r)
+				a.assign(during)
+				a.checks.Store(0)
+				release()
+				<-r.Context().Done()
+				a.assign(after)
+			}})
+			result := c.do("add", name, 1)
+			if !restored {
+				result.returns(1)
+				return
+			}
+			result.fails("unknown")
+			wantUntouched(t, theirs)
+			if checks := a.checks.Load(); checks > 2 {
+				t.Errorf("the write has waited through %d health checks of the new cluster", checks)
+			}
+		})
+	}
+}
+
+// testWatchAtForeignNode breaks a watch, and lets it reconnect to an old node of another cluster. It must then resume at
+// its own cluster, instead of starting over.
+func testWatchAtForeignNode(t *testing.T, d *driver) {
+	handlers := map[string]http.HandlerFunc{"position ignored": nil}
+	if d.isGo() { // the other clients end a watch with that error
+		handlers["position rejected"] = rejection(http.StatusBadRequest, "drop-metadata", "")
+	}
+	for name, onKeys := range handlers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ours, theirs := twoClusters(t)
+			addresses := newAddresses(t, 1, ours)
+			a := addresses[0]
+			c := newDriver(t, d.command).openAndDiscover("a", addresses, 1)
+			c.do("watch", "").succeeds()
+			c.do("step").returns(step(true, object{"owner": "us"}))
+
+			var reused atomic.Bool
+			a.assign(occupant{node: ours, members: addresses, onKeys: func(w http.ResponseWriter, r *http.Request) {
+				a.assign(occupant{node: theirs, old: true, onKeys: onKeys})
+				reused.Store(true)
+				a.ServeHTTP(w, r)
+			}})
+			a.server.CloseClientConnections()
+			c.send("step")
+			await(t, "the watch has reconnected", reused.Load)
+			a.awaitDiscoveries(t)
+			must(t, ours.Client().Put(t.Context(), "k", 1))
+			a.assign(occupant{node: ours, members: addresses})
+			c.receive().returns(step(false, object{"k": 1}))
+		})
+	}
+}
+
+// testReusedBeforeFirstContact reuses a configured address that has been down since the client started. That is no
+// mistake in the configuration.
+func testReusedBeforeFirstContact(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	addresses := newAddresses(t, 2, ours)
+	addresses[0].assign(occupant{node: ours, members: addresses[:1], onKeys: rejection(http.StatusServiceUnavailable, "unavailable", "")})
+	addresses[1].vacate()
+	c := d.open("a", object{"timeout": 50}, addresses[0].host, addresses[1].host)
+	c.send("get", "owner")
+	addresses[0].awaitDiscoveries(t)
+	addresses[1].assign(occupant{node: theirs})
+	addresses[1].awaitDiscoveries(t)
+	addresses[0].assign(occupant{node: ours, members: addresses[:1]})
+	c.receive().returns("us")
+	c.do("get", "owner").returns("us")
 }

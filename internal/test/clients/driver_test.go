@@ -40,6 +40,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
 	"no proof of replacement": testNoProofOfReplacement, "replaced cluster": testReplacedCluster,
 	"recreated cluster": testRecreatedCluster, "foreign health check": testForeignHealthCheck,
+	"watch at a foreign node": testWatchAtForeignNode, "reused before first contact": testReusedBeforeFirstContact,
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,
 	"detour":        testDetour,

@@ -17,6 +17,7 @@ type reusableAddress struct {
 	occupant atomic.Pointer[occupant]
 	statuses atomic.Int64 // status requests so far
 	requests atomic.Int64 // requests on keys so far
+	checks   atomic.Int64 // health checks so far
 	server   *httptest.Server
 }
 
@@ -27,6 +28,8 @@ type occupant struct {
 	old     bool               // it ignores the header Sequitur-Cluster, like release 0.6.0
 	forming bool               // its status names no cluster
 	onKeys  http.HandlerFunc   // if set, handles the requests on keys
+
+	beforeStatus func() // if set, runs before a status request, and may assign the address to another node
 }
 
 // newAddresses returns addresses that all lead to node, and appear to be the members of its cluster.
@@ -58,6 +61,13 @@ func (a *reusableAddress) vacate() {
 
 func (a *reusableAddress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	o := a.occupant.Load()
+	if o.beforeStatus != nil && r.URL.Path == "/sequitur/nodes" {
+		o.beforeStatus()
+		o = a.occupant.Load()
+	}
+	if r.URL.Path == "/healthz" {
+		a.checks.Add(1)
+	}
 	if o.node == nil {
 		panic(http.ErrAbortHandler)
 	}
