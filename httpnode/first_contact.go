@@ -1,17 +1,20 @@
 package httpnode
 
+import "github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+
 // firstContact keeps a new process from being ready while it can send to members but does not hear them, for example
 // because they have cached its previous IP address. The state machine takes their silence for a failure, and would let a
 // rolling restart stop the next node. The engine's mutex guards it.
 type firstContact struct {
-	isUnheard func(address string) bool // see peers.Transport.IsUnheard; nil once the node has been ready among its peers
-	wasLate   bool                      // a member was unheard for so long that the machine stopped waiting for its writes
-	reason    string                    // why the node is not ready, or ""
+	address   string           // of this node
+	transport *peers.Transport // nil once the node has been ready among its peers
+	wasLate   bool             // a member was unheard for so long that the machine stopped waiting for its writes
+	reason    string           // why the node is not ready, or ""
 }
 
 // update runs after each step. Its reasons name no members, because the readiness probe usually needs no secret.
 func (f *firstContact) update(m stateMachine) {
-	if f.isUnheard == nil {
+	if f.transport == nil {
 		return
 	}
 	f.reason = ""
@@ -19,11 +22,14 @@ func (f *firstContact) update(m stateMachine) {
 	if c == nil {
 		return
 	}
-	up, unheard := 0, 0
+	var up, unheard, indirect int
 	for i := range c.Members {
 		if m.Up(i) {
 			up++
-		} else if f.isUnheard(c.Members[i].Address) {
+			if f.awaitsDirectMessage(m, i) {
+				indirect++
+			}
+		} else if f.transport.IsUnheard(c.Members[i].Address) {
 			unheard++
 			f.wasLate = true
 		}
@@ -35,7 +41,23 @@ func (f *firstContact) update(m stateMachine) {
 			"in DNS and through firewalls"
 	case f.wasLate && !m.HasCaughtUp():
 		f.reason = "This node is catching up on the writes that it missed"
-	case !isAlone && m.NotReadyReason() == "":
-		f.isUnheard = nil // a node that loses its links later stays ready, since it can still serve plain requests
+	case isAlone || m.NotReadyReason() != "":
+	case indirect > 0:
+		f.reason = "This node has reached a replica of its shard, but receives nothing directly from it. Check that this node's " +
+			"address leads to it, in DNS and through firewalls"
+	default:
+		f.transport = nil // a node that loses its links later stays ready, since it can still serve plain requests
 	}
+}
+
+// awaitsDirectMessage reports whether a member is a sibling that this process reaches, and still has to hear directly.
+// Relayed messages do not count, because the relay may be the next node to restart. The node must have a configuration.
+func (f *firstContact) awaitsDirectMessage(m stateMachine, member int) bool {
+	if f.transport == nil {
+		return false
+	}
+	c := m.Configuration()
+	self, other := c.MemberAt(f.address), &c.Members[member]
+	isSibling := self >= 0 && other.Shard != 0 && other.Shard == c.Members[self].Shard
+	return isSibling && f.transport.IsOneWay(other.Address)
 }

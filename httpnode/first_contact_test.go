@@ -128,3 +128,17 @@ func TestNodeThatReachesNoPeerIsReady(t *testing.T) {
 		poll.Until(t, "the end of its readiness once it reaches them", func() bool { return n.notReadyReason(true) != "" })
 	})
 }
+
+// The relay may be the next node of the rolling restart.
+func TestRelayedMessagesDoNotMakeNodeReady(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, network := restartUnreachable(t, faultnet.Link{Loses: isOffer})
+		network.SetLink(n.config.Machine.View[1], n.Address(), faultnet.Link{})
+		if becomesReady(n, time.Minute) {
+			t.Fatal("the node is ready")
+		}
+		setOutgoingLinks(network, n, faultnet.Link{})
+		wantReadyWithMissedWrites(t, n)
+	})
+}

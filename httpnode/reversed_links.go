@@ -15,7 +15,7 @@ import (
 // like those that listener accepts.
 func (n *Node) enableReversal(server httpServer, listener *limitListener) {
 	n.transport.EnableReversal(peers.Reversal{
-		IsDown: n.isMemberDown,
+		IsNeeded: n.needsReversal,
 		Serve: func(conn net.Conn) {
 			listener.open.Add(1)
 			one := &singleConnListener{conn: &limitedConn{Conn: n.guard.WrapConn(conn), listener: listener}, address: listener.Addr()}
@@ -24,14 +24,14 @@ func (n *Node) enableReversal(server httpServer, listener *limitListener) {
 	})
 }
 
-func (n *Node) isMemberDown(address string) (down bool) {
+func (n *Node) needsReversal(address string) (needed bool) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if c := m.Configuration(); c != nil {
 			i := slices.IndexFunc(c.Members, func(member view.Member) bool { return member.Address == address })
-			down = i >= 0 && !m.Up(i)
+			needed = i >= 0 && (!m.Up(i) || n.engine.contact.awaitsDirectMessage(m, i))
 		}
 	})
-	return down
+	return needed
 }
 
 // appendReversedLinks appends the one-way links that the state machine no longer sees, because the transport works

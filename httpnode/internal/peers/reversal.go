@@ -36,8 +36,8 @@ const (
 
 // Reversal holds the callbacks with which a Transport offers connections. Both may be called concurrently.
 type Reversal struct {
-	IsDown func(address string) bool // reports whether a member is considered down, so that no relay helps
-	Serve  func(net.Conn)            // serves a connection as if the node had accepted it; must not block
+	IsNeeded func(address string) bool // reports whether a member has no relay, or must not depend on one
+	Serve    func(net.Conn)            // serves a connection as if the node had accepted it; must not block
 }
 
 // EnableReversal lets the transport offer connections. It accepts the offers of its peers in any case.
@@ -47,7 +47,7 @@ func (t *Transport) EnableReversal(r Reversal) { t.reversal.Store(&r) }
 // that has never reached this process, perhaps because it has cached the node's previous IP address.
 func (t *Transport) offerConnIfSilent(p *peer) {
 	r := t.reversal.Load()
-	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer || !r.IsDown(p.address) {
+	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer || !r.IsNeeded(p.address) {
 		return
 	}
 	p.silentDeliveries.Store(0)

@@ -35,6 +35,7 @@ type peer struct {
 	lastOffer *reversedConn  // the last connection that the peer has offered; nil if none
 
 	silentDeliveries atomic.Int32 // deliveries since the last message from the peer, failure or offer
+	connected        atomic.Bool  // messages were written to a connection since the last failure
 	reached          atomic.Bool  // the peer has confirmed a delivery since the last failure
 	heard            atomic.Bool  // the state machine has handled a message from the peer
 

@@ -248,6 +248,7 @@ func (t *Transport) runSender(p *peer) {
 		case p.takeQueue():
 			unsent, err = t.sendBatch(p)
 			p.releaseBuffers()
+			p.connected.Store(err == nil)
 		case p.link.open && p.waitWhileIdle(t.closing):
 			continue
 		case p.link.open:
@@ -267,6 +268,7 @@ func (t *Transport) runSender(p *peer) {
 		}
 		t.logDroppedMessages(p)
 		if err != nil {
+			p.connected.Store(false)
 			p.reached.Store(false)
 			p.silentDeliveries.Store(0)
 			t.logFailure(p, err)

@@ -9,6 +9,15 @@ func (t *Transport) IsUnheard(address string) bool {
 	return p != nil && p.reached.Load() && !p.heard.Load()
 }
 
+// IsOneWay reports whether this process has a connection to the peer at address, but has received no message from it.
+// Unlike IsUnheard, it does not wait for a confirmed delivery, so it is also true for a peer that hangs.
+func (t *Transport) IsOneWay(address string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[address]
+	return p != nil && p.connected.Load() && !p.contacted
+}
+
 // markHeard records that the state machine has handled a message from the peer at address.
 func (t *Transport) markHeard(address string) {
 	t.mu.Lock()
