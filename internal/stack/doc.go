@@ -13,19 +13,21 @@
 //
 // # Reading order
 //
-//	scenario.go    the scenarios, and the phases of a run
-//	programs.go    building kvnode, its earlier releases and the application
-//	request.go     operations, and their syntax in capsules
-//	draw.go        the operations and faults of a seed
-//	outages.go     those of the scenario stack-outages
-//	patterns.go    those of the scenario stack-patterns
-//	run.go         running a case
-//	server.go      a server's settings, and its supervisor
-//	host.go        a server's disk space and memory, which package guest presents to kvnode
-//	certs.go       the files of a secured cluster
-//	caller.go      making the calls of one client
-//	operator.go    the procedures of the manual
-//	history.go     converting calls for the oracle
-//	service.go     which calls had to succeed, and which had to use a quorum
-//	trace.go       the failure trace and the statistics
+//	scenario.go        the scenarios, and the phases of a run
+//	programs.go        building kvnode, its earlier releases and the application
+//	request.go         operations, and their syntax in capsules
+//	draw.go            the operations and faults of a seed
+//	outages.go         those of the scenario stack-outages
+//	patterns.go        those of the scenario stack-patterns
+//	run.go             running a case
+//	server.go          a server's settings, and its supervisor
+//	host.go            a server's disk space and memory, which package guest presents to kvnode
+//	certs.go           the files of a secured cluster
+//	caller.go          making the calls of one client
+//	operator.go        the procedures of the manual
+//	reused_address.go  a second cluster at the address of a member
+//	rollout.go         restarts after which a node can send, but not receive
+//	history.go         converting calls for the oracle
+//	service.go         which calls had to succeed, and which had to use a quorum
+//	trace.go           the failure trace and the statistics
 package stack

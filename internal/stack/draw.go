@@ -57,11 +57,15 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	if !faults.IsAimed(seed) && draw.Below(2) == 0 {
 		aimAtDiskWrites(&draw, schedule)
 	}
-	return lab.Case{
+	c := lab.Case{
 		Seed: number, Phases: lab.Phases{ChaosEnd: heals, Settled: heals + settleTime, End: heals + overtime},
 		Faults:     slices.Concat(schedule, s.drawExtraFaults(seed, &draw, faultsEnd), s.drawLeaderChanges(seed, cluster)),
 		Operations: s.adaptOperations(&draw, workload.Generate(seed, shape), shape.Probe),
 	}
+	if s.procedure == reuse {
+		s.adaptToReuse(&c)
+	}
+	return c
 }
 
 // faultsEnd returns the end of the random faults.

@@ -36,13 +36,15 @@ type operator struct {
 
 	waitsFor      string      // for the explanation of a procedure that does not end
 	admitted      string      // describes a request that a secured node should have rejected
+	strayed       string      // describes the keys that clients have written to another cluster
 	done          bool        // all operations have ended
 	endedAt       netsim.Time // of the latest operation
 	clientsUseTLS bool
 	upgradedAt    netsim.Time // when every node had reported the current release as the minimum, or zero
 	reshardedAt   netsim.Time // of the first request, or zero
 	restarts      []outage
-	replaced      *outage // of the node that was switched off; it ends once the spare one has taken its place
+	readyAlone    []outage // the restarts after which the node was ready, but heard no other
+	replaced      *outage  // of the node that was switched off; it ends once the spare one has taken its place
 }
 
 // outage is a period in which a server is stopping, down or not ready because of a procedure.
@@ -156,6 +158,10 @@ func (o *operator) work() {
 			o.replace(operation.Node)
 		case rejoin:
 			o.rejoin(operation.Node)
+		case reuse:
+			o.reuse(operation.Node)
+		case rollout:
+			o.rollout(operation.Node)
 		default:
 			o.upgrade(operation.Node)
 		}
@@ -191,18 +197,22 @@ func (o *operator) awaitReady(node int) {
 	})
 }
 
+// restart restarts a server with changed settings, and returns once it is ready.
+func (o *operator) restart(node int, purpose string, change func(*settings)) {
+	o.note("restarts %s %s", o.run.cast.Names[node], purpose)
+	o.restarts = append(o.restarts, outage{node, o.now, o.run.End})
+	change(&o.run.machines[node].wanted)
+	o.awaitReady(node)
+	o.restarts[len(o.restarts)-1].to = o.now
+}
+
 // rollingRestart restarts one server after another with changed settings, starting with first.
 func (o *operator) rollingRestart(first int, purpose string, change func(*settings)) {
 	for _, node := range o.members() {
 		o.awaitReady(node)
 	}
 	for i := range o.run.nodes {
-		node := (first + i) % o.run.nodes
-		o.note("restarts %s %s", o.run.cast.Names[node], purpose)
-		o.restarts = append(o.restarts, outage{node, o.now, o.run.End})
-		change(&o.run.machines[node].wanted)
-		o.awaitReady(node)
-		o.restarts[len(o.restarts)-1].to = o.now
+		o.restart((first+i)%o.run.nodes, purpose, change)
 		// The manual allows a pause, which leaves the nodes with different settings for longer.
 		pause := netsim.Seed(o.run.Seed).Stream("pause", uint64(len(o.restarts)))
 		o.waitUntil(o.now+netsim.Time(pause.Below(2))*pause.Between(0, 3*second), nil)

@@ -20,6 +20,8 @@ const (
 	secure  workload.Kind = "secure"  // the manual's "Secure a running cluster"
 	replace workload.Kind = "replace" // switches the operation's node off permanently, and follows "Replace a node"
 	rejoin  workload.Kind = "rejoin"  // removes the operation's node, adds it again, and restarts it
+	reuse   workload.Kind = "reuse"   // gives the address of the operation's node to another cluster for a while
+	rollout workload.Kind = "rollout" // restarts each node at a new IP address; see nameCaches
 	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with an earlier release
 )
 
@@ -101,7 +103,7 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 }
 
 func (r *request) isForOperator() bool {
-	return r.Kind == workload.Reshard || r.Kind == secure || r.Kind == replace || r.Kind == rejoin || r.Kind == upgrade
+	return slices.Contains([]workload.Kind{workload.Reshard, secure, replace, rejoin, reuse, rollout, upgrade}, r.Kind)
 }
 
 // usesOwnStore reports whether the request comes from a short-lived process, so that it goes to the operation's node

@@ -35,6 +35,7 @@ type run struct {
 	limitsMemory bool // the nodes have a memory limit
 
 	machines []machine // by server
+	names    *nameCaches
 	operator *operator
 	callers  []*caller
 	calls    []*call // in the order of their invocation
@@ -87,6 +88,7 @@ func (r *run) config() netsim.Config[message] {
 	for i := range r.machines {
 		r.machines[i].wanted = settings{off: i >= r.nodes, previous: r.procedure == upgrade}
 	}
+	r.names = newNameCaches(seed)
 	r.operator, r.limitsMemory = newOperator(r), r.hasMemoryFaults()
 	app, callers := netsim.Nodes(r.app()), netsim.FirstNodes(len(r.cast.Names)-1)&^netsim.FirstNodes(r.servers()+1)
 	local := netsim.Range{Min: netsim.Microsecond, Max: netsim.Microsecond}

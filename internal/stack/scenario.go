@@ -4,6 +4,7 @@ package stack
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -55,6 +56,8 @@ func Scenarios(p *Programs) []Scenario {
 		{"stack-upgrade-latest", 3, 1, upgrade, earlier[len(earlier)-1].Number, p},
 		{outagesName, 3, 1, "", 0, p},
 		{patternsName, 3, 1, rejoin, 0, p},
+		{"stack-reuse", 3, 1, reuse, 0, p},
+		{"stack-rollout", 3, 1, rollout, 0, p},
 	}
 }
 
@@ -143,7 +146,11 @@ type swarm struct {
 // Swarm returns the system whose seeds run the scenarios in turn. The cheapest ones have more turns.
 func Swarm(p *Programs) lab.System {
 	all := Scenarios(p)
-	basic, outages, patterns := all[0], all[len(all)-2], all[len(all)-1]
+	named := func(name string) Scenario {
+		return all[slices.IndexFunc(all, func(s Scenario) bool { return s.name == name })]
+	}
+	basic := all[0]
+	outages, patterns := named(outagesName), named(patternsName)
 	return swarm{basic, append(all, basic, outages, outages, outages, patterns, patterns)}
 }
 

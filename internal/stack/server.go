@@ -19,8 +19,10 @@ const port = 8085
 type settings struct {
 	off      bool // the server has no power
 	previous bool // it runs the release that the scenario upgrades from
+	foreign  bool // it runs a node of another cluster
 	security security
 	restarts int // the operator increments it to restart the process
+	moves    int // likewise, at a new IP address
 }
 
 // security is a stage of securing a cluster.
@@ -85,6 +87,9 @@ func (r *run) bootServer(b netsim.Boot[message]) *server {
 // configure applies the wanted settings to the next process.
 func (s *server) configure() {
 	r := s.run
+	if s.wanted.moves != s.running.moves {
+		r.names.move(s.id, r.nodes, r.world.Now())
+	}
 	if s.running, *s.process = s.wanted, *r.node; s.running.previous {
 		*s.process = *r.previous
 	}
@@ -97,6 +102,9 @@ func (s *server) configure() {
 	}
 	if s.running.security == optional {
 		env = append(env, "TLS_OPTIONAL=true", "CLUSTER_SECRET=open "+clusterSecret)
+	}
+	if s.running.foreign {
+		env = foreignEnv()
 	}
 	if r.limitsMemory {
 		env = append(env, "MAX_MEMORY="+memoryLimit)
@@ -140,7 +148,12 @@ func (s *server) Start(now netsim.Clock, out *outbox) {
 
 // Receive implements netsim.Node.
 func (s *server) Receive(now netsim.Clock, from netsim.NodeID, m message, out *outbox) {
-	if s.supervise(now, out); !s.running.off {
+	s.supervise(now, out)
+	if s.run.names.drops(from, s.id, &m.Segment, s.run.world.Now()) {
+		s.run.tally.Count(CountStaleNames, 1)
+		return
+	}
+	if !s.running.off {
 		s.Node.Receive(now, from, m, out)
 		s.supervise(now, out)
 	}

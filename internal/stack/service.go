@@ -30,6 +30,10 @@ const (
 	ruleAccepted = "stack.valid_call_accepted"
 	// A node that has been secured rejects a client without the secret, and in the end one without TLS.
 	ruleSecured = "stack.secured"
+	// Another cluster at a member's address receives no write.
+	ruleOwnCluster = "stack.own_cluster"
+	// In a rollout, a restarted node that can reach the members is not ready before it hears one.
+	ruleReady = "stack.ready_hears_members"
 	// The invariant of each remote.Pattern holds.
 	rulePattern = "stack.pattern_holds"
 	// Each procedure ends, and so does each call.
@@ -58,7 +62,12 @@ func (r *run) checkService() *lab.Failure {
 			return r.failure(ruleServes, c, fmt.Sprintf("%s did not succeed, although %s", c.name, healthy))
 		}
 	}
+	earlyReadiness := r.describeEarlyReadiness()
 	switch {
+	case earlyReadiness != "":
+		return &lab.Failure{Kind: lab.KindHistory, Name: ruleReady, Explanation: earlyReadiness}
+	case r.operator.strayed != "":
+		return &lab.Failure{Kind: lab.KindHistory, Name: ruleOwnCluster, Explanation: r.operator.strayed}
 	case r.operator.admitted != "":
 		return &lab.Failure{Kind: lab.KindHistory, Name: ruleSecured, Explanation: r.operator.admitted}
 	case !r.operator.isDone():

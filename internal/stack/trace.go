@@ -175,6 +175,9 @@ const (
 	CountLowMemory  = "warnings of full memory"
 	CountAimed      = "faults that began in a phase of the protocol"
 
+	CountStaleNames = "segments that were lost because of a cached address"
+	CountForeign    = "calls that another cluster rejected"
+
 	CountPatterns     = "patterns"
 	CountIdlePatterns = "patterns in which no call succeeded"
 )
@@ -183,7 +186,8 @@ const (
 func Counts() []string {
 	return []string{
 		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures,
-		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountAimed, CountPatterns, CountIdlePatterns,
+		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountAimed, CountStaleNames, CountForeign,
+		CountPatterns, CountIdlePatterns,
 	}
 }
 
@@ -219,6 +223,9 @@ func (r *run) count(result *lab.Result) {
 		count(CountRequired, required)
 		count(CountUnderFaults, required && !r.wasUndisturbed(c.invoked, c.returned))
 		count(CountWaits, c.reply.Waited && c.reply.Code == "")
+		count(CountForeign, slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool {
+			return strings.Contains(a.Error, "belongs to another cluster")
+		}))
 		count(CountFellBack, c.reply.FellBack)
 		count(CountBackups, c.Method == remote.Backup && c.succeeded())
 		if attempts := c.reply.Attempts; c.Changes != nil && len(attempts) > 1 {

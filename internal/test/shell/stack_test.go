@@ -3,6 +3,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -54,7 +55,10 @@ func TestStack(t *testing.T) {
 			t.Errorf("seed %d does not repeat from its capsule: %s", r.Seed, mismatch)
 		}
 	}})
-	for _, name := range []string{stack.CountRequired, stack.CountUnderFaults, stack.CountRetried, stack.CountSteps, stack.CountProcedures, stack.CountPatterns} {
+	for _, name := range []string{
+		stack.CountRequired, stack.CountUnderFaults, stack.CountRetried, stack.CountSteps, stack.CountProcedures, stack.CountPatterns,
+		stack.CountForeign, stack.CountStaleNames,
+	} {
 		if swept.Tally.At(name, 0) == 0 {
 			t.Errorf("the seeds have no %s", name)
 		}
@@ -140,6 +144,12 @@ at 3s A-0 n1 write n0 put 10000000000000 within 10s id=auto
 // TestStackFindsPlanted plants bugs in the node and the client. Fresh seeds must find each within two minutes on two processors,
 // once the programs are built. Without STACK_PLANTED, it checks only that the edits still apply.
 func TestStackFindsPlanted(t *testing.T) {
+	scenarios := map[string]string{ // of the bugs that only one scenario can find
+		"client-ignores-cluster": "stack-reuse",
+		"silence-proves-restore": "stack-reuse",
+		"ready-through-relay":    "stack-rollout",
+		"ready-without-hearing":  "stack-rollout",
+	}
 	for name, rule := range map[string]string{
 		"writes-at-isolated-node":     "stack.default_uses_quorum",
 		"reads-at-isolated-node":      "stack.default_uses_quorum",
@@ -151,13 +161,17 @@ func TestStackFindsPlanted(t *testing.T) {
 		"unknown-outcome-overwritten":  "oracle.",
 
 		// These can violate any rule.
+		"client-ignores-cluster":              "",
 		"commit-group-keeps-forget":           "",
 		"held-response-shares-token":          "",
 		"lease-counts-from-response":          "",
 		"merged-batch-claims-next-write":      "",
 		"pending-records-count-as-durable":    "",
 		"plain-update-retried-without-key":    "",
+		"ready-through-relay":                 "",
+		"ready-without-hearing":               "",
 		"response-replaces-concurrent-tokens": "",
+		"silence-proves-restore":              "",
 		"transact-skips-missing-keys":         "",
 		"write-never-falls-back":              "",
 	} {
@@ -182,10 +196,14 @@ func TestStackFindsPlanted(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			system, err := stack.Find(programs, cmp.Or(scenarios[name], stack.SwarmName))
+			if err != nil {
+				t.Fatal(err)
+			}
 			workers, first, begin := min(2, runtime.GOMAXPROCS(0)), rand.Uint64N(1<<40), time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute/time.Duration(workers))
 			defer cancel()
-			swept := lab.Sweep(ctx, stack.Swarm(programs), lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers, FirstFailure: true})
+			swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers, FirstFailure: true})
 			if len(swept.Failures) == 0 {
 				t.Fatalf("%d seeds from %d on have not found the bug", swept.Seeds, first)
 			}
