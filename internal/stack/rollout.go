@@ -4,6 +4,7 @@ package stack
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 
@@ -32,12 +33,16 @@ func newNameCaches(seed netsim.Seed) *nameCaches {
 	return c
 }
 
-// move records that a server has started at a new address, with an empty cache. In half of the moves, the server that
-// restarts next learns the address at once, and can relay messages until it stops.
+// flush empties the cache of a server that starts a new process.
+func (c *nameCaches) flush(server netsim.NodeID) {
+	maps.DeleteFunc(c.staleUntil, func(name cachedName, _ netsim.Time) bool { return name.at == server })
+}
+
+// move records that a server has started at a new address. In half of the moves, the server that restarts next
+// learns the address at once, and can relay messages until it stops.
 func (c *nameCaches) move(server netsim.NodeID, servers int, now netsim.Time) {
 	for other := range netsim.NodeID(servers) {
 		c.staleUntil[cachedName{at: other, of: server}] = now + c.lifetime
-		delete(c.staleUntil, cachedName{at: server, of: other})
 	}
 	if c.draw.Below(2) == 0 {
 		delete(c.staleUntil, cachedName{at: (server + 1) % netsim.NodeID(servers), of: server})
