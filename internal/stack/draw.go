@@ -57,11 +57,20 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	if !faults.IsAimed(seed) && draw.Below(2) == 0 {
 		aimAtDiskWrites(&draw, schedule)
 	}
-	return lab.Case{
+	c := lab.Case{
 		Seed: number, Phases: lab.Phases{ChaosEnd: heals, Settled: heals + settleTime, End: heals + overtime},
 		Faults:     slices.Concat(schedule, s.drawExtraFaults(seed, &draw, faultsEnd), s.drawLeaderChanges(seed, cluster)),
 		Operations: s.adaptOperations(&draw, workload.Generate(seed, shape), shape.Probe),
 	}
+	if s.procedure == reuse {
+		s.adaptToReuse(&c)
+	}
+	// A node does not wait for a member that a second fault hides from it. If their link then cannot be reversed, the next
+	// restart leaves no two nodes connected.
+	if s.procedure == rollout && newNameCaches(seed).blocksOffers {
+		c.Faults = nil
+	}
+	return c
 }
 
 // faultsEnd returns the end of the random faults.
