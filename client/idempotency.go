@@ -61,7 +61,7 @@ func (c *writeCall) generatesKey() bool {
 
 // recordUnknownOutcome records an attempt with an unknown outcome and reports whether the write may be retried.
 func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
-	wait := time.Second     // a write that the node has forwarded is applied within a second, or never
+	wait := time.Second     // a plain write that the node has forwarded is applied within a second, or never
 	if o.isUnresponsive() { // the request may still be in transit
 		wait += max(0, maxWriteDelay+o.upload-time.Since(o.sent))
 	}
@@ -163,12 +163,19 @@ func (c *writeCall) giveUpReason(ctx context.Context) string {
 	switch {
 	case c.maybeApplied && c.cluster != "" && c.cluster != c.store.identity.current():
 		return "stopped retrying because the cluster was replaced"
-	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
+	case !c.retryDeadline.IsZero() && hasPassed(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
 		return "stopped retrying because the idempotency key may have expired"
 	case c.missedQuorum && c.tried == len(c.nodes) && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
 		return "stopped retrying because no quorum is available to determine the outcome"
 	}
 	return ""
+}
+
+// hasPassed reports whether the monotonic clock or the wall clock has reached t. Only the latter counts the time for which
+// the machine was suspended.
+func hasPassed(t time.Time) bool {
+	now := time.Now()
+	return !now.Before(t) || !now.Round(0).Before(t)
 }
 
 // isFinalWriteFailure reports whether the failed attempt o determines the result of the whole write. If an earlier
@@ -181,7 +188,7 @@ func (c *writeCall) isFinalWriteFailure(o *attemptOutcome) bool {
 }
 
 // unknownOutcomeError returns the error of a write that may have been applied. It first waits until no earlier attempt
-// can still take effect.
+// can still begin. A command that is already in a log may commit later.
 func (c *writeCall) unknownOutcomeError(ctx context.Context, reason string) error {
 	c.waitForEarlierAttempts(ctx)
 	err := *c.lastErr

@@ -120,9 +120,9 @@ func withLeaseSession(ctx context.Context) context.Context {
 }
 
 // Context returns a context that is canceled when the lease ends. That happens no later than the lease expires in the
-// cluster, unless a node's clock jumps ahead. context.Cause returns the reason, such as [ErrLeaseLost] or
-// [ErrLeaseReleased]. The context carries the values of the one that the lease was acquired with, including its
-// session.
+// cluster, unless a node's clock is wrong or this machine is suspended. context.Cause returns the reason, such as
+// [ErrLeaseLost] or [ErrLeaseReleased]. The context carries the values of the one that the lease was acquired with,
+// including its session.
 func (l *Lease) Context() context.Context { return l.ctx }
 
 func (l *Lease) hasEnded() bool { return l.ctx.Err() != nil }

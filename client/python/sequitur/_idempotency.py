@@ -25,7 +25,8 @@ class RetryState:
         self.plan = WritePlan(nodes, request)
         self.last = Attempt({})
         self.maybe_applied = False  # an earlier attempt may have been applied
-        self.deadline = math.inf  # retries stop at this time
+        self._deadline = math.inf  # by the monotonic clock
+        self._wall_deadline = math.inf  # the same by the wall clock, which also runs while the machine is suspended
         self.settled_at = -math.inf  # after this time, no earlier attempt can still be applied
         self.upload = 0.0  # the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
         self._nodes, self._request, self._size = nodes, request, len(request.body or b"")
@@ -33,9 +34,15 @@ class RetryState:
         self._id = request.id if isinstance(request.id, str) else str(self._stream_key or "")
         self._cluster = ""  # of the last attempt; it is fixed once maybe_applied is set
         self._sent = 0.0  # when the last attempt was sent
+        self._wall_sent = 0.0
         self._in_flight = False  # the last attempt has no result yet
         self._fallback_applied = False  # a fallback attempt was or may have been applied
         self._quorum_seen_at = math.inf  # when a quorum last seemed available, once maybe_applied is set
+
+    @property
+    def deadline(self) -> float:
+        """The monotonic time at which retries stop."""
+        return min(self._deadline, time.monotonic() + self._wall_deadline - time.time())
 
     @property
     def id_in_doubt(self) -> str:
@@ -70,6 +77,7 @@ class RetryState:
         """Return the path and the extra headers of the next attempt."""
         self.last = self.plan.choose(node, self._id, self.maybe_applied)
         self._sent, self._in_flight = time.monotonic(), True
+        self._wall_sent = time.time()
         self.upload = self._nodes.uploads.allowance(self._size, timeout - 1 - MAX_WRITE_DELAY - SETTLE_TIME)
         query = dict(self.last.query)
         if node.clock_offset is not None:
@@ -125,7 +133,8 @@ class RetryState:
             arrived = reply.fields and not self.last.single_replica
             self.settled_at = max(self.settled_at, max(now, 0 if arrived else self._latest_arrival) + SETTLE_TIME)
             if not self.plan.probing:  # the other half of the window allows for a retry that waits in the cluster
-                self.deadline = min(self.deadline, self._sent + self.last.window / 2)
+                self._deadline = min(self._deadline, self._sent + self.last.window / 2)
+                self._wall_deadline = min(self._wall_deadline, self._wall_sent + self.last.window / 2)
             self.maybe_applied, self._quorum_seen_at = True, min(self._quorum_seen_at, now)
         elif self.maybe_applied and reply.fields and reply.needs != "quorum":
             self._quorum_seen_at = now

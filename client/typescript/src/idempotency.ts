@@ -16,7 +16,6 @@ const MIXED_VERSION_PERIOD = 5000; // how long writes omit idempotency keys afte
 /** Tracks the attempts of one write: which are commands, which carry its idempotency key, and when retries stop. */
 export class RetryState {
   maybeApplied = false; // an earlier attempt may have been applied
-  deadline = Infinity; // retries stop at this time
   settledAt = -Infinity; // after this time, no earlier attempt can still be applied
   singleReplica = false; // the last attempt had an idempotency key, but needed no quorum
   fallingBack = false; // no reachable node has a quorum, so the next attempt is plain
@@ -32,6 +31,9 @@ export class RetryState {
   #mustProbe = false; // a node has reported an unknown outcome for a put or delete without an idempotency key
   #cluster = ""; // of the last attempt; it is fixed once maybeApplied is set
   #sent = 0; // when the last attempt was sent
+  #wallSent = 0;
+  #deadline = Infinity; // by the monotonic clock
+  #wallDeadline = Infinity; // the same by the wall clock, which also runs while the machine is suspended
   #quorumSeenAt = Infinity; // when a quorum last seemed available, once maybeApplied is set
 
   constructor(private readonly nodes: Nodes, private readonly request: Request) {
@@ -66,6 +68,11 @@ export class RetryState {
 
   discardStream(): void {
     this.#stream = undefined;
+  }
+
+  /** The monotonic time at which retries stop. */
+  get deadline(): number {
+    return Math.min(this.#deadline, now() + this.#wallDeadline - Date.now());
   }
 
   /** Ends the call. Unless its result is `definite`, the cluster must keep its record, so the stream is not reused. */
@@ -132,6 +139,7 @@ export class RetryState {
   attempt(node: Node, callDeadline: number): [string, Record<string, string>] {
     const { method, path, needsQuorum, quorum, replicas } = this.request;
     this.#sent = now();
+    this.#wallSent = Date.now();
     const simple = method !== "POST" && !quorum && (!this.#idRequired || this.fallingBack);
     const mixed = simple && !this.#idRequired && this.#sent < this.nodes.mixedUntil;
     const command = this.#prefersCommand && !this.fallingBack && !mixed;
@@ -189,7 +197,8 @@ export class RetryState {
       const window = this.singleReplica ? Math.min(this.#window, SINGLE_REPLICA_WINDOW) : this.#window;
       this.#mustProbe = this.#addedQuorum && fields !== undefined && this.#fallsBackAfterUnknown;
       const limit = this.#mustProbe ? now() + QUORUM_LOSS_TIMEOUT : this.#sent + window / 2;
-      this.deadline = Math.min(this.deadline, limit);
+      this.#deadline = Math.min(this.#deadline, limit);
+      this.#wallDeadline = Math.min(this.#wallDeadline, this.#wallSent + limit - this.#sent);
       this.#quorumSeenAt = Math.min(this.#quorumSeenAt, now());
       this.#plainUnknown ||= this.singleReplica || this.fellBack;
       this.maybeApplied = true;

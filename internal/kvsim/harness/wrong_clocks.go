@@ -16,7 +16,7 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	if s.Upgrades { // see exceedsOldFormats
 		return nil
 	}
-	draw := seed.Stream("wrong clock") // the first node is that of wrongClockFaults
+	draw := seed.Stream("wrong clock") // shared with wrongClockFaults, so that the wrong clocks stay a minority
 	first := int(draw.Below(uint64(s.Servers)))
 	minority := netsim.Nodes(netsim.NodeID(first))
 	hasFiveOwners := s.Shards == 1 && s.Servers >= 5 && s.NumInitialMembers() == s.Servers
@@ -49,7 +49,7 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 }
 
 // exceedsOldFormats reports whether f is a large clock error in a cluster that has not been upgraded to 0.7.0 yet. The
-// earlier formats cannot tell a timestamp from the time, so their guarantees assume that every clock is right.
+// earlier formats judge expiry by timestamps, so their guarantees assume that every clock is right.
 func (r *Run) exceedsOldFormats(f *netsim.Fault) bool {
 	isOld := func(s *Server) bool { return s == nil || s.Adopted == nil || s.Adopted.MinRelease < release.V070 }
 	return r.Cluster.Upgrades && f.Kind == netsim.Skew && max(f.Amount, -f.Amount) >= 60*second && slices.ContainsFunc(r.Servers, isOld)

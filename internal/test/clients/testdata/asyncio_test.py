@@ -8,13 +8,14 @@ import gc
 import os
 import queue
 import threading
+import time
 import unittest
 from collections.abc import Callable
 from http.client import HTTPResponse
 from typing import Any
 from unittest import mock
 
-from sequitur import AsyncStore, Change, Entry, Lease, NotMet, Store, _cancel, _http, _request
+from sequitur import AsyncStore, Change, Entry, Lease, NotMet, OutcomeUnknown, Store, _cancel, _http, _request
 
 
 class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
@@ -62,6 +63,20 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         async with AsyncStore(os.environ["NODE_WITHOUT_QUORUM"], on_fallback=report) as store:
             await store.put(self.key, 1)
         self.assertEqual(reported, [(self.key, asyncio.get_running_loop())])
+
+    async def test_no_retry_after_suspension(self) -> None:
+        """The idempotency key may have expired while the monotonic clock stood still."""
+        suspended, original, wall = threading.Event(), _request.read_reply, time.time
+
+        def read_reply(response: HTTPResponse, writes: bool) -> _request.Reply:
+            if writes and not suspended.is_set():
+                suspended.set()
+                raise ConnectionResetError
+            return original(response, writes)
+
+        clock = mock.patch("time.time", lambda: wall() + 3600 * suspended.is_set())
+        with mock.patch("sequitur._call.read_reply", read_reply), clock, self.assertRaises(OutcomeUnknown):
+            await self.store.add(self.key, 1)
 
     async def test_cancel_before_response_to_acquisition(self) -> None:
         applied, original = threading.Event(), _request.read_reply

@@ -65,6 +65,23 @@ test("an aborted tryAcquire leaves the lease of another client with the same hol
   }
 });
 
+test("a write is not retried after a suspension that has outlasted its idempotency key", async () => {
+  const wall = Date.now;
+  let posts = 0;
+  const send = async (url, init) => {
+    const response = await fetch(url, init);
+    if (init.method !== "POST" || ++posts > 1) return response;
+    Date.now = () => wall() + 3_600_000;
+    throw new TypeError("the response is lost");
+  };
+  try {
+    await assert.rejects(new Store(node, { fetch: send }).add("suspended", 1), { code: "unknown" });
+  } finally {
+    Date.now = wall;
+  }
+  assert.equal(posts, 1);
+});
+
 test("the stream of an aborted call is not reused", async () => {
   const { client, signal, ids } = abortedClient();
   await assert.rejects(client.add("streams", 1, { signal }), { code: "unknown" });
