@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -23,6 +24,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -75,10 +77,8 @@ func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Pl
 		progress()
 		return ctx.Err()
 	}
-	for _, directory := range directories {
-		if err := p.addDirectory(directory, tick); err != nil {
-			return nil, err
-		}
+	if err := p.addDirectories(directories, tick); err != nil {
+		return nil, err
 	}
 	if p.addImports(); p.newest == nil && len(p.imports) == 0 {
 		return nil, p.noDataError()
@@ -100,19 +100,53 @@ func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Pl
 	return p, p.err
 }
 
+// addDirectories adds the databases of one cluster.
+func (p *Plan) addDirectories(directories []Directory, tick func() error) error {
+	loaded := make([][]*replica, len(directories))
+	hasKeys := map[token.ClusterID]bool{}
+	for i, directory := range directories {
+		for _, db := range directory {
+			r, err := loadReplica(db, tick)
+			if err != nil {
+				return fmt.Errorf("%s: %w", db.Path, err)
+			}
+			loaded[i] = append(loaded[i], r)
+			if r.Configuration != nil && !r.isUnused() {
+				hasKeys[r.Configuration.Cluster] = true
+			}
+		}
+	}
+	for _, replicas := range loaded {
+		if err := p.addDirectory(p.skipUnusedClusters(replicas, hasKeys)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// skipUnusedClusters omits the clusters that have never held a key, if the directory has an earlier one that has. A node
+// that sets its data aside may then bootstrap such a cluster.
+func (p *Plan) skipUnusedClusters(replicas []*replica, hasKeys map[token.ClusterID]bool) (kept []*replica) {
+	used := slices.IndexFunc(replicas, func(r *replica) bool { return r.Configuration != nil && hasKeys[r.Configuration.Cluster] })
+	for i, r := range replicas {
+		if i < used && r.Configuration != nil {
+			p.Report.warn("the current data of %s is left out, because its cluster %016x has no keys", r.Path, uint64(r.Configuration.Cluster))
+			continue
+		}
+		kept = append(kept, r)
+	}
+	return kept
+}
+
 // addDirectory adds the databases that belong to the directory's latest cluster. A node that has replaced corrupt data
 // may have joined or bootstrapped another one.
-func (p *Plan) addDirectory(directory Directory, tick func() error) error {
+func (p *Plan) addDirectory(replicas []*replica) error {
 	var first *replica
-	for _, db := range directory {
-		r, err := loadReplica(db, tick)
-		if err != nil {
-			return fmt.Errorf("%s: %w", db.Path, err)
-		}
+	for _, r := range replicas {
 		switch c := r.Configuration; {
 		case c == nil:
 		case first != nil && c.Cluster != first.Configuration.Cluster:
-			p.Report.warn("%s is left out, because it belongs to the earlier cluster %016x", r.Path, uint64(c.Cluster))
+			p.Report.warn("%s is left out, because it belongs to the earlier cluster %016x; to recover that cluster, pass this path instead", r.Path, uint64(c.Cluster))
 			continue
 		case p.newest != nil && c.Cluster != p.newest.Cluster:
 			return fmt.Errorf("%w: %s to %016x, and %s to %016x", ErrMixedClusters, p.firstMember().Path, uint64(p.newest.Cluster), r.Path, uint64(c.Cluster))

@@ -271,3 +271,25 @@ func TestUnusableDirectories(t *testing.T) {
 		}
 	}
 }
+
+// A node has set its data aside, and has then bootstrapped another cluster.
+func TestCopyOfEarlierCluster(t *testing.T) {
+	aside := newDisk(newCluster(2, 1), 1).with(write("a", "1", dot(1, 1), 1), write("b", "1", dot(1, 2), 1))
+	for _, test := range []struct {
+		name    string
+		current *testDisk
+		keys    uint64
+	}{
+		{"unused", newDisk(newCluster(1, 1), 1), 2},
+		{"in use", newDisk(newCluster(1, 1), 1).with(write("c", "1", dot(1, 1), 2)), 1},
+		{"all keys deleted", newDisk(newCluster(1, 1), 1).collected(3, dot(1, 2)), 0},
+	} {
+		p, err := NewPlan(t.Context(), []Directory{{test.current.database(), aside.database()}}, func() {})
+		if err != nil {
+			t.Fatalf("%s: %v", test.name, err)
+		}
+		if p.Report.Keys != test.keys {
+			t.Errorf("%s: recovered %d keys, want %d", test.name, p.Report.Keys, test.keys)
+		}
+	}
+}

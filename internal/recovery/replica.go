@@ -80,6 +80,11 @@ func (r *replica) add(record core.Record) error {
 	return nil
 }
 
+// isUnused reports whether r is intact, and shows no trace of any key.
+func (r *replica) isUnused() bool {
+	return r.Damage == nil && r.readable == 0 && r.Watermark == 0 && len(r.imports) == 0 && len(r.Entries) == 0
+}
+
 // versions returns the versions of the held slots, in the order of their keys.
 func (r *replica) versions() iter.Seq2[*store.Version, error] {
 	return func(yield func(*store.Version, error) bool) {
