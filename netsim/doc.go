@@ -85,6 +85,7 @@
 //	interrupt.go               delaying a program's goroutine between two statements
 //	event.go, event_queue.go   event dispatch, including paused nodes; the event queue
 //	process.go, shutdown.go    boot, crash, kill and restart; graceful shutdown and disk replacement
+//	unmount.go                 running on a temporary disk
 //	network.go, clock.go       message delay, loss, duplication, partitions and bandwidth; clock faults
 //	monotonic.go               monotonic clocks with their own origin and rate
 //	disk.go                    the log: syncs, slow and failing disks, torn writes, messages held for a sync

@@ -117,7 +117,11 @@ const (
 	// Lag delays single messages, with a probability and by up to the given time, while the others pass:
 	// "lag 1/4 600ms all". The delays have a long tail: most are far shorter. Swarm includes it only if it is listed in Swarm.Kinds.
 	Lag
-	lastKind = Lag
+	// Unmount crashes processes and restarts them at once on empty disks, as if their volumes were not mounted:
+	// "unmount n1". When the fault ends, they crash again, and restart on their own disks. Swarm includes it only if it is
+	// listed in Swarm.Kinds.
+	Unmount
+	lastKind = Unmount
 )
 
 // Fault describes one injected fault. Only the fields that its kind uses are set. ParseSchedule lists all forms.

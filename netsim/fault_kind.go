@@ -94,6 +94,8 @@ func (k FaultKind) info() faultKindInfo {
 		return faultKindInfo{word: "stop", target: onNodes, class: ofProcesses, optIn: true, prose: "{nodes} {is} shut down gracefully (disk intact)"}
 	case Replace:
 		return faultKindInfo{word: "replace", target: onNodes, class: ofProcesses, optIn: true, prose: "{nodes} {is} shut down gracefully (disk lost)"}
+	case Unmount:
+		return faultKindInfo{word: "unmount", target: onNodes, class: ofProcesses, optIn: true, prose: "{nodes} ran on an empty disk (own disk intact)"}
 	case Echo:
 		return faultKindInfo{word: "echo", target: onLinks, chance: true, scale: Ratio{10, 1}, optIn: true, prose: "{chance} of the messages {links} arrive again, up to {amount} later,"}
 	case Lag:

@@ -159,6 +159,9 @@ func (w *World[M]) beginFault(index int32) {
 			if w.requestStop(p, f.Kind) {
 				f.touched++
 			}
+		case Unmount:
+			w.unmountDisk(p)
+			f.touched++
 		case Kill:
 			if w.killPermanently(p) {
 				f.touched++
@@ -183,6 +186,9 @@ func (w *World[M]) endFault(index int32) {
 	for p := range w.processesHitBy(f) {
 		if (f.Kind == Stop || f.Kind == Replace) && p.up {
 			w.endProcess(p, Crash) // the shutdown timed out
+		}
+		if f.Kind == Unmount {
+			w.remountDisk(p)
 		}
 	}
 	f.ended = w.now

@@ -23,7 +23,8 @@ type testMessage struct {
 // model is the expected state of a world under any faults.
 type model struct {
 	world  *World[testMessage]
-	logs   [][]uint64 // the expected log of each node
+	logs   [][]uint64          // the expected log of each node
+	away   map[NodeID][]uint64 // the same for the disks that are unmounted
 	todo   [][]func(n *driven, now Clock, out *Outbox[testMessage])
 	wakeAt []Time // the timer, zero for none
 	mono   []Time
@@ -119,10 +120,10 @@ func (n *driven) AppendState(buf []byte) []byte {
 	return binary.LittleEndian.AppendUint64(buf, uint64(len(n.m.logs[n.id])))
 }
 
-// wiped reports whether a fault has erased the disk of a node so far.
+// wiped reports whether a fault has erased or exchanged the disk of a node so far.
 func (m *model) wiped(id NodeID) bool {
 	for _, report := range m.world.Faults() {
-		if f := report.Effect; (f.Kind == Wipe || f.Kind == Replace) && f.Nodes.Has(id) {
+		if f := report.Effect; (f.Kind == Wipe || f.Kind == Replace || f.Kind == Unmount) && f.Nodes.Has(id) {
 			return true
 		}
 	}
@@ -132,6 +133,13 @@ func (m *model) wiped(id NodeID) bool {
 // boot checks that exactly the durable prefix is there.
 func (m *model) boot(boot Boot[testMessage]) Node[testMessage] {
 	log := m.logs[boot.ID]
+	switch own, isAway := m.away[boot.ID]; {
+	case boot.Unmounted && !isAway:
+		m.away[boot.ID] = log
+	case !boot.Unmounted && isAway:
+		log = own
+		delete(m.away, boot.ID)
+	}
 	if boot.Count > 0 {
 		durable := m.world.Durable(boot.ID)
 		m.expect(boot.Wiped == (boot.Crashed == nil), "n%d hears of its disk: lost %t", boot.ID+1, boot.Wiped)
@@ -184,6 +192,7 @@ func (m *model) probe(id NodeID) {
 
 func newModel(seed Seed, n int, schedule Schedule, startAt []Time) *model {
 	m := &model{
+		away:   map[NodeID][]uint64{},
 		logs:   make([][]uint64, n),
 		todo:   make([][]func(*driven, Clock, *Outbox[testMessage]), n),
 		wakeAt: make([]Time, n),

@@ -73,6 +73,8 @@ type Boot[M any] struct {
 	Torn []byte
 	// Wiped is true if the disk was erased since the previous process ran.
 	Wiped bool
+	// Unmounted is true if the disk is the temporary one of an Unmount fault. Wiped is true at the first boot on it.
+	Unmounted bool
 	// Ended is true if the previous process shut down gracefully, with all its records durable. The records are still
 	// missing if the disk was erased afterward.
 	Ended bool

@@ -230,7 +230,7 @@ func (w *World[M]) faultKeepingNodeDown(id NodeID) int {
 		f := &w.faults[i]
 		down := f.hasCrashed(id)
 		switch f.Kind {
-		case Crash, Wipe, Tear, Kill, Stop, Replace:
+		case Crash, Wipe, Tear, Kill, Stop, Replace, Unmount:
 			down = f.Nodes.Has(w.hostOf(id))
 		default:
 		}

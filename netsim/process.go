@@ -28,6 +28,9 @@ type process[M any] struct {
 	// and handles no more events.
 	stopRequested, exiting bool
 
+	// unmounted holds the node's own disk during an Unmount fault.
+	unmounted *unmountedDisk[M]
+
 	disk disk
 	held outbox.Queue[Position, messageAwaitingSync[M]]
 
@@ -58,6 +61,7 @@ func (p *process[M]) isUpSinceBoot(boot uint64) bool { return p.up && p.boot == 
 // bootNode creates the state machine of process p by calling Config.Boot.
 func (w *World[M]) bootNode(p *process[M]) {
 	boot := Boot[M]{ID: p.id, Names: w.config.Names, Count: int(p.boot), Wiped: p.wiped, Ended: p.ended, Random: w.keys.boot.At(uint64(p.id), p.boot)}
+	boot.Unmounted = p.unmounted != nil
 	if (p.boot > 0 || p.disk.appendedPosition() > 0) && !p.wiped {
 		boot.Records = p.disk.records()
 		boot.Position = p.disk.appendedPosition()

@@ -62,6 +62,7 @@ func (s Schedule) Validate(n int) error {
 //	at 1s for 2s fill-memory n1
 //	at 1s for 2s stop n1                         # graceful; killed after 2s
 //	at 1s for 2s replace n1                      # the same, and the disk is lost
+//	at 1s for 2s unmount n1                      # runs on an empty disk, and then on its own again
 //	at 4s kill n3                                # permanent
 //	at 1s for 2s fail-sync 1/2 n1                # nodes with files: programs
 //	at 1s for 2s fail-files 1/10 n1

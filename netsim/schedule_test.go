@@ -43,6 +43,7 @@ at 1s for 2s short-memory n1
 at 1s for 2s fill-memory n1
 at 1s for 2s stop n1,n2
 at 1s for 2s replace n1
+at 1s for 2s unmount n1
 when 2nd node.ready at n1 then replace n2 for 1s
 at 4s kill n3
 at 1s for 2s fail-sync 1/2 n1

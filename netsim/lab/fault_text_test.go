@@ -34,6 +34,7 @@ func TestFaultDescriptions(t *testing.T) {
 		"at 1s for 2s short-memory n1":          "n1 is low on memory for 2 s",
 		"at 1s for 2s fill-memory n1,n2":        "n1 and n2 are out of memory for 2 s",
 		"at 1s for 2s stop n1":                  "n1 is shut down gracefully (disk intact) for 2 s",
+		"at 1s for 2s unmount n1":               "n1 ran on an empty disk (own disk intact) for 2 s",
 		"at 1s for 2s replace n1,n2":            "n1 and n2 are shut down gracefully (disk lost) for 2 s",
 		"at 1s kill n1,n2":                      "n1 and n2 crashed and never came back",
 	} {

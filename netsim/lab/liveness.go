@@ -187,7 +187,8 @@ func begunFaults[M any](w *netsim.World[M]) []netsim.FaultReport {
 // lostNodes returns the nodes that a fault may have damaged permanently by the given time.
 func lostNodes(faults []netsim.FaultReport, by netsim.Time) (lost netsim.NodeSet) {
 	lasting := []netsim.FaultKind{
-		netsim.Kill, netsim.Wipe, netsim.Replace, netsim.FalseSync, netsim.FailSync, netsim.FailFiles, netsim.FlipBit, netsim.LoseWrite, netsim.MisplaceWrite,
+		netsim.Kill, netsim.Wipe, netsim.Replace, netsim.Unmount, netsim.FalseSync,
+		netsim.FailSync, netsim.FailFiles, netsim.FlipBit, netsim.LoseWrite, netsim.MisplaceWrite,
 	}
 	for i := range faults {
 		if f := &faults[i]; f.Began <= by && slices.Contains(lasting, f.Effect.Kind) {
