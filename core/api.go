@@ -61,6 +61,11 @@ type Config struct {
 	// AcceptedRestores lists the ids of backups that the cluster may serve even if parts of them are missing. Setting it on
 	// one node affects the whole cluster.
 	AcceptedRestores []uint64
+	// ExpectedCluster, if not zero, is the id of the only cluster that the node may belong to. It then never bootstraps one.
+	ExpectedCluster uint64
+	// AcceptedLosses lists the incarnations that this node may replace even if acknowledged writes are lost with them.
+	// ProblemVolumeMissing and ProblemVolumeOutdated name them.
+	AcceptedLosses []uint64
 
 	// MaxRelease is the highest minimum release that the node supports for its cluster; release.Formats. The replay of
 	// a recording lowers it to act like the release that was recorded.

@@ -3,9 +3,11 @@ package core
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -21,6 +23,8 @@ type clusterSeeker struct {
 	imports   *backupImporter
 
 	bootstrapper           *forming.Bootstrapper
+	gate                   replacementGate
+	startedAt              time.Duration          // when the search began
 	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
 	helloRounds            int                    // calls of sendHellos
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
@@ -33,6 +37,7 @@ type clusterSeeker struct {
 
 // startSeekingCluster starts looking for a cluster to join or to bootstrap.
 func (cs *clusterSeeker) startSeekingCluster(earlierVote view.BootstrapProposal) {
+	cs.startedAt = cs.mono
 	self := cs.identity
 	self.Location, self.Restoring = cs.config.Location, cs.imports.inProgress && cs.imports.snapshot
 	cs.stage, cs.bootstrapper = stageSeeking, forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
@@ -80,10 +85,55 @@ func (cs *clusterSeeker) notServingStatus() (Status, string) {
 	case cs.stage == stageStarting:
 		return wire.StatusForming, "Cluster is forming: this node is starting"
 	}
+	if p, ok := cs.missingVolume(); ok {
+		return wire.StatusForming, p.Text
+	}
 	if reason := cs.bootstrapper.NotServingReason(); reason != "" {
 		return wire.StatusForming, reason
 	}
+	if cs.config.ExpectedCluster != 0 {
+		return wire.StatusForming, fmt.Sprintf("%s is looking for cluster %016x", cs.identity.Address, cs.config.ExpectedCluster)
+	}
 	return wire.StatusForming, cs.bootstrapper.MissingVotesMessage()
+}
+
+// allowsCluster reports whether this node may belong to a cluster.
+func (c *Config) allowsCluster(id token.ClusterID) bool {
+	return c.ExpectedCluster == 0 || c.ExpectedCluster == uint64(id)
+}
+
+// missingVolume returns the problem of a node that has no data and cannot join, once its peers have had time to respond.
+func (cs *clusterSeeker) missingVolume() (p Problem, ok bool) {
+	switch {
+	case cs.stage != stageSeeking:
+	case cs.gate.isClosed():
+		return cs.gate.obstacle, cs.mono-cs.gate.since >= cs.config.SuspectAfter
+	case cs.config.ExpectedCluster != 0 && len(cs.discovery.joinTargets) == 0:
+		text := fmt.Sprintf("%s has no data, and no member of the expected cluster %016x responds. Start the nodes with their volumes, "+
+			"or add a running member to VIEW. To bootstrap a new cluster, remove EXPECT_CLUSTER", cs.identity.Address, cs.config.ExpectedCluster)
+		return Problem{Kind: ProblemVolumeMissing, Member: cs.identity.Address, Text: text}, cs.mono-cs.startedAt >= cs.config.SuspectAfter
+	}
+	return Problem{}, false
+}
+
+// requestToJoin sends Enter to the member that has sent c, to replace any incarnation at this node's address. If the
+// gate has held back requests, the members that responded earlier get one too.
+func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, member view.IncarnationID) {
+	enter := &wire.Enter{Address: cs.identity.Address}
+	if at := c.MemberAt(cs.identity.Address); at >= 0 {
+		enter.Instead = c.Members[at].Life
+	}
+	wasClosed := cs.gate.isClosed()
+	cs.gate.update(c, enter.Instead, &cs.config, cs.mono)
+	if cs.gate.isClosed() {
+		return
+	}
+	for i := range c.Members {
+		if m := &c.Members[i]; wasClosed && m.Life != member && cs.gate.hasResponded(m) {
+			cs.sendWithClusterHeader(c, m.Address, m.Life, cs.incarnationSavedAt, enter)
+		}
+	}
+	cs.sendWithClusterHeader(c, address, member, cs.incarnationSavedAt, enter)
 }
 
 // sendHellos sends Hello to the other initial members, and to the other nodes that may know its cluster.
@@ -130,7 +180,7 @@ func (cs *clusterSeeker) isInHelloRound(index int) bool {
 // castBootstrapVote chooses, persists and sends this node's bootstrap vote. It sends an unchanged vote only if repeat
 // is set. It returns the proposal on which all votes agree, if there is one.
 func (cs *clusterSeeker) castBootstrapVote(repeat bool) (formed view.BootstrapProposal, agreed bool) {
-	if cs.stage == stageDeleted {
+	if cs.stage == stageDeleted || cs.config.ExpectedCluster != 0 {
 		return formed, false
 	}
 	proposal, fresh, replaced, ok := cs.bootstrapper.VoteUpTo(cs.config.MaxRelease)

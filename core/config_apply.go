@@ -30,7 +30,8 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.collector.noteUnknownTombstones()
 	}
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
-	if next != m.seeker.restored {
+	isRestored := next == m.seeker.restored
+	if !isRestored {
 		if next.MinRelease >= release.V060 {
 			m.requireSchema(namesSchema)
 		} else if next.HasShardLogs() {
@@ -89,6 +90,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.dedup.forgetEnded(next)
 	if m.catchUp.catchingUp && (old == nil || old.Epoch != next.Epoch) {
 		m.catchUp.beginCatchUp(m.catchUp.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
+	}
+	if old == nil && !isRestored {
+		m.beginProbation()
 	}
 	m.imports.updateRestoreWait()
 	m.router.rerouteWaitingCalls()
@@ -240,7 +244,7 @@ func (m *Machine) processConfigLogOutput() {
 			}
 		}
 		m.applyConfigLogEntries(out.Committed)
-		if m.raft.Log == nil || m.mustStartOver() {
+		if m.raft.Log == nil || m.isWorkOver() {
 			return // the incarnation has ended
 		}
 		m.raft.scheduleCompaction(out.Compact || len(out.Committed) > 0 && m.rareBranch("config_log.compact"))
@@ -254,7 +258,7 @@ func (m *Machine) processConfigLogOutput() {
 // configuration after the last entry, and only if no peer has sent a newer one, so that it never serves or writes under
 // an outdated configuration.
 func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
-	if m.raft.committed == nil || m.mustStartOver() {
+	if m.raft.committed == nil || m.isWorkOver() {
 		return
 	}
 	for i := range entries {

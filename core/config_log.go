@@ -53,6 +53,7 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 		Limits:            l.config.Limits.configLogLimits(),
 		Affinity:          l.affinity,
 		Repeats:           repeatsReport,
+		AdmitsForwarded:   l.admitsForwarded,
 	}
 	for _, f := range initial {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))

@@ -123,9 +123,9 @@ func (l *configLog) reportRestore() {
 }
 
 // receiveJoinRequest proposes to admit the incarnation joiner to the cluster. The request proves that the previous
-// incarnation at the same address has lost its data, however old the message is, so the Raft log need not wait for that
+// incarnation at the same address has been given up, however old the message is, so the Raft log need not wait for that
 // incarnation's vote.
-func (l *configLog) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
+func (l *configLog) receiveJoinRequest(joiner view.IncarnationID, epoch uint64, e *wire.Enter) {
 	if l.configuration.MemberOf(joiner) < 0 {
 		if at := l.configuration.MemberAt(e.Address); at >= 0 && l.incarnationOf(at) == e.Instead {
 			l.MarkDead(consensus.ID(e.Instead))
@@ -133,7 +133,9 @@ func (l *configLog) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter)
 		if slices.Contains(l.Status().Voters, consensus.ID(e.Instead)) {
 			l.probe(ProbeAmnesiacVoter)
 		}
-		l.proposeEntry(view.Enter{Address: e.Address, Life: joiner, Instead: e.Instead})
+		if l.mayReplace(e.Instead, epoch) {
+			l.proposeEntry(view.Enter{Address: e.Address, Life: joiner, Instead: e.Instead})
+		}
 	}
 }
 

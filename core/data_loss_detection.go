@@ -30,10 +30,30 @@ func (ld *lossDetector) detectDataLoss(peerApplied causal.Coverage) bool {
 // detectLostOwnWrite reports whether known, the id of a write that another node has seen, names a write that this node
 // made but no longer has. If so, its disk has lost data, and the node stops serving.
 func (ld *lossDetector) detectLostOwnWrite(known causal.Dot) bool {
-	if known.Replica != ld.replica || known.Seq <= ld.lastWriteSeq {
+	if !ld.isLostOwnWrite(known) {
 		return false
 	}
 	ld.abandonIdentityAfterDataLoss(known)
+	return true
+}
+
+func (rs *replicaState) isLostOwnWrite(known causal.Dot) bool {
+	return known.Replica == rs.replica && known.Seq > rs.lastWriteSeq
+}
+
+// detectLostDependency is like detectLostOwnWrite for a write in a token. Tokens cannot be forged, so it proves the loss.
+// It does not show that any other node has the data, so the node keeps it.
+func (ld *lossDetector) detectLostDependency(known causal.Dot) bool {
+	if !ld.isLostOwnWrite(known) || ld.stage.hasEnded() || ld.config.acceptsLossOf(ld.identity.Life) {
+		return ld.detectLostOwnWrite(known)
+	}
+	text := fmt.Sprintf("The disk of %s is outdated: a client has seen its write %v, which it no longer has. The node keeps its data, "+
+		"and serves nothing. Restart it with its latest volume, or stop all nodes and run kvnode recover", ld.identity.Address, known)
+	if len(ld.sources) > 0 {
+		text += fmt.Sprintf(". It copies its shard once a sibling has more data, or if you restart it with ACCEPT_DATA_LOSS=%016x", uint64(ld.identity.Life))
+	}
+	ld.quarantineData(ProblemVolumeOutdated, text)
+	ld.rejectParkedCalls()
 	return true
 }
 
@@ -75,6 +95,10 @@ func (ld *lossDetector) abandonIdentity(cause string) {
 	ld.stage, ld.refusal = stageEnding, cause+"; it starts over and rejoins: try again"
 	ld.probe(ProbeRollback)
 	ld.alarmOfDataLoss(cause)
+	ld.rejectParkedCalls()
+}
+
+func (ld *lossDetector) rejectParkedCalls() {
 	for _, c := range ld.waiting.all() {
 		if c.state == callParked && c.isWaiting() {
 			ld.responder.respond(c, callResult{status: wire.StatusRefused, reason: ld.refusal})

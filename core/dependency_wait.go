@@ -32,7 +32,7 @@ func (rt *callRouter) serveWhenDependenciesMet(c *call) {
 // that write. If missing is zero, c waits for a newer configuration instead. Another replica may serve a read in the
 // meantime.
 func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
-	if rt.losses.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
+	if rt.losses.detectLostDependency(missing) {
 		if rt.responder.isNew(c) { // a parked call has been rejected already
 			rt.responder.respond(c, callResult{status: wire.StatusRefused, reason: rt.refusal})
 		}

@@ -263,11 +263,13 @@ func (d *peerDiscovery) forgetForeignPeer(address string) {
 func (d *peerDiscovery) forgetForeignPeers() { d.foreignPeers = nil }
 
 // wrongClusterMessage returns a message if this node's records appear to belong to a different cluster than its peers,
-// and "" otherwise. It returns "" if the node has heard from its own cluster since this boot, or is its only member.
+// and "" otherwise. It returns "" if the node has heard from its own cluster since this boot, is its only member, or
+// expects that cluster.
+//
 // Otherwise one foreign peer suffices if its cluster has a member at this node's address. Without that, most of VIEW
 // must be foreign, so that one stray address cannot stop a partitioned node.
 func (d *peerDiscovery) wrongClusterMessage() string {
-	if len(d.foreignPeers) == 0 || d.reached || len(d.configuration.Members) == 1 {
+	if len(d.foreignPeers) == 0 || d.reached || len(d.configuration.Members) == 1 || d.config.ExpectedCluster != 0 {
 		return ""
 	}
 	claimed, inView := false, 0

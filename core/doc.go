@@ -41,6 +41,9 @@
 //	heartbeat.go         the periodic maintenance; receiving a heartbeat
 //	config_apply.go      applying the configuration log, and adopting a new configuration
 //	join.go              joining, being deleted, starting a new incarnation
+//	missing_volume.go    when a node with an empty disk may replace a member
+//	second_cluster.go    giving up a cluster that was bootstrapped by mistake
+//	quarantine.go        keeping data that must not be served
 //	shutdown.go          graceful shutdown (CanExit)
 //	record_restore.go    rebuilding a machine from its records after a restart
 //	status_and_stats.go  accessors and statistics for the shell

@@ -32,6 +32,7 @@ func (m *Machine) sendHeartbeats() {
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
 	m.contests.forget()
+	m.probation.beginInterval()
 	m.lag.measure(m.isCopyingOwnShard())
 	m.restoreEstimate.observe(m.mono, m.imports.remainingCount())
 	m.replacer.measureAbsences()
@@ -81,6 +82,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 		return
 	}
 	p.applyHeartbeat(heartbeat)
+	m.updateProbation()
 	m.failures.receiveHealth(from, heartbeat.Serial, m.reportIn(from, heartbeat))
 	m.confirmer.requestScan()
 	m.confirmer.setPeerDiskFull(from, heartbeat.Full)

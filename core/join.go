@@ -33,11 +33,7 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 		m.discovery.addForeignPeer(welcome.Address, c)
 	case m.adoptIfListedIn(c):
 	case m.configuration == nil:
-		instead := view.IncarnationID(0)
-		if at := c.MemberAt(m.identity.Address); at >= 0 {
-			instead = c.Members[at].Life
-		}
-		m.sendWithClusterHeader(c, welcome.Address, message.From, m.seeker.incarnationSavedAt, &wire.Enter{Address: m.identity.Address, Instead: instead})
+		m.seeker.requestToJoin(c, welcome.Address, message.From)
 		m.discovery.addJoinTargets(c)
 	}
 }
@@ -177,7 +173,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 // contacted may be gone.
 func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
-	if !ok || message.To != m.identity.Life || m.seeker.isKnownConfiguration(handed.Encoded) {
+	if !ok || message.To != m.identity.Life || !m.config.allowsCluster(message.Cluster) || m.seeker.isKnownConfiguration(handed.Encoded) {
 		return
 	}
 	r := codec.NewReader(handed.Encoded)
@@ -203,8 +199,18 @@ func (m *Machine) receiveWelcomeFromHelloSender(message *wire.Message, welcome *
 func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
 	switch {
 	case message.To != m.identity.Life:
-	case !m.stage.isSeekingCluster():
+	case m.stage.isSeekingCluster():
+		m.receiveWelcomeAsSeeker(message, welcome)
+	default:
 		m.receiveWelcomeAsMember(message, welcome)
+	}
+}
+
+// receiveWelcomeAsSeeker handles the response to a Hello that this node sent while it belongs to no cluster.
+func (m *Machine) receiveWelcomeAsSeeker(message *wire.Message, welcome *wire.Welcome) {
+	m.seeker.gate.noteResponse(message.From, welcome)
+	switch {
+	case welcome.Formed && !m.config.allowsCluster(message.Cluster):
 	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.helloSenders, welcome.Address):
 		m.receiveWelcomeFromHelloSender(message, welcome)
 	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, welcome.Address):
@@ -239,6 +245,7 @@ func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.We
 		if m.configuration != nil {
 			m.configs.sendConfigurationIfOutdated(welcome.Address, message.From, message.Epoch)
 		}
+	case m.yieldIfClaimed(welcome):
 	case m.discovery.reached && m.configuration.MemberAt(welcome.Address) < 0:
 		m.discovery.forgetFormerMember(welcome.Address) // a former member that has joined another cluster
 	case !m.discovery.reached && m.isMemberUpAt(welcome.Address): // the members of this cluster have not had time to respond yet
@@ -249,7 +256,7 @@ func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.We
 
 // bootstrapIfAgreed makes this node an initial member of the cluster, if all of them have voted for proposal.
 func (m *Machine) bootstrapIfAgreed(proposal view.BootstrapProposal, agreed bool) {
-	if !agreed {
+	if !agreed || m.config.ExpectedCluster != 0 && !m.config.allowsCluster(view.InitialConfiguration(proposal).Cluster) {
 		return
 	}
 	m.adoptConfiguration(view.InitialConfiguration(proposal))

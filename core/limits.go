@@ -44,6 +44,9 @@ type Limits struct {
 	// BriefWindow caps Config.RepeatWindow for generated idempotency keys, and for transactions without one. The default
 	// is wire.MaxGeneratedIDWindow.
 	BriefWindow time.Duration
+	// Probation is the time for which a new cluster yields to one that claims its nodes. The default of one minute outlasts
+	// cached DNS records, and the backoff of connections.
+	Probation time.Duration
 
 	Sorted    int           // keys sorted for one part of a listing; 2,048
 	Listed    int           // versions examined for one part of a listing; 256
@@ -101,6 +104,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.ResendPerByte, 100*time.Nanosecond)
 	setDefault(&l.Contended, 8)
 	setDefault(&l.BriefWindow, wire.MaxGeneratedIDWindow)
+	setDefault(&l.Probation, time.Minute)
 	setDefault(&l.Sorted, ofStore.Sorted)
 	setDefault(&l.Listed, ofStore.Listed)
 	setDefault(&l.PartScale, 16)

@@ -33,6 +33,7 @@ type Machine struct {
 	// The components. Each assigns only its own fields, and none can reach the machine; see wiring.go.
 	disk            diskHangDetector
 	restoreEstimate restoreEstimator
+	probation       probation
 	waiting         waitingCalls
 	tasks           taskRunner
 	driver          taskDriver
@@ -121,6 +122,24 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.resumeIfPaused(input.Wall)
 	m.clocks.updateWallTime(input.Wall)
 	m.updateSpace(&input)
+	if m.isQuarantined() {
+		m.stepInQuarantine(&input)
+	} else {
+		m.stepComponents(&input)
+	}
+	m.persistQuarantine()
+	m.lastStepAt = m.mono
+	if m.dirty {
+		m.position++
+		m.dirty = false
+	}
+	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
+	output.WakeAt = max(m.nextWakeTime(), Immediately)
+	m.catchUp.expectStepAt(output.WakeAt)
+}
+
+// stepComponents runs the due timers, handles the input, and does the work that follows from them.
+func (m *Machine) stepComponents(input *Input) {
 	if m.mustStartOver() {
 		m.restartAsNewIncarnation(m.configuration)
 	}
@@ -158,21 +177,16 @@ func (m *Machine) Step(input Input, output *Output) {
 	if m.mustStartOver() {
 		m.restartAsNewIncarnation(m.configuration)
 	}
-	if !m.mustStartOver() {
+	if !m.isWorkOver() {
 		m.runPendingWork()
 	}
-	if len(output.Sends) > 0 {
+	if m.isQuarantined() {
+		m.abandonWaitingRequests()
+	}
+	if len(m.out.Sends) > 0 {
 		m.expiry.addTimes()
 	}
 	m.timeWrites()
-	m.lastStepAt = m.mono
-	if m.dirty {
-		m.position++
-		m.dirty = false
-	}
-	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
-	output.WakeAt = max(m.nextWakeTime(), Immediately)
-	m.catchUp.expectStepAt(output.WakeAt)
 }
 
 // runPendingWork lets each component continue after the input of a Step. The conditions only save calls: most Steps
@@ -205,7 +219,7 @@ func (m *Machine) runPendingWork() {
 		m.executor.rescueInheritedReceipts()
 	}
 	m.processConfigLogOutput()
-	if m.mustStartOver() {
+	if m.isWorkOver() {
 		return
 	}
 	if m.config.RareBranch != nil {

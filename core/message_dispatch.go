@@ -22,6 +22,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	switch body := message.Body.(type) {
 	case *wire.Hello:
 		m.seeker.respondToHello(message.From, body)
+		m.queryStranger(body.Address)
 		return
 	case *wire.Welcome:
 		m.receiveWelcome(message, body)
@@ -49,7 +50,7 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 		m.adoptEncodedConfiguration(body.Encoded)
 		return
 	case *wire.Enter:
-		m.raft.receiveJoinRequest(message.From, body)
+		m.raft.receiveJoinRequest(message.From, message.Epoch, body)
 		return
 	}
 	from := m.configuration.MemberOf(message.From)

@@ -26,6 +26,8 @@ type nodeEnv struct {
 	stage    lifecycleStage
 	refusal  string // message for clients while the stage rejects requests
 
+	quarantine quarantine
+
 	wall         int64 // wall time for timestamps; see clockTracker
 	mono         time.Duration
 	durable      Position
@@ -85,7 +87,7 @@ const (
 	stageStarting lifecycleStage = iota // before the first Step of a boot
 	stageSeeking                        // looking for its cluster, or bootstrapping one
 	stageMember                         // a member of a cluster
-	stageEnding                         // ended and not serving; a new incarnation begins as soon as it can be persisted
+	stageEnding                         // ended and not serving; unless quarantined, it starts over as soon as its disk allows
 	stageDeleted                        // deleted from the cluster, and waiting for an invitation
 )
 
@@ -94,7 +96,10 @@ const (
 func (s lifecycleStage) hasEnded() bool { return s == stageEnding || s == stageDeleted }
 
 // mustStartOver reports whether the incarnation has ended, and a new one can be persisted.
-func (e *nodeEnv) mustStartOver() bool { return e.stage == stageEnding && !e.readOnly }
+func (e *nodeEnv) mustStartOver() bool { return e.isWorkOver() && !e.isQuarantined() }
+
+// isWorkOver reports whether the incarnation does no further work, because it starts over or is quarantined.
+func (e *nodeEnv) isWorkOver() bool { return e.stage == stageEnding && !e.readOnly }
 
 // isSeekingCluster reports whether the node is looking for a cluster.
 func (s lifecycleStage) isSeekingCluster() bool { return s == stageSeeking || s == stageDeleted }

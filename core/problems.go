@@ -16,7 +16,7 @@ import (
 type Problem struct {
 	Kind   ProblemKind
 	Member string   // the address of the other end of a link, or of the node that is slow, lags or is down
-	Shard  shard.ID // for ProblemNoQuorum, ProblemFailingCommands and ProblemMissingReplica
+	Shard  shard.ID // for ProblemNoQuorum, ProblemFailingCommands, ProblemMissingReplica and ProblemVolumeMissing
 	Text   string   // a description for the operator
 }
 
@@ -37,6 +37,10 @@ const (
 	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing, or two backups conflict
 	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
 	ProblemMissingReplica     ProblemKind = "missing-replica"     // no spare has taken the place of an evicted member
+
+	ProblemVolumeMissing  ProblemKind = "volume-missing"  // this node has no data, and may neither replace a member nor bootstrap a cluster
+	ProblemVolumeOutdated ProblemKind = "volume-outdated" // its disk has lost writes, and no sibling is known to have more
+	ProblemSecondCluster  ProblemKind = "second-cluster"  // it has taken writes in a new cluster, although it belongs to another
 )
 
 // problemTracker finds problems, and warns once they have lasted for a while.

@@ -22,6 +22,7 @@ const (
 	recordPromiseBound    = 'b' // no promise is later than this time; deleted before the next one
 	recordLeaseVote       = 'q' // a vote for the leader lease of release 0.4.0, which is ignored
 	recordShardLog        = 'h' // + log id: the term and vote; + log id + entry id: an entry that is not applied yet
+	recordQuarantine      = 'n' // the kind and the text of the problem for which the incarnation must not serve
 	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 

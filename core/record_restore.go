@@ -104,6 +104,8 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
 	case recordPromiseBound:
 		m.promises = promiseBound{upTo: hlc.Time(r.Uint()), epoch: r.Uint(), ownSeq: r.Uint(), saved: true}
+	case recordQuarantine:
+		m.restoreQuarantine(&r)
 	case recordLeaseVote:
 		r.Raw(r.Remaining())
 	case recordShardLog:

@@ -94,14 +94,16 @@ func (s *script) cmdCrash(d directive) {
 	}
 }
 
-// restart NODE… [former] [lose=N] [view=a,b,c] [shards=S] [address=a]: boots from the records on disk. With lose, the
-// disk has lost its last N durable positions. With former, the node gets back the disk that was wiped.
+// restart NODE… [former] [lose=N] [view=a,b,c] [shards=S] [address=a] [loss=accepted] [expect=NODE]: boots from the
+// records on disk. With lose, the disk has lost its last N durable positions. With former, the node gets back the disk
+// that was wiped. For loss and expect, see wipe.
 func (s *script) cmdRestart(d directive) {
 	for _, name := range d.words() {
 		if name == "former" {
 			continue
 		}
 		n := s.nodes[name]
+		s.configureVolumeChecks(d, name)
 		if d.has("former") {
 			n.log, n.durable = n.before, core.Position(len(n.before))
 		}
@@ -120,13 +122,31 @@ func (s *script) cmdRestart(d directive) {
 	}
 }
 
-// wipe NODE… [view=a,b,c]: boots with an empty disk, as a new incarnation.
+// wipe NODE… [view=a,b,c] [loss=accepted] [expect=NODE]: boots with an empty disk, as a new incarnation. With loss, the
+// operator accepts the loss of the member's data. With expect, the node may belong only to the cluster of that node.
 func (s *script) cmdWipe(d directive) {
 	for _, name := range d.words() {
+		s.configureVolumeChecks(d, name)
 		if d.option("view") != "" {
 			s.nodes[name].config.View = strings.Split(d.option("view"), ",")
 		}
 		s.cluster.wipe(name)
+	}
+}
+
+// configureVolumeChecks applies the options loss and expect to the settings of a node.
+func (s *script) configureVolumeChecks(d directive, name string) {
+	config := &s.nodes[name].config
+	if other := d.option("expect"); other != "" {
+		config.ExpectedCluster = uint64(s.nodes[other].machine.Configuration().Cluster)
+	}
+	for _, n := range s.nodes {
+		if d.option("loss") != "accepted" || n.machine == nil {
+			continue
+		}
+		if c := n.machine.Configuration(); c != nil && c.MemberAt(name) >= 0 {
+			config.AcceptedLosses = append(config.AcceptedLosses, uint64(c.Members[c.MemberAt(name)].Life))
+		}
 	}
 }
 

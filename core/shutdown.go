@@ -35,6 +35,9 @@ func (m *Machine) CanExit() bool {
 	if !m.stopping || m.configuration == nil {
 		return m.stopping
 	}
+	if m.isQuarantined() {
+		return m.position <= m.durable
+	}
 	for i := range m.peers {
 		if p := &m.peers[i]; m.isPeerAvailable(i) && !p.ackedStop {
 			return false // a forward from that member may still be in flight

@@ -260,6 +260,12 @@ func (m *Machine) RestoringMember() string {
 
 // Problems returns the problems that this node observed in its last heartbeat interval, in a new slice.
 func (m *Machine) Problems() (problems []Problem) {
+	if m.isQuarantined() {
+		return []Problem{{Kind: m.quarantine.kind, Member: m.config.Address, Text: m.quarantine.text}}
+	}
+	if p, ok := m.seeker.missingVolume(); ok {
+		return []Problem{p}
+	}
 	for i := range m.problems.open {
 		if p := &m.problems.open[i]; len(p.warned) > 0 && m.configuration != nil {
 			problems = append(problems, Problem{Kind: p.kind, Member: p.member, Shard: p.shard, Text: p.describe()})

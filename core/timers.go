@@ -46,6 +46,9 @@ func (m *Machine) runDueTimers() {
 // nextWakeTime returns the time at which the machine next needs a Step. Any time in the past has the same effect, but
 // recordings hash the exact value, so the order of the assignments matters.
 func (m *Machine) nextWakeTime() time.Duration {
+	if m.isQuarantined() {
+		return m.mono + m.config.HeartbeatInterval
+	}
 	now, runsLog := timer(m.mono), m.raft.Log != nil && !m.readOnly
 	next := min(m.heartbeatTimer(), m.administration.deadlineTimer(), m.waiting.timer(), m.transfers.timer(), m.router.postponedTimer())
 	if runsLog && !m.stopping { // a node that is shutting down has frequent heartbeats

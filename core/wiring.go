@@ -14,6 +14,7 @@ import (
 // components point to each other. It keeps the fields of e that describe the process rather than the incarnation.
 func (m *Machine) reset(e nodeEnv) {
 	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, stageStarting, ""
+	e.quarantine = quarantine{}
 	e.boot = e.random.Uint64() | 1
 	*m = Machine{nodeEnv: e, waiting: newWaitingCalls()}
 	env := &m.nodeEnv

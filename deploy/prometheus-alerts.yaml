@@ -175,6 +175,29 @@ groups:
           summary: "{{ $labels.instance }} keeps old data that needs a decision"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#data-set-aside
 
+      - alert: SequiturVolumeMissing
+        expr: sequitur_problems{kind="volume-missing"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no data, and waits for a volume"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#volume-missing
+
+      - alert: SequiturVolumeOutdated
+        expr: sequitur_problems{kind="volume-outdated"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has an outdated disk, and serves nothing"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#volume-outdated
+
+      - alert: SequiturSecondCluster
+        expr: sequitur_problems{kind="second-cluster"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has taken writes in a second cluster, and serves nothing"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#second-cluster
+
       - alert: SequiturDataLost
         expr: sequitur_problems{kind="data-lost"} > 0
         labels: {severity: critical}

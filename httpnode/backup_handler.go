@@ -44,6 +44,12 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
+	for _, p := range b.node.engine.snapshotStats().problems {
+		if p.Kind == core.ProblemVolumeMissing { // an empty backup would pass for the node's data
+			writeUnavailable(w, r, p.Text)
+			return
+		}
+	}
 	select {
 	case b.busy <- struct{}{}:
 		defer func() { <-b.busy }()

@@ -1421,7 +1421,7 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            replicas-differed,
+            replicas-differed, volume-missing, volume-outdated, second-cluster,
             tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, data-lost, disk-full, memory-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.

@@ -23,7 +23,7 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
 	problemDiskFull, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
-	problemSecurityDowngrade,
+	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster,
 }
 
 // The kinds of problem of a node that rejects new values.

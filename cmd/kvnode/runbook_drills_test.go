@@ -252,18 +252,12 @@ func drillDataLost(t *testing.T, d *drill) {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i, "?w=all"), `{"value":1}`)
 	}
 	command(t, exitOK, "backup", "--cluster", d.Addresses[0], filepath.Join(d.dir, "saved.backup"))
-	shardOf := func(i int) any { return d.request(t, i, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] }
-	sibling := 1
-	for shardOf(sibling) != shardOf(0) {
-		sibling++
+	sibling := d.siblingOfFirst(t)
+	d.unmount(t, 0, sibling)
+	for _, i := range []int{0, sibling} {
+		d.start(t, i)
+		d.restartWith(t, i, "ACCEPT_DATA_LOSS="+d.advisedValue(t, i, "ACCEPT_DATA_LOSS"))
 	}
-	for _, dir := range d.stop(0, sibling) {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Fatal(err)
-		}
-	}
-	d.start(t, 0)
-	d.start(t, sibling)
 	d.wantNoticed(t, "problem (data-lost)", "SequiturDataLost")
 	d.run(t, exitOK)
 	d.startSpare(t)

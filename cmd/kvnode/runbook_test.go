@@ -27,6 +27,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"missing-replica": drillMissingReplica, "restore-incomplete": drillRestoreIncomplete, "wrong-clock": drillWrongClock,
 	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved, "data-lost": drillDataLost,
 	"replicas-differed": drillReplicasDiffered, "security-downgrade": drillSecurityDowngrade,
+	"volume-missing": drillVolumeMissing, "volume-outdated": drillVolumeOutdated, "second-cluster": drillSecondCluster,
 }
 
 // TestRunbook runs all drills. Each must use all commands of its entry, and end with a healthy cluster.
@@ -137,7 +138,7 @@ func (d *drill) wantNoticed(t *testing.T, text string, alerts ...string) {
 func TestLastCopiesAreSaved(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	for _, anchor := range []string{"data-set-aside", "directory-removed"} {
+	for _, anchor := range []string{"data-set-aside", "directory-removed", "volume-missing", "volume-outdated", "second-cluster"} {
 		t.Run(anchor, func(t *testing.T) {
 			t.Parallel()
 			drills[anchor](t, &drill{commands: runbookCommands(t, anchor), dir: t.TempDir()})

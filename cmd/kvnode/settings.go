@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +21,8 @@ type nodeOptions struct {
 	debugAddress, logFormat, logLevel string
 	securityDir, openPaths            string
 	excludedClusters                  []string
+	expectedCluster                   string
+	acceptedLosses                    []string
 	acceptedRestores                  []string
 }
 
@@ -53,6 +56,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
 			{"require-quorum", &o.RequireQuorum, "treat every request as if it had quorum=true: reads are linearizable, and nothing is served without a quorum; use the same value on all nodes"},
 			{"replace-after", (*durationWithUnit)(&o.Machine.ReplaceAfter), "remove a member that has been down for `DURATION`, which loses the writes that only it had, and move a member without a shard into its place; use the same value on all nodes (with a unit, at least 1s; default never)"},
+			{expectCluster, &o.expectedCluster, "belong only to the cluster with this `ID`, as printed by kvnode status, and never bootstrap a new one; set it on all nodes once the cluster has formed"},
 			{excludeCluster, &o.excludedClusters, "never join the clusters with these comma-separated `IDS`, as printed by kvnode recover; use the same value on all nodes"},
 		}},
 		{"Storage", []setting{
@@ -61,6 +65,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
 			{"min-free", newByteSizeSetter(&o.storage.minFree), "reject new values when free disk space is below `SIZE`, and all writes below a quarter of it (default 256 MiB, or 5% of the disk if that is less)"},
 			{acceptPartialRestore, &o.acceptedRestores, "let the whole cluster serve the restored backups with these comma-separated `IDS` although parts are missing; kvnode status prints the ids"},
+			{acceptDataLoss, &o.acceptedLosses, "rejoin without the missing or outdated volumes with these comma-separated `IDS`, and lose the writes that only they hold; kvnode status prints the ids"},
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
@@ -120,6 +125,8 @@ const (
 
 	idempotencyWindow = "idempotency-window"
 	excludeCluster    = "exclude-cluster"
+	expectCluster     = "expect-cluster"
+	acceptDataLoss    = "accept-data-loss"
 
 	acceptPartialRestore = "accept-partial-restore"
 )
@@ -145,6 +152,16 @@ func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	}
 	if o.Machine.AcceptedRestores, ok = parseIDs(o.acceptedRestores); !ok {
 		return nil, s.invalidValueError(acceptPartialRestore, "backup ids of 16 hexadecimal digits are expected, as kvnode status prints them")
+	}
+	if o.Machine.AcceptedLosses, ok = parseIDs(o.acceptedLosses); !ok {
+		return nil, s.invalidValueError(acceptDataLoss, "ids of 16 hexadecimal digits are expected, as kvnode status prints them")
+	}
+	if o.expectedCluster != "" {
+		ids, ok := parseIDs([]string{o.expectedCluster})
+		if !ok || ids[0] == 0 || slices.Contains(o.ExcludedClusters, ids[0]) {
+			return nil, s.invalidValueError(expectCluster, "one cluster id of 16 hexadecimal digits is expected, which --exclude-cluster does not list")
+		}
+		o.Machine.ExpectedCluster = ids[0]
 	}
 	o.Recording.Program = version.String()
 	o.MaxMemory = cmp.Or(o.MaxMemory, containerMemoryLimit())

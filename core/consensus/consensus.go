@@ -66,6 +66,9 @@ type Config struct {
 	// Repeats, if not nil, reports whether proposal updates an earlier proposal that is not equal to it. A leader drops
 	// it while the earlier one is uncommitted, as it drops an equal one.
 	Repeats func(proposal, earlier []byte) bool
+
+	// AdmitsForwarded, if not nil, reports whether a leader may append a proposal that a follower has forwarded.
+	AdmitsForwarded func(proposal []byte) bool
 }
 
 // Limits bounds the storage and the messages of a Log. A zero field selects the default.

@@ -71,6 +71,11 @@ func (l *Log) filterMessage(m *pb.Message) StepResult {
 		if !l.IsLeader() || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.hasUncommittedProposal(m.GetEntries()[0].GetData()) {
 			return Ignored
 		}
+		for _, entry := range m.GetEntries() {
+			if l.config.AdmitsForwarded != nil && !l.config.AdmitsForwarded(entry.GetData()) {
+				return Ignored
+			}
+		}
 	case pb.MsgPreVote: // a node that has a live leader grants no pre-votes (Raft thesis, 6.2)
 		if l.IsLeader() || l.status.Leader != 0 && l.now < l.leaderUntil {
 			return Ignored

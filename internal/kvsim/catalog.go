@@ -83,6 +83,9 @@ func Modifiers() []invariants.Modifier {
 	return append(all, invariants.Modifier{
 		Name: mixed.RareRequests,
 		Says: "authenticated clients, exhausted budgets of idempotency records, and decisions that expire; only for the mixed scenarios",
+	}, invariants.Modifier{
+		Name: mixed.MissingVolumes,
+		Says: "one node, the owners of a shard or all nodes start without their volumes, which return later; only for the mixed scenarios",
 	})
 }
 

@@ -64,5 +64,6 @@
 //	deferrals.go                     the deferrals that a node has received
 //	rollback.go                      putting an earlier image of a disk back
 //	fault_impact.go                  what the faults of a run have done
+//	missing_volumes.go               nodes that run without their volumes, and the losses that the operator accepts
 //	lost_nodes.go                    nodes that are dead, or have lost their data
 package harness

@@ -34,7 +34,7 @@ func (c *entryCopies) recordBoot(r *Run, s *Server) {
 	for id, at := range *c {
 		if id.voter == s.Life && at > s.Position {
 			delete(*c, id)
-		} else if r.Known.ServerOf(id.voter) == s.Index {
+		} else if r.Known.ServerOf(id.voter) == s.Index && r.Impact.volumes.away[s.Index] == nil {
 			(*c)[id] = 0
 		}
 	}

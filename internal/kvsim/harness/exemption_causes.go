@@ -61,6 +61,7 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 		if r.Known.Newest.MemberAt(m.Address) < 0 {
 			r.Impact.Removed |= netsim.Nodes(server)
 		}
+		r.observeReplacedVolume(m.Life)
 		requested := r.removalRequestedAt(m.Address)
 		if r.Known.Newest.WasEvicted(m.Life) {
 			requested = 1 // the entry may commit long after the faults; the rules for evictions check them

@@ -8,7 +8,7 @@ import (
 
 // Classes of faults.
 var (
-	processFaults     = kinds{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.Kill, netsim.Stop, netsim.Replace}
+	processFaults     = kinds{netsim.Crash, netsim.Tear, netsim.Wipe, netsim.Kill, netsim.Stop, netsim.Replace, netsim.Unmount}
 	crashFaults       = slices.Concat(processFaults, kinds{netsim.FailDisk})
 	destructiveFaults = kinds{netsim.Wipe, netsim.Kill, netsim.Replace, netsim.FalseSync}
 	slowdowns         = kinds{netsim.Delay, netsim.Reorder, netsim.Lag, netsim.Slow, netsim.SlowSync}
@@ -17,7 +17,7 @@ var (
 	// disruptions drop or delay messages, or keep a node from working.
 	disruptions = slices.Concat(kinds{
 		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog, netsim.Pause, netsim.Crash,
-		netsim.Tear, netsim.FailDisk, netsim.Wipe, netsim.Kill, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory,
+		netsim.Tear, netsim.FailDisk, netsim.Wipe, netsim.Kill, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory, netsim.Unmount,
 	}, slowdowns)
 )
 

@@ -18,6 +18,8 @@ type faultImpact struct {
 	fastClocks   netsim.NodeSet // the servers whose wall clocks have been ahead
 	Expelled     bool           // a removed member ended without a handover, for a valid cause
 
+	volumes missingVolumes
+
 	tier    Tier
 	skipped []string             // describes the faults and removals that the tier did not admit
 	hit     netsim.NodeSet       // the servers that have lost a disk, or are about to

@@ -112,7 +112,8 @@ func (l *loss) spares(life view.IncarnationID) bool {
 	r := l.run
 	s := r.Servers[r.Known.ServerOf(life)]
 	isGone := s.Life != life || r.Known.Newest.HasEnded(life) || slices.Contains(r.Impact.doomed, life)
-	return !isGone && !l.nodes.Has(r.hostOf(s.Index)) && !r.removing[s.Index]
+	isTemporary := r.Impact.volumes.away[s.Index] != nil
+	return !isGone && !isTemporary && !l.nodes.Has(r.hostOf(s.Index)) && !r.removing[s.Index]
 }
 
 // keepsConfigurationLog reports whether a spared node has the cluster on its disk, and the log keeps a quorum. That must

@@ -14,7 +14,7 @@ import (
 // isClusterForgotten reports whether no remaining node knows of the bootstrapped cluster. All that knew are dead or
 // have lost their data, possibly through a false sync on the only node that knew.
 func (r *Run) isClusterForgotten() bool {
-	return (r.Impact.Destructive || r.Impact.DiskLied) && r.Known.Founded && !slices.ContainsFunc(r.Servers, func(s *Server) bool {
+	return (r.Impact.Destructive || r.Impact.DiskLied) && r.Known.Founded && !slices.ContainsFunc(r.diskHolders(), func(s *Server) bool {
 		return s == nil || s.Adopted != nil && !r.IsDead(s.Index) && !s.IsWiped() && !r.hasRevertedToEndedIncarnation(s)
 	})
 }

@@ -20,12 +20,14 @@ import (
 type Loss struct {
 	At   netsim.Time
 	Life view.IncarnationID
+	// Unmounted is true if an Unmount fault was the cause, which must not cost any command.
+	Unmounted bool
 }
 
 // recordLoss adds to r.Losses, unless the incarnation is already there.
 func (r *Run) recordLoss(life view.IncarnationID, at netsim.Time) {
 	if !slices.ContainsFunc(r.Losses, func(l Loss) bool { return l.Life == life }) {
-		r.Losses = append(r.Losses, Loss{at, life})
+		r.Losses = append(r.Losses, Loss{At: at, Life: life, Unmounted: slices.Contains(r.Impact.volumes.lives, life)})
 		slices.SortStableFunc(r.Losses, func(a, b Loss) int { return cmp.Compare(a.At, b.At) })
 	}
 }
@@ -66,7 +68,7 @@ func (r *Run) recordRetiredDeadReplicas(before, now *view.Configuration) {
 		}
 		of.Fixed, of.Finals = true, []view.FinalSeqInSlots{{Slots: shard.All(), Seq: r.Known.LastSeqOf(a.Replica)}}
 		for dot, w := range r.Known.WritesOf(a.Replica, 0) {
-			w.destroyed = w.destroyed || !slices.ContainsFunc(r.Servers, func(s *Server) bool {
+			w.destroyed = w.destroyed || !slices.ContainsFunc(r.diskHolders(), func(s *Server) bool {
 				return s != nil && now.MemberOf(s.Life) >= 0 && !s.IsWiped() && s.Have.At(w.Slot).Covers(dot)
 			})
 		}
@@ -143,8 +145,9 @@ func (r *Run) markDestroyedWrites() {
 	if !r.MayHaveLostWrites() {
 		return
 	}
+	holders := r.diskHolders()
 	for dot, w := range r.Known.AllWrites {
-		w.destroyed = w.destroyed || !slices.ContainsFunc(r.Servers, func(s *Server) bool { return r.IsWriteSafeOn(s, w, dot) })
+		w.destroyed = w.destroyed || !slices.ContainsFunc(holders, func(s *Server) bool { return r.IsWriteSafeOn(s, w, dot) })
 		w.WasDestroyed = w.WasDestroyed || w.destroyed
 	}
 }

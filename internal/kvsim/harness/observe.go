@@ -147,7 +147,7 @@ func (h Hook) OnlyIf(fires bool) Hook {
 	return 0
 }
 
-// observeBoot records that process s replaces old, which is nil at the first start.
+// observeBoot records that process s replaces old, which is nil at the first start on a disk.
 func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
 	g, wiped := &r.Known, false
 	if old != nil {

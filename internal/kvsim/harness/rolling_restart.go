@@ -29,7 +29,7 @@ func newRollingRestart(schedule netsim.Schedule) rollingRestart {
 		return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return f.When.Probe == probe })
 	}
 	return rollingRestart{
-		Orderly:  hasFault(schedule, netsim.Stop, netsim.Replace) && !hasFault(schedule, netsim.Kill, netsim.Wipe, netsim.FalseSync),
+		Orderly:  hasFault(schedule, netsim.Stop, netsim.Replace) && !hasFault(schedule, netsim.Kill, netsim.Wipe, netsim.FalseSync, netsim.Unmount),
 		replaces: hasFault(schedule, netsim.Replace), AwaitsReady: heeds(ProbeReady) || heeds(probeTurn), awaitsAllReady: heeds(probeTurn),
 	}
 }

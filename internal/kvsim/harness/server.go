@@ -92,6 +92,9 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 		}
 	}
 	config.View = r.addSurvivorIfViewIsEmptied(&boot, config.View)
+	if boot.Unmounted {
+		r.configureWithoutVolume(int(boot.ID), &config)
+	}
 	if !r.Rolling.AwaitsReady { // see machineConfig
 		r.Cluster.VaryNodeSettings(r.Seed, int(boot.ID), &config)
 	}
@@ -117,7 +120,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	}
 	s.Pages = shell.Pages{Machine: machine, Step: s.step, Respond: s.send, CompletionTimeout: r.Cluster.Shell.CompletionTimeout, EndsEarly: r.Cluster.Shell.EndsPagesEarly}
 	s.selfObservation.Server, s.Ledger.Have = s, s.Ledger.Have.Join(machine.Applied())
-	r.observeBoot(s, r.Servers[s.Index], &boot)
+	r.observeBoot(s, r.observeChangeOfVolume(s, r.Servers[s.Index], &boot), &boot)
 	return s
 }
 
@@ -197,6 +200,7 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 	}
 	input.Records = s.recordPressure()
 	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
+	r.acceptRealLosses(s)
 	s.Machine.Step(*input, out)
 	s.Sent = s.Sent[:0]
 	s.transmitRelayed(out, outbox)
@@ -322,7 +326,9 @@ func (s *Server) DurablyApplied() (durable causal.Coverage) {
 func (s *Server) ID() netsim.NodeID { return netsim.NodeID(s.Index) }
 
 // IsWiped reports whether the disk was lost since the process last ran.
-func (s *Server) IsWiped() bool { return s.Durable > 0 && s.Run.World.Appended(s.ID()) == 0 }
+func (s *Server) IsWiped() bool {
+	return s.Durable > 0 && s.Run.World.Appended(s.ID()) == 0 && s.Run.Impact.volumes.away[s.Index] != s
+}
 
 // HasLostSyncedRecords is like IsWiped, but includes a crash after a false sync. Impact.DiskLied reports that only from
 // the next start on.

@@ -201,6 +201,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		l.FullMesh = cmp.Or(l.FullMesh, 4)
 	}
 	l.BriefWindow = cmp.Or(l.BriefWindow, 10*time.Second)
+	l.Probation = cmp.Or(l.Probation, 5*time.Second)
 	l.VerifyPeriod = cmp.Or(l.VerifyPeriod, 20*time.Second)
 	l.ResendPerByte = cmp.Or(l.ResendPerByte, time.Nanosecond)
 	for _, limit := range []struct {

@@ -81,10 +81,14 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 		return false
 	}
 	needs, outcome := Service, survivable
-	if r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
+	if f.Kind == netsim.Unmount || r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
 		needs = Safety
 	}
 	destroys := f.Kind == netsim.Wipe || f.Kind == netsim.Kill || f.Kind == netsim.Replace
+	if f.Kind == netsim.Unmount && !r.admitUnmount(f.Nodes) || destroys && f.Nodes&r.Impact.volumes.nodes != 0 {
+		r.recordSkippedFault(f, "a missing volume must be intact and return, and its temporary disk must be dispensable")
+		return false
+	}
 	if destroys {
 		outcome = r.assessFault(&f)
 	}
@@ -96,11 +100,14 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 		if needs == Disaster {
 			why = "the guarantees do not cover it"
 		}
-		r.recordSkipped(`"`+strings.TrimSpace(netsim.Schedule{f}.Format(r.Names))+`"`, why)
+		r.recordSkippedFault(f, why)
 		return false
 	}
 	if destroys {
 		r.recordDoomed(f.Nodes, outcome)
+	}
+	if f.Kind == netsim.Unmount {
+		r.recordUnmount(f.Nodes)
 	}
 	return true
 }
@@ -126,6 +133,10 @@ func (r *Run) enterTier(t Tier) bool {
 	}
 	r.Impact.tier = max(r.Impact.tier, t)
 	return true
+}
+
+func (r *Run) recordSkippedFault(f netsim.Fault, why string) {
+	r.recordSkipped(`"`+strings.TrimSpace(netsim.Schedule{f}.Format(r.Names))+`"`, why)
 }
 
 func (r *Run) recordSkipped(what, why string) {

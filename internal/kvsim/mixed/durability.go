@@ -46,7 +46,7 @@ func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *ora
 	return c != nil && slices.ContainsFunc(c.Logs, func(log view.ShardLog) bool {
 		gone := 0
 		for _, l := range losses {
-			if slices.Contains(log.Voters, l.Life) {
+			if slices.Contains(log.Voters, l.Life) && !l.Unmounted {
 				gone++
 			}
 		}

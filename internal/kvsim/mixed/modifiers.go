@@ -26,7 +26,7 @@ func Modifiers() (names []string) {
 	for _, m := range harness.Modifiers {
 		names = append(names, m.Name)
 	}
-	return append(names, RareRequests)
+	return append(names, RareRequests, MissingVolumes)
 }
 
 func (s Scenario) checkModifiers() error {
@@ -71,7 +71,7 @@ func (s Scenario) operators() int {
 // needsScaling reports whether a modifier is made for the longer runs of the plain workload.
 func needsScaling(modifier string) bool {
 	return !slices.Contains([]string{
-		harness.Storm, harness.OwnClocks, harness.ClockAtBoot, harness.RareBranches, RareRequests,
+		harness.Storm, harness.OwnClocks, harness.ClockAtBoot, harness.RareBranches, RareRequests, MissingVolumes,
 		harness.Safety.String(), harness.Service.String(),
 	}, modifier)
 }
@@ -88,6 +88,9 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 		if slices.Contains(s.Modifiers, m.Name) {
 			m.Apply(c)
 		}
+	}
+	if slices.Contains(s.Modifiers, MissingVolumes) {
+		c.ExtraFaults = append(c.ExtraFaults, s.missingVolumeFaults)
 	}
 	if slices.Contains(s.Modifiers, harness.Storm) {
 		c.Storm = harness.StormSettings{

@@ -10,6 +10,7 @@
 //	cluster.go       the size, regions and hosts of the cluster
 //	modifiers.go     the operators and the further faults of package harness
 //	rare_requests.go authenticated clients, exhausted budgets and short windows
+//	missing_volumes.go nodes that start without their volumes
 //	backups.go       the imports from backups, and how the oracle sees them
 //	run.go           running a case
 //	check.go         the verdict of the history, and the facts for it

@@ -1,0 +1,174 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// An empty disk does not prove that a member's data is lost: its volume may only be missing. An incarnation that has
+// been replaced never returns, so a node replaces one only if the shard is known to keep its commands without it (§12).
+
+// checksVolumes reports whether this node must allow for a data directory that is missing or outdated.
+func (c *Config) checksVolumes() bool { return !c.Volatile && c.MaxRelease >= release.V070 }
+
+// acceptsLossOf reports whether the data of an incarnation may be given up, even if it is the only copy.
+func (c *Config) acceptsLossOf(incarnation view.IncarnationID) bool {
+	return !c.checksVolumes() || slices.Contains(c.AcceptedLosses, uint64(incarnation))
+}
+
+// AcceptLoss adds an incarnation to Config.AcceptedLosses. It lets a simulator do so without a restart. Recordings do
+// not include its effect.
+func (m *Machine) AcceptLoss(incarnation view.IncarnationID) {
+	if !m.config.acceptsLossOf(incarnation) {
+		m.config.AcceptedLosses = append(slices.Clip(m.config.AcceptedLosses), uint64(incarnation))
+	}
+}
+
+// logNeeding returns a shard log that may lose committed entries if voter ends, or nil. hasData reports whether another
+// member is known to have its disk. Half of the voters suffice, because they intersect every quorum.
+func logNeeding(c *view.Configuration, voter view.IncarnationID, hasData func(view.IncarnationID) bool) *view.ShardLog {
+	survives := func(id view.IncarnationID) bool { return id != voter && !c.HasEnded(id) && hasData(id) }
+	for i := range c.Logs {
+		log := &c.Logs[i]
+		if log.Dead || !slices.Contains(log.Voters, voter) {
+			continue
+		}
+		voters, survivors := len(log.Voters), 0
+		for _, id := range log.Voters {
+			if survives(id) {
+				survivors++
+			} else if wasSealedWithout(c, log, id) {
+				voters--
+			}
+		}
+		if 2*survivors < voters && !isHandedOver(c, log, survives) {
+			return log
+		}
+	}
+	return nil
+}
+
+// wasSealedWithout reports whether a log is sealed, and voter had ended by the time it was closed. A quorum of the other
+// voters then holds all its entries.
+func wasSealedWithout(c *view.Configuration, log *view.ShardLog, voter view.IncarnationID) bool {
+	return log.Fixed && slices.ContainsFunc(c.AssignmentsOf(voter), func(a *view.Assignment) bool { return a.Dead && a.Round == log.Round })
+}
+
+// isHandedOver reports whether a log is sealed, and surviving members have reported its last entry for all its slots.
+func isHandedOver(c *view.Configuration, log *view.ShardLog, survives func(view.IncarnationID) bool) bool {
+	if !log.Fixed {
+		return false
+	}
+	missing := log.Slots
+	for _, report := range c.Reports {
+		for i := range report.Have {
+			if part := &report.Have[i]; survives(report.Life) && part.Vector.Get(log.Replica) >= log.Finals[0].Seq {
+				missing = missing.Minus(&part.Slots)
+			}
+		}
+	}
+	return missing.IsEmpty()
+}
+
+// replacementGate decides whether a joining node may replace the incarnation that its cluster has at its address.
+type replacementGate struct {
+	responders map[string]view.IncarnationID // by address: the sender of the last Welcome; zero if it had no cluster
+	obstacle   Problem                       // why the node must wait; zero if it need not
+	since      time.Duration                 // when it began to wait
+}
+
+// noteResponse records a response to a Hello of this incarnation.
+func (g *replacementGate) noteResponse(from view.IncarnationID, welcome *wire.Welcome) {
+	if g.responders == nil {
+		g.responders = make(map[string]view.IncarnationID)
+	}
+	if !welcome.Formed {
+		from = 0
+	}
+	g.responders[welcome.Address] = from
+}
+
+// hasResponded reports whether a member has responded with its data since this incarnation began.
+func (g *replacementGate) hasResponded(m *view.Member) bool {
+	return m.Life != 0 && g.responders[m.Address] == m.Life
+}
+
+func (g *replacementGate) isClosed() bool { return g.obstacle.Kind != "" }
+
+// update decides whether the incarnation former of c may be replaced.
+func (g *replacementGate) update(c *view.Configuration, former view.IncarnationID, config *Config, now time.Duration) {
+	log := logNeeding(c, former, func(id view.IncarnationID) bool { return g.hasResponded(&c.Members[c.MemberOf(id)]) })
+	if log == nil || config.acceptsLossOf(former) {
+		g.obstacle = Problem{}
+		return
+	}
+	if !g.isClosed() {
+		g.since = now
+	}
+	g.obstacle = Problem{Kind: ProblemVolumeMissing, Shard: log.Shard, Text: g.describe(c, log, former)}
+}
+
+// describe returns the cause and the remedy of the wait for the voters of log.
+func (g *replacementGate) describe(c *view.Configuration, log *view.ShardLog, former view.IncarnationID) string {
+	var empty, silent, ids []string
+	emptyMembers := 0
+	for i := range c.Members {
+		m := &c.Members[i]
+		_, isRunning := g.responders[m.Address]
+		isEmpty := m.Life == former || isRunning && m.Life != 0 && !g.hasResponded(m)
+		if isEmpty {
+			emptyMembers++
+		}
+		switch {
+		case !slices.Contains(log.Voters, m.Life) || g.hasResponded(m):
+		case isEmpty:
+			empty = append(empty, m.Address)
+			ids = append(ids, fmt.Sprintf("%016x", uint64(m.Life)))
+		default:
+			silent = append(silent, m.Address)
+		}
+	}
+	text := fmt.Sprintf("Shard %s may need the data that is missing at %s", log.Shard, strings.Join(empty, ", "))
+	if len(silent) > 0 {
+		text += ", unless it hears from " + strings.Join(silent, ", ")
+	}
+	text += ". Start each node with its volume. "
+	if len(c.Members) <= consensus.MaxVoters && 2*emptyMembers > len(c.Members) { // the configuration log could not continue
+		return text + "Otherwise too many have lost their data: stop all nodes and run kvnode recover"
+	}
+	return text + "To give up the writes that only the missing volumes hold, restart their nodes with ACCEPT_DATA_LOSS=" + strings.Join(ids, ",")
+}
+
+// The gate of a joining node judges one configuration, and its request may arrive after others have ended more voters.
+// So the leader appends a replacement that loses entries only if the joining node has judged the epoch that it applies to.
+
+// mayReplace reports whether this node may propose to replace former, for a request of the given epoch.
+func (l *configLog) mayReplace(former view.IncarnationID, epoch uint64) bool {
+	if !l.IsLeader() || l.committed == nil || !l.config.checksVolumes() {
+		return true
+	}
+	c, status := l.committed, l.Status()
+	for index := status.Applied + 1; index <= status.Last; index++ {
+		data, _ := l.Entry(index)
+		r := codec.NewReader(data)
+		if entry := view.ReadEntry(&r); r.Close() == nil {
+			c, _ = c.Apply(index, entry)
+		}
+	}
+	return c.Epoch == epoch || logNeeding(c, former, func(view.IncarnationID) bool { return true }) == nil
+}
+
+// admitsForwarded is mayReplace for the proposal of a follower, which does not show the epoch of the request.
+func (l *configLog) admitsForwarded(proposal []byte) bool {
+	r := codec.NewReader(proposal)
+	enter, ok := view.ReadEntry(&r).(view.Enter)
+	return !ok || l.mayReplace(enter.Instead, 0)
+}

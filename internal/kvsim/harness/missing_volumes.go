@@ -1,0 +1,151 @@
+package harness
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// During a netsim.Unmount fault, a node runs on a temporary disk. Its volume stays intact and returns, so no number of
+// these faults may cost a command, and the operator never accepts a loss for them.
+
+// missingVolumes tracks the Unmount faults of a run.
+type missingVolumes struct {
+	nodes netsim.NodeSet       // the servers that have had one
+	away  map[int]*Server      // by server: the last process on its volume, while others run without it
+	lives []view.IncarnationID // the incarnations on these volumes, and on the temporary disks
+}
+
+// admitUnmount reports whether nodes may start without their volumes. A node that rejoins loses its temporary disk when
+// the fault ends. So the cluster must either survive the loss of these nodes, or be obliged to wait for all of them.
+func (r *Run) admitUnmount(nodes netsim.NodeSet) bool {
+	if r.needsInitialMembers() || r.Known.Newest.AwaitsRestore() || hasFault(r.Schedule, netsim.FalseSync) {
+		return false
+	}
+	if r.Known.Newest.MinRelease < release.V070 { // earlier releases do not wait for volumes
+		return false
+	}
+	intact := loss{run: r}
+	for i, s := range r.Servers {
+		if nodes.Has(r.hostOf(i)) && (s.syncedUnder == nil || !intact.spares(s.Life) || s.Machine.Stats().ToRestore > 0) {
+			return false
+		}
+	}
+	return r.assessLoss(nodes, false) == survivable || r.areMajoritiesOfShards(nodes)
+}
+
+// areMajoritiesOfShards reports whether the cluster is settled and has all its disks, and each of nodes is in a shard of
+// which they are a majority.
+func (r *Run) areMajoritiesOfShards(nodes netsim.NodeSet) bool {
+	c, intact := r.Known.Newest, loss{run: r}
+	if !c.AllReplicasServing() || slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Life != 0 && !intact.spares(m.Life) }) {
+		return false
+	}
+	for sh := range PointersTo(c.Shards) {
+		var owners netsim.NodeSet
+		for _, member := range sh.Serving {
+			owners |= netsim.Nodes(r.ServerAt(c.Members[member].Address))
+		}
+		if 2*(owners&nodes).Len() > owners.Len() {
+			nodes &^= owners
+		}
+	}
+	return nodes == 0
+}
+
+// recordUnmount records the beginning of an Unmount fault.
+func (r *Run) recordUnmount(nodes netsim.NodeSet) {
+	r.recordDoomed(nodes, survivable) // the cluster may replace them
+	v := &r.Impact.volumes
+	v.nodes |= nodes
+	for i, s := range r.Servers {
+		if nodes.Has(r.hostOf(i)) {
+			SetMapEntry(&v.away, i, s)
+			v.lives = append(v.lives, s.Life)
+		}
+	}
+}
+
+// configureWithoutVolume adapts the settings of a node on a temporary disk. The first node has the VIEW with which a
+// cluster grows from one node. As the manual advises, all nodes name their cluster.
+func (r *Run) configureWithoutVolume(server int, config *core.Config) {
+	config.ExpectedCluster = uint64(r.Known.Cluster)
+	if server == 0 {
+		config.View, config.ShardCount = r.Names[:1], 0
+	}
+}
+
+// observeChangeOfVolume records that the process s runs on another disk than its predecessor old, if an Unmount fault has
+// caused that. It returns the last process on the disk of s, or nil.
+func (r *Run) observeChangeOfVolume(s, old *Server, boot *netsim.Boot[shell.Packet]) *Server {
+	v := &r.Impact.volumes
+	own := v.away[s.Index]
+	switch {
+	case own == nil, boot.Unmounted && old != own:
+		return old
+	case boot.Unmounted:
+		r.Known.forgetRevealedState(s.Index)
+		return nil
+	}
+	delete(v.away, s.Index)
+	v.lives = append(v.lives, old.Life)
+	return own
+}
+
+// observeReplacedVolume records the end of an incarnation, if a node without its volume has replaced it, or if it ran on
+// a temporary disk. Plain writes that only it had are lost, as with any member that ends without a handover.
+func (r *Run) observeReplacedVolume(life view.IncarnationID) {
+	if slices.Contains(r.Impact.volumes.lives, life) {
+		r.Impact.Expelled = true
+		r.recordLoss(life, r.World.Now())
+	}
+}
+
+// diskHolders returns the last process on each disk, including the volumes that are missing.
+func (r *Run) diskHolders() []*Server {
+	holders := slices.Clip(r.Servers)
+	for i := range r.Servers {
+		if s := r.Impact.volumes.away[i]; s != nil {
+			holders = append(holders, s)
+		}
+	}
+	return holders
+}
+
+// acceptRealLosses applies the manual's remedy to a node that waits for a volume which cannot return. After a false sync,
+// the members may disagree on the incarnation at its address, so all are accepted.
+func (r *Run) acceptRealLosses(s *Server) {
+	if s.Adopted != nil && !r.Impact.DiskLied {
+		return
+	}
+	for _, known := range r.Known.incarnations {
+		if known.server == s.Index && (r.Impact.DiskLied || r.needsAcceptance(known.life)) {
+			s.Machine.AcceptLoss(known.life)
+		}
+	}
+}
+
+// needsAcceptance reports whether the disk of an incarnation is destroyed, along with most of the disks of a shard log. A
+// run that names no tier accepts every destroyed disk, so that capsules of earlier releases keep their timing.
+func (r *Run) needsAcceptance(life view.IncarnationID) bool {
+	if r.Known.Newest == nil || !r.isDiskDestroyed(life) {
+		return false
+	}
+	return r.Cluster.Tier == 0 || slices.ContainsFunc(r.Known.Newest.Logs, func(log view.ShardLog) bool {
+		intact := slices.DeleteFunc(slices.Clone(log.Voters), r.isDiskDestroyed)
+		return slices.Contains(log.Voters, life) && 2*len(intact) < len(log.Voters)
+	})
+}
+
+// isDiskDestroyed reports whether an incarnation can never return.
+func (r *Run) isDiskDestroyed(life view.IncarnationID) bool {
+	s := r.Servers[r.Known.ServerOf(life)]
+	if own := r.Impact.volumes.away[s.Index]; own != nil && own.Life == life {
+		return false
+	}
+	return s.Life != life || s.IsWiped() || r.IsDead(s.Index) || r.Known.Newest.HasEnded(life)
+}
