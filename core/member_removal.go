@@ -79,8 +79,9 @@ func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
 
 // expelSilentLeavingMembers proposes to remove leaving members that have gone silent, if this node received the request
 // to delete them. They may have failed just before the request, and will never hand over their data. It first waits for
-// ForwardTimeout, to protect writes that only they hold.
+// ForwardTimeout, to protect writes that only they hold. It never gives up the commands of a shard log.
 func (ad *adminHandler) expelSilentLeavingMembers() {
+	isUp := func(id view.IncarnationID) bool { return ad.detector.Up(ad.configuration.MemberOf(id)) }
 	for _, req := range ad.requests {
 		removal, ok := req.operation.(view.Remove)
 		if !ok || !req.decided || ad.mono < req.due {
@@ -88,6 +89,9 @@ func (ad *adminHandler) expelSilentLeavingMembers() {
 		}
 		at := ad.configuration.MemberAt(removal.Address)
 		if at < 0 || ad.detector.Up(at) || ad.timeSinceHeardFrom(at) < ad.config.ForwardTimeout {
+			continue
+		}
+		if logNeeding(ad.configuration, ad.incarnationOf(at), isUp) != nil {
 			continue
 		}
 		if !ad.raft.proposeEntry(view.Expel{Life: ad.incarnationOf(at)}) {

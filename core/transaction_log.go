@@ -238,7 +238,7 @@ func (cmd *command) decideInLog() {
 		d = hidden.Decision{Final: true, Fence: floor, Context: cmd.context}
 	case d.Verdict == hidden.Undecided:
 		cmd.changeTable(c.key).Floor, d.Fence = d.Attempt.Time, d.Attempt.Time
-	case cmd.spansUpgrade(c.step), d.Verdict == hidden.Committed && cmd.wouldDelayExpiries(&d.Attempt): // its coordinator makes another attempt
+	case cmd.spansUpgrade(c.step), cmd.isTooLateToCommit(&d): // its coordinator makes another attempt, unless it is in doubt
 		d = hidden.Decision{Final: true, Fence: cmd.abort(&d.Attempt), Context: cmd.context}
 	case cmd.rejectIfUsedByOtherWrite(earlier):
 		return
@@ -248,6 +248,13 @@ func (cmd *command) decideInLog() {
 		cmd.recordVerdict(&d)
 	}
 	cmd.submitDecision(&d)
+}
+
+// isTooLateToCommit reports whether d proposes a commit that must not get the command's timestamp. If its locks are a
+// window old, an earlier copy may have committed with another timestamp, and expired since.
+func (cmd *command) isTooLateToCommit(d *hidden.Decision) bool {
+	age := cmd.time.Millis() - cmd.call.context.Clock.Millis()
+	return d.Verdict == hidden.Committed && (age >= cmd.recordWindow(d.Brief).Milliseconds() || cmd.wouldDelayExpiries(&d.Attempt))
 }
 
 // recordVerdict makes d the decision of its transaction. A commit also resolves the intents in this shard.

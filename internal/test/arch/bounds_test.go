@@ -29,6 +29,7 @@ var fixedNumbers = []struct {
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/scan.go *Length",
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
+		"wire/wire.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
 		"hidden/mask.go blurredJoint *",
@@ -63,7 +64,9 @@ var fixedNumbers = []struct {
 		"background_pacer.go maxHalvings",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
-		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
+		"clock_skew.go maxClockSkew", "clock_skew.go clockSlack", "clock_skew.go maxUncertainty", "clock_skew.go driftPeriod",
+		"clock_skew.go scheduleClockReports *", "clock_alarms.go maxClockLead", "clock_alarms.go alarmIfHybridClockAhead *",
+		"pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
@@ -71,7 +74,8 @@ var fixedNumbers = []struct {
 	{"the precision of a figure for the operator, on which no decision depends", []string{"lag.go lagResolution", "lag.go describe *", "progress.go *"}},
 	{"the length of a list in a message for the operator", []string{"view/restore_messages.go shown"}},
 	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
-	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
+	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
+		"clock_alarms.go day", "clock_alarms.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
