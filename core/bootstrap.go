@@ -110,7 +110,7 @@ func (cs *clusterSeeker) missingVolume() (p Problem, ok bool) {
 		return cs.gate.obstacle, cs.mono-cs.gate.since >= cs.config.SuspectAfter
 	case cs.config.ExpectedCluster != 0 && len(cs.discovery.joinTargets) == 0:
 		text := fmt.Sprintf("%s has no data, and no member of the expected cluster %016x responds. Start the nodes with their volumes, "+
-			"or add a running member to VIEW. To bootstrap a new cluster, remove EXPECT_CLUSTER", cs.identity.Address, cs.config.ExpectedCluster)
+			"or add a running member to VIEW. To bootstrap a new cluster, restart without EXPECT_CLUSTER", cs.identity.Address, cs.config.ExpectedCluster)
 		return Problem{Kind: ProblemVolumeMissing, Member: cs.identity.Address, Text: text}, cs.mono-cs.startedAt >= cs.config.SuspectAfter
 	}
 	return Problem{}, false

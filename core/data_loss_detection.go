@@ -42,9 +42,12 @@ func (rs *replicaState) isLostOwnWrite(known causal.Dot) bool {
 }
 
 // detectLostDependency is like detectLostOwnWrite for a write in a token. Tokens cannot be forged, so it proves the loss.
-// It does not show that any other node has the data, so the node keeps it.
+// It does not show that any other node has the data, so the node keeps it. A command counts as the own write of
+// a sole voter.
 func (ld *lossDetector) detectLostDependency(known causal.Dot) bool {
-	if !ld.isLostOwnWrite(known) || ld.stage.hasEnded() || ld.config.acceptsLossOf(ld.identity.Life) {
+	log := ld.collector.logs.Find(known.Replica)
+	isLost := ld.isLostOwnWrite(known) || log != nil && log.HasLost(known.Seq)
+	if !isLost || ld.stage.hasEnded() || ld.config.acceptsLossOf(ld.identity.Life) {
 		return ld.detectLostOwnWrite(known)
 	}
 	text := fmt.Sprintf("The disk of %s is outdated: a client has seen its write %v, which it no longer has. The node keeps its data, "+

@@ -9,7 +9,7 @@ import (
 )
 
 // quarantine is the state of an incarnation that must not serve, but may hold the only copy of its data (§12). The node
-// leaves that data unchanged, rejects all requests, and sends no messages, so that its peers treat it as down. The zero
+// leaves that data unchanged, rejects all requests, and sends no heartbeats, so that its peers treat it as down. The zero
 // value means no quarantine.
 type quarantine struct {
 	kind  ProblemKind // ProblemVolumeOutdated or ProblemSecondCluster
@@ -58,6 +58,12 @@ func (m *Machine) stepInQuarantine(input *Input) {
 	}
 	if input.Kind == InputRequest {
 		m.handleClientRequest(&input.Request)
+	}
+	if input.Kind == InputMessage {
+		// A peer that starts is not ready while a running member sends it nothing. It ignores the content of this response.
+		if hello, ok := input.Message.Body.(*wire.Hello); ok {
+			m.sendToAddress(hello.Address, 0, 0, &wire.Welcome{Address: m.identity.Address})
+		}
 	}
 	m.stopRequested = m.stopRequested || input.Kind == InputStop
 	m.stopping = m.stopRequested

@@ -2,10 +2,12 @@ package core
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -19,6 +21,7 @@ import (
 type probation struct {
 	active  bool
 	until   time.Duration
+	since   hlc.Time // when the cluster was bootstrapped
 	queried []string // the non-members that were sent a Hello in this heartbeat interval
 }
 
@@ -27,6 +30,7 @@ func (m *Machine) beginProbation() {
 	m.probation = probation{
 		active: m.config.checksVolumes() && m.config.ExpectedCluster == 0 && m.configuration.Epoch == 1 && !m.seeker.wasMember,
 		until:  m.mono + m.config.Limits.Probation,
+		since:  hlc.At(m.wall - clockSlack),
 	}
 	m.updateProbation()
 }
@@ -66,11 +70,11 @@ func (m *Machine) queryStranger(address string) {
 }
 
 // yieldIfClaimed gives up a cluster on probation if welcome shows another one with a member at this node's address. It
-// reports whether it has done so. A node at the address of an initial member has no claim: it took part in the bootstrap,
-// and has since been started in another directory.
+// reports whether it has done so. The claim of an initial member, which has since been started in another directory,
+// counts only while this node has seen no write. That directory may be its missing volume, or that of a former cluster.
 func (m *Machine) yieldIfClaimed(welcome *wire.Welcome) bool {
 	m.updateProbation()
-	if !m.probation.active || m.configuration.MemberAt(welcome.Address) >= 0 {
+	if !m.probation.active || m.configuration.MemberAt(welcome.Address) >= 0 && m.clock.Highest() != 0 {
 		return false
 	}
 	r := codec.NewReader(welcome.Store)
@@ -81,10 +85,14 @@ func (m *Machine) yieldIfClaimed(welcome *wire.Welcome) bool {
 	if at := c.MemberAt(m.identity.Address); at < 0 || c.Members[at].Life == 0 {
 		return false
 	}
+	if m.holdsVersionsBefore(m.probation.since) { // another member has imported them between two of its heartbeats
+		m.probation = probation{}
+		return false
+	}
 	own, other := uint64(m.configuration.Cluster), uint64(c.Cluster)
 	cause := fmt.Sprintf("%s has bootstrapped cluster %016x in an empty data directory, but %s knows it as a member of cluster %016x",
 		m.identity.Address, own, welcome.Address, other)
-	if m.holdsVersions() {
+	if m.holdsVersionsBefore(math.MaxUint64) {
 		m.quarantineData(ProblemSecondCluster, fmt.Sprintf("%s. It has accepted writes, and serves nothing. Restart it with its volume, "+
 			"or in an empty directory with EXPECT_CLUSTER=%016x. To keep the new cluster instead, restart it with EXPECT_CLUSTER=%016x",
 			cause, other, own))
@@ -96,9 +104,11 @@ func (m *Machine) yieldIfClaimed(welcome *wire.Welcome) bool {
 	return true
 }
 
-func (rs *replicaState) holdsVersions() bool {
-	for range rs.store.Versions {
-		return true
+func (rs *replicaState) holdsVersionsBefore(t hlc.Time) bool {
+	for v := range rs.store.Versions {
+		if v.Clock() < t {
+			return true
+		}
 	}
 	return false
 }

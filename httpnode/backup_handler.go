@@ -44,11 +44,10 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
-	for _, p := range b.node.engine.snapshotStats().problems {
-		if p.Kind == core.ProblemVolumeMissing { // an empty backup would pass for the node's data
-			writeUnavailable(w, r, p.Text)
-			return
-		}
+	if s := b.node.engine.snapshotStats(); b.node.engine.currentConfiguration() == nil && s.Keys+s.Tombstones+s.ToRestore == 0 {
+		// An empty backup would pass for the data of a missing volume.
+		writeUnavailable(w, r, "This node has no data, and belongs to no cluster; kvnode status shows why")
+		return
 	}
 	select {
 	case b.busy <- struct{}{}:

@@ -171,6 +171,9 @@ func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request, _ httprouter.
 // node that is not serving returns an empty list.
 func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	s := n.Status()
+	if slices.ContainsFunc(s.Problems, func(p ProblemStatus) bool { return p.Kind == core.ProblemSecondCluster }) {
+		s.Cluster = "" // a client must not choose a cluster that has been given up
+	}
 	text := appendJSONString([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
 	text = appendJSONString(append(text, `,"cluster":`...), s.Cluster)
 	text = strconv.AppendInt(append(text, `,"repeat-window-seconds":`...), int64(n.config.Machine.RepeatWindow/time.Second), 10)

@@ -131,6 +131,9 @@ func drillSecondCluster(t *testing.T, d *drill) {
 	d.write(t, 0, "PUT", keysPath+"new", `{"value":1}`)
 	sendSignal(t, d.Nodes[1], syscall.SIGCONT)
 	d.wantNoticed(t, "problem (second-cluster)", "SequiturSecondCluster")
+	if id := d.request(t, 0, "GET", "/sequitur/nodes", "").Members["cluster"]; id != "" {
+		t.Errorf("the node offers clients the cluster %v", id)
+	}
 	d.run(t, exitOK)
 	d.commands[0] = strings.Replace(d.commands[0], "ID", d.advisedValue(t, 0, "EXPECT_CLUSTER"), 1)
 	d.remount(t, 0)

@@ -158,8 +158,11 @@ func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	}
 	if o.expectedCluster != "" {
 		ids, ok := parseIDs([]string{o.expectedCluster})
-		if !ok || ids[0] == 0 || slices.Contains(o.ExcludedClusters, ids[0]) {
-			return nil, s.invalidValueError(expectCluster, "one cluster id of 16 hexadecimal digits is expected, which --exclude-cluster does not list")
+		if !ok || ids[0] == 0 {
+			return nil, s.invalidValueError(expectCluster, "one cluster id of 16 hexadecimal digits is expected, as kvnode status prints it")
+		}
+		if slices.Contains(o.ExcludedClusters, ids[0]) {
+			return nil, s.invalidValueError(expectCluster, "--exclude-cluster lists the same cluster")
 		}
 		o.Machine.ExpectedCluster = ids[0]
 	}

@@ -31,7 +31,7 @@ type Message struct {
 	Cluster token.ClusterID    // zero during bootstrap
 	Epoch   uint64             // the sender's configuration epoch; zero during bootstrap
 	From    view.IncarnationID // the sender's incarnation; never zero
-	To      view.IncarnationID // the target's incarnation; zero only in Hello, which discovers it
+	To      view.IncarnationID // the target's incarnation; zero in Hello, which discovers it, and from a quarantined node
 	Body    Body
 	Route   *Route // nil unless other members relay the message
 	Times   Times  // zero in most messages, and until the minimum release is 0.7.0

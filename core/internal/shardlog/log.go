@@ -65,6 +65,9 @@ func (l *Log) Term() uint64 { return l.term }
 // LastApplied returns the id of the last entry that this node has applied.
 func (l *Log) LastApplied() uint64 { return l.applied }
 
+// HasLost reports whether this node is the only voter, and does not have the committed write with the number seq.
+func (l *Log) HasLost(seq uint64) bool { return len(l.Voters) == 1 && seq > l.lastID() }
+
 // IsLeader reports whether this node has won the election of its current term, and has not stepped down.
 func (l *Log) IsLeader() bool { return l.role == leader }
 

@@ -48,6 +48,11 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
+// AreFastClocksOutvoted reports whether at most one clock has been fast so far, and never had to be trusted.
+func (r *Run) AreFastClocksOutvoted() bool {
+	return r.Impact.fastClocks.Len() <= 1 && !r.Impact.HadSoleOwner && !r.Cluster.Upgrades
+}
+
 // exceedsOldFormats reports whether f is a large clock error in a cluster that has not been upgraded to 0.7.0 yet. The
 // earlier formats judge expiry by timestamps, so their guarantees assume that every clock is right.
 func (r *Run) exceedsOldFormats(f *netsim.Fault) bool {

@@ -14,8 +14,9 @@ import (
 
 var _ = define(harness.ExpiryRules, workloadRule{
 	name: "key.expires_on_time", spec: 19, scenario: "expiring", at: harness.AtReply, needsHonestDisk: true,
-	description: "A key exists until at least one clock has reached its expiry time.",
-	only:        func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
+	description: "A key exists until at least one clock has reached its expiry time. One fast clock alone ends it at most " +
+		"a second early.",
+	only: func(s *Scenario) bool { return s.ExpiryTolerance == 0 },
 	check: func(r *run, o *harness.Observation) error {
 		w := r.Known.LookupWrite(o.Response.Dot)
 		if w == nil || harness.EquivalentReadStatus(o.Response.Status, o.Response.Value) != wire.StatusNotFound {
@@ -23,6 +24,9 @@ var _ = define(harness.ExpiryRules, workloadRule{
 		}
 		if early := w.Expires().Millis() - r.Known.Clock; early > 0 {
 			return fmt.Errorf("%s reported %s as expired %d ms before any clock reached its expiry time", r.Names[o.Server.Index], w.Order.Dot, early)
+		}
+		if early := w.Expires().Millis() - r.RightTime(); early > time.Second.Milliseconds() && r.AreFastClocksOutvoted() {
+			return fmt.Errorf("%s reported %s as expired %d ms early, although only one clock has been fast", r.Names[o.Server.Index], w.Order.Dot, early)
 		}
 		return nil
 	},
