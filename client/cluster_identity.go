@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -26,13 +27,18 @@ type clusterIdentity struct {
 
 	mu      sync.Mutex
 	id      string                  // "" until a node has reported one
+	settled bool                    // a discovery has ended since then
+	size    int                     // the number of members that the cluster last listed
 	foreign map[string]bool         // nodes that last reported another cluster
 	members map[string]string       // the own address of each node that has reported the client's cluster at some time
 	reports map[string]nodeIdentity // from the current discovery
 }
 
 // nodeIdentity is what a node reports about itself. Its own address is the one by which its cluster knows it.
-type nodeIdentity struct{ cluster, address string }
+type nodeIdentity struct {
+	cluster, address string
+	listed           []string // the own addresses of the members that it lists; empty unless it is serving
+}
 
 func newClusterIdentity() *clusterIdentity {
 	return &clusterIdentity{foreign: map[string]bool{}, members: map[string]string{}, reports: map[string]nodeIdentity{}}
@@ -69,6 +75,7 @@ func (c *clusterIdentity) classify(baseURL string, report nodeIdentity) {
 	c.foreign[baseURL] = report.cluster != c.id
 	if report.cluster == c.id {
 		c.members[baseURL] = report.address
+		c.size = cmp.Or(len(report.listed), c.size)
 	}
 }
 
@@ -83,6 +90,10 @@ func (c *clusterIdentity) beginDiscovery() {
 func (c *clusterIdentity) endDiscovery() (moved bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.settled && c.id != "" {
+		c.settled = true
+		moved = c.moveTo(c.betterFirstChoice())
+	}
 	member := ""
 	for baseURL, report := range c.reports {
 		if report.cluster == c.id {
@@ -93,18 +104,37 @@ func (c *clusterIdentity) endDiscovery() (moved bool, err error) {
 		if i := slices.IndexFunc(c.configured, c.isMisconfigured); i >= 0 {
 			return false, fmt.Errorf("%s and %s belong to different clusters; list only the nodes of one cluster", member, c.configured[i])
 		}
-		return false, nil
+		return moved, nil
 	}
-	next := c.successor()
+	return c.moveTo(c.successor()), nil
+}
+
+// moveTo makes next the client's cluster unless it is "", and reports whether it did.
+func (c *clusterIdentity) moveTo(next string) bool {
 	if next == "" {
-		return false, nil
+		return false
 	}
 	c.id = next
+	c.size = 0
 	clear(c.members)
 	for baseURL, report := range c.reports {
 		c.classify(baseURL, report)
 	}
-	return true, nil
+	return true
+}
+
+// betterFirstChoice returns the cluster of a node that is configured by its own address, if the cluster that responded
+// first has no such node. Otherwise it returns "".
+func (c *clusterIdentity) betterFirstChoice() string {
+	if c.usesOwnAddresses() {
+		return ""
+	}
+	for _, baseURL := range c.configured {
+		if report := c.reports[baseURL]; hasHost(baseURL, report.address) {
+			return report.cluster
+		}
+	}
+	return ""
 }
 
 // isMisconfigured reports whether a configured node is in another cluster, and nothing shows that its address was reused.
@@ -138,10 +168,33 @@ func (c *clusterIdentity) successor() string {
 		next = report.cluster
 		tookName = tookName || hasHost(baseURL, report.address) || report.address == c.members[baseURL]
 	}
-	if !tookName && !tookAll {
+	replaced := (tookName || tookAll) && !c.isMinority(next)
+	if !replaced {
 		return ""
 	}
 	return next
+}
+
+// isMinority reports whether cluster has at most half as many members as the client's, or accounts for less than half of
+// the configured addresses. A member that boots without its volume can found such a cluster while the others are down.
+func (c *clusterIdentity) isMinority(cluster string) bool {
+	names := map[string]bool{}
+	for _, report := range c.reports {
+		if report.cluster == cluster {
+			names[report.address] = true
+			for _, address := range report.listed {
+				names[address] = true
+			}
+		}
+	}
+	taken := 0
+	for _, baseURL := range c.configured {
+		_, host, _ := strings.Cut(baseURL, "://")
+		if c.reports[baseURL].cluster == cluster || names[cmp.Or(c.members[baseURL], host)] {
+			taken++
+		}
+	}
+	return 2*len(names) <= c.size || 2*taken < len(c.configured)
 }
 
 func hasHost(baseURL, address string) bool { return strings.HasSuffix(baseURL, "://"+address) }

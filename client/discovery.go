@@ -30,6 +30,14 @@ type clusterStatus struct {
 	MultiRegion []string `json:"multi-region-shards"`
 }
 
+func (st *clusterStatus) identity() nodeIdentity {
+	report := nodeIdentity{cluster: st.Cluster, address: st.Address}
+	for _, m := range st.Nodes {
+		report.listed = append(report.listed, m.Address)
+	}
+	return report
+}
+
 // clusterMember is one node as listed in a clusterStatus.
 type clusterMember struct {
 	Address string
@@ -148,7 +156,12 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 			st = new(clusterStatus)
 		}
 	}
-	s.identity.record(n.baseURL, nodeIdentity{cluster: st.Cluster, address: st.Address})
+	for _, m := range st.Members {
+		if m.Up {
+			st.Nodes = append(st.Nodes, m)
+		}
+	}
+	s.identity.record(n.baseURL, st.identity())
 	if s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}
@@ -160,11 +173,6 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 	}
 	if st.Cluster == "" {
 		return nil, nil
-	}
-	for _, m := range st.Members {
-		if m.Up {
-			st.Nodes = append(st.Nodes, m)
-		}
 	}
 	if len(st.Nodes) > 0 {
 		s.nodes.recordRegions(st)

@@ -37,6 +37,7 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 	defer cancel() // cancels the hedged requests of a read
 	defer sess.endCall(ctx)
 	if reason := s.nodes.configError(); reason != "" {
+		s.discoverMembersIfDue()
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
 	}
 	if !sess.skipsQueue {

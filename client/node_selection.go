@@ -272,6 +272,7 @@ func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
 func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus, byAddress map[string]clusterMember) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.configErr = ""
 	s.all = s.all[:0]
 	for i, n := range nodes {
 		if statuses[i] != nil {
@@ -285,7 +286,7 @@ func (s *nodeSet) updateFromMemberLists(nodes []*node, statuses []*clusterStatus
 	s.endDiscovery()
 }
 
-// setConfigError makes every later call fail with the given reason.
+// setConfigError makes calls fail with the given reason, until a discovery succeeds.
 func (s *nodeSet) setConfigError(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -306,7 +307,7 @@ func (s *nodeSet) tryStartDiscovery() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	since := time.Since(s.lastDiscovery)
-	failing := s.lastFailure.Add(failurePenalty).After(s.lastDiscovery)
+	failing := s.configErr != "" || s.lastFailure.Add(failurePenalty).After(s.lastDiscovery)
 	due := since >= discoveryInterval || failing && since >= discoveryRetryInterval ||
 		since >= lagCheckInterval && slices.ContainsFunc(s.all, func(n *node) bool { return n.lagging })
 	if s.discovering != nil || !due {

@@ -19,6 +19,7 @@ class Report(NamedTuple):
 
     cluster: str
     address: str
+    listed: list[str]  # the own addresses of the members that it lists; empty unless it is serving
 
 
 class Identity:
@@ -26,6 +27,8 @@ class Identity:
 
     def __init__(self, configured: list[str]) -> None:
         self.cluster = ""  # "" until a node has reported one
+        self._settled = False  # a discovery has ended since then
+        self._size = 0  # the number of members that the cluster last listed
         self._configured = configured
         self._foreign: set[str] = set()  # nodes that last reported another cluster
         self._members: dict[str, str] = {}  # the own address of each node that has ever reported the client's cluster
@@ -43,6 +46,7 @@ class Identity:
         if report.cluster == self.cluster:
             self._foreign.discard(base)
             self._members[base] = report.address
+            self._size = len(report.listed) or self._size
         else:
             self._foreign.add(base)
 
@@ -51,16 +55,35 @@ class Identity:
 
     def end_discovery(self) -> Literal["stayed", "moved", "conflict"]:
         """Move to the successor of the client's cluster, if there is one and no node has reported the present one."""
-        if any(report.cluster == self.cluster for report in self._reports.values()):
-            return "conflict" if any(map(self._is_misconfigured, self._configured)) else "stayed"
-        successor = self._successor()
-        if not successor:
-            return "stayed"
-        self.cluster = successor
+        moved = False
+        if self.cluster and not self._settled:
+            self._settled = True
+            moved = self._move_to(self._better_first_choice())
+        if not any(report.cluster == self.cluster for report in self._reports.values()):
+            moved = self._move_to(self._successor())
+        elif any(map(self._is_misconfigured, self._configured)):
+            return "conflict"
+        return "moved" if moved else "stayed"
+
+    def _move_to(self, cluster: str) -> bool:
+        """Make cluster the client's unless it is "", and report whether it did."""
+        if not cluster:
+            return False
+        self.cluster = cluster
+        self._size = 0
         self._members.clear()
         for base, report in self._reports.items():
             self.record(base, report)
-        return "moved"
+        return True
+
+    def _better_first_choice(self) -> str:
+        """Return the cluster of a node that is configured by its own address, if the first cluster has no such node."""
+        if self._uses_own_addresses():
+            return ""
+        for base in self._configured:
+            if base in self._reports and self._reports[base].address == _host(base):
+                return self._reports[base].cluster
+        return ""
 
     def _is_misconfigured(self, base: str) -> bool:
         """Report whether a configured node is in another cluster, and nothing shows that its address was reused."""
@@ -82,7 +105,20 @@ class Identity:
         clusters = {report.cluster for _, report in reports}
         took_name = any(report.address in (_host(base), self._members.get(base)) for base, report in reports)
         took_all = len(reports) == len(self._configured) and (len(reports) > 1 or not self._uses_own_addresses())
-        return clusters.pop() if len(clusters) == 1 and (took_name or took_all) else ""
+        if len(clusters) != 1:
+            return ""
+        cluster = clusters.pop()
+        return cluster if (took_name or took_all) and not self._is_minority(cluster) else ""
+
+    def _is_minority(self, cluster: str) -> bool:
+        """Report whether cluster is at most half the size of the client's, or lacks most configured addresses.
+
+        A member that boots without its volume can found such a cluster while the others are down.
+        """
+        reports = {base: report for base, report in self._reports.items() if report.cluster == cluster}
+        names = {name for report in reports.values() for name in (report.address, *report.listed)}
+        taken = sum(base in reports or self._members.get(base, _host(base)) in names for base in self._configured)
+        return 2 * len(names) <= self._size or 2 * taken < len(self._configured)
 
 
 def _host(base: str) -> str:

@@ -129,9 +129,9 @@ class Nodes:
 
     def order(self, key: str = "", prefer_quorum: bool = False, prefer_leader: bool = False) -> list[Node]:
         """Return the nodes for a call to try, after checking the configuration and starting a discovery if due."""
-        if self._config_error:
-            raise Invalid(self._config_error)
         self.discover_if_due()
+        if reason := self._config_error:
+            raise Invalid(reason)
         return self.ranked(key, prefer_quorum, prefer_leader)
 
     def ranked(self, key: str, prefer_quorum: bool, prefer_leader: bool = False) -> list[Node]:
@@ -224,8 +224,9 @@ class Nodes:
     def fetch_status(self, node: Node, timeout: float) -> dict[str, Any]:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
         status = self._fetch(node, NODES_PATH, timeout)
+        listed = [member["address"] for member in status.get("nodes", [])] if status.get("cluster") else []
         with self.threads.get().lock:
-            self.identity.record(node.base, Report(status.get("cluster", ""), status.get("address", "")))
+            self.identity.record(node.base, Report(status.get("cluster", ""), status.get("address", ""), listed))
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
         if status.get("cluster"):
@@ -286,7 +287,7 @@ class Nodes:
                 threads.discovery.start()
 
     def _discovery_interval(self, node: Node) -> float:
-        if node.avoid_until > self._last_discovery:
+        if self._config_error or node.avoid_until > self._last_discovery:
             return DISCOVERY_RETRY_INTERVAL
         if node.no_quorum_at:
             return QUORUM_CHECK_INTERVAL
@@ -312,7 +313,9 @@ class Nodes:
             outcome = self.identity.end_discovery()
         if outcome == "conflict":
             self._config_error = "the nodes belong to different clusters; list only the nodes of one cluster"
+            self._last_discovery = time.monotonic()
             return
+        self._config_error = ""
         if outcome == "moved":  # the statuses of the new cluster were discarded as foreign
             found = self._fetch_statuses(known)
         members = {

@@ -17,7 +17,7 @@ from ._fork import ProcessLocal
 from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT, TICK
 from ._identity import FOREIGN_RESPONSE, is_foreign_token
 from ._json import decode
-from ._nodes import Node, Nodes
+from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
 from ._request import Reply, read_reply
 from ._session import Session
 from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
@@ -133,7 +133,10 @@ class Watch:
             with self._nodes.send(node, "GET", self._path, headers, None, CONNECT_TIMEOUT, wait_check) as response:
                 node.record_contact(response)
                 if response.status != 200:
-                    return read_reply(response, writes=False)
+                    reply = read_reply(response, writes=False)
+                    if reply.code == "drop-metadata":
+                        self._nodes.confirm_cluster(node, DISCOVERY_TIMEOUT)
+                    return reply
                 yield from self._read(node, response)
         except NETWORK_ERRORS as error:
             return Reply("unavailable", str(error), cause=error.__cause__ or error)

@@ -242,8 +242,9 @@ class Call {
 
   /** Throws if there must be no further attempt. */
   #checkProgress(): void {
+    const configError = this.nodes.checkConfig();
     // After a possible write, "invalid" would claim that it was not applied.
-    if (this.nodes.configError) throw this.#retry.maybeApplied ? this.#failure : this.nodes.configError;
+    if (configError) throw this.#retry.maybeApplied ? this.#failure : configError;
     if (this.signal.aborted || now() >= this.#retry.deadline || this.#retry.clusterWasReplaced) throw this.#failure;
   }
 

@@ -14,11 +14,14 @@ export class OtherCluster extends Error {
 interface Report {
   cluster: string;
   address: string;
+  nodes: { address: string }[]; // the members that it lists; empty unless it is serving
 }
 
 /** Decides which cluster a client belongs to. It does no IO, and identifies nodes by their base URLs. */
 export class Identity {
   cluster = ""; // "" until a node has reported one
+  #settled = false; // a discovery has ended since then
+  #size = 0; // the number of members that the cluster last listed
   readonly #foreign = new Set<string>(); // nodes that last reported another cluster
   readonly #members = new Map<string, string>(); // the own address of each node that has ever been a member
   readonly #reports = new Map<string, Report>(); // from the current discovery
@@ -30,13 +33,15 @@ export class Identity {
   }
 
   /** Records the identity in a node's status. The first cluster becomes the client's. */
-  record(base: string, { cluster = "", address = "" }: Partial<Report>): void {
+  record(base: string, { cluster = "", address = "", nodes }: Partial<Report>): void {
     if (!cluster) return;
     this.cluster ||= cluster;
-    this.#reports.set(base, { cluster, address });
+    const listed = Array.isArray(nodes) ? nodes : [];
+    this.#reports.set(base, { cluster, address, nodes: listed });
     if (cluster === this.cluster) {
       this.#foreign.delete(base);
       this.#members.set(base, address);
+      this.#size = listed.length || this.#size;
     } else {
       this.#foreign.add(base);
     }
@@ -48,15 +53,37 @@ export class Identity {
 
   /** Moves to the successor of the client's cluster, if there is one and no node has reported the present one. */
   endDiscovery(): "stayed" | "moved" | "conflict" {
-    if ([...this.#reports.values()].some((report) => report.cluster === this.cluster)) {
-      return this.configured.some((base) => this.#isMisconfigured(base)) ? "conflict" : "stayed";
+    let moved = false;
+    if (this.cluster && !this.#settled) {
+      this.#settled = true;
+      moved = this.#moveTo(this.#betterFirstChoice());
     }
-    const successor = this.#successor();
-    if (!successor) return "stayed";
-    this.cluster = successor;
+    if (![...this.#reports.values()].some((report) => report.cluster === this.cluster)) {
+      moved = this.#moveTo(this.#successor());
+    } else if (this.configured.some((base) => this.#isMisconfigured(base))) {
+      return "conflict";
+    }
+    return moved ? "moved" : "stayed";
+  }
+
+  /** Makes a cluster the client's unless it is "", and reports whether it did. */
+  #moveTo(cluster: string): boolean {
+    if (!cluster) return false;
+    this.cluster = cluster;
+    this.#size = 0;
     this.#members.clear();
     for (const [base, report] of this.#reports) this.record(base, report);
-    return "moved";
+    return true;
+  }
+
+  /** Returns the cluster of a node that is configured by its own address, if the first cluster has no such node. */
+  #betterFirstChoice(): string {
+    if (this.#usesOwnAddresses()) return "";
+    for (const base of this.configured) {
+      const report = this.#reports.get(base);
+      if (report && hasHost(base, report.address)) return report.cluster;
+    }
+    return "";
   }
 
   /** Reports whether a configured node is in another cluster, and nothing shows that its address was reused. */
@@ -90,7 +117,19 @@ export class Identity {
       next = report.cluster;
       tookName ||= hasHost(base, report.address) || report.address === this.#members.get(base);
     }
-    return tookName || tookAll ? next : "";
+    return (tookName || tookAll) && !this.#isMinority(next) ? next : "";
+  }
+
+  /**
+   * Reports whether a cluster is at most half the size of the client's, or lacks most configured addresses. A member
+   * that boots without its volume can found such a cluster while the others are down.
+   */
+  #isMinority(cluster: string): boolean {
+    const reports = [...this.#reports.values()].filter((report) => report.cluster === cluster);
+    const names = new Set(reports.flatMap((report) => [report, ...report.nodes]).map((node) => node.address));
+    const isListed = (base: string) => names.has(this.#members.get(base) ?? new URL(base).host);
+    const taken = this.configured.filter((base) => this.#reports.get(base)?.cluster === cluster || isListed(base));
+    return 2 * names.size <= this.#size || 2 * taken.length < this.configured.length;
   }
 }
 

@@ -66,9 +66,11 @@ export class Nodes {
     return this.#all.some((node) => node.detour);
   }
 
-  /** The error for every call, once a discovery has found that the configured nodes cannot be used. */
-  get configError(): StoreError | undefined {
-    return this.#configError ? new StoreError("invalid", this.#configError) : undefined;
+  /** Returns the error for a call if the last discovery found the configured nodes unusable, and repeats it if due. */
+  checkConfig(): StoreError | undefined {
+    if (!this.#configError) return undefined;
+    this.discoverIfDue();
+    return new StoreError("invalid", this.#configError);
   }
 
   /**
@@ -204,7 +206,7 @@ export class Nodes {
   }
 
   discoverIfDue(): void {
-    const failed = this.#all.some((node) => node.avoidUntil > this.#lastDiscovery);
+    const failed = this.#configError !== "" || this.#all.some((node) => node.avoidUntil > this.#lastDiscovery);
     const age = now() - this.#lastDiscovery;
     const interval = this.#all.some((node) => node.lagging) ? LAG_CHECK_INTERVAL : DISCOVERY_INTERVAL;
     if (age <= (failed ? DISCOVERY_RETRY_INTERVAL : interval)) return;
@@ -236,6 +238,7 @@ export class Nodes {
       this.#configError = "the nodes belong to different clusters; list only the nodes of one cluster";
       return;
     }
+    this.#configError = "";
     if (outcome === "moved") found = await this.#fetchStatuses(known); // its statuses were discarded as foreign
     const reached = new Set([...found.values()].map((status) => status.address));
     const members = new Map<string, Member>();

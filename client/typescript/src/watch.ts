@@ -51,7 +51,8 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Step<T>, void> {
     for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
-      if (this.nodes.configError) throw this.nodes.configError;
+      const configError = this.nodes.checkConfig();
+      if (configError) throw configError;
       const order = this.nodes.order("", this.prefersQuorum);
       let untrusted = 0;
       for (const node of order) {
@@ -86,7 +87,11 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
         headers[TOKEN_HEADER] = seen.join(",");
       }
       const response = await this.nodes.send(node, this.path, { headers, signal: scope.signal });
-      if (response.status !== 200 || !response.body) return await abortable(readReply(response, false), scope.signal);
+      if (response.status !== 200 || !response.body) {
+        const reply = await abortable(readReply(response, false), scope.signal);
+        if (reply.code === "drop-metadata") await this.nodes.confirmCluster(node, scope.signal);
+        return reply;
+      }
       const idleTimeout = () => (hasHeartbeat() ? HEARTBEAT_TIMEOUT : FIRST_EVENT_TIMEOUT);
       yield* this.#read(node, lines(response.body, scope, idleTimeout));
       return { code: "unavailable", reason: "the node closed the watch stream" };

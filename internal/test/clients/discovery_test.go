@@ -154,10 +154,41 @@ func testNoProofOfReplacement(t *testing.T, d *driver) {
 	}
 }
 
-// testReplacedCluster gives all configured addresses to a new cluster, in which a discovered one no longer exists.
+// testMinorityCluster stops all members, and starts another cluster under the name of the first, as when that node boots
+// without its volume. The client must wait for the other members.
+func testMinorityCluster(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	for _, test := range []struct {
+		name                string
+		members, configured int
+		unrelated           int // further members of the other cluster
+	}{
+		{"one of three configured nodes", 3, 3, 0},
+		{"the only configured node", 3, 1, 0},
+		{"one of two nodes", 2, 2, 0},
+		{"with unrelated members", 3, 3, 2},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			addresses := newAddresses(t, test.members, ours)
+			c := newDriver(t, d.command).openAndDiscover("a", addresses, test.configured)
+			for _, a := range addresses {
+				a.vacate()
+			}
+			addresses[0].assign(occupant{node: theirs, members: append(newAddresses(t, test.unrelated, nil), addresses[0])})
+			c.send("get", "owner")
+			addresses[0].awaitDiscoveries(t)
+			addresses[1].assign(occupant{node: ours, members: addresses})
+			c.receive().returns("us")
+			c.do("get", "owner").returns("us")
+		})
+	}
+}
+
+// testReplacedCluster gives all configured addresses to a new cluster, in which a discovered one is silent.
 func testReplacedCluster(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
-	t.Run("one address of two", func(t *testing.T) {
+	t.Run("one configured node responds", func(t *testing.T) {
 		t.Parallel()
 		followRestoreAtOneAddress(t, newDriver(t, d.command), ours, theirs)
 	})
@@ -176,12 +207,12 @@ func testReplacedCluster(t *testing.T, d *driver) {
 			t.Parallel()
 			d := newDriver(t, d.command)
 			addresses := newAddresses(t, test.configured+1, ours)
-			successor := occupant{node: theirs, members: addresses[:test.configured], old: test.old}
+			successor := occupant{node: theirs, members: addresses, old: test.old}
 			if test.balancer {
 				addresses[0].assign(occupant{node: ours, members: addresses[1:]})
 			}
 			if test.renamed {
-				successor.members = nil
+				successor.members = newAddresses(t, test.configured, nil)
 			}
 			c := d.openAndDiscover("a", addresses, test.configured)
 			seen := c.do("seen").text()
@@ -198,17 +229,18 @@ func testReplacedCluster(t *testing.T, d *driver) {
 	}
 }
 
-// followRestoreAtOneAddress restores a cluster on only one of its two nodes.
-// If the previous cluster then returns at the other one, the client must not choose between them.
+// followRestoreAtOneAddress restores a cluster on two of its three nodes, of which the client reaches one.
+// If the previous cluster then returns at the third, the client must not choose between them.
 func followRestoreAtOneAddress(t *testing.T, d *driver, ours, theirs *storetest.Node) {
-	addresses := newAddresses(t, 2, ours)
-	c := d.openAndDiscover("a", addresses, 2)
+	addresses := newAddresses(t, 3, ours)
+	c := d.openAndDiscover("a", addresses, 3)
 	addresses[1].vacate()
-	addresses[0].assign(occupant{node: theirs, members: addresses[:1]})
+	addresses[2].vacate()
+	addresses[0].assign(occupant{node: theirs, members: addresses[:2]})
 	c.do("get", "owner").returns("them")
 
-	addresses[1].assign(occupant{node: ours, members: addresses})
-	addresses[0].assign(occupant{node: theirs, members: addresses[:1], onKeys: func(w http.ResponseWriter, r *http.Request) {
+	addresses[2].assign(occupant{node: ours, members: addresses})
+	addresses[0].assign(occupant{node: theirs, members: addresses[:2], onKeys: func(w http.ResponseWriter, r *http.Request) {
 		if addresses[0].requests.Load()%2 == 0 { // a rejection causes another discovery
 			rejection(http.StatusServiceUnavailable, "unavailable", "")(w, r)
 		} else {
@@ -237,6 +269,65 @@ func testTwoClusters(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Nodes[0].Address, storetest.Start(t, 1, 1).Nodes[0].Address)
 	await(t, "a call fails", func() bool { return c.do("get", "k").Error != "" })
 	c.do("get", "k").fails("invalid").wantMessage("different clusters")
+}
+
+// openInOrder creates a client for all addresses. The others delay their status until it has adopted the first one's cluster.
+func (d *driver) openInOrder(addresses ...*reusableAddress) remote {
+	d.t.Helper()
+	served := make(chan struct{})
+	defer close(served)
+	hosts := []string{addresses[0].host}
+	for _, a := range addresses[1:] {
+		hosts = append(hosts, a.host)
+		o := *a.occupant.Load()
+		defer a.assign(o)
+		o.beforeStatus = func() { <-served }
+		o.onKeys = rejection(http.StatusServiceUnavailable, "unavailable", "")
+		a.assign(o)
+	}
+	first := *addresses[0].occupant.Load()
+	defer addresses[0].assign(first)
+	var adopted atomic.Bool
+	first.onKeys = func(w http.ResponseWriter, r *http.Request) {
+		adopted.Store(r.Header.Get("Sequitur-Cluster") != "")
+		proxyTo(first.node, w, r)
+	}
+	addresses[0].assign(first)
+	c := d.open("a", object{"timeout": 50}, hosts...)
+	await(d.t, "the client names a cluster", func() bool {
+		c.do("get", "owner").succeeds()
+		return adopted.Load()
+	})
+	return c
+}
+
+// testStrayNode configures a new client with a member, and with a node that has founded its own cluster. Calls must
+// succeed once that node is gone, whichever cluster the client has met first.
+func testStrayNode(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	for name, first := range map[string]int{"member first": 0, "stray node first": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addresses := newAddresses(t, 2, ours)
+			addresses[0].assign(occupant{node: ours, members: addresses[:1]})
+			addresses[1].assign(occupant{node: theirs, members: addresses[1:]})
+			c := newDriver(t, d.command).openInOrder(addresses[first], addresses[1-first])
+			await(t, "a call fails", func() bool { return c.do("get", "owner").Error != "" })
+			c.do("get", "owner").fails("invalid").wantMessage("different clusters")
+			addresses[1].vacate()
+			await(t, "a call succeeds", func() bool { return c.do("get", "owner").Error == "" })
+			c.do("get", "owner").returns("us")
+		})
+	}
+}
+
+// testForeignNodeFirst starts a client while a configured address is reused, and lets that address respond first.
+func testForeignNodeFirst(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	addresses := newAddresses(t, 2, ours)
+	addresses[0].assign(occupant{node: theirs})
+	c := d.openInOrder(addresses...)
+	await(t, "the client reads from its cluster", func() bool { return c.do("get", "owner").text() == "us" })
 }
 
 // testOtherClusterAfterWrite replaces the cluster after it has applied a write, whose response is lost. The new cluster
@@ -307,9 +398,9 @@ func testForeignHealthCheck(t *testing.T, d *driver) {
 // testWatchAtForeignNode breaks a watch, and lets it reconnect to an old node of another cluster. It must then resume at
 // its own cluster, instead of starting over.
 func testWatchAtForeignNode(t *testing.T, d *driver) {
-	handlers := map[string]http.HandlerFunc{"position ignored": nil}
-	if d.isGo() { // the other clients end a watch with that error
-		handlers["position rejected"] = rejection(http.StatusBadRequest, "drop-metadata", "")
+	handlers := map[string]http.HandlerFunc{
+		"position ignored":  nil,
+		"position rejected": rejection(http.StatusBadRequest, "drop-metadata", ""),
 	}
 	for name, onKeys := range handlers {
 		t.Run(name, func(t *testing.T) {

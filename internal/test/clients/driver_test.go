@@ -36,6 +36,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"examples": testExamples, "arrival order": testArrivalOrder, "waiter fails over": testWaiterFailsOver,
 	"timed-out waiter": testTimedOutWaiter, "late lease with changes": testLateLeaseWithChanges,
 	"nearest node": testNearestNode, "region before replica": testRegionBeforeReplica, "local write": testLocalWrite,
+	"minority cluster": testMinorityCluster, "stray node": testStrayNode, "foreign node responds first": testForeignNodeFirst,
 	"reused address": testReusedAddress, "two clusters": testTwoClusters, "lagging node": testLaggingNode,
 	"refused health check": testRefusedHealthCheck, "other cluster after a write": testOtherClusterAfterWrite,
 	"no proof of replacement": testNoProofOfReplacement, "replaced cluster": testReplacedCluster,
