@@ -65,20 +65,16 @@ test("an aborted tryAcquire leaves the lease of another client with the same hol
   }
 });
 
-test("a write is not retried after a suspension that has outlasted its idempotency key", async () => {
+test("a write is not retried after a suspension that has outlasted its idempotency key", async (t) => {
   const wall = Date.now;
   let posts = 0;
   const send = async (url, init) => {
     const response = await fetch(url, init);
     if (init.method !== "POST" || ++posts > 1) return response;
-    Date.now = () => wall() + 3_600_000;
+    t.mock.method(Date, "now", () => wall() + 3_600_000);
     throw new TypeError("the response is lost");
   };
-  try {
-    await assert.rejects(new Store(node, { fetch: send }).add("suspended", 1), { code: "unknown" });
-  } finally {
-    Date.now = wall;
-  }
+  await assert.rejects(new Store(node, { fetch: send }).add("suspended", 1), { code: "unknown" });
   assert.equal(posts, 1);
 });
 
