@@ -37,6 +37,7 @@ type clusterIdentity struct {
 // nodeIdentity is what a node reports about itself. Its own address is the one by which its cluster knows it.
 type nodeIdentity struct {
 	cluster, address string
+	restored         bool     // its cluster comes from a backup
 	listed           []string // the own addresses of the members that it lists; empty unless it is serving
 }
 
@@ -177,10 +178,14 @@ func (c *clusterIdentity) successor() string {
 
 // isMinority reports whether cluster has at most half as many members as the client's, or accounts for less than half of
 // the configured addresses. A member that boots without its volume can found such a cluster while the others are down.
+// A cluster that an operator has restored may have any size.
 func (c *clusterIdentity) isMinority(cluster string) bool {
 	names := map[string]bool{}
 	for _, report := range c.reports {
 		if report.cluster == cluster {
+			if report.restored {
+				return false
+			}
 			names[report.address] = true
 			for _, address := range report.listed {
 				names[address] = true

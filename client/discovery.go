@@ -28,10 +28,11 @@ type clusterStatus struct {
 	// Nodes before 0.6.0 omit these fields.
 	MinRelease  string   `json:"min-release"`
 	MultiRegion []string `json:"multi-region-shards"`
+	Restored    bool
 }
 
 func (st *clusterStatus) identity() nodeIdentity {
-	report := nodeIdentity{cluster: st.Cluster, address: st.Address}
+	report := nodeIdentity{cluster: st.Cluster, address: st.Address, restored: st.Restored}
 	for _, m := range st.Nodes {
 		report.listed = append(report.listed, m.Address)
 	}

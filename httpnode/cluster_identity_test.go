@@ -70,7 +70,7 @@ func TestClusterChangesWhileBodyArrives(t *testing.T) {
 		n := fakeNode(t, m, Config{})
 		body, upload := io.Pipe()
 		go func() {
-			defer upload.Close()
+			defer func() { _ = upload.Close() }()
 			_, _ = io.WriteString(upload, `{"value":`) // returns once the handler reads the body
 			n.engine.mu.Lock()
 			m.configuration = c.next

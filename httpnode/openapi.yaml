@@ -1302,6 +1302,7 @@ components:
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
         repeat-window-seconds: {type: integer, description: How long idempotency keys are remembered. Absent before 0.4.0.}
         min-release: {type: string, description: The oldest release that a member may run. Absent before 0.6.0.}
+        restored: {type: boolean, description: Present if the cluster comes from the backup or the recovery of a whole cluster.}
         multi-region-shards:
           type: array
           description: The shards whose replicas are in more than one region. Absent before 0.6.0.

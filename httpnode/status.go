@@ -178,6 +178,9 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	text = appendJSONString(append(text, `,"cluster":`...), s.Cluster)
 	text = strconv.AppendInt(append(text, `,"repeat-window-seconds":`...), int64(n.config.Machine.RepeatWindow/time.Second), 10)
 	text = appendJSONString(append(text, `,"min-release":`...), s.MinRelease)
+	if c := n.engine.currentConfiguration(); c != nil && c.HasRestore() {
+		text = append(text, `,"restored":true`...)
+	}
 	shards, _ := json.Marshal(multiRegionShards(s.Members)) // strings always encode
 	text = append(append(text, `,"multi-region-shards":`...), shards...)
 	text = append(text, `,"nodes":[`...)

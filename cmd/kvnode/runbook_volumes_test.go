@@ -118,6 +118,7 @@ func drillVolumeOutdated(t *testing.T, d *drill) {
 	d.run(t, exitOK, "with 1 key")
 	d.restart(t, 0)
 	d.until(t, 0, keysPath+"kept", isOK)
+	d.until(t, 0, "/sequitur/nodes", func(r api.Response) bool { return fmt.Sprint(r.Members["restored"]) == "true" })
 }
 
 // drillSecondCluster lets a node without its volume take a write before its sibling finds it.

@@ -153,6 +153,9 @@ func cloneRestores(restores []restore) []restore {
 	return restores
 }
 
+// HasRestore reports whether the cluster has imported a backup with known parts, or is about to.
+func (c *Configuration) HasRestore() bool { return len(c.restores) > 0 }
+
 // TracksRestores reports whether all members know the entries PartReport and AcceptRestore.
 func (c *Configuration) TracksRestores() bool { return c.MinRelease >= release.V060 }
 

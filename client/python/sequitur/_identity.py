@@ -20,6 +20,7 @@ class Report(NamedTuple):
     cluster: str
     address: str
     listed: list[str]  # the own addresses of the members that it lists; empty unless it is serving
+    restored: bool  # its cluster comes from a backup
 
 
 class Identity:
@@ -116,6 +117,8 @@ class Identity:
         A member that boots without its volume can found such a cluster while the others are down.
         """
         reports = {base: report for base, report in self._reports.items() if report.cluster == cluster}
+        if any(report.restored for report in reports.values()):  # an operator has chosen its size
+            return False
         names = {name for report in reports.values() for name in (report.address, *report.listed)}
         taken = sum(base in reports or self._members.get(base, _host(base)) in names for base in self._configured)
         return 2 * len(names) <= self._size or 2 * taken < len(self._configured)

@@ -225,8 +225,9 @@ class Nodes:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
         status = self._fetch(node, NODES_PATH, timeout)
         listed = [member["address"] for member in status.get("nodes", [])] if status.get("cluster") else []
+        report = Report(status.get("cluster", ""), status.get("address", ""), listed, status.get("restored", False))
         with self.threads.get().lock:
-            self.identity.record(node.base, Report(status.get("cluster", ""), status.get("address", ""), listed))
+            self.identity.record(node.base, report)
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
         if status.get("cluster"):

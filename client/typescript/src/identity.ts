@@ -12,6 +12,7 @@ export class OtherCluster extends Error {
 
 /** What a node reports about itself. Its own address is the one by which its cluster knows it. */
 interface Report {
+  restored: boolean; // its cluster comes from a backup
   cluster: string;
   address: string;
   nodes: { address: string }[]; // the members that it lists; empty unless it is serving
@@ -33,11 +34,11 @@ export class Identity {
   }
 
   /** Records the identity in a node's status. The first cluster becomes the client's. */
-  record(base: string, { cluster = "", address = "", nodes }: Partial<Report>): void {
+  record(base: string, { cluster = "", address = "", nodes, restored = false }: Partial<Report>): void {
     if (!cluster) return;
     this.cluster ||= cluster;
     const listed = Array.isArray(nodes) ? nodes : [];
-    this.#reports.set(base, { cluster, address, nodes: listed });
+    this.#reports.set(base, { cluster, address, nodes: listed, restored });
     if (cluster === this.cluster) {
       this.#foreign.delete(base);
       this.#members.set(base, address);
@@ -126,6 +127,7 @@ export class Identity {
    */
   #isMinority(cluster: string): boolean {
     const reports = [...this.#reports.values()].filter((report) => report.cluster === cluster);
+    if (reports.some((report) => report.restored)) return false; // an operator has chosen its size
     const names = new Set(reports.flatMap((report) => [report, ...report.nodes]).map((node) => node.address));
     const isListed = (base: string) => names.has(this.#members.get(base) ?? new URL(base).host);
     const taken = this.configured.filter((base) => this.#reports.get(base)?.cluster === cluster || isListed(base));

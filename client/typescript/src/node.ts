@@ -19,6 +19,7 @@ export interface Status {
   address: string;
   cluster: string;
   "repeat-window-seconds"?: number;
+  restored?: boolean;
   "multi-region-shards"?: string[]; // absent before release 0.6.0
   "min-release"?: string; // likewise
   nodes: Member[]; // those that are up; empty if the node is not serving

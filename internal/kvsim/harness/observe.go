@@ -93,8 +93,10 @@ func (s *Server) observeClock() {
 	if s.Input.Wall > s.Run.RightTime() {
 		s.Run.Impact.fastClocks |= netsim.Nodes(s.ID() % netsim.MaxNodes)
 	}
-	if s.Run.Impact.fastClocks.Len() > 1 {
-		wall = max(wall, s.Machine.AgreedTimeMillis())
+	// It also keeps the right time, by its monotonic clock, until it learns that most clocks were set back.
+	drift := 1 + s.Run.World.Now().Duration().Milliseconds()/1000
+	if agreed := s.Machine.AgreedTimeMillis(); s.Run.Impact.fastClocks.Len() > 1 || agreed <= s.Run.RightTime()+drift {
+		wall = max(wall, agreed)
 	}
 	if _, ok := ReceivedBody[*wire.Notice](s.Run); ok {
 		g.Clock = max(g.Clock, s.wallOffset+mono)

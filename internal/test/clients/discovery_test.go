@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
@@ -190,6 +189,15 @@ func testMinorityCluster(t *testing.T, d *driver) {
 // testReplacedCluster gives all configured addresses to a new cluster, in which a discovered one is silent.
 func testReplacedCluster(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
+	t.Run("restored on one node of three", func(t *testing.T) {
+		t.Parallel()
+		addresses := newAddresses(t, 3, ours)
+		c := newDriver(t, d.command).openAndDiscover("a", addresses, 3)
+		addresses[1].vacate()
+		addresses[2].vacate()
+		addresses[0].assign(occupant{node: theirs, members: addresses[:1], restored: true})
+		c.do("get", "owner").returns("them")
+	})
 	t.Run("one configured node responds", func(t *testing.T) {
 		t.Parallel()
 		followRestoreAtOneAddress(t, newDriver(t, d.command), ours, theirs)
@@ -328,11 +336,8 @@ func testForeignNodeFirst(t *testing.T, d *driver) {
 	ours, theirs := twoClusters(t)
 	addresses := newAddresses(t, 2, ours)
 	addresses[0].assign(occupant{node: theirs})
-	// On a busy machine, the delayed status can miss a client's first discovery.
-	await(t, "a new client reads from its cluster", func() bool {
-		c := newDriver(t, d.command).openInOrder(addresses...)
-		return holdsWithin(5*time.Second, func() bool { return string(c.do("get", "owner").Result) == `"us"` })
-	})
+	c := d.openInOrder(addresses...)
+	await(t, "the client reads from its cluster", func() bool { return string(c.do("get", "owner").Result) == `"us"` })
 }
 
 // testOtherClusterAfterWrite replaces the cluster after it has applied a write, whose response is lost. The new cluster

@@ -23,11 +23,12 @@ type reusableAddress struct {
 
 // occupant describes the node at a reusableAddress.
 type occupant struct {
-	node    *storetest.Node    // nil if nothing responds
-	members []*reusableAddress // listed in its status; if they include the address, the node reports it as its own
-	old     bool               // it ignores the header Sequitur-Cluster, like release 0.6.0
-	forming bool               // its status names no cluster
-	onKeys  http.HandlerFunc   // if set, handles the requests on keys
+	node     *storetest.Node    // nil if nothing responds
+	members  []*reusableAddress // listed in its status; if they include the address, the node reports it as its own
+	old      bool               // it ignores the header Sequitur-Cluster, like release 0.6.0
+	forming  bool               // its status names no cluster
+	restored bool               // its cluster comes from a backup
+	onKeys   http.HandlerFunc   // if set, handles the requests on keys
 
 	beforeStatus func() // if set, runs before a status request, and may assign the address to another node
 }
@@ -94,6 +95,7 @@ func (a *reusableAddress) serveStatus(o *occupant, w http.ResponseWriter, r *htt
 	if json.Unmarshal(recordResponse(o.node, r).Body.Bytes(), &status) != nil {
 		panic(http.ErrAbortHandler)
 	}
+	status["restored"] = o.restored
 	nodes := list{}
 	for _, member := range o.members {
 		nodes = append(nodes, object{"address": member.host, "shard-id": "1"})
