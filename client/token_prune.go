@@ -8,7 +8,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
 // splitTokens parses a comma-separated list of causal tokens. It skips text that cannot be a token.
@@ -24,13 +23,14 @@ func splitTokens(text string) []string {
 // tokenComponent is one of the numbers in a causal token: its configuration epoch, its clock, or the sequence number of
 // one replica. Nodes merge tokens by taking the maximum of each component.
 type tokenComponent struct {
-	id    int64 // a replica id, epochComponentID or clockComponentID
+	id    int64 // a replica id, or one of the constants below
 	value uint64
 }
 
 const (
-	epochComponentID = -1
-	clockComponentID = -2
+	epochComponentID   = -1
+	clockComponentID   = -2
+	reachedComponentID = -3
 )
 
 // decodeToken returns the components of a token in format 1 (SPEC §6), and nil for any other text. It cannot verify the
@@ -42,8 +42,7 @@ func decodeToken(token string) []tokenComponent {
 		return nil
 	}
 	r := codec.NewReader(raw[header : len(raw)-mac])
-	// ReadContext would remove the reached time from the vector.
-	c := causal.Context{Epoch: r.Uint(), Clock: hlc.Time(r.Uint()), Vector: causal.ReadVector(&r, nil)}
+	c := causal.ReadContext(&r, nil)
 	if r.Close() != nil {
 		return nil
 	}
@@ -51,12 +50,15 @@ func decodeToken(token string) []tokenComponent {
 	for _, dot := range c.Vector {
 		components = append(components, tokenComponent{int64(dot.Replica), dot.Seq})
 	}
+	if c.Reached != 0 {
+		components = append(components, tokenComponent{reachedComponentID, uint64(c.Reached)})
+	}
 	return components
 }
 
 // pruneRedundantTokens removes duplicate tokens, and every token that adds no dependency to the other tokens of its
 // cluster. Each remaining token is the only one with the maximum of some component, so at most one token per replica
-// remains, plus two for the epoch and the clock. Tokens that cannot be decoded always remain. The function modifies its
+// remains, plus three for the epoch and the times. Tokens that cannot be decoded always remain. The function modifies its
 // argument, and takes time linear in its size.
 func pruneRedundantTokens(tokens []string) []string {
 	if len(tokens) < 2 {

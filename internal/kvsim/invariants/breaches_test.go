@@ -89,7 +89,7 @@ func sendDirectRequest(r *run, server int, request core.Request) {
 	const after = 1 << 40
 	s := r.Servers[server]
 	s.Machine.Step(core.Input{Kind: core.InputWake, Mono: after, Durable: s.Durable}, &r.Output)
-	awake := after + s.Settings.HeartbeatInterval/4
+	awake := after + s.Settings.HeartbeatInterval
 	s.Machine.Step(core.Input{Kind: core.InputRequest, Mono: awake, Durable: s.Durable, Request: request}, &r.Output)
 }
 

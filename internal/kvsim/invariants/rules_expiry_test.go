@@ -24,7 +24,7 @@ func advanceTokenToExpiry(r *run, o *harness.Observation) func() {
 	if w == nil || o.Response.Status != wire.StatusFound || w.Expires() == 0 {
 		return nil
 	}
-	return replace(&r.opStates[o.Number].Need.Clock, w.Expires())
+	return replace(&r.opStates[o.Number].Need.Reached, w.Expires().Millis())
 }
 
 var _ = injectDuringRun("key.says_when_it_expires", misreportExpiry)
