@@ -227,7 +227,7 @@ func TestRestartAfterTheRelease(t *testing.T) {
 		m.stop(t, 3)
 	} else {
 		m.launch = m.released
-		m.wantStartFailure(t, 3, exitFailed, "written in format 7")
+		m.wantStartFailure(t, 3, exitFailed, "written in format 8")
 		m.start(t, 3, "DATA_DIR="+t.TempDir())
 		m.wantRejected(t, 3, 0)
 		m.run(t, 0, false)

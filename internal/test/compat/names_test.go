@@ -21,6 +21,7 @@ var accepted = map[string]string{
 	"./core/release.Current: value changed from 4000 to 7000": "it names the release of the tree",
 	"./core/release.Current: value changed from 5000 to 7000": "it names the release of the tree",
 	"./core/release.Current: value changed from 6000 to 7000": "it names the release of the tree",
+	"./core/release.Formats: value changed from 6000 to 7000": "it names the latest release with a new format",
 	"./httpnode/backup.Format: value changed from 1 to 2":     "it names the newest format, and both are read",
 	"./core/wire.Listing: old is comparable, new is not":      "0.3.0 has released its field Keys, a slice: no type can have both",
 }
