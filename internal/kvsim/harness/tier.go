@@ -77,7 +77,7 @@ func (r *Run) initialTier() Tier {
 // admitFault reports whether a fault that is due may begin.
 func (r *Run) admitFault(f netsim.Fault) bool {
 	if r.exceedsOldFormats(&f) {
-		r.recordSkipped(`"`+strings.TrimSpace(netsim.Schedule{f}.Format(r.Names))+`"`, "the guarantees cover it only after the upgrade")
+		r.recordSkippedFault(f, "the guarantees cover it only after the upgrade")
 		return false
 	}
 	needs, outcome := Service, survivable
