@@ -63,7 +63,8 @@ func (e *expiryClock) reveal(at hlc.Time, context *causal.Context) Position {
 	return e.advanceClock(at)
 }
 
-// upgrade switches to the reached time. The keys that have expired by the hybrid time stay expired.
+// upgrade switches to the reached time. The keys that have expired by the hybrid time stay expired, unless their expiry
+// time is more than maxClockLead ahead.
 func (e *expiryClock) upgrade() {
 	e.requireSchema(reachedSchema)
 	limit := hlc.At(e.clocks.agreedMillis() + maxClockLead.Milliseconds())

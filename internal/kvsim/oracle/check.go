@@ -43,7 +43,8 @@ func Exemptions() []Rule {
 		{"retried-plain-write", "each attempt of a write with w=1 may take effect, even with an idempotency key"},
 		{"other-smallest-key", "an idempotency key belongs to the smallest key of its write, so it may be used again with another one"},
 		{"torn-page", "a page that is marked torn may miss any change of a transaction, and its keys are checked one by one"},
-		{"wrong-clock", "while a clock is wrong, the order of concurrent plain writes and their expiry times may be wrong by as much"},
+		{"wrong-clock", "while a clock is wrong, the order of concurrent writes and the time of an expiry may be wrong by as much, " +
+			"but outvoted clocks shorten a command's time to live by at most a second"},
 	}
 }
 
