@@ -117,6 +117,20 @@ func TestNodeThatHearsNoPeerIsNotReady(t *testing.T) {
 	})
 }
 
+// Clients of 0.6.0 leave a node that holds their write only if it warns.
+func TestUnreadyNodeWarnsOfMissingQuorum(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := restartUnreachable(t, faultnet.Link{Loses: isOffer})
+		if becomesReady(n, 4*time.Second) {
+			t.Fatal("the node is ready")
+		}
+		if w := do(n.Handler(), "GET", readyPath, ""); !strings.Contains(w.Body.String(), `"warning":"This node has no quorum`) {
+			t.Errorf("the probe gets %d %s", w.Code, w.Body)
+		}
+	})
+}
+
 func TestNodeThatReachesNoPeerIsReady(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

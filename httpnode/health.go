@@ -65,35 +65,40 @@ func (e *engine) machineNotReadyReason(m stateMachine) string {
 
 // serveReadiness serves the readiness probe, /readyz. It responds with 200 if the node is ready, and otherwise with 503
 // and the reason. A node that has reached its memory limit or has no quorum still counts as ready, but the response
-// says so.
+// says so. It names no members, because the probe usually needs no secret.
 func (n *Node) serveReadiness(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	status := http.StatusOK
+	body := []byte(`{"message":"OK"`)
 	switch unready := n.notReadyReason(!n.engine.hidesCounts); {
-	case unready != "" && n.engine.isMemoryFull():
-		writeUnavailable(w, r, unready+". This node has reached its memory limit (--max-memory)")
 	case unready != "":
-		writeUnavailable(w, r, unready)
-	default:
-		writeJSON(w, http.StatusOK, n.readyResponse())
+		if n.engine.isMemoryFull() {
+			unready += ". This node has reached its memory limit (--max-memory)"
+		}
+		status = http.StatusServiceUnavailable
+		body = appendError(nil, r.Method, defaultErrorCode(status), unready)
+		w.Header()["Retry-After"] = retryAfter
+	case n.engine.isMemoryFull():
+		body = []byte(`{"message":"OK, but memory is full: the node serves reads and deletes, and rejects new values"`)
 	}
+	// A node that is not ready may hold writes too, and their clients leave it when they see the warning.
+	if warning := n.quorumWarning(); warning != "" {
+		body = appendJSONString(append(body, `,"warning":`...), warning)
+	}
+	writeJSON(w, status, append(body, '}'))
 }
 
-// readyResponse returns the body of a successful readiness probe. It names no members, because the probe usually needs
-// no secret.
-func (n *Node) readyResponse() []byte {
-	text := []byte(`{"message":"OK`)
-	if n.engine.isMemoryFull() {
-		text = append(text, ", but memory is full: the node serves reads and deletes, and rejects new values"...)
-	}
+// quorumWarning returns the warning of a node that has no quorum of its shard, or "" if it has one.
+func (n *Node) quorumWarning() (text string) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		switch {
 		case !lacksQuorum(problemsOf(m)):
 		case n.config.RequireQuorum:
-			text = append(text, `","warning":"This node has no quorum of its shard, and rejects reads and writes for it because of --require-quorum`...)
+			text = "This node has no quorum of its shard, and rejects reads and writes for it because of --require-quorum"
 		default:
-			text = append(text, `","warning":"This node has no quorum of its shard, and serves only reads and plain writes for it`...)
+			text = "This node has no quorum of its shard, and serves only reads and plain writes for it"
 		}
 	})
-	return append(text, `"}`...)
+	return text
 }
 
 // restoreProgressMessage describes the progress of a restore, or returns "" if none is running.

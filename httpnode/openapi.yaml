@@ -1188,6 +1188,7 @@ components:
         code: {$ref: "#/components/schemas/Code"}
         message: {$ref: "#/components/schemas/Message"}
         needs: {type: string, enum: [quorum, release], description: The unmet requirement of this read.}
+        warning: {type: string, description: Present in the response to a probe while the node has no quorum of its shard.}
         shard-id: {$ref: "#/components/schemas/ShardId"}
     KeyError:
       type: object
