@@ -65,11 +65,6 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	if s.procedure == reuse {
 		s.adaptToReuse(&c)
 	}
-	// A node does not wait for a member that a second fault hides from it. If their link then cannot be reversed, the next
-	// restart leaves no two nodes connected.
-	if s.procedure == rollout && newNameCaches(seed).blocksOffers {
-		c.Faults = nil
-	}
 	return c
 }
 

@@ -4,8 +4,8 @@ package stack
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -18,14 +18,17 @@ type nameCaches struct {
 	draw         netsim.Stream
 	lifetime     netsim.Time
 	blocksOffers bool // a proxy also keeps the server from offering its own connections for their messages
-	staleUntil   map[cachedName]netsim.Time
+	entries      []staleEntry
 }
 
-// cachedName is the entry for a server in the cache of another.
-type cachedName struct{ at, of netsim.NodeID }
+// staleEntry is a period in which one server has cached the previous address of another.
+type staleEntry struct {
+	at, of   netsim.NodeID
+	from, to netsim.Time
+}
 
 func newNameCaches(seed netsim.Seed) *nameCaches {
-	c := &nameCaches{draw: seed.Stream("name caches"), lifetime: 30 * second, staleUntil: map[cachedName]netsim.Time{}}
+	c := &nameCaches{draw: seed.Stream("name caches"), lifetime: 30 * second}
 	if c.draw.Below(2) == 0 {
 		c.blocksOffers = true
 		c.lifetime = c.draw.Between(8*second, 16*second) // each restart now takes that long
@@ -34,27 +37,36 @@ func newNameCaches(seed netsim.Seed) *nameCaches {
 }
 
 // flush empties the cache of a server that starts a new process.
-func (c *nameCaches) flush(server netsim.NodeID) {
-	maps.DeleteFunc(c.staleUntil, func(name cachedName, _ netsim.Time) bool { return name.at == server })
+func (c *nameCaches) flush(server netsim.NodeID, now netsim.Time) {
+	for i, e := range c.entries {
+		if e.at == server {
+			c.entries[i].to = min(e.to, now)
+		}
+	}
 }
 
 // move records that a server has started at a new address. In half of the moves, the server that restarts next
 // learns the address at once, and can relay messages until it stops.
 func (c *nameCaches) move(server netsim.NodeID, servers int, now netsim.Time) {
+	next := (server + 1) % netsim.NodeID(servers)
+	nextLearns := c.draw.Below(2) == 0
 	for other := range netsim.NodeID(servers) {
-		c.staleUntil[cachedName{at: other, of: server}] = now + c.lifetime
+		if other != server && (other != next || !nextLearns) {
+			c.entries = append(c.entries, staleEntry{at: other, of: server, from: now, to: now + c.lifetime})
+		}
 	}
-	if c.draw.Below(2) == 0 {
-		delete(c.staleUntil, cachedName{at: (server + 1) % netsim.NodeID(servers), of: server})
-	}
+}
+
+func (c *nameCaches) isStale(at, of netsim.NodeID, now netsim.Time) bool {
+	return slices.ContainsFunc(c.entries, func(e staleEntry) bool { return e.at == at && e.of == of && now < e.to })
 }
 
 // drops reports whether a segment is lost.
 func (c *nameCaches) drops(from, to netsim.NodeID, segment *program.Segment, now netsim.Time) bool {
 	if segment.Kind == program.Dial {
-		return now < c.staleUntil[cachedName{at: from, of: to}]
+		return c.isStale(from, to, now)
 	}
-	return c.blocksOffers && now < c.staleUntil[cachedName{at: to, of: from}] && strings.Contains(segment.Data, "Sequitur-Query: reverse")
+	return c.blocksOffers && c.isStale(to, from, now) && strings.Contains(segment.Data, "Sequitur-Query: reverse")
 }
 
 // rollout restarts each server at a new IP address, and continues as soon as it is ready.
@@ -70,6 +82,26 @@ func (o *operator) rollout(first int) {
 			o.readyAlone = append(o.readyAlone, o.restarts[len(o.restarts)-1])
 		}
 	}
+}
+
+// linksCutByCaches returns, as faults, the links that a cache has cut and that readiness could not wait for. A restarted
+// node cannot tell a member that another fault hides from one that is down. Every other stale entry is the store's to
+// overcome, by reversing the link or by holding up the rollout.
+func (r *run) linksCutByCaches() (cuts []netsim.FaultReport) {
+	if !r.names.blocksOffers {
+		return nil
+	}
+	for _, restart := range r.operator.restarts {
+		for _, e := range r.names.entries {
+			wasReadyMeanwhile := int(e.of) == restart.node && restart.to < e.to
+			sparesLink := func(broken netsim.NodeSet) bool { return !broken.Has(e.at) && !broken.Has(e.of) }
+			if wasReadyMeanwhile && !r.faultsDuring(e.from, restart.to).Tolerable(sparesLink) {
+				cut := netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(e.at), Peers: netsim.Nodes(e.of), At: e.from, For: e.to - e.from}
+				cuts = append(cuts, netsim.FaultReport{Fault: cut, Effect: cut, Began: e.from, Ended: e.to, Touched: 1})
+			}
+		}
+	}
+	return cuts
 }
 
 // describeEarlyReadiness describes a node that was ready without hearing a member although it could reach them, or returns

@@ -155,6 +155,7 @@ func (r *run) isOver() bool {
 // check returns the failure of a finished run, or nil.
 func (r *run) check(violation error) *lab.Failure {
 	r.faults = r.world.Faults()
+	r.faults = slices.Concat(r.faults, r.linksCutByCaches())
 	if stopped, ok := errors.AsType[*netsim.Violation](violation); ok {
 		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error(), Plain: true}
 		if exit, ok := errors.AsType[program.Failure](stopped.Err); ok {

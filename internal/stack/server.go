@@ -87,7 +87,9 @@ func (r *run) bootServer(b netsim.Boot[message]) *server {
 // configure applies the wanted settings to the next process.
 func (s *server) configure() {
 	r := s.run
-	r.names.flush(s.id)
+	if r.world != nil { // the first processes boot before it is set
+		r.names.flush(s.id, r.world.Now())
+	}
 	if s.wanted.moves != s.running.moves {
 		r.names.move(s.id, r.nodes, r.world.Now())
 	}
