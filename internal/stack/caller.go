@@ -132,7 +132,7 @@ func (c *caller) finalReads() []lab.Operation {
 		all = append(all, lab.Operation{Client: c.index, Number: finalNumber + len(all), Node: node, Timeout: patience, Request: request{Request: r, setting: setting}})
 	}
 	switch {
-	case c.run.name == patternsName:
+	case c.run.runsPatterns():
 		if c.index == 0 {
 			add(0, "", workload.Request{Kind: workload.Kind(remote.Audit)})
 			all[0].Timeout = 3 * patience
@@ -161,6 +161,7 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	r, planned := c.run, o.Request.(request)
 	next := &call{name: o.Name(&r.cast), client: c.index, node: -1}
 	next.Consistency, next.Timeout = planned.setting, o.Timeout.Duration()
+	next.Canceled = planned.canceled
 	switch planned.Kind {
 	case workload.Read:
 		next.Method, next.Keys = remote.Read, planned.Keys
@@ -185,8 +186,13 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	}
 
 	next.Store = remote.Store{Name: r.cast.Clients[c.index], Nodes: r.addresses(), TLS: r.operator.clientsUseTLS}
+	next.Store.Balanced = r.name == balancerName && !planned.Aside && planned.Kind != workload.Snapshot // those inspect one node
 	if planned.usesOwnStore() {
-		next.node, next.Store.Name, next.Store.Nodes = o.Node, "", r.address(o.Node)
+		next.Store.Name = ""
+		if !next.Store.Balanced {
+			next.node = o.Node
+			next.Store.Nodes = r.address(o.Node)
+		}
 	}
 	if r.procedure == secure { // the first step of the procedure
 		next.Store.Secret = clientSecret

@@ -19,6 +19,8 @@
 //	draw.go            the operations and faults of a seed
 //	outages.go         those of the scenario stack-outages
 //	patterns.go        those of the scenario stack-patterns
+//	jobs.go            those of the scenario stack-jobs
+//	cancel.go          canceled calls, and the scenario stack-cancel
 //	run.go             running a case
 //	server.go          a server's settings, and its supervisor
 //	host.go            a server's disk space and memory, which package guest presents to kvnode

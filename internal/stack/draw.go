@@ -23,6 +23,10 @@ func (s Scenario) Draw(number uint64) lab.Case {
 		return s.drawOutages(number)
 	case patternsName:
 		return s.drawPatterns(number)
+	case cancelName:
+		return s.drawCancel(number)
+	case jobsName:
+		return s.drawJobs(number)
 	}
 	seed := netsim.Seed(number)
 	draw := seed.Stream("stack")
@@ -39,7 +43,8 @@ func (s Scenario) Draw(number uint64) lab.Case {
 		Failing: minority, Transactional: draw.Below(6) == 0 || faults.IsAimed(seed), Consistency: workload.AllSettings,
 	}
 	switch {
-	case s.procedure == "" && draw.Below(3) == 0: // only the minority fails, so most calls have to succeed
+	case s.procedure == "" && draw.Below(3) == 0, s.name == balancerName && draw.Below(3) == 0:
+		// Only the minority fails, so most calls have to succeed.
 		schedule = slices.DeleteFunc(schedule, func(f netsim.Fault) bool { return f.At+f.For < heals })
 		others := netsim.FirstNodes(s.nodes) &^ minority
 		at := workloadStart + draw.Between(0, 3*second)
@@ -65,6 +70,7 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	if s.procedure == reuse {
 		s.adaptToReuse(&c)
 	}
+	cancelImpatientCalls(&c)
 	return c
 }
 

@@ -16,9 +16,12 @@ import (
 // checks itself. Those that repeat do so until the timeout of their operation.
 const patternsName = "stack-patterns"
 
+// runsPatterns reports whether the operations of the scenario are patterns.
+func (s Scenario) runsPatterns() bool { return s.name == patternsName || s.name == jobsName }
+
 // patternOf returns the pattern that a kind of request names, or "".
 func patternOf(kind workload.Kind) remote.Pattern {
-	if p := remote.Pattern(kind); slices.Contains([]remote.Pattern{remote.Lock, remote.Queue, remote.Claim, remote.Count, remote.FanOut, remote.Audit}, p) {
+	if p := remote.Pattern(kind); slices.Contains([]remote.Pattern{remote.Lock, remote.Queue, remote.Claim, remote.Count, remote.FanOut, remote.Jobs, remote.Audit}, p) {
 		return p
 	}
 	return ""

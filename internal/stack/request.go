@@ -31,14 +31,16 @@ const (
 // is configured with only the operation's node.
 type request struct {
 	workload.Request
-	setting client.Consistency // "" is client.Default
-	waits   bool               // it waits for the lease that it acquires
+	setting  client.Consistency // "" is client.Default
+	waits    bool               // it waits for the lease that it acquires
+	canceled bool               // it has no deadline, and is canceled after its timeout
 }
 
 // The flags in capsules that package workload does not have.
 const (
-	settingFlag = "setting=" // precedes the setting
-	waitsFlag   = "waits"
+	settingFlag  = "setting=" // precedes the setting
+	waitsFlag    = "waits"
+	canceledFlag = "canceled"
 )
 
 // Text implements lab.Request.
@@ -49,6 +51,9 @@ func (r request) Text() (ask, flags string) {
 	if r.waits {
 		flags = strings.TrimSpace(flags + " " + waitsFlag)
 	}
+	if r.canceled {
+		flags = strings.TrimSpace(flags + " " + canceledFlag)
+	}
 	return ask, flags
 }
 
@@ -58,7 +63,7 @@ func (r request) Simpler() []lab.Request {
 	for i, less := range simpler {
 		if less != nil {
 			w := less.(workload.Request)
-			simpler[i] = request{w, r.setting, r.waits && acquisition(w.Changes) != nil}
+			simpler[i] = request{w, r.setting, r.waits && acquisition(w.Changes) != nil, r.canceled}
 		}
 	}
 	return simpler
@@ -73,12 +78,13 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 			r.setting = client.Consistency(setting)
 		}
 		r.waits = r.waits || flag == waitsFlag
-		return found || flag == waitsFlag
+		r.canceled = r.canceled || flag == canceledFlag
+		return found || flag == waitsFlag || flag == canceledFlag
 	})
 	var err error
-	if r.Kind = workload.Kind(strings.Join(words, " ")); s.name == patternsName {
+	if r.Kind = workload.Kind(strings.Join(words, " ")); s.runsPatterns() {
 		if patternOf(r.Kind) == "" && r.Kind != rejoin {
-			return nil, fmt.Errorf("the operations of %s are lock, queue, claim, count, fan-out, audit and rejoin; got %q", s.name, r.Kind)
+			return nil, fmt.Errorf("the operations of %s are lock, queue, claim, count, fan-out, jobs, audit and rejoin; got %q", s.name, r.Kind)
 		}
 	} else if r.Kind == "" || r.Kind != follow && r.Kind != s.procedure {
 		if r.Request, err = workload.Parse(words, flags); err != nil {

@@ -35,6 +35,9 @@ const (
 	operatorClient = followerClient + 1
 )
 
+// balancerName is the name of the scenario whose clients reach the nodes only through a TCP load balancer.
+const balancerName = "stack-balancer"
+
 // Scenario is a cluster with a procedure for its operator. It implements lab.System and lab.Runner.
 type Scenario struct {
 	name          string
@@ -58,6 +61,9 @@ func Scenarios(p *Programs) []Scenario {
 		{patternsName, 3, 1, rejoin, 0, p},
 		{"stack-reuse", 3, 1, reuse, 0, p},
 		{"stack-rollout", 3, 1, rollout, 0, p},
+		{balancerName, 3, 1, "", 0, p},
+		{cancelName, 3, 1, "", 0, p},
+		{jobsName, 3, 1, "", 0, p},
 	}
 }
 
@@ -83,7 +89,7 @@ func (s Scenario) UpgradesFrom() release.Number { return s.from }
 
 // String describes the scenario in one line.
 func (s Scenario) String() string {
-	if s.name == patternsName {
+	if s.runsPatterns() {
 		return fmt.Sprintf("%s: %d kvnode processes, and concurrent uses of the Go client", s.name, s.nodes)
 	}
 	text := fmt.Sprintf("%s: %d kvnode processes, %d per shard, and %d Go clients", s.name, s.nodes, s.nodes/s.shards, workload.Clients)

@@ -36,6 +36,10 @@ const (
 	ruleReady = "stack.ready_hears_members"
 	// The invariant of each remote.Pattern holds.
 	rulePattern = "stack.pattern_holds"
+	// A client whose calls are canceled at a node that hangs succeeds elsewhere after recoveryTime.
+	ruleLearns = "stack.canceled_calls_fail_over"
+	// Without faults, a client's idempotency records are gone remote.ReleaseTime after it has closed.
+	ruleReleases = "stack.records_released"
 	// Each procedure ends, and so does each call.
 	ruleEnds = "stack.ends"
 )
@@ -58,6 +62,11 @@ func (r *run) checkService() *lab.Failure {
 			return r.failure(ruleUsesQuorum, c, fmt.Sprintf("%s did without a quorum, although %s", c.name, healthy))
 		case !c.succeeded() && r.mustSucceedWithoutQuorum(c):
 			return r.failure(ruleFallsBack, c, fmt.Sprintf("%s did not succeed, although it needs only one replica, and all were up", c.name))
+		case c.reply.RecordsLeft > 0 && r.faultsDuring(0, c.returned).None():
+			const text = "%v after the last client has closed, the nodes still hold %d of %d bytes of idempotency records"
+			return r.failure(ruleReleases, c, fmt.Sprintf(text, remote.ReleaseTime, c.reply.RecordsLeft, c.reply.RecordsMade))
+		case !c.succeeded() && c.Canceled && r.mustSucceed(c):
+			return r.failure(ruleLearns, c, fmt.Sprintf("%s did not succeed, although %s, and its client had met the fault before that", c.name, healthy))
 		case !c.succeeded() && r.mustSucceed(c):
 			return r.failure(ruleServes, c, fmt.Sprintf("%s did not succeed, although %s", c.name, healthy))
 		}
@@ -103,7 +112,8 @@ func (r *run) mustUseQuorum(c *call) bool {
 
 // mustSucceed reports whether a call had to succeed.
 func (r *run) mustSucceed(c *call) bool {
-	if c.tooEarly || !c.final && c.Timeout < patience.Duration() || c.Waits && r.mayFindLeaseHeld(c) {
+	hadTime := c.final || c.Timeout >= patience.Duration() || r.hadTimeToLearn(c)
+	if c.tooEarly || !hadTime || c.Waits && r.mayFindLeaseHeld(c) {
 		return false
 	}
 	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has

@@ -132,6 +132,8 @@ func (r *run) describeRequest(c *call) string {
 	words = appendIf(words, c.Concern != "", "w="+c.Concern)
 	words = appendIf(words, c.NeedQuorum, "quorum")
 	words = appendIf(words, c.Waits, waitsFlag)
+	words = appendIf(words, c.Canceled, fmt.Sprint("canceled after ", c.Timeout))
+	words = appendIf(words, c.Store.Balanced && c.Store.Name == "", "new client")
 	words = appendIf(words, !c.hasToken, "new session")
 	if c.node >= 0 {
 		words = append(words, "new client of "+r.cast.Names[c.node])
@@ -178,6 +180,10 @@ const (
 	CountStaleNames = "segments that were lost because of a cached address"
 	CountForeign    = "calls that another cluster rejected"
 
+	CountRebalanced = "writes that had to find a quorum behind the balancer after a refusal"
+	CountLearned    = "calls that had to succeed after a canceled one"
+	CountReleased   = "runs of jobs whose idempotency records were all released"
+
 	CountPatterns     = "patterns"
 	CountIdlePatterns = "patterns in which no call succeeded"
 )
@@ -187,7 +193,7 @@ func Counts() []string {
 	return []string{
 		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures,
 		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountAimed, CountStaleNames, CountForeign,
-		CountPatterns, CountIdlePatterns,
+		CountRebalanced, CountLearned, CountReleased, CountPatterns, CountIdlePatterns,
 	}
 }
 
@@ -214,6 +220,7 @@ func (r *run) count(result *lab.Result) {
 		}
 		if c.Method == remote.Run {
 			count(CountPatterns, true)
+			count(CountReleased, c.reply.RecordsMade > 0 && c.reply.RecordsLeft == 0)
 			count(CountIdlePatterns, c.reply.Successes == 0)
 			continue
 		}
@@ -226,6 +233,9 @@ func (r *run) count(result *lab.Result) {
 		count(CountForeign, slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool {
 			return strings.Contains(a.Error, "belongs to another cluster")
 		}))
+		wasRefused := slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool { return a.Code == string(client.Unavailable) })
+		count(CountRebalanced, c.Store.Balanced && wasRefused && c.reply.Committed && r.mustUseQuorum(c))
+		count(CountLearned, required && c.Canceled)
 		count(CountFellBack, c.reply.FellBack)
 		count(CountBackups, c.Method == remote.Backup && c.succeeded())
 		if attempts := c.reply.Attempts; c.Changes != nil && len(attempts) > 1 {

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/httptrace"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -86,6 +88,19 @@ func isWait(r *http.Request) bool {
 	return json.NewDecoder(body).Decode(&fields) == nil && fields.Wait != nil
 }
 
+func idempotencyKeyOf(r *http.Request) string {
+	return strings.Join(r.Header["idempotency-key"], "") //nolint:staticcheck // the client spells it in lower case
+}
+
+// withoutUntil returns a copy of u without the query parameter until.
+func withoutUntil(u *url.URL) *url.URL {
+	query := u.Query()
+	query.Del("until")
+	stripped := *u
+	stripped.RawQuery = query.Encode()
+	return &stripped
+}
+
 func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	log, _ := r.Context().Value(attemptLogKey{}).(*attemptLog)
 	if log == nil || !strings.HasPrefix(r.URL.Path, "/key-value-store") || r.Header.Get("Accept") == "text/event-stream" {
@@ -95,19 +110,23 @@ func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		defer time.AfterFunc(minWait, func() { log.waited.Store(true) }).Stop()
 		return t.Transport.RoundTrip(r)
 	}
-	target := *r.URL
-	query := target.Query()
-	query.Del("until") // it differs in each attempt, and explains little
-	target.RawQuery = query.Encode()
+	target := withoutUntil(r.URL) // it differs in each attempt, and explains little
 	log.mu.Lock()
 	i := len(log.all)
 	log.all = append(log.all, remote.Attempt{
 		Sent: time.Now(), Node: r.URL.Hostname(), Method: r.Method, Target: target.RequestURI(), Error: "no response",
-		ID: strings.Join(r.Header["idempotency-key"], ""), //nolint:staticcheck // the client spells it in lower case
+		ID: idempotencyKeyOf(r),
 	})
 	log.mu.Unlock()
 
-	received, err := t.Transport.RoundTrip(r)
+	trace := &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		if conn, ok := got.Conn.(*balancedConn); ok {
+			log.mu.Lock()
+			defer log.mu.Unlock()
+			log.all[i].Node += " to " + conn.node
+		}
+	}}
+	received, err := t.Transport.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 	var body []byte
 	if err == nil {
 		body, err = io.ReadAll(received.Body)

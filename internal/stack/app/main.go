@@ -13,6 +13,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
@@ -26,6 +27,7 @@ type app struct {
 	followers map[int]*follower        // by session
 	leases    map[uint64]*client.Lease // by fencing token
 	ledger    ledger
+	balancer  *balancer // nil until a store needs it
 }
 
 // store is a client that makes one call at a time.
@@ -66,7 +68,7 @@ func (a *app) run(call *remote.Call) *remote.Reply {
 		defer func() { go s.Close() }()
 	}
 	log := new(attemptLog)
-	ctx, cancel := context.WithTimeout(client.WithConsistency(withAttemptLog(session, log), call.Consistency), call.Timeout)
+	ctx, cancel := withTimeLimit(client.WithConsistency(withAttemptLog(session, log), call.Consistency), call)
 	defer cancel() // this also stops the renewal of a lease
 	reply := new(remote.Reply)
 	var err error
@@ -97,12 +99,25 @@ func (a *app) run(call *remote.Call) *remote.Reply {
 	return reply
 }
 
+// withTimeLimit returns a context that ends after the timeout of a call.
+func withTimeLimit(ctx context.Context, call *remote.Call) (context.Context, context.CancelFunc) {
+	if !call.Canceled {
+		return context.WithTimeout(ctx, call.Timeout)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	time.AfterFunc(call.Timeout, cancel)
+	return ctx, cancel
+}
+
 // prepare returns the store and the session of a call, and creates them if necessary.
 func (a *app) prepare(call *remote.Call) (*store, context.Context) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if call.Store.Balanced && a.balancer == nil {
+		a.balancer = newBalancer(strings.Split(call.Store.Nodes, ","))
+	}
 	if a.stores[call.Store] == nil || call.Store.Name == "" {
-		a.stores[call.Store] = newStore(call.Store)
+		a.stores[call.Store] = newStore(call.Store, a.balancer)
 	}
 	if a.sessions[call.Session] == nil {
 		a.sessions[call.Session] = client.WithSession(context.Background())
@@ -110,7 +125,8 @@ func (a *app) prepare(call *remote.Call) (*store, context.Context) {
 	return a.stores[call.Store], a.sessions[call.Session]
 }
 
-func newStore(config remote.Store) *store {
+// newStore returns a client. It needs b only if config.Balanced is set.
+func newStore(config remote.Store, b *balancer) *store {
 	var trusted *tls.Config
 	if config.TLS {
 		ca, err := os.ReadFile(remote.CAFile)
@@ -118,10 +134,16 @@ func newStore(config remote.Store) *store {
 		trusted = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
 		trusted.RootCAs.AppendCertsFromPEM(ca)
 	}
-	s := &store{config: config, transport: newLoggingTransport(trusted)}
+	nodes := strings.Split(config.Nodes, ",")
+	transport := newLoggingTransport(trusted)
+	if config.Balanced {
+		nodes = []string{balancerAddress}
+		transport.DialContext = b.dial
+	}
+	s := &store{config: config, transport: transport}
 	var err error
 	s.Store, err = client.New(client.Config{
-		Nodes: strings.Split(config.Nodes, ","), Secret: config.Secret, TLS: trusted, Transport: s.transport,
+		Nodes: nodes, Secret: config.Secret, TLS: trusted, Transport: s.transport,
 		OnFallback: func(string) { s.fellBack = true },
 	})
 	must(err)

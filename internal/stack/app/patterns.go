@@ -52,6 +52,8 @@ func (l *ledger) runPattern(call *remote.Call) *remote.Reply {
 		p.claim(ctx, call.Store, until)
 	case remote.Count:
 		p.count(ctx, call.Store, until)
+	case remote.Jobs:
+		p.jobs(ctx, call.Store, until)
 	case remote.FanOut:
 		p.fanOut(ctx, call.Store)
 	case remote.Audit:

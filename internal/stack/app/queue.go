@@ -22,7 +22,7 @@ func (p *pattern) queue(ctx context.Context, config remote.Store, until time.Tim
 	key := p.newKey("queue")
 	var served, lastToken atomic.Int64
 	concurrently(clients, func(i int) {
-		s := newStore(config) // a client that misses its ticket loses its place
+		s := newStore(config, nil) // a client that misses its ticket loses its place
 		defer s.Close()
 		time.Sleep(time.Duration(i) * interval)
 		lease, err := s.Acquire(client.WithSession(ctx), key, i, ttl)

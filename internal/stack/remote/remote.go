@@ -43,8 +43,12 @@ const (
 	Claim  Pattern = "claim"   // of several transactions that require the same keys to be absent, one succeeds
 	Count  Pattern = "count"   // additions without a pause, which Audit checks
 	FanOut Pattern = "fan-out" // a session sees its concurrent writes at every node
+	Jobs   Pattern = "jobs"    // short-lived clients, and late copies of their writes, which Audit checks
 	Audit  Pattern = "audit"   // every node has the effect of each acknowledged write of the patterns, once
 )
+
+// ReleaseTime is how long the idempotency records of a client may outlast it.
+const ReleaseTime = 15 * time.Second
 
 // Store identifies a client.Store. Calls with equal values share one.
 type Store struct {
@@ -52,6 +56,8 @@ type Store struct {
 	Nodes  string // comma-separated addresses
 	Secret string
 	TLS    bool
+
+	Balanced bool // it reaches Nodes only through a TCP load balancer
 }
 
 // Call is one call of the client.
@@ -61,6 +67,7 @@ type Call struct {
 	Session     int
 	Consistency client.Consistency
 	Timeout     time.Duration
+	Canceled    bool // its context has no deadline, and is canceled after Timeout
 
 	Keys    []string
 	Range   client.Range
@@ -82,6 +89,9 @@ type Reply struct {
 
 	Violation string // after a Pattern: the first violation of its invariant, or ""
 	Successes int    // after a Pattern: how many of its calls have succeeded
+
+	// After Jobs: the bytes of idempotency records when the last job has ended, and ReleaseTime later.
+	RecordsMade, RecordsLeft int
 
 	Entries   []Entry // after a read: the keys that exist, in the order of the listing
 	Torn      bool    // they come from a torn page, or from several pages

@@ -68,6 +68,37 @@ func TestStack(t *testing.T) {
 	}
 }
 
+// TestStackClients runs seeds in which a client has to leave a node behind a balancer, learn from canceled calls, and
+// release its idempotency records.
+func TestStackClients(t *testing.T) {
+	programs := stackPrograms(t)
+	for _, test := range []struct {
+		scenario string
+		seeds    []uint64
+		count    string
+	}{
+		{"stack-balancer", []uint64{2, 6}, stack.CountRebalanced},
+		{"stack-cancel", []uint64{1, 3}, stack.CountLearned},
+		{"stack-jobs", []uint64{1}, stack.CountReleased},
+	} {
+		system, err := stack.Find(programs, test.scenario)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var tally lab.Tally
+		for _, seed := range test.seeds {
+			result := system.Runner().Run(seed)
+			if result.Failure != nil {
+				t.Errorf("go run ./internal/tools/stack run --scenario %s --seed %d: %s", test.scenario, seed, result.Failure.Explanation)
+			}
+			tally.Add(result.Tally)
+		}
+		if tally.At(test.count, 0) == 0 {
+			t.Errorf("the seeds of %s have no %s", test.scenario, test.count)
+		}
+	}
+}
+
 // TestStackFaultsReachNodes checks that kvnode notices full disks and memory, and that its phases trigger faults.
 func TestStackFaultsReachNodes(t *testing.T) {
 	basic := stack.Scenarios(stackPrograms(t))[0]
