@@ -156,7 +156,8 @@ func (c *clusterIdentity) usesOwnAddresses() bool {
 // member's IP address has another name.
 func (c *clusterIdentity) successor() string {
 	next := ""
-	tookName, tookAll := false, len(c.configured) > 1 || !c.usesOwnAddresses()
+	tookName := false
+	tookAll := true
 	for _, baseURL := range c.configured {
 		report, responded := c.reports[baseURL]
 		if !responded {
@@ -169,7 +170,8 @@ func (c *clusterIdentity) successor() string {
 		next = report.cluster
 		tookName = tookName || hasHost(baseURL, report.address) || report.address == c.members[baseURL]
 	}
-	replaced := (tookName || tookAll) && !c.isMinority(next)
+	soleOwnAddress := len(c.configured) == 1 && c.usesOwnAddresses()
+	replaced := (tookName || tookAll && !soleOwnAddress) && !c.isMinority(next, tookAll)
 	if !replaced {
 		return ""
 	}
@@ -178,8 +180,9 @@ func (c *clusterIdentity) successor() string {
 
 // isMinority reports whether cluster has at most half as many members as the client's, or accounts for less than half of
 // the configured addresses. A member that boots without its volume can found such a cluster while the others are down.
-// A cluster that an operator has restored may have any size.
-func (c *clusterIdentity) isMinority(cluster string) bool {
+// A cluster that an operator has restored may have any size. So may one that has taken all configured addresses, unless
+// it is a single node and some member may be at none of them.
+func (c *clusterIdentity) isMinority(cluster string, tookAll bool) bool {
 	names := map[string]bool{}
 	for _, report := range c.reports {
 		if report.cluster == cluster {
@@ -191,6 +194,9 @@ func (c *clusterIdentity) isMinority(cluster string) bool {
 				names[address] = true
 			}
 		}
+	}
+	if tookAll && (len(names) > 1 || len(c.configured) >= c.size) {
+		return false
 	}
 	taken := 0
 	for _, baseURL := range c.configured {

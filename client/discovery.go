@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"sync"
@@ -57,7 +56,7 @@ func (s *Store) discoverMembersIfDue() {
 // discoverMembers asks the known nodes for the members of the cluster, and measures the latency of each. A node that is
 // listed in the Config stays in use even if it returns no status.
 func (s *Store) discoverMembers() {
-	known := s.nodes.nodesByPreference(-1, anyNode)
+	known := s.nodes.all()
 	s.identity.beginDiscovery()
 	found := s.fetchStatuses(known, func(*node, *clusterStatus) {})
 	moved, err := s.identity.endDiscovery()
@@ -82,7 +81,7 @@ func (s *Store) discoverMembers() {
 		scheme, _, _ := strings.Cut(n.baseURL, "://")
 		for _, m := range found[i].Nodes {
 			if _, twice := members[m.Address]; !twice && !reached[m.Address] {
-				others = append(others, &node{baseURL: scheme + "://" + m.Address, rank: rand.Uint32()})
+				others = append(others, s.nodes.newNode(scheme+"://"+m.Address))
 			}
 			members[m.Address] = m
 		}
@@ -106,7 +105,9 @@ func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)
 	for i, n := range nodes {
 		wg.Go(func() {
 			begin := time.Now()
-			st, err := s.fetchAnyStatus(s.ctx, n)
+			ctx, cancel := context.WithTimeout(s.ctx, discoveryTimeout)
+			defer cancel()
+			st, err := s.fetchAnyStatus(ctx, n)
 			found[i] = st
 			if s.nodes.recordLatency(n, err == nil, time.Since(begin)); st != nil {
 				arrived(n, st)
@@ -142,8 +143,6 @@ func (s *Store) confirmCluster(ctx context.Context, n *node) error {
 // fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status, and an error if n
 // belongs to another cluster.
 func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clusterStatus, err error) {
-	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
-	defer cancel()
 	response, err := s.sendHTTP(ctx, n, http.MethodGet, path, nil, nil)
 	if err != nil {
 		return nil, err
@@ -167,6 +166,9 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 		return nil, errOtherCluster
 	}
 	s.nodes.markResponsive(n, response.Header)
+	if st.Address != "" {
+		s.nodes.recordOwnAddress(n, st.Address)
+	}
 	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
 		s.nodes.recordFeatures(n, nodeFeatures{
 			window: max(0, time.Duration(st.Window*float64(time.Second))), oldRelease: st.Cluster != "" && st.Window == 0, hasStreams: st.MinRelease != "",

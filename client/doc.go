@@ -38,8 +38,8 @@
 // linearizable reads prefer the shard's leader. A slow read is hedged: it is also sent to another node. An unresponsive
 // node is tried last until it responds again, and one without a quorum for a few seconds.
 //
-// Discovery finds only nodes that are reachable at the address by which the other members know them. Behind a load
-// balancer, or if ports are mapped, list all URLs in the Config.
+// Discovery finds only nodes that are reachable at the address by which the other members know them. If ports are
+// mapped, list all URLs in the Config. The address of a load balancer is enough by itself.
 //
 // # Retries and idempotency keys
 //
@@ -85,20 +85,20 @@
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
 //	lease_abandoned.go                   releasing a lease whose acquisition had an unknown outcome
 //	list.go, batch.go                    listings, Snapshot and ETags; PutAll, GetAll and DeletePrefix
+//	binary_string.go                     values that are not valid UTF-8
 //	put_entry.go                         PutEntry
+//	internal/policy                      choosing nodes, abandoning requests and bounding retries, without IO
+//	route.go, probe.go                   the clock, the waiting and the probes for that policy
 //	failover.go, http_request.go         the retry state of all calls; a single HTTP request
 //	response_json.go                     decoding the common responses without package json
 //	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
 //	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
-//	quorum_search.go                     deciding that no reachable node has a quorum
 //	detour.go                            leaving a node without a quorum in a shard that spans regions
-//	health_check.go                      detects a node that hangs or loses its quorum while requests wait for it
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
 //	idempotency_stream.go                generating idempotency keys
 //	upload_time.go                       the extra time that a large value needs on a slow link
-//	node_selection.go, discovery.go      node preference, hedging delay and write deadlines; member discovery
-//	node_leader.go                       preferring the leader of a shard for commands and linearizable reads
-//	node_quorum.go                       which nodes lack a quorum, and which shards span regions
+//	node_set.go, discovery.go            the known nodes, their clocks and releases; member discovery
+//	node_regions.go                      which shards span regions
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node
 //	cluster_identity.go                  which cluster the client belongs to, and when it follows a new one

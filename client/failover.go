@@ -5,18 +5,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
-	"time"
-)
 
-// After an attempt has failed at every node, the client pauses before it tries them again. The pause starts at
-// minBackoff and doubles up to maxBackoff.
-const (
-	minBackoff = 50 * time.Millisecond
-	maxBackoff = time.Second
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // maxConcurrentCalls limits the calls that a Store has in flight. Without a limit, thousands of connections would delay
-// the client's health checks so much that a busy node would appear to have failed.
+// the client's probes so much that a busy node would appear to have failed.
 const maxConcurrentCalls = 256
 
 // callWithFailover sends r to the preferred node and fails over to the others until it has a result.
@@ -26,8 +20,9 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: err.Error()}
 	}
 	c := callState{
-		store: s, request: r, session: sess, tokens: sess.beginCall(s, r.scope), backoff: minBackoff,
+		store: s, request: r, session: sess, tokens: sess.beginCall(s, r.scope),
 		consistency: consistency, quorum: quorumNeedOf(r, consistency, sess),
+		route: route{store: s, slot: r.slot, Route: policy.Route{SeveralKeys: r.severalKeys}},
 	}
 	timeout := s.timeout
 	if r.longPoll {
@@ -72,15 +67,12 @@ type callState struct {
 	session     *session
 	consistency Consistency
 	quorum      quorumNeed
-	search      quorumSearch
-	hasTurn     bool          // the call counts toward maxConcurrentCalls
-	tokens      []string      // the session's tokens when the call began, except those that the cluster has rejected
-	roundTokens []string      // the tokens to send in this round
-	oneCluster  bool          // a node has rejected the tokens, so send those of one cluster at a time
-	nodes       []*node       // the nodes of this round, in order of preference
-	detour      *node         // if not nil, it comes first in each round; see takeDetour
-	tried       int           // the number of nodes tried in this round
-	backoff     time.Duration // the delay before the next round
+	route       route
+	refused     bool     // a node has reported that it has no quorum
+	hasTurn     bool     // the call counts toward maxConcurrentCalls
+	tokens      []string // the session's tokens when the call began, except those that the cluster has rejected
+	roundTokens []string // the tokens to send in this round
+	oneCluster  bool     // a node has rejected the tokens, so send those of one cluster at a time
 	lastErr     *Error
 }
 
@@ -93,11 +85,13 @@ func (c *callState) endTurn() {
 	}
 }
 
-// startRound starts a new round. It chooses the order of the nodes and the tokens to send.
-func (c *callState) startRound(goal nodeGoal) {
-	c.store.discoverMembersIfDue()
-	c.nodes, c.tried = c.store.nodes.nodesByPreference(c.request.slot, goal), 0
-	c.preferDetour()
+// mayRetry reports whether the retry budget allows another round or a hedged request. Leases are exempt, so that other
+// calls cannot make them expire.
+func (c *callState) mayRetry() bool { return c.session.skipsQueue || c.route.takeRetry() }
+
+// startRound starts a new round, and chooses the tokens to send.
+func (c *callState) startRound(goal policy.Goal) {
+	c.route.startRound(goal)
 	if c.roundTokens = c.store.prefix.filterTokens(slices.Clone(c.tokens)); c.oneCluster {
 		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}
@@ -115,23 +109,21 @@ func (c *callState) acceptToken(o *attemptOutcome) {
 	}
 }
 
-// recordFailure updates the ranking of a node after an attempt that another node might serve.
+// recordFailure tells the policy about an attempt that another node might serve.
 func (c *callState) recordFailure(ctx context.Context, o *attemptOutcome) {
-	c.search.record(o)
-	switch abandoned := errors.Is(ctx.Err(), context.Canceled) || c.request.longPoll && ctx.Err() != nil; {
+	failure := policy.Unreachable
+	switch {
 	case o.needs() == needsQuorum:
-		c.store.nodes.recordNoQuorum(o.node, c.request.slot)
-		if c.quorum == quorumPreferred && len(c.nodes) == 1 && len(c.search.refused) < singleAddressRefusals {
-			c.tried = 0 // retry without a pause
-		}
-	case abandoned:
-	case errors.Is(o.err.Cause, errSlowNode): // it may still have a quorum
-		c.store.nodes.recordFailure(o.node, false)
-	case o.isUnresponsive() && ctx.Err() == nil:
-		c.store.nodes.recordUnreachable(o.node)
-	default:
-		c.store.nodes.recordFailure(o.node, o.isUnresponsive())
+		failure = policy.NoQuorum
+		c.refused = true
+	case !o.isUnresponsive():
+		failure = policy.Rejected
+	case c.request.longPoll && ctx.Err() != nil: // the end of a wait is not the node's fault
+		return
+	case ctx.Err() != nil, errors.Is(o.err.Cause, errSlowNode):
+		failure = policy.Unanswered
 	}
+	c.route.recordFailure(o.node, failure, o.sent)
 }
 
 // isUntrusted reports whether err was caused by a certificate that failed verification.

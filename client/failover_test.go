@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -20,8 +21,9 @@ import (
 type scriptedTransport struct {
 	mu       sync.Mutex
 	lines    map[string][]string
-	requests []string // the node and the tokens of each request, in order
-	dead     map[string]bool
+	requests []string        // the node and the tokens of each request, in order
+	dead     map[string]bool // the first address of the node to get a request ignores probes
+	first    string
 }
 
 func (s *scriptedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -45,8 +47,8 @@ func (s *scriptedTransport) line(r *http.Request) string {
 	switch r.URL.Path {
 	case "/sequitur/status", "/sequitur/nodes":
 		return "404 {}"
-	case "/healthz":
-		if s.dead[node] {
+	case "/readyz":
+		if s.dead[node] && r.URL.Host == s.first {
 			return "silence"
 		}
 		return "200 {}"
@@ -55,6 +57,7 @@ func (s *scriptedTransport) line(r *http.Request) string {
 		return unmet
 	}
 	s.requests = append(s.requests, strings.TrimSuffix(node+" "+r.Header.Get("X-Causal-Metadata"), " "))
+	s.first = cmp.Or(s.first, r.URL.Host)
 	lines := s.lines[node]
 	if len(lines) > 1 {
 		s.lines[node] = lines[1:]

@@ -77,6 +77,41 @@ func TestHungNodeDelaysOneCall(t *testing.T) {
 	}
 }
 
+// TestCanceledCallsLeaveHungNode cancels calls that have no deadline.
+func TestCanceledCallsLeaveHungNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: new(hangingTransport)})
+		wantErr(t, store.Put(t.Context(), "y", 1), nil)
+		synctest.Wait()
+		for _, want := range []error{client.Unknown, nil, nil, nil} {
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(500*time.Millisecond, cancel)
+			wantErr(t, store.Put(ctx, "x", 1), want)
+			time.Sleep(2 * time.Second)
+		}
+	})
+}
+
+// TestRetriesAreBounded sends many calls to a node that rejects them all.
+func TestRetriesAreBounded(t *testing.T) {
+	get := func(ctx context.Context, s *client.Store) error { return errOf(s.Get(ctx, "x", nil)) }
+	for _, do := range []call{put(), get} {
+		synctest.Test(t, func(t *testing.T) {
+			const calls = 500
+			node := &scriptedTransport{lines: map[string][]string{"a": {busy}}}
+			store := open(t, client.Config{Nodes: []string{"a"}, Transport: node, Patience: 10 * time.Second})
+			var running sync.WaitGroup
+			for range calls {
+				running.Go(func() { wantErr(t, do(t.Context(), store), client.Unavailable) })
+			}
+			running.Wait()
+			if retries := len(node.requests) - calls; retries > 256+10*50 {
+				t.Errorf("%d retries in 10 s, want at most 256 and 50 per second", retries)
+			}
+		})
+	}
+}
+
 // TestAge checks that the age of a watch grows while its node is partitioned and while a shard is down.
 func TestAge(t *testing.T) {
 	for name, fault := range map[string]func(t *testing.T) (*storetest.Store, func()){

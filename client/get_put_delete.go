@@ -47,7 +47,7 @@ func decodeValue(key string, value json.RawMessage, into any) error {
 			return nil
 		}
 	}
-	if err := json.Unmarshal(value, into); err != nil {
+	if err := unmarshalValue(value, into); err != nil {
 		return &Error{Code: Invalid, Key: key, Reason: fmt.Sprintf("cannot decode the value into %T: %v", into, err), Cause: err}
 	}
 	return nil
@@ -64,6 +64,9 @@ func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists b
 }
 
 // Put sets a key to the JSON encoding of value.
+//
+// A value of type string is read back unchanged, even if it is not valid UTF-8. In any other string, such as a field of
+// a struct, package json replaces invalid bytes with U+FFFD, so use []byte for binary data there.
 func (s *Store) Put(ctx context.Context, key string, value any, options ...Option) error {
 	_, err := s.sendWrite(ctx, newSingleKeyWrite(newPutChange(key, value), options))
 	return err

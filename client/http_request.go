@@ -242,7 +242,11 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}
 	if !r.longPoll {
-		s.nodes.recordSlotOwnerAndLatency(r.slot, resp.Shard, time.Since(begin))
+		served := resp.status < http.StatusInternalServerError && resp.status != http.StatusTooManyRequests
+		s.nodes.recordResponse(r.slot, resp.Shard, served, time.Since(begin))
+	}
+	if resp.Needs == needsQuorum && !response.Close && s.ownTransport != nil && s.nodes.isIndirect(n) {
+		s.ownTransport.CloseIdleConnections() // nodes up to 0.6.0 leave the connection open
 	}
 	code := resp.errorCode(r)
 	if code == codeDropMetadata {

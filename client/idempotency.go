@@ -132,7 +132,7 @@ func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) 
 		return false
 	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
 		return true // the response has shown that the shard spans regions
-	case c.takeDetourAfterRefusal(ctx, o.node):
+	case c.takeDetour(ctx, o.node):
 		return false
 	}
 	c.fellBack = c.tryDropIdempotencyKey(ctx)
@@ -165,7 +165,7 @@ func (c *writeCall) giveUpReason(ctx context.Context) string {
 		return "stopped retrying because the cluster was replaced"
 	case !c.retryDeadline.IsZero() && hasPassed(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
 		return "stopped retrying because the idempotency key may have expired"
-	case c.missedQuorum && c.tried == len(c.nodes) && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
+	case c.missedQuorum && c.route.peek() == nil && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
 		return "stopped retrying because no quorum is available to determine the outcome"
 	}
 	return ""

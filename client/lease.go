@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // Errors that context.Cause returns for the context of a [Lease] that has ended. If the parent context ends first,
@@ -91,7 +93,7 @@ func (l *Lease) keepAlive(since time.Time) {
 	defer context.AfterFunc(l.store.ctx, func() { l.cancel(ErrLeaseLost) })()
 	expiry := time.AfterFunc(time.Until(since.Add(l.ttl)), func() { l.cancel(ErrLeaseLost) })
 	defer expiry.Stop()
-	for sleepContext(l.ctx, max(time.Until(since.Add(l.ttl/3)), minBackoff)) {
+	for sleepContext(l.ctx, max(time.Until(since.Add(l.ttl/3)), policy.MinBackoff)) {
 		since = l.renew(since)
 		expiry.Reset(time.Until(since.Add(l.ttl)))
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // An acquisition with an unknown outcome may have left a lease that is never released. The holder's name does not
@@ -53,7 +55,7 @@ func (s *Store) reachedCluster(ctx context.Context, w *writeBuilder) bool {
 func (s *Store) sendUntilDefinite(ctx context.Context, w *writeBuilder) (*nodeResponse, error) {
 	for {
 		a, err := s.sendWrite(ctx, w)
-		if !errors.Is(err, Unknown) && !errors.Is(err, Unavailable) || !sleepContext(ctx, minBackoff) {
+		if !errors.Is(err, Unknown) && !errors.Is(err, Unavailable) || !sleepContext(ctx, policy.MinBackoff) {
 			return a, err
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // longPollHedgeDelay is how long a waiter waits for a node before it also tries the next one. A node holds the request
@@ -35,7 +37,7 @@ func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Du
 			return l, err
 		}
 		if transient {
-			sleepContext(ctx, minBackoff)
+			sleepContext(ctx, policy.MinBackoff)
 		}
 	}
 }
@@ -44,7 +46,7 @@ func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Du
 // returns the ticket that keeps the caller's place, which is empty at first. It leaves errors for the acquisition to
 // report.
 func (s *Store) awaitTurn(ctx context.Context, key, ticket string) string {
-	for pause := minBackoff; ctx.Err() == nil; {
+	for pause := policy.MinBackoff; ctx.Err() == nil; {
 		resp, err := s.sendToQueue(ctx, key, "wait", ticket)
 		switch {
 		case err == nil && resp.Ready:
@@ -60,7 +62,7 @@ func (s *Store) awaitTurn(ctx context.Context, key, ticket string) string {
 			}
 		}
 		sleepContext(ctx, pause/2+rand.N(pause/2))
-		pause = min(2*pause, maxBackoff/2)
+		pause = min(2*pause, policy.MaxBackoff/2)
 	}
 	return ticket
 }

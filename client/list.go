@@ -37,7 +37,7 @@ type Entry struct {
 }
 
 // Decode decodes the entry's value as json.Unmarshal does, and stores it in the variable that the argument points to.
-func (e *Entry) Decode(into any) error { return json.Unmarshal(e.Value, into) }
+func (e *Entry) Decode(into any) error { return unmarshalValue(e.Value, into) }
 
 // Tag returns the ETag of the value, including its quotes, for use with [IfMatch].
 func (e *Entry) Tag() string { return etagOf(e.Value) }

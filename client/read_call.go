@@ -2,12 +2,12 @@ package client
 
 import (
 	"context"
-	"errors"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 const (
@@ -17,12 +17,15 @@ const (
 
 	// lastResortDelay is how long a read that has a response from a node without a quorum waits for a better one.
 	lastResortDelay = 500 * time.Millisecond
+
+	// maxDoublings limits the pause of a read that is already in flight at every node.
+	maxDoublings = 10
 )
 
 // readCall is a read in progress. It is hedged: while one node is slow, the request is also sent to the next.
 type readCall struct {
 	*callState
-	inFlight   []*node // nodes whose response is pending, in the order of sending
+	inFlight   []readAttempt // those whose response is pending, in the order of sending
 	outcomes   chan attemptOutcome
 	done       chan struct{} // closed when the call returns
 	hedgeDelay time.Duration // how long the read waits before it also tries the next node
@@ -40,7 +43,7 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 		c.hedgeDelay += linearizableHedgeDelay
 	}
 	c.startRound()
-	c.takeDetour(ctx, c.nodes[0])
+	c.takeDetour(ctx, nil)
 	if _, ok := c.store.transport.(*http.Transport); ok {
 		return c.tryNodesFromCaller(ctx)
 	}
@@ -52,11 +55,12 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 // and a goroutine would cost a tenth of the call. If that attempt is slow, the timer's goroutine takes over the state
 // of the call until it closes c.done.
 func (c *readCall) tryNodesFromCaller(ctx context.Context) (resp *nodeResponse, err error) {
-	first := c.nextAttempt()
+	first := c.beginAttempt(c.route.next())
 	firstCtx, abort := context.WithCancelCause(ctx)
 	takeover := time.AfterFunc(c.timeUntilNextAttempt(), func() {
 		defer abort(nil)
 		defer close(c.done)
+		c.supervise(firstCtx, abort, first)
 		c.prepareNextAttempt()
 		resp, err = c.tryNodes(ctx)
 	})
@@ -79,9 +83,10 @@ func (c *readCall) tryNodesFromCaller(ctx context.Context) (resp *nodeResponse, 
 // tryNodes makes the remaining attempts, each in its own goroutine, and returns the result of the call.
 func (c *readCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 	for {
-		if c.tried < len(c.nodes) {
-			a := c.nextAttempt()
+		if n := c.nextNode(); n != nil {
+			a := c.beginAttempt(n)
 			attemptCtx, abort := context.WithCancelCause(ctx)
+			c.supervise(attemptCtx, abort, a)
 			go func() { c.deliver(ctx, c.send(attemptCtx, abort, a)) }()
 		}
 		if len(c.inFlight) == 0 {
@@ -101,13 +106,16 @@ func (c *readCall) avoidsIsolatedNodes() bool {
 }
 
 func (c *readCall) startRound() {
+	c.route.MayFallBack = c.quorum == quorumPreferred
 	switch {
+	case c.lastResort != nil:
+		c.callState.startRound(policy.Fresher)
 	case c.isLinearizable():
-		c.callState.startRound(shardLeader)
+		c.callState.startRound(policy.Leader)
 	case c.quorum != quorumIgnored || c.avoidsIsolatedNodes():
-		c.callState.startRound(nodeWithQuorum)
+		c.callState.startRound(policy.WithQuorum)
 	default:
-		c.callState.startRound(anyNode)
+		c.callState.startRound(policy.AnyNode)
 	}
 }
 
@@ -116,27 +124,42 @@ type readAttempt struct {
 	node         *node
 	tokens       []string
 	linearizable bool
+	began        time.Time
 }
 
-// nextAttempt returns the attempt at the next node of the round, and counts it as in flight.
-func (c *readCall) nextAttempt() readAttempt {
-	n := c.nodes[c.tried]
-	c.tried++
-	c.inFlight = append(c.inFlight, n)
-	return readAttempt{n, c.roundTokens, c.isLinearizable()}
+// nextNode returns the node for the next attempt, or nil if the call must wait.
+func (c *readCall) nextNode() *node {
+	if c.route.peek() == nil || len(c.inFlight) > 0 && !c.mayRetry() {
+		return nil
+	}
+	return c.route.next()
+}
+
+// beginAttempt returns an attempt at n, and counts it as in flight.
+func (c *readCall) beginAttempt(n *node) readAttempt {
+	// A node without a quorum refuses a linearizable read and closes the connection, so a load balancer chooses again.
+	repeated := c.lastResort != nil && c.route.Refusals(&n.Endpoint) > 0
+	a := readAttempt{node: n, tokens: c.roundTokens, linearizable: c.isLinearizable() || repeated, began: time.Now()}
+	c.inFlight = append(c.inFlight, a)
+	return a
+}
+
+// supervise lets the policy abandon an attempt whose node hangs. A slow attempt is hedged instead.
+func (c *readCall) supervise(ctx context.Context, abort context.CancelCauseFunc, a readAttempt) {
+	timer := c.store.supervise(ctx, policy.Wait{At: &a.node.Endpoint, Since: a.began}, abort)
+	context.AfterFunc(ctx, func() { timer.Stop() })
 }
 
 // send makes an attempt, and returns its outcome. abort cancels ctx.
 func (c *readCall) send(ctx context.Context, abort context.CancelCauseFunc, a readAttempt) (o attemptOutcome) {
 	defer abort(nil)
 	if a.linearizable {
-		cluster := c.store.identity.current()
-		defer time.AfterFunc(healthCheckAfter, func() { c.store.monitorHealth(ctx, a.node, cluster, abort) }).Stop()
 		o = c.store.readLinearizablyAtNode(ctx, a.node, c.request, a.tokens)
 	} else {
 		o = c.store.readAtNode(ctx, a.node, c.request, a.tokens)
 	}
 	o.seen = a.tokens
+	o.sent = a.began
 	return o
 }
 
@@ -183,24 +206,27 @@ func appendQuery(path, parameter string) string {
 func (c *readCall) timeUntilNextAttempt() time.Duration {
 	switch {
 	case len(c.inFlight) == 0:
-		return c.backoff
-	case c.request.longPoll, c.tried < len(c.nodes):
+		return c.route.Backoff()
+	case c.request.longPoll, c.route.peek() != nil:
 		return c.hedgeDelay
-	case len(c.nodes) == 1 && c.request.key != "": // a load balancer may choose another node
-		return maxBackoff << (len(c.inFlight) - 1)
 	}
-	return math.MaxInt64
+	return policy.MaxBackoff << min(len(c.inFlight)-1, maxDoublings)
 }
 
-// prepareNextAttempt is called when that time has passed.
+// prepareNextAttempt is called when that time has passed. It starts a new round if the last one has ended.
 func (c *readCall) prepareNextAttempt() {
-	if len(c.inFlight) == 0 {
-		c.backoff = min(2*c.backoff, maxBackoff)
+	c.hedgeDelay = min(2*c.hedgeDelay, longPollTimeout)
+	if c.route.peek() != nil || len(c.inFlight) == 0 && !c.mayRetry() {
+		return
 	}
-	if len(c.inFlight) == 0 || c.tried == len(c.nodes) {
-		c.startRound()
+	c.startRound()
+	for _, a := range c.inFlight {
+		newConnectionMayHelp := len(c.inFlight) == 1 || c.store.nodes.isIndirect(a.node)
+		mayRepeat := c.request.longPoll || c.request.key != "" && newConnectionMayHelp
+		if !mayRepeat {
+			c.route.Try(&a.node.Endpoint)
+		}
 	}
-	c.hedgeDelay *= 2
 }
 
 // waitForOutcome blocks until the call is done or it is time to try another node.
@@ -223,7 +249,7 @@ func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done
 
 // handleEndOfContext returns the result of a call that was canceled or has timed out.
 func (c *readCall) handleEndOfContext(ctx context.Context) (resp *nodeResponse, err error) {
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.request.longPoll {
+	if !c.request.longPoll {
 		c.markPendingNodesSlow()
 	}
 	if c.lastResort == nil {
@@ -241,29 +267,29 @@ func (c *readCall) markPendingNodesSlow() {
 	}
 }
 
-// markNodesSlow records that the given nodes did not respond in time, so that later calls try them last.
-func (c *readCall) markNodesSlow(nodes []*node) {
-	for _, n := range nodes {
-		c.store.nodes.recordFailure(n, true)
+// markNodesSlow records that the given attempts got no response in time, so that later calls try their nodes last.
+func (c *readCall) markNodesSlow(attempts []readAttempt) {
+	for _, a := range attempts {
+		c.route.recordFailure(a.node, policy.Unanswered, a.began)
 	}
 }
 
 // handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
 func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	i := slices.Index(c.inFlight, o.node)
+	i := slices.IndexFunc(c.inFlight, func(a readAttempt) bool { return a.node == o.node })
 	if o.err == nil && (!o.response.noQuorum || c.staysInRegion()) {
 		c.markNodesSlow(c.inFlight[:i])
 	}
 	c.inFlight = slices.Delete(c.inFlight, i, i+1)
-	if o.err == nil && o.response.noQuorum && c.mayTakeDetour() {
-		c.store.seekDetour(o.node)
+	if o.err == nil && o.response.noQuorum && c.consistency == Default {
+		c.route.recordFailure(o.node, policy.NoQuorum, o.sent)
 	}
 	switch {
 	case o.err == nil && (!o.response.noQuorum || !c.avoidsIsolatedNodes()):
 		return c.finish(o)
 	case o.err == nil:
 		// Its token stays out of the session for now, because it may cover writes that the other nodes cannot get.
-		c.store.nodes.recordNoQuorum(o.node, c.request.slot)
+		c.route.Goal = policy.Fresher
 		if c.lastResort == nil {
 			c.lastResort, c.lastResortAt = o, time.After(lastResortDelay)
 		}
@@ -271,7 +297,9 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 		c.lastErr = o.err
 		c.dropRejectedTokens(o.seen)
 		c.startRound()
-	case !o.isTransient(), isUntrusted(o.err.Cause) && c.tried == len(c.nodes) && len(c.inFlight) == 0 && c.lastResort == nil:
+	case !o.isTransient() && c.lastResort != nil: // a linearizable read has lower limits
+		return c.finish(c.lastResort)
+	case !o.isTransient(), isUntrusted(o.err.Cause) && c.route.peek() == nil && len(c.inFlight) == 0 && c.lastResort == nil:
 		return c.finish(o)
 	default:
 		c.handleTransientFailure(ctx, o)
@@ -284,35 +312,29 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 
 // handleTransientFailure records a failed attempt. A read that only prefers a quorum becomes causal if there is none.
 func (c *readCall) handleTransientFailure(ctx context.Context, o *attemptOutcome) {
-	if o.needs() != "" || len(c.search.refused) == 0 { // a missing quorum is a more useful error than a refused connection
+	if o.needs() != "" || !c.refused { // a missing quorum is a more useful error than a refused connection
 		c.lastErr = o.err
 	}
 	if o.needs() != needsRelease {
 		c.recordFailure(ctx, o)
 	}
-	if c.quorum == quorumPreferred && (o.needs() == needsRelease || c.noQuorumReachable(ctx)) {
+	if c.quorum == quorumPreferred && (o.needs() == needsRelease || c.route.noQuorumReachable(ctx)) {
 		c.quorum = quorumIgnored
 		c.startRound()
 	}
 }
 
-// mayFindQuorum reports whether a node that has not responded yet may have a quorum. It limits the rest of the round to
-// such nodes.
-func (c *readCall) mayFindQuorum(ctx context.Context) bool {
-	hasCandidate := func() bool {
-		candidates := c.store.nodes.quorumCandidates(c.request.slot)
-		pending := slices.ContainsFunc(c.inFlight, func(n *node) bool { return slices.Contains(candidates, n) })
-		asked := c.nodes[:c.tried:c.tried]
-		c.nodes = append(asked, slices.DeleteFunc(candidates, func(n *node) bool { return slices.Contains(asked, n) })...)
-		return pending || c.tried < len(c.nodes)
-	}
-	if hasCandidate() {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, lastResortDelay) // a new client may not know the other nodes yet
-	defer cancel()
-	c.store.awaitDiscovery(ctx, hasCandidate)
-	return hasCandidate()
+// mayFindQuorum reports whether a node that has not responded yet may have a quorum.
+func (c *readCall) mayFindQuorum(ctx context.Context) (found bool) {
+	c.store.discoverMembersIfDue() // a new client may not know the other nodes yet
+	began := time.Now()
+	c.route.await(ctx, func(p *policy.Policy, now time.Time) bool {
+		mayBeFresh := func(a readAttempt) bool { return a.node.MayBeFresh(now, &c.route.Route) }
+		found = p.Next(now, &c.route.Route) != nil || slices.ContainsFunc(c.inFlight, mayBeFresh)
+		waited := now.Sub(began)
+		return found || waited >= lastResortDelay || !c.store.nodes.mayFindNodes(waited)
+	})
+	return found
 }
 
 // finish ends the call with the outcome o.

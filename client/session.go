@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // session is a set of causal tokens that together record everything a caller has read and written. The token in a
@@ -92,7 +94,7 @@ func (s *session) holdsLease() bool {
 func (s *session) markStranded() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.strandedUntil = time.Now().Add(noQuorumPenalty)
+	s.strandedUntil = time.Now().Add(policy.NoQuorumPenalty)
 }
 
 func (s *session) isStranded() bool {

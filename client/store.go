@@ -40,7 +40,8 @@ type Config struct {
 // others.
 type Store struct {
 	transport      http.RoundTripper
-	header         http.Header // sent with every request
+	ownTransport   *http.Transport // the same if it is the built-in one, and otherwise nil
+	header         http.Header     // sent with every request
 	timeout        time.Duration
 	consistency    Consistency
 	onFallback     func(key string)
@@ -54,7 +55,7 @@ type Store struct {
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 	closing    sync.Mutex     // orders the start of background work with Close
-	background sync.WaitGroup // discoveries, and releases of abandoned leases
+	background sync.WaitGroup // discoveries, probes, and releases of abandoned leases
 
 	uploads uploadTimer
 }
@@ -70,9 +71,10 @@ func New(config Config) (*Store, error) {
 	if config.Transport == nil {
 		protocols := new(http.Protocols)
 		protocols.SetHTTP1(true) // canceling a request closes its connection; HTTP/2 would keep using a dead one
-		s.transport = &http.Transport{
+		s.ownTransport = &http.Transport{
 			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: maxConcurrentCalls, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
 		}
+		s.transport = s.ownTransport
 	}
 	if secret := strings.TrimSpace(config.Secret); strings.ContainsFunc(secret, unicode.IsControl) {
 		return nil, errors.New("client: Config.Secret must be one line without control characters; pass the secret of a single client")
@@ -92,15 +94,16 @@ func New(config Config) (*Store, error) {
 	if config.TLS != nil {
 		scheme = "https"
 	}
+	s.nodes.here = location{Zone: config.Zone, Region: config.Region}
+	s.nodes.changed = make(chan struct{})
 	for _, text := range config.Nodes {
 		base, err := parseNodeURL(text, scheme)
 		if err != nil {
 			return nil, err
 		}
-		s.nodes.addConfiguredNode(base)
+		s.nodes.addConfiguredNode(base, len(config.Nodes) == 1)
 		s.identity.configured = append(s.identity.configured, base)
 	}
-	s.nodes.here = location{Zone: config.Zone, Region: config.Region}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }

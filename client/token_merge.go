@@ -59,7 +59,8 @@ func (s *Store) compactSession(ctx context.Context, sess *session, scope string,
 	ctx, cancel := context.WithTimeout(ctx, compactTimeout)
 	defer cancel()
 	r := tokenMergeRequest(scope)
-	if merged, failed := s.mergeTokensAtNode(ctx, s.nodes.nodesByPreference(r.slot, anyNode)[0], r, tokens, limit); failed == nil {
+	nearest := (&route{store: s, slot: r.slot}).peek()
+	if merged, failed := s.mergeTokensAtNode(ctx, nearest, r, tokens, limit); failed == nil {
 		sess.replaceTokens(tokens, merged...)
 	}
 }

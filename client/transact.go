@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // Transact runs an optimistic read-modify-write transaction; it is [Store.Update] for several keys.
@@ -19,7 +21,7 @@ import (
 // fails with [NotMet].
 func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {
 	read, current, err := s.read(ctx, keys, false)
-	for pause := time.Millisecond; err == nil; pause = min(2*pause, minBackoff) {
+	for pause := time.Millisecond; err == nil; pause = min(2*pause, policy.MinBackoff) {
 		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
 		for _, key := range keys {
 			unchanged[key] = checkIfUnchanged(key, read)

@@ -82,10 +82,13 @@ func conditionIfUnchanged(value json.RawMessage, exists bool) Option {
 func equalJSON(a, b any) bool {
 	var trees [2]any
 	for i, value := range []any{a, b} {
-		text, err := json.Marshal(value)
+		text, err := marshalValue(value)
 		decoder := json.NewDecoder(bytes.NewReader(text))
 		if decoder.UseNumber(); err != nil || decoder.Decode(&trees[i]) != nil {
 			return false
+		}
+		if text[0] == '"' {
+			trees[i] = unmarshalBinaryString(text)
 		}
 	}
 	return reflect.DeepEqual(trees[0], trees[1])

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"iter"
 	"maps"
 	"math"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // Change is a watch event: a key has a new value, or was deleted.
@@ -95,9 +96,9 @@ type watchIteration struct {
 	yield       func(Step, error) bool
 	deadline    time.Time // no further node is tried after this time; zero if unlimited
 	lastEventID string    // the id of the last applied event
-	backoff     time.Duration
+	route       route
 	lastFailure string // the error of the last node, as a suffix for an error message
-	trusted     int    // the nodes of this round whose certificate has not failed verification
+	trusted     bool   // the certificate of some node of this round has not failed verification
 	done        bool
 }
 
@@ -105,33 +106,30 @@ type watchIteration struct {
 // to another node when a stream ends.
 func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
+		w.route = route{store: w.store, slot: -1}
 		for w.yield = yield; ; {
-			w.store.discoverMembersIfDue()
 			if reason := w.store.nodes.configError(); reason != "" {
 				w.yieldError(&Error{Code: Invalid, Reason: reason})
 			}
-			goal := nodeWithQuorum
+			goal := policy.WithQuorum
 			if w.store.consistencyOf(ctx) == Available || w.store.nodes.isMultiRegion(-1) {
-				goal = anyNode
+				goal = policy.AnyNode
 			}
-			nodes := w.store.nodes.nodesByPreference(-1, goal)
-			w.trusted = len(nodes)
-			for _, n := range nodes {
+			w.route.startRound(goal)
+			w.trusted = false
+			for n := w.route.next(); n != nil; n = w.route.next() {
 				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
 					return
 				}
 				if w.watchNode(ctx, n) {
-					break // more nodes may have been discovered by now
+					w.route.Route = policy.Route{} // start over, with the shortest pause
+					break
 				}
 			}
 			if w.done {
 				return
 			}
-			w.backoff = min(max(minBackoff, 2*w.backoff), maxBackoff)
-			select {
-			case <-ctx.Done():
-			case <-time.After(w.backoff):
-			}
+			sleepContext(ctx, w.route.Backoff())
 		}
 	}
 }
@@ -140,22 +138,27 @@ func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 // event arrived.
 func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed bool) {
 	before := w.asOf.Load()
+	began := time.Now()
 	err := w.streamFromNode(ctx, n, true)
 	if err != nil && err.Code == Invalid { // older releases reject the heartbeat parameter
 		err = w.streamFromNode(ctx, n, false)
 	}
-	if err != nil && isUntrusted(err.Cause) {
-		w.trusted--
-	}
+	w.trusted = w.trusted || err == nil || !isUntrusted(err.Cause)
 	switch progressed = w.asOf.Load() != before; {
-	case err == nil, progressed && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
-	case err.Code == Invalid, err.Code == Denied, w.trusted == 0:
+	case err == nil, progressed && ctx.Err() != nil:
+	case ctx.Err() != nil:
+		w.lastFailure = cmp.Or(w.lastFailure, ": "+n.baseURL+": "+err.Reason)
+		w.route.recordFailure(n, policy.Unanswered, began)
+	case err.Code == Invalid, err.Code == Denied, !w.trusted && w.route.peek() == nil:
 		w.yieldError(err)
 	case err.Code == codeDropMetadata: // the cluster was replaced, so start over
 		w.lastEventID = ""
 	default:
 		w.lastFailure = ": " + n.baseURL + ": " + err.Reason
-		w.store.nodes.recordFailure(n, err.Cause != nil)
+		w.route.recordFailure(n, policy.Rejected, began)
+		if err.Cause != nil { // a broken stream does not show that the node is down
+			w.route.recordFailure(n, policy.Unanswered, began)
+		}
 	}
 	return progressed
 }
@@ -176,7 +179,7 @@ func (w *watchIteration) deliverStep(ctx context.Context, step Step, id, token s
 		w.store.compactSession(ctx, sess, w.prefix, maxHeaderTokenBytes)
 		w.done = !w.yield(step, nil)
 	}
-	w.lastEventID, w.backoff = cmp.Or(id, token), 0
+	w.lastEventID = cmp.Or(id, token)
 	w.asOf.Store(&asOf)
 	w.store.discoverMembersIfDue()
 }

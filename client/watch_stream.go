@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // How long a stream may be idle before the watch fails over to another node.
@@ -46,12 +48,11 @@ func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat 
 		}
 	}
 
-	in.idleTimer = time.AfterFunc(in.idleTimeout, func() { abort(unresponsiveError{}) })
+	in.idleTimer = time.AfterFunc(in.idleTimeout, func() { abort(errUnresponsive) })
 	defer in.idleTimer.Stop()
 	healthCtx, stopHealthChecks := context.WithCancel(ctx)
 	defer stopHealthChecks()
-	cluster := w.store.identity.current()
-	defer time.AfterFunc(healthCheckAfter, func() { w.store.monitorHealth(healthCtx, n, cluster, abort) }).Stop()
+	defer w.store.supervise(healthCtx, policy.Wait{At: &n.Endpoint, Since: time.Now()}, abort).Stop()
 	response, err := w.store.sendToMember(n, r)
 	if err != nil {
 		return noResponseError(ctx, n, "", err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // writeCall is a write in progress. It is in flight at only one node at a time, and moves to another node only if it
@@ -11,11 +13,12 @@ import (
 type writeCall struct {
 	*callState
 	retryState
-	fellBack   bool // no reachable node had a quorum, so the attempts of this round are plain
-	oldCluster bool // the cluster's release cannot make the write a command
-	maybePlain bool // a plain attempt was or may have been applied
-	degraded   bool // that attempt would have been a command if there had been a quorum
-	leftSlow   bool // an attempt was abandoned for being slow; see mayLeaveSlowNode
+	resendTo   *node // if set, the next attempt goes there
+	fellBack   bool  // no reachable node had a quorum, so the attempts of this round are plain
+	oldCluster bool  // the cluster's release cannot make the write a command
+	maybePlain bool  // a plain attempt was or may have been applied
+	degraded   bool  // that attempt would have been a command if there had been a quorum
+	leftSlow   bool  // an attempt was abandoned for being slow; see mayLeaveSlowNode
 
 	// A command without an idempotency key cannot be retried after an unknown outcome. If the cause is that the quorum is
 	// gone, however, the write must still fall back. To find that out, the next attempts are probes: they have a
@@ -48,20 +51,24 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 
 func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 	c.startRound()
-	for c.takeDetour(ctx, c.nodes[0]); ; {
+	c.takeDetour(ctx, nil)
+	for {
 		if reason := c.giveUpReason(ctx); reason != "" {
 			return nil, c.unknownOutcomeError(ctx, reason)
 		}
-		if c.tried == len(c.nodes) {
-			if c.endTurn(); !sleepContext(ctx, c.backoff) {
+		n := c.nextNode()
+		if n == nil {
+			c.endTurn()
+			if !sleepContext(ctx, c.route.Backoff()) {
 				return nil, c.timeoutError(ctx)
 			}
-			c.backoff, c.fellBack = min(2*c.backoff, maxBackoff), false // a quorum may have returned
-			c.startRound()
+			if c.mayRetry() {
+				c.fellBack = false // a quorum may have returned
+				c.startRound()
+			}
 			continue
 		}
-		c.tried++
-		o := c.attemptAtNode(ctx, c.nodes[c.tried-1])
+		o := c.attemptAtNode(ctx, n)
 		o.seen = c.roundTokens
 		if resp, done, err := c.handleOutcome(ctx, &o); done {
 			return resp, err
@@ -69,12 +76,22 @@ func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 	}
 }
 
+// nextNode returns the node for the next attempt, or nil at the end of the round.
+func (c *writeCall) nextNode() *node {
+	if n := c.resendTo; n != nil {
+		c.resendTo = nil
+		return n
+	}
+	c.route.MayFallBack = c.mayFallBack()
+	return c.route.next()
+}
+
 func (c *writeCall) startRound() {
 	c.resetNoQuorumTimer()
 	if c.quorum == quorumRequired || c.prefersCommand() {
-		c.callState.startRound(shardLeader)
+		c.callState.startRound(policy.Leader)
 	} else {
-		c.callState.startRound(anyNode)
+		c.callState.startRound(policy.AnyNode)
 	}
 }
 
@@ -98,8 +115,9 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	if !s.nodes.isProbedAndResponsive(n) { // learn the clock, release and regions first; the write reuses the connection
-		if _, err := s.fetchStatus(ctx, n, nodesPath); err != nil {
-			return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
+		began := time.Now()
+		if err := s.awaitStatus(ctx, n, abort); err != nil {
+			return attemptOutcome{node: n, sent: began, err: noResponseError(ctx, n, r.key, err)}
 		}
 	}
 	attempt, reason := c.planAttempt(s.nodes.featuresOf(n))
@@ -107,7 +125,7 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 		return skippedNode(n, r, "", reason)
 	}
 	if err := ctx.Err(); err != nil {
-		return attemptOutcome{node: n, err: noResponseError(ctx, n, r.key, err)}
+		return attemptOutcome{node: n, sent: time.Now(), err: noResponseError(ctx, n, r.key, err)}
 	}
 	attempt.upload = s.uploads.allowance(ctx, len(r.body))
 	headers := make([][2]string, 0, 3)
@@ -125,27 +143,34 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	if attempt.id != "" {
 		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
 	}
-	cluster := c.cluster
-	firstCheck := healthCheckAfter + attempt.upload // an earlier one would queue behind the body
-	defer time.AfterFunc(firstCheck, func() { s.monitorHealth(ctx, n, cluster, abort) }).Stop()
-	if slot := r.slot; r.idSource == callerIdempotencyKey {
-		defer time.AfterFunc(quorumCheckAfter, func() { s.monitorQuorum(ctx, n, slot, abort) }).Stop()
-	}
-	if c.mayLeaveSlowNode(&attempt) {
-		defer time.AfterFunc(s.nodes.slowAttemptTime()+attempt.upload, func() { abort(errSlowNode) }).Stop()
-	}
 	begin := time.Now()
+	wait := policy.Wait{At: &n.Endpoint, Since: begin.Add(attempt.upload)} // an earlier probe would queue behind the body
+	wait.Keyed = attempt.id != ""
+	if c.mayLeaveSlowNode(&attempt) {
+		wait.Patience = s.nodes.commandPatience()
+	}
+	defer s.supervise(ctx, wait, abort).Stop()
 	o := s.roundTrip(ctx, n, r, attempt.pathWithQuery(r.path, s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
 	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
 	o.writeAttempt, c.leftSlow = attempt, c.leftSlow || errors.Is(context.Cause(ctx), errSlowNode)
 	return o
 }
 
+// awaitStatus fetches the status of n for as long as the policy waits for it. abort cancels ctx.
+func (s *Store) awaitStatus(ctx context.Context, n *node, abort context.CancelCauseFunc) error {
+	ctx, done := context.WithCancel(ctx)
+	defer done()
+	wait := policy.Wait{At: &n.Endpoint, Since: time.Now(), Patience: s.nodes.commandPatience()}
+	defer s.supervise(ctx, wait, abort).Stop()
+	_, err := s.fetchStatus(ctx, n, nodesPath)
+	return err
+}
+
 // mayLeaveSlowNode reports whether a slow attempt is abandoned for the next node. A node whose links to the others lose
-// packets passes health checks, and may believe that it has a quorum. A call does this only once, since its write may be
+// packets passes its probes, and may believe that it has a quorum. A call does this only once, since its write may be
 // slow at any node, and never if the write waits for further replicas.
 func (c *writeCall) mayLeaveSlowNode(a *writeAttempt) bool {
-	return a.id != "" && a.command && c.request.replicas == "" && !c.leftSlow && c.tried < len(c.nodes)
+	return a.id != "" && a.command && c.request.replicas == "" && !c.leftSlow
 }
 
 // handleOutcome processes the result of sending the write to one node, and reports whether the call is done.
@@ -156,11 +181,14 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	if c.recordPlainAttempt(o); o.err == nil {
 		return o.response, true, nil
 	}
-	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || len(c.search.refused) == 0) {
+	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || !c.refused) {
 		c.lastErr = o.err // an error stays Unknown, and a missing quorum is a more useful error than a refused connection
 	}
+	if o.isTransient() && o.needs() != needsRelease { // that concerns the cluster, and not the node
+		c.recordFailure(ctx, o)
+	}
 	if c.leaveSharedStream(o) || c.prepareSimplerRetry(ctx, o) {
-		c.tried--
+		c.resendTo = o.node
 		return nil, false, nil
 	}
 	switch {
@@ -170,18 +198,16 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 		return nil, false, nil
 	case !o.isTransient():
 		return c.finishWithError(ctx, o)
-	}
-	c.recordFailure(ctx, o)
-	switch {
 	case o.err.Code == Unknown && !o.probe && !c.recordUnknownOutcome(ctx, o):
 		return nil, true, c.unknownOutcomeError(ctx, "")
-	case isUntrusted(o.err.Cause) && c.tried == len(c.nodes): // the last node is untrusted too, so retrying cannot help
+	case isUntrusted(o.err.Cause) && c.route.peek() == nil: // the last node is untrusted too, so retrying cannot help
 		return c.finishWithError(ctx, o)
 	case ctx.Err() != nil:
 		return nil, true, c.timeoutError(ctx)
-	case c.mayFallBack() && c.noQuorumReachable(ctx):
+	case c.mayFallBack() && c.route.noQuorumReachable(ctx):
 		c.waitForEarlierAttempts(ctx)
-		c.fellBack, c.search = true, quorumSearch{}
+		c.fellBack = true
+		c.route.FallBack()
 		c.startRound()
 	}
 	return nil, false, nil

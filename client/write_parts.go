@@ -110,8 +110,12 @@ func (c *keyChange) encodeOrRecordError(marshal func(any) ([]byte, error), value
 	return text
 }
 
-// marshalValue is like json.Marshal, but adds no escapes to a value that the caller has already encoded.
+// marshalValue is like json.Marshal, but adds no escapes to a value that the caller has already encoded, and
+// preserves a string that is not valid UTF-8.
 func marshalValue(value any) ([]byte, error) {
+	if s := stringIn(value); !utf8.ValidString(s) {
+		return marshalBinaryString(s), nil
+	}
 	if _, encoded := value.(json.RawMessage); encoded {
 		return marshalUnescaped(value)
 	}

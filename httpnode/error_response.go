@@ -11,6 +11,9 @@ import (
 // writeRejection writes the HTTP error response for a call to the state machine that did not succeed. It maps the
 // status of the call to an HTTP status, an error code and a message.
 func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
+	if suggestsIsolation(c.response.Status) && r.Host != a.address {
+		w.Header().Set("Connection", "close") // lets a TCP load balancer choose another node for the retry
+	}
 	switch response := &c.response; response.Status {
 	case wire.StatusBadToken:
 		writeErrorWithCode(w, r, http.StatusBadRequest, codeDropMetadata, response.Reason)
@@ -51,6 +54,12 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	default:
 		a.writeNoResultError(w, r, op, c)
 	}
+}
+
+// suggestsIsolation reports whether a request may have failed only because this node is cut off from others.
+func suggestsIsolation(status wire.Status) bool {
+	return status == wire.StatusNoMajority || status == wire.StatusShardDown ||
+		status == wire.StatusNoAnswer || status == wire.StatusUnsatisfied
 }
 
 // writeUnmetRequirementError writes a 503 response for a request whose requirement the cluster cannot meet: a quorum, or

@@ -70,7 +70,7 @@ func New(config Config) (*Node, error) {
 	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
 	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
-	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
+	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
 	n.clients.setLimits(&config)
 	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
 	n.handler = n.engine.rejectOtherClusters(n.handler)

@@ -13,8 +13,9 @@ import (
 
 // clientAPI holds the engine, the request counters and the memory budgets that all handlers of client requests share.
 type clientAPI struct {
-	engine *engine
-	stats  *requestStats
+	address string // the node's own; a request for another host may have passed a load balancer
+	engine  *engine
+	stats   *requestStats
 	memoryBudgets
 
 	shortageOfChange func(context.Context, func(up []string) view.Operation) string // see Node.shortageOfChange

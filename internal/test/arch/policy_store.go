@@ -73,9 +73,10 @@ var storePolicies = []packagePolicy{
 	},
 	{
 		packages:  "./client",
-		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
+		allow:     []string{"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
 		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token"},
 	},
+	{packages: "./client/internal/policy", never: []string{"net", "os"}},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},
 	{
 		packages: "./cmd/kvnode/...",

@@ -77,7 +77,7 @@ func testSharedHealthCheck(t *testing.T, d *driver) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		switch {
-		case r.URL.Path == "/healthz":
+		case r.URL.Path == "/readyz":
 			if checking.Add(1) == 2 {
 				t.Error("two health checks are in flight")
 			}

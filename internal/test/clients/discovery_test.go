@@ -239,6 +239,33 @@ func testReplacedCluster(t *testing.T, d *driver) {
 	}
 }
 
+// testSmallerCluster recreates a cluster with at most half of its members, at all configured addresses.
+func testSmallerCluster(t *testing.T, d *driver) {
+	ours, theirs := twoClusters(t)
+	for name, test := range map[string]struct{ before, configured, after int }{
+		"two of five":                 {5, 2, 2},
+		"two of four, one configured": {4, 1, 2},
+		"one node at three addresses": {3, 3, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addresses := newAddresses(t, test.before, ours)
+			c := newDriver(t, d.command).openAndDiscover("a", addresses, test.configured)
+			for _, a := range addresses {
+				a.vacate()
+			}
+			successor := occupant{node: theirs}
+			if test.after > 1 {
+				successor.members = addresses[:test.after]
+			}
+			for _, a := range addresses[:test.configured] {
+				a.assign(successor)
+			}
+			c.do("get", "owner").returns("them")
+		})
+	}
+}
+
 // followRestoreAtOneAddress restores a cluster on two of its three nodes, of which the client reaches one.
 // If the previous cluster then returns at the third, the client must not choose between them.
 func followRestoreAtOneAddress(t *testing.T, d *driver, ours, theirs *storetest.Node) {

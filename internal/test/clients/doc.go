@@ -30,6 +30,7 @@
 //	leader_test.go        cases: commands go to the leader, unless there is a reason to avoid it
 //	consistency_test.go   cases: the consistency settings, and the fallback to plain writes
 //	isolation_test.go     cases: nodes that are isolated or lag; leases that survive them
+//	balancer_test.go      cases: a TCP load balancer; a slow node
 //	detour_test.go        a case: an isolated node of a shard that spans regions
 //	ranges_test.go        cases: ranges, many keys, Touch and KeepTTL, cookies
 //	examples_test.go      a case that runs the examples while nodes are killed

@@ -44,6 +44,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"watch at a foreign node": testWatchAtForeignNode, "reused before first contact": testReusedBeforeFirstContact,
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,
+	"balancer": testBalancer, "slow node": testSlowNode, "smaller cluster": testSmallerCluster,
 	"detour":        testDetour,
 	"isolated node": testIsolatedNode, "read under lease": testReadUnderLease, "stale refusal": testStaleRefusal,
 	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,

@@ -66,7 +66,7 @@ func (a *reusableAddress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		o.beforeStatus()
 		o = a.occupant.Load()
 	}
-	if r.URL.Path == "/healthz" {
+	if r.URL.Path == "/readyz" {
 		a.checks.Add(1)
 	}
 	if o.node == nil {

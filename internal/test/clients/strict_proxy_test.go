@@ -71,7 +71,7 @@ func (p *strictProxy) check(r *http.Request) int {
 		p.t.Errorf("%s %.40s has a line of %d bytes", r.Method, r.RequestURI, n)
 		return http.StatusBadRequest
 	}
-	if r.URL.Path == "/healthz" {
+	if r.URL.Path == "/readyz" {
 		return http.StatusOK
 	}
 	key, onKey := strings.CutPrefix(r.URL.Path, "/key-value-store/")

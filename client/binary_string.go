@@ -1,0 +1,84 @@
+package client
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"unicode/utf8"
+)
+
+// Package json replaces each byte of a string that is not valid UTF-8 with U+FFFD. If a whole value is such a string,
+// the client instead writes those bytes as the lone surrogates U+DC80 to U+DCFF, as Python's error handler
+// surrogateescape does. Package json, and so any older Go client, decodes them as U+FFFD.
+
+// escapes matches the escapes in a JSON string. Its group is the byte that a lone surrogate stands for.
+var escapes = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\udc([89a-f].)|\\.`)
+
+// stringIn returns the string that value is or points to, or "".
+func stringIn(value any) string {
+	if p, ok := value.(*any); ok && p != nil {
+		value = *p
+	}
+	if p, ok := value.(*string); ok && p != nil {
+		return *p
+	}
+	s, _ := value.(string)
+	return s
+}
+
+// marshalBinaryString encodes a string without losing its invalid bytes.
+func marshalBinaryString(s string) []byte {
+	text := []byte{'"'}
+	start := 0
+	flush := func(end int) {
+		quoted, _ := json.Marshal(s[start:end]) // strings always encode
+		text = append(text, quoted[1:len(quoted)-1]...)
+	}
+	for i := range s {
+		if r, size := utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && size == 1 {
+			flush(i)
+			text = fmt.Appendf(text, `\udc%02x`, s[i])
+			start = i + 1
+		}
+	}
+	flush(len(s))
+	return append(text, '"')
+}
+
+// unmarshalValue is like json.Unmarshal, but reverses marshalBinaryString.
+func unmarshalValue(text []byte, into any) error {
+	if err := json.Unmarshal(text, into); err != nil || text[0] != '"' || !bytes.Contains(text, []byte(`\udc`)) {
+		return err
+	}
+	switch target := into.(type) {
+	case *string:
+		*target = unmarshalBinaryString(text)
+	case *any:
+		if _, isString := (*target).(string); isString {
+			*target = unmarshalBinaryString(text)
+		}
+	}
+	return nil
+}
+
+// unmarshalBinaryString decodes text, which must be a valid JSON string.
+func unmarshalBinaryString(text []byte) string {
+	var s []byte
+	start := 1
+	flush := func(end int) {
+		var part string
+		_ = json.Unmarshal(fmt.Appendf(nil, `"%s"`, text[start:end]), &part) // the text is cut only between escapes
+		s = append(s, part...)
+	}
+	for _, match := range escapes.FindAllSubmatchIndex(text, -1) {
+		if match[2] >= 0 {
+			flush(match[0])
+			s, _ = hex.AppendDecode(s, text[match[2]:match[3]])
+			start = match[1]
+		}
+	}
+	flush(bytes.LastIndexByte(text, '"'))
+	return string(s)
+}

@@ -1,0 +1,89 @@
+package clients
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+// newBalancer returns the URL of a proxy that acts like a TCP load balancer. A connection stays with the node that was
+// the target when it was opened, and ends when that node closes it.
+func newBalancer(t *testing.T, target *atomic.Pointer[storetest.Node]) string {
+	t.Helper()
+	type nodeKey struct{}
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		proxy := httputil.ReverseProxy{
+			Rewrite: func(p *httputil.ProxyRequest) {
+				p.Out.URL.Scheme = "http"
+				p.Out.URL.Host = r.Context().Value(nodeKey{}).(*storetest.Node).Address
+			},
+			ModifyResponse: func(response *http.Response) error {
+				if response.Close {
+					w.Header().Set("Connection", "close")
+				}
+				return nil
+			},
+			ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	server.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		return context.WithValue(ctx, nodeKey{}, target.Load())
+	}
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// testBalancer isolates the node to which all of the clients' connections lead.
+func testBalancer(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	var target atomic.Pointer[storetest.Node]
+	target.Store(store.Nodes[0])
+	var clients [3]remote
+	for i := range clients {
+		clients[i] = d.openPinned(fmt.Sprint(i), 30, newBalancer(t, &target))
+		clients[i].do("put", "login", "ada", object{"replicas": "all"}).succeeds()
+	}
+	store.Partition(store.Nodes[0])
+	awaitAlone(t, store.Nodes[0])
+	d.openPinned("direct", 30, store.Nodes[1].Address).do("delete", "login", strong).returns(true)
+	for _, c := range clients {
+		c.do("get", "login", available).returns("ada")
+	}
+	target.Store(store.Nodes[1])
+
+	clients[0].do("put", "k", 1).succeeds()
+	clients[0].do("fallbacks").returns(list{})
+	clients[1].do("put", "k", 2, strong).succeeds()
+	await(t, "a read leaves the isolated node", func() bool { return clients[2].do("get", "login").is("absent") })
+}
+
+// testSlowNode delays every response of the only node for longer than a probe or a discovery waits.
+func testSlowNode(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	var writes atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			writes.Add(1)
+		}
+		response := recordResponse(node, r)
+		time.Sleep(2500 * time.Millisecond)
+		replay(response)(w, r)
+	}))
+	t.Cleanup(server.Close)
+	c := d.openPinned("a", 30, server.URL)
+	c.do("put", "k", 1).succeeds()
+	c.do("get", "k", strong).returns(1)
+	if n := writes.Load(); n != 1 {
+		t.Errorf("the write was sent %d times, want once", n)
+	}
+}
