@@ -186,7 +186,8 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	}
 
 	next.Store = remote.Store{Name: r.cast.Clients[c.index], Nodes: r.addresses(), TLS: r.operator.clientsUseTLS}
-	next.Store.Balanced = r.name == balancerName && !planned.Aside && planned.Kind != workload.Snapshot // those inspect one node
+	inspectsNode := planned.Aside || planned.Kind == workload.Snapshot
+	next.Store.Balanced = r.hasBalancer(netsim.Seed(r.Seed)) && !inspectsNode
 	if planned.usesOwnStore() {
 		next.Store.Name = ""
 		if !next.Store.Balanced {
@@ -200,7 +201,7 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	if planned.Fresh {
 		c.session = r.newSession()
 	}
-	if next.Session = c.session; planned.Aside || planned.Kind == workload.Snapshot {
+	if next.Session = c.session; inspectsNode {
 		next.Session = r.newSession()
 	}
 	next.hasToken = slices.ContainsFunc(r.calls, func(other *call) bool { return other.Session == next.Session })

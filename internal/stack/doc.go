@@ -21,6 +21,7 @@
 //	patterns.go        those of the scenario stack-patterns
 //	jobs.go            those of the scenario stack-jobs
 //	cancel.go          canceled calls, and the scenario stack-cancel
+//	balancer.go        the runs with a load balancer
 //	run.go             running a case
 //	server.go          a server's settings, and its supervisor
 //	host.go            a server's disk space and memory, which package guest presents to kvnode

@@ -46,9 +46,8 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	case s.procedure == "" && draw.Below(3) == 0, s.name == balancerName && draw.Below(3) == 0:
 		// Only the minority fails, so most calls have to succeed.
 		schedule = slices.DeleteFunc(schedule, func(f netsim.Fault) bool { return f.At+f.For < heals })
-		others := netsim.FirstNodes(s.nodes) &^ minority
 		at := workloadStart + draw.Between(0, 3*second)
-		schedule = append(schedule, netsim.Fault{Kind: netsim.Isolate, Nodes: minority, Peers: others, At: at, For: faultsEnd - at})
+		schedule = append(schedule, s.breakMinority(seed, minority, at, faultsEnd))
 	case s.procedure != "":
 		undisturbed := draw.Below(2) == 0
 		schedule = slices.DeleteFunc(schedule, func(f netsim.Fault) bool {

@@ -35,9 +35,6 @@ const (
 	operatorClient = followerClient + 1
 )
 
-// balancerName is the name of the scenario whose clients reach the nodes only through a TCP load balancer.
-const balancerName = "stack-balancer"
-
 // Scenario is a cluster with a procedure for its operator. It implements lab.System and lab.Runner.
 type Scenario struct {
 	name          string
