@@ -163,6 +163,14 @@ func TestHedgedReadThroughBalancer(t *testing.T) {
 	})
 }
 
+func TestHedgedListingThroughBalancer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		balancer := &scriptedTransport{lines: map[string][]string{"a": {"silence", "silence", done}}}
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: balancer})
+		wantErr(t, errOf(store.Snapshot(t.Context(), "x")), nil)
+	})
+}
+
 // TestQueuedCallTimesOut checks that a write that times out in the queue is never sent, and fails as unavailable.
 func TestQueuedCallTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

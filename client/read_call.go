@@ -221,8 +221,8 @@ func (c *readCall) prepareNextAttempt() {
 	}
 	c.startRound()
 	for _, a := range c.inFlight {
-		newConnectionMayHelp := len(c.inFlight) == 1 || c.store.nodes.isIndirect(a.node)
-		mayRepeat := c.request.longPoll || c.request.key != "" && newConnectionMayHelp
+		cheap := c.request.longPoll || c.request.key != "" && len(c.inFlight) == 1
+		mayRepeat := cheap || c.store.nodes.isIndirect(a.node) // a load balancer may choose another node
 		if !mayRepeat {
 			c.route.Try(&a.node.Endpoint)
 		}

@@ -64,7 +64,11 @@ func (r *route) recordFailure(n *node, failure policy.Failure, began time.Time) 
 	p := r.lock()
 	p.Failed(now, &r.Route, &n.Endpoint, failure, now.Sub(began))
 	due := p.DueProbes(now)
+	mayHang := failure == policy.Unanswered && n.Indirect && now.Sub(began) >= policy.ProbeTime/2
 	r.unlock()
+	if mayHang { // other connections may lead to the same node
+		r.store.closeIdleConnections()
+	}
 	r.store.startProbes(due)
 }
 

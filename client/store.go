@@ -143,5 +143,9 @@ func (s *Store) Close() {
 	s.cancel()
 	s.closing.Unlock()
 	s.background.Wait()
+	s.closeIdleConnections()
+}
+
+func (s *Store) closeIdleConnections() {
 	(&http.Client{Transport: s.transport}).CloseIdleConnections()
 }
