@@ -1044,7 +1044,7 @@ components:
         Accept-Encoding: {schema: {type: string}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Unavailable:
-      description: Retry later, or at another node.
+      description: Retry later, or at another node. A node that may be isolated closes the connection, unless `Host` is its own address.
       x-codes: [unavailable]
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}

@@ -98,12 +98,10 @@ func (s *scenario) query(command string, e *Endpoint) string {
 		}
 		return names(tried...)
 	case "refuse":
-		count := 0
 		for next := s.next(); next != nil; next = s.next() {
 			s.Failed(s.now, &s.route, next, NoQuorum, 0)
-			count++
 		}
-		return strconv.Itoa(count)
+		return strconv.Itoa(len(s.route.tried))
 	case "pause":
 		s.route.NewRound(s.now)
 		return strconv.FormatInt(s.route.Backoff().Milliseconds(), 10)

@@ -26,13 +26,14 @@ Reading order:
     _compact.py      merging the remaining tokens on a node
     _request.py      requests and decoded responses
     _call.py         retries and failover
-    _quorum.py       whether any reachable node has a quorum
+    _policy.py       choosing nodes, abandoning requests and bounding retries, without IO
+    _router.py       the clock and the waiting for that policy
     _attempt.py      which attempts of a write are commands
     _idempotency.py  whether a write may have been applied, and when retries stop
     _streams.py      generated idempotency keys
     _slot.py         the slot of a key
     _upload.py       the extra time that a large value needs on a slow link
-    _nodes.py        node preference, discovery and health checks
+    _nodes.py        discovery and probes
     _identity.py     which cluster the client belongs to, and when it follows a new one
     _regions.py      which shards span several regions
     _http.py         a single HTTP request; the connection pool

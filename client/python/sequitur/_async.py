@@ -184,26 +184,28 @@ class AsyncStore:
         return AsyncLease(await _run(lambda: store.acquire(key, holder, ttl=ttl, wait=wait, changes=changes)))
 
     async def keys(
-        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
-        consistency: Consistency | None = None,
+        self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
+        reverse: bool = False, consistency: Consistency | None = None,
     ) -> AsyncIterator[str]:
-        async for keys in self._iterate(self._store._with(consistency)._key_pages(prefix, end, limit, reverse)):
+        async for keys in self._iterate(self._store._with(consistency)._key_pages(prefix, after, end, limit, reverse)):
             for key in keys:
                 yield key
 
     async def entries(
-        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
-        consistency: Consistency | None = None,
+        self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
+        reverse: bool = False, consistency: Consistency | None = None,
     ) -> AsyncIterator[Entry]:
-        async for page in self.pages(prefix, end=end, limit=limit, reverse=reverse, consistency=consistency):
+        pages = self.pages(prefix, after=after, end=end, limit=limit, reverse=reverse, consistency=consistency)
+        async for page in pages:
             for entry in page.entries:
                 yield entry
 
     def pages(
-        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
-        consistency: Consistency | None = None,
+        self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
+        reverse: bool = False, consistency: Consistency | None = None,
     ) -> AsyncIterator[Page]:
-        return self._iterate(self._store.pages(prefix, end=end, limit=limit, reverse=reverse, consistency=consistency))
+        pages = self._store.pages(prefix, after=after, end=end, limit=limit, reverse=reverse, consistency=consistency)
+        return self._iterate(pages)
 
     def watch(self, prefix: str = "") -> AsyncWatch:
         return AsyncWatch(self._store.watch(prefix))

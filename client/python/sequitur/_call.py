@@ -6,34 +6,30 @@ import math
 import ssl
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from typing import NoReturn
 
 from ._cancel import Canceled, sleep
 from ._compact import COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, compact, count_fitting, fold, with_tokens
-from ._detour import Detour, can_serve
+from ._detour import can_serve
 from ._errors import Error, Invalid, Unavailable
 from ._escape import path_of
-from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
+from ._http import NETWORK_ERRORS, NotSent, WaitCheck
 from ._idempotency import ID_REUSED, RetryState
-from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
-from ._quorum import QuorumSearch, checked_strong
-from ._request import Reply, Request, read_reply
+from ._nodes import Impatient, Node, Nodes
+from ._policy import RESPONSIVE, Failure, Goal
+from ._request import Reply, Request, checked_strong, read_reply
+from ._router import Router
 from ._session import MAX_DISPLACED, Session
 from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
 
-MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
-FIRST_READ_TIMEOUT = 0.5  # seconds that a read waits for its first node; doubles after each slow node
-LONG_POLL_TIMEOUT = 2.0  # the same for a long poll, which a node holds for about a second
+READ_PATIENCE = 0.5  # seconds that a read waits for its first node; doubles after each slow node
+LONG_POLL_PATIENCE = 2.0  # the same for a long poll, which a node holds for about a second
 FINAL_STATUSES = (409, 412, ID_REUSED)  # the result of a write; other statuses concern only one attempt
 QUORUM_SEARCH_TIME = 1.0  # seconds that a read spends on other nodes after a response from one without a quorum
 NO_ROUTE_STATUSES = (403, 404, 405)  # how release 0.5.0, or a proxy in front of it, rejects an unknown path
 MAX_URL = 32 << 10  # bytes; a node needs the rest of its limit for the headers
-
-
-class Impatient(TimeoutError):
-    """The client has stopped waiting for a node, which may be healthy."""
 
 
 class Call:
@@ -46,13 +42,10 @@ class Call:
         self._nodes, self._session, self._request, self._on_fallback = nodes, session, request, on_fallback
         self._seen = session.texts()  # what the call depends on
         self._deadline = time.monotonic() + timeout
-        # The time after which a silent node is abandoned, although it may be healthy.
-        self._patience = LONG_POLL_TIMEOUT if request.long_poll else FIRST_READ_TIMEOUT
-        if request.writes:
-            self._patience = request.attempt_timeout
+        self._route = Router(nodes, request.key, bool(request.other_keys))
+        self._slow_attempts = 0  # how many it has abandoned at nodes that may be healthy
         self._strong_read = not request.writes and request.consistency in ("strong", "current")
         self._node: Node | None = None  # of the latest attempt
-        self._detour: Node | None = None  # if set, it comes first in each round
         self._has_turn = False  # it counts toward MAX_CALLS
         self._retry = RetryState(nodes, request)
         self._failure: Error = Unavailable("no node responded in time", request.key)
@@ -107,47 +100,94 @@ class Call:
 
     def _try_all_nodes(self) -> tuple[Node, Reply]:
         """Return the reply that is the definite result of the call, with its node."""
-        backoff = MIN_BACKOFF
-        if self._nodes.has_detours():
-            self._take_detour(self._order_nodes(False)[0])
-        while True:
-            untrusted, search = True, QuorumSearch(self._nodes, self._request)
-            for node in self._round(search):
-                if self._remaining() <= 0 or self._retry.cluster_was_replaced:
-                    self._give_up()
-                reply = self._try_node(node)
-                if other := self._seek_detour(node, reply):
-                    node, reply = other, self._try_node(other)
-                if self._retry.plan.simplify(self._retry.last, reply, self._retry.maybe_applied):
-                    reply = self._try_node(node)
-                search.record(node, reply)
-                if reply.succeeded and reply.no_quorum:
-                    return node, self._read_at_quorum(search, node, reply)
-                if self._is_final(node, reply):
-                    return node, reply
-                untrusted &= isinstance(reply.cause, ssl.SSLCertVerificationError)
-            if untrusted or self._retry.should_give_up():  # retrying cannot help
-                self._give_up()
+        self._start_round()
+        if only_source := self._session.only_source:
+            if not (self._request.writes or self._strong_read):
+                self._route.first = next((n for n in self._nodes.policy.endpoints if n.base == only_source), None)
+        self._take_detour()
+        while not (result := self._try_round()):
             self._end_turn()  # retries for an unavailable shard must not hold up calls for the others
-            sleep(min(backoff, self._remaining()))
-            backoff = min(2 * backoff, MAX_BACKOFF)
+            self._pause()
+            self._start_round()
+        return result
 
-    def _round(self, search: QuorumSearch) -> Iterator[Node]:
-        """Yield each node. Once none is left that could have a quorum, fall back if the call may, and start over."""
-        plan = self._retry.plan
-        plan.falling_back = False
-        for node in self._order_nodes(self._prefers_quorum(), self._prefers_leader()):
-            yield node
-            while search.should_repeat(node) and self._can_fall_back():
-                yield node
-            if self._can_fall_back() and search.is_exhausted(self._remaining()):
-                self._wait_settled()
-                self._strong_read, plan.falling_back = False, self._request.writes
-                for node in sorted(self._order_nodes(False), key=lambda node: not search.has_refused(node)):
-                    yield node
-                    if self._request.writes and not plan.falling_back:
-                        break
+    def _pause(self) -> None:
+        """Wait until the retry budget allows a round. Leases are exempt, so that other calls cannot end them."""
+        while self._remaining():
+            sleep(min(self._route.backoff(), self._remaining()))
+            if self._session.skips_queue or self._route.take_retry():
                 return
+
+    def _start_round(self) -> None:
+        self._retry.plan.falling_back = False  # a quorum may have returned
+        self._route.goal = self._goal()
+        try:
+            self._route.start_round()
+        except Invalid:
+            if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
+                self._give_up()
+            raise
+
+    def _try_round(self) -> tuple[Node, Reply] | None:
+        """Try each node. Once none is left that could have a quorum, fall back if the call may, and start over."""
+        route, retry = self._route, self._retry
+        untrusted = True
+        while node := route.next():
+            if self._remaining() <= 0 or retry.cluster_was_replaced:
+                self._give_up()
+            reply = self._attempt(node)
+            if reply.needs == "quorum" and not retry.maybe_applied and self._take_detour(node):
+                continue
+            if retry.plan.simplify(retry.last, reply, retry.maybe_applied):
+                reply = self._attempt(node)
+            if reply.succeeded and reply.no_quorum:
+                return node, self._read_at_quorum(node, reply)
+            if self._is_final(node, reply):
+                return node, reply
+            untrusted &= isinstance(reply.cause, ssl.SSLCertVerificationError)
+            route.may_fall_back = self._can_fall_back()
+            too_old = self._strong_read and reply.needs == "release"
+            if route.may_fall_back and (too_old or route.no_quorum_reachable(self._remaining())):
+                self._fall_back()
+        if untrusted or retry.should_give_up():  # retrying cannot help
+            self._give_up()
+        return None
+
+    def _fall_back(self) -> None:
+        self._wait_settled()
+        self._strong_read = False
+        self._retry.plan.falling_back = self._request.writes
+        self._route.goal = "any"
+        self._route.fall_back()
+
+    def _attempt(self, node: Node) -> Reply:
+        """Send the request to one node, and tell the policy the outcome, even if the call is canceled."""
+        began = time.monotonic()
+        try:
+            reply = self._try_node(node)
+        except Canceled:
+            if not self._request.long_poll:
+                self._route.record_failure(node, "unanswered", began)
+            raise
+        self._slow_attempts += isinstance(reply.cause, Impatient)
+        if reply.needs == "quorum" and node.indirect:
+            self._nodes.transport.close(node.base)  # nodes up to 0.6.0 leave the connection open
+        if failure := self._failure_of(reply):
+            self._route.record_failure(node, failure, began)
+        elif not (self._request.long_poll or reply.needs):
+            self._route.record_served(began)
+        return reply
+
+    def _failure_of(self, reply: Reply) -> Failure | None:
+        if reply.needs == "quorum" or reply.no_quorum and self._request.consistency != "available":
+            return "no-quorum"
+        if reply.code not in ("unavailable", "unknown") or reply.needs == "release":
+            return None
+        if reply.fields:
+            return "rejected"
+        if not self._remaining():
+            return None if self._request.long_poll else "unanswered"  # the end of a wait is not the node's fault
+        return "unanswered" if isinstance(reply.cause, Impatient) else "unreachable"
 
     def _may_take_detour(self) -> bool:
         """Report whether the call stays with the nearest node only to avoid the latency of other regions."""
@@ -157,74 +197,50 @@ class Call:
         plain = request.replicas in ("1", "local") or request.merges and request.id is False
         return self._retry.plan.may_be_plain and not plain and self._nodes.is_multi_region(request.keys)
 
-    def _take_detour(self, start: Node) -> Node | None:
-        """Prefer the alternative to a node if there is one that can serve the call, and return it."""
-        detour = start.detour
-        target = detour.target() if detour else None
-        if not target or self._detour or self._session.only_source or not self._may_take_detour():
-            return None
+    def _take_detour(self, refused_by: Node | None = None) -> bool:
+        """Prefer another replica if the nearest has no quorum and the other can serve the call, and report that."""
+        route = self._route
+        if route.first or self._session.only_source or not self._may_take_detour():
+            return False
+        start = refused_by or route.peek()
+        target = route.detour(start, self._remaining() if refused_by else 0) if start else None
+        if not (start and target):
+            return False
         tokens = [t for t in self._seen if t.startswith(self._nodes.cluster_prefix)]
-        if can_serve(self._nodes, target, self._request.key, tokens, self._remaining() / 2):
-            self._detour = target
-        else:
+        if not can_serve(self._nodes, target, self._request.key, tokens, self._remaining() / 2):
             self._session.record_only_source(start.base)
-        return self._detour
+            return False
+        route.first = target
+        route.new_round(time.monotonic())
+        return True
 
-    def _seek_detour(self, node: Node, reply: Reply) -> Node | None:
-        """Look for an alternative if a reply shows that node has no quorum. Return it if a command must go there."""
-        if not (reply.no_quorum or reply.needs == "quorum") or not self._may_take_detour():
-            return None
-        detour = node.detour = node.detour or Detour(self._nodes, node)
-        if reply.code != "unavailable" or self._retry.maybe_applied:
-            return None
-        detour.await_first_check(self._remaining())
-        return self._take_detour(node)
-
-    def _prefers_leader(self) -> bool:
-        """Report whether the next attempt is a command or a linearizable read."""
-        if self._request.writes:
-            plan = self._retry.plan
-            return plan.prefers_command or not plan.may_be_plain or self._retry.maybe_applied
-        return self._strong_read
-
-    def _prefers_quorum(self) -> bool:
-        request = self._request
-        if self._prefers_leader() or request.long_poll:
-            return True
-        return not (request.writes or request.consistency == "available" or self._nodes.is_multi_region(request.keys))
+    def _goal(self) -> Goal:
+        request, plan = self._request, self._retry.plan
+        if request.writes:
+            return "leader" if plan.prefers_command or not plan.may_be_plain or self._retry.maybe_applied else "any"
+        if self._strong_read:
+            return "leader"
+        nearest = request.consistency == "available" or self._nodes.is_multi_region(request.keys)
+        return "any" if nearest and not request.long_poll else "quorum"
 
     def _can_fall_back(self) -> bool:
         if self._request.writes:
-            return self._retry.plan.can_fall_back(self._retry.maybe_applied)
+            return not self._retry.plan.falling_back and self._retry.plan.can_fall_back(self._retry.maybe_applied)
         return self._strong_read and self._request.consistency == "current"
 
-    def _order_nodes(self, prefer_quorum: bool, prefer_leader: bool = False) -> list[Node]:
-        try:
-            nodes = self._nodes.order(self._request.key, prefer_quorum, prefer_leader)
-        except Invalid:
-            if self._retry.maybe_applied:  # Invalid would claim that the write was not applied
-                self._give_up()
-            raise
-        if self._detour:
-            return sorted(nodes, key=lambda node: node is not self._detour)
-        only_source = "" if self._request.writes or self._strong_read else self._session.only_source
-        return sorted(nodes, key=lambda node: node.unresponsive or node.base != only_source) if only_source else nodes
-
-    def _read_at_quorum(self, search: QuorumSearch, first: Node, last_resort: Reply) -> Reply:
+    def _read_at_quorum(self, first: Node, last_resort: Reply) -> Reply:
         """Briefly look for a better response to a read than that of a node without a quorum."""
         searches = self._request.consistency == "default" and not self._nodes.is_multi_region(self._request.keys)
         if searches and first.base != self._session.only_source:
             self._deadline = min(self._deadline, time.monotonic() + QUORUM_SEARCH_TIME)
-            for node in search.alternatives(first):
-                if not self._remaining():
-                    break
-                reply = self._try_node(node)
-                search.record(node, reply)
-                if not reply.succeeded:
-                    self._record_failure(node, reply)
-                elif not reply.no_quorum:
+            self._route.goal = "fresher"
+            while self._remaining() and (node := self._route.next()):
+                # A node without a quorum refuses a strong read and closes the connection, so a balancer chooses again.
+                self._strong_read = self._route.refusals(node) > 0
+                reply = self._attempt(node)
+                if reply.succeeded and not reply.no_quorum:
                     return reply
-        if self._patience > FIRST_READ_TIMEOUT:  # other nodes were slow, probably for a write that only first has
+        if self._slow_attempts or not self._remaining():  # other nodes probably wait for a write that only first has
             self._session.record_only_source(first.base)
         self._adopt_token(last_resort)
         return last_resort
@@ -246,17 +262,10 @@ class Call:
             self._failure, self._failure_needs = reply.error(self._request.key, node.base), reply.needs
         if reply.code not in ("unavailable", "unknown"):
             self._give_up()
-        if self._remaining() or not self._request.long_poll:  # the end of a wait is not the node's fault
-            self._record_failure(node, reply)
         retry.record_failure(reply)
         if reply.code == "unknown" and retry.last.single_replica:  # a retry could not yet be deduplicated
             self._wait_settled()
         return False
-
-    def _record_failure(self, node: Node, reply: Reply) -> None:
-        if reply.needs != "quorum":  # that concerns only one shard, and QuorumSearch records it
-            slow = isinstance(reply.cause, Impatient) or not self._remaining()
-            node.record_failure(silent=not reply.fields, slow=slow)
 
     def _give_up(self) -> NoReturn:
         if self._request.attempt_timeout == math.inf:  # otherwise the caller has no time to wait
@@ -325,8 +334,8 @@ class Call:
             if self._strong_read:
                 path += "&quorum=true" if "?" in path else "?quorum=true"
             if request.writes:
-                if node.unresponsive or node.window is None:
-                    self._nodes.fetch_status(node, min(DISCOVERY_TIMEOUT, self._patience, self._remaining()))
+                if node.health != RESPONSIVE or node.window is None:
+                    self._nodes.await_status(node, self._remaining())
                 if skip_reason := self._retry.skip_reason(node):
                     return Reply("unavailable", skip_reason)
                 path, id_header = self._retry.attempt(node, self._remaining())
@@ -338,11 +347,9 @@ class Call:
                 node, request.method, path, headers, request.body, left,
                 self._wait_check(node, request), request.attempt_timeout,
             ) as response:
-                node.record_contact(response)
-                self._nodes.record_leader(node, response)
                 reply = read_reply(response, request.writes)
             if reply.code == "drop-metadata":
-                self._nodes.confirm_cluster(node, min(DISCOVERY_TIMEOUT, self._remaining()))
+                self._nodes.confirm_cluster(node, self._remaining())
         except NETWORK_ERRORS as error:
             if sent and request.writes and not isinstance(error, NotSent):
                 reply = Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
@@ -361,18 +368,16 @@ class Call:
         return checked_strong(reply) if self._strong_read else reply
 
     def _wait_check(self, node: Node, request: Request) -> WaitCheck:
-        """Return the wait policy: a write waits while its node is healthy, but a read soon fails over."""
-        in_time = until(time.monotonic() + self._remaining())
-
-        def wait_check(silent: float) -> None:
-            in_time(silent)
-            if silent > self._patience:
-                self._patience *= 2
-                raise Impatient("timed out")
-            if request.writes:
-                self._nodes.monitor_health(node, silent - self._retry.upload)  # a check would queue behind the body
-
-        return wait_check
+        factor = 2 ** self._slow_attempts
+        if not request.writes:
+            patience = LONG_POLL_PATIENCE if request.long_poll else READ_PATIENCE
+            return self._nodes.supervise(node, self._remaining(), factor * patience)
+        keyed = self._retry.last.window > 0
+        patience = factor * request.attempt_timeout
+        # A command leaves a slow node only once, since it may be slow at any node.
+        if keyed and not (self._retry.last.single_replica or request.replicas or self._slow_attempts):
+            patience = min(patience, self._nodes.policy.command_patience)
+        return self._nodes.supervise(node, self._remaining(), patience, keyed, self._retry.upload)
 
     def _remaining(self) -> float:
         return max(min(self._deadline, self._retry.deadline) - time.monotonic(), 0)

@@ -89,7 +89,7 @@ class Transport:
     ) -> Iterator[HTTPResponse]:
         """Send a request within timeout. Only wait_check limits the wait for the response."""
         idle = self._idle[current_process(), base]
-        connection = self._reuse(idle) or self._connect(base, min(timeout, connect_timeout, CONNECT_TIMEOUT))
+        connection = self._reuse(idle) or self._connect(base, min(timeout, connect_timeout))
         reusable = False
         try:
             raise_if_canceled()

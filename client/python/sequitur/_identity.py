@@ -105,13 +105,15 @@ class Identity:
         reports = [(base, self._reports[base]) for base in self._configured if base in self._reports]
         clusters = {report.cluster for _, report in reports}
         took_name = any(report.address in (_host(base), self._members.get(base)) for base, report in reports)
-        took_all = len(reports) == len(self._configured) and (len(reports) > 1 or not self._uses_own_addresses())
+        took_all = len(reports) == len(self._configured)
+        sole_own_address = len(self._configured) == 1 and self._uses_own_addresses()
         if len(clusters) != 1:
             return ""
         cluster = clusters.pop()
-        return cluster if (took_name or took_all) and not self._is_minority(cluster) else ""
+        took_over = took_name or took_all and not sole_own_address
+        return cluster if took_over and not self._is_minority(cluster, took_all) else ""
 
-    def _is_minority(self, cluster: str) -> bool:
+    def _is_minority(self, cluster: str, took_all: bool) -> bool:
         """Report whether cluster is at most half the size of the client's, or lacks most configured addresses.
 
         A member that boots without its volume can found such a cluster while the others are down.
@@ -120,6 +122,8 @@ class Identity:
         if any(report.restored for report in reports.values()):  # an operator has chosen its size
             return False
         names = {name for report in reports.values() for name in (report.address, *report.listed)}
+        if took_all and (len(names) > 1 or len(self._configured) >= self._size):  # it is not one stray member
+            return False
         taken = sum(base in reports or self._members.get(base, _host(base)) in names for base in self._configured)
         return 2 * len(names) <= self._size or 2 * taken < len(self._configured)
 

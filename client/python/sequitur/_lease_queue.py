@@ -8,13 +8,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from contextvars import Context
 
-from ._call import MAX_BACKOFF, MIN_BACKOFF, Call
+from ._call import Call
 from ._cancel import sleep
 from ._errors import Denied, Error, Invalid, NotMet, OutcomeUnknown, Unavailable
 from ._escape import path_of
 from ._json import encode
 from ._lease import Lease
 from ._nodes import Nodes
+from ._policy import MAX_BACKOFF, MIN_BACKOFF
 from ._request import Reply, Request
 from ._session import Session
 

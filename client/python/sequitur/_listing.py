@@ -29,15 +29,16 @@ def read_request(keys: list[str]) -> Request:
 
 
 def list_pages(
-    call: Callable[[Request], Reply], prefix: str, *, values: bool, end: str | None = None, limit: int | None = None,
-    reverse: bool = False,
+    call: Callable[[Request], Reply], prefix: str, *, values: bool, after: str | None = None, end: str | None = None,
+    limit: int | None = None, reverse: bool = False,
 ) -> Iterator[dict[str, Any]]:
     """Yield the responses to a listing, with at most limit keys in total."""
     if limit is not None and not (isinstance(limit, int) and limit >= 0):
         raise Invalid(f"limit must be a whole number that is not negative, got {limit!r}")
     path = "".join([
         f"{LIST_PATH}?prefix={escape(prefix)}", "&values=true" if values else "", "&reverse=true" if reverse else "",
-        f"&end={escape(end)}" if end else "", f"&limit={min(limit, PAGE_KEYS)}" if limit else "",
+        f"&after={escape(after)}" if after else "", f"&end={escape(end)}" if end else "",
+        f"&limit={min(limit, PAGE_KEYS)}" if limit else "",
     ])
     field = "entries" if values else "keys"
     while path and limit != 0 and end != "":  # no key precedes the empty one

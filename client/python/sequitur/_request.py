@@ -30,7 +30,7 @@ class Request:
     other_keys: tuple[str, ...] = ()  # the keys of a transaction after the first
     merges: bool = False  # it changes a counter or a set
     consistency: Level = "default"
-    attempt_timeout: float = math.inf  # a write fails over after this time, even if its node seems healthy
+    attempt_timeout: float = math.inf  # replaces a command's usual patience, and doubles each time
 
     @property
     def keys(self) -> tuple[str, ...]:
@@ -74,6 +74,15 @@ class Reply:
         if isinstance(error, NotMet):
             error.current = self.entry(key)
         return error
+
+
+def checked_strong(reply: Reply) -> Reply:
+    """Return the reply to a strong read, or a rejection if the node's release ignores or rejects the option."""
+    ignored = reply.succeeded and not reply.fields.get("committed")
+    if ignored or reply.code == "invalid" and reply.reason.startswith('"quorum"'):
+        reason = "a strong read needs release 0.6.0 on every node; complete the upgrade"
+        return Reply("unavailable", reason, {"needs": "release"})
+    return reply
 
 
 def read_reply(response: HTTPResponse, writes: bool) -> Reply:

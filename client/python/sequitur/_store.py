@@ -267,31 +267,32 @@ class Store:
         return update(self._with(consistency), key, change, default, ttl, keep_ttl)
 
     def keys(
-        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
-        consistency: Consistency | None = None,
+        self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
+        reverse: bool = False, consistency: Consistency | None = None,
     ) -> Iterator[str]:
-        """Yield up to limit keys that start with prefix and precede end, in byte order or its reverse.
+        """Yield up to limit keys that start with prefix, follow after and precede end, in byte order or its reverse.
 
+        To continue a listing, pass its last key as after or, in reverse, as end.
         Each page is read at a different time. A strong page includes everything committed before it began.
         """
-        for keys in self._with(consistency)._key_pages(prefix, end, limit, reverse):
+        for keys in self._with(consistency)._key_pages(prefix, after, end, limit, reverse):
             yield from keys
 
     def entries(
-        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
-        consistency: Consistency | None = None,
+        self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
+        reverse: bool = False, consistency: Consistency | None = None,
     ) -> Iterator[Entry]:
         """Like keys, but yield entries, which include the values."""
-        pages = self.pages(prefix, end=end, limit=limit, reverse=reverse, consistency=consistency)
+        pages = self.pages(prefix, after=after, end=end, limit=limit, reverse=reverse, consistency=consistency)
         return (entry for page in pages for entry in page.entries)
 
     def pages(
-        self, prefix: str = "", *, end: str | None = None, limit: int | None = None, reverse: bool = False,
-        consistency: Consistency | None = None,
+        self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
+        reverse: bool = False, consistency: Consistency | None = None,
     ) -> Iterator[Page]:
         """Like entries, but yield whole pages. Each is causally consistent unless it is torn."""
         call = self._with(consistency)._call
-        return map(page_of, list_pages(call, prefix, values=True, end=end, limit=limit, reverse=reverse))
+        return map(page_of, list_pages(call, prefix, values=True, after=after, end=end, limit=limit, reverse=reverse))
 
     def snapshot(self, prefix: str = "", *, consistency: Consistency | None = None) -> list[Entry]:
         """Return the entries whose key starts with prefix, in byte order, from one consistent snapshot."""
@@ -313,8 +314,10 @@ class Store:
         path = f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1"
         return Watch(self._nodes, self._session, path, prefix, timeout, self._consistency != "available")
 
-    def _key_pages(self, prefix: str, end: str | None, limit: int | None, reverse: bool) -> Iterator[Iterator[str]]:
-        pages = list_pages(self._call, prefix, values=False, end=end, limit=limit, reverse=reverse)
+    def _key_pages(
+        self, prefix: str, after: str | None, end: str | None, limit: int | None, reverse: bool,
+    ) -> Iterator[Iterator[str]]:
+        pages = list_pages(self._call, prefix, values=False, after=after, end=end, limit=limit, reverse=reverse)
         return (map(key_of, page["keys"]) for page in pages)
 
     def _with(self, consistency: Consistency | None) -> Store:

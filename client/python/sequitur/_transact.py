@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from ._call import MIN_BACKOFF
 from ._cancel import sleep
 from ._change import NO_TAG, UNSET, Change, Result
 from ._entry import Entry
 from ._errors import Invalid, NotMet
 from ._json import encode
+from ._policy import MIN_BACKOFF
 
 if TYPE_CHECKING:
     from ._store import Store

@@ -9,7 +9,6 @@ from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 
-from ._call import MIN_BACKOFF, MAX_BACKOFF
 from ._cancel import raise_if_canceled
 from ._compact import COMPACT_TIMEOUT, MAX_HEADER, compact, fold, merger
 from ._entry import PREFER_TAGS, Entry, entry_of, key_of
@@ -17,8 +16,9 @@ from ._fork import ProcessLocal
 from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT, TICK
 from ._identity import FOREIGN_RESPONSE, is_foreign_token
 from ._json import decode
-from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
+from ._nodes import Node, Nodes
 from ._request import Reply, read_reply
+from ._router import Router
 from ._session import Session
 from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
 
@@ -85,40 +85,46 @@ class Watch:
         return self._closed or time.monotonic() > self._deadline
 
     def _run(self) -> Generator[Step, None, None]:
-        backoff, self._last_event_id = MIN_BACKOFF, ""
+        self._last_event_id = ""
+        route = Router(self._nodes)
         while True:
             untrusted = True
-            for node in self._nodes.order(prefer_quorum=self._prefer_quorum and not self._nodes.is_multi_region([""])):
+            route.goal = "quorum" if self._prefer_quorum and not self._nodes.is_multi_region([""]) else "any"
+            route.start_round()
+            for node in iter(route.next, None):
                 if self._has_ended():
                     return
                 before = self._as_of
+                began = time.monotonic()
                 end = yield from self._listen(node)
+                if end.cause and (self._as_of == before or not self._has_ended()):
+                    route.record_failure(node, "unanswered", began)
                 if self._has_ended():
                     return
                 if end.code != "unavailable":
                     raise end.error("", node.base)
-                node.record_failure(silent=end.cause is not None)
+                route.record_failure(node, "rejected", began)
                 untrusted &= isinstance(end.cause, ssl.SSLCertVerificationError)
-                if self._as_of != before:  # more nodes may have been discovered by now
-                    backoff = MIN_BACKOFF
+                if self._as_of != before:
+                    route = Router(self._nodes)  # start over, with the shortest pause
                     break
             if untrusted:
                 raise end.error("", node.base)
-            resume = time.monotonic() + backoff
+            resume = time.monotonic() + route.backoff()
             while time.monotonic() < resume and not self._has_ended():
                 time.sleep(TICK)
-            backoff = min(2 * backoff, MAX_BACKOFF)
 
     def _listen(self, node: Node) -> Generator[Step, None, Reply]:
         """Yield the steps from one node, and return the reason why the stream ended."""
         before = self._as_of
+        supervise = self._nodes.supervise(node, math.inf)
 
         def wait_check(silent: float) -> None:
             has_heartbeat = self._as_of != before
             if self._has_ended() or silent > (HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT):
                 raise TimeoutError("timed out")
             if not has_heartbeat:
-                self._nodes.monitor_health(node, silent)
+                supervise(silent)
 
         headers = {"Accept": "text/event-stream", **PREFER_TAGS}
         if self._last_event_id:
@@ -131,11 +137,10 @@ class Watch:
             headers[TOKEN_HEADER] = ",".join(seen)
         try:
             with self._nodes.send(node, "GET", self._path, headers, None, CONNECT_TIMEOUT, wait_check) as response:
-                node.record_contact(response)
                 if response.status != 200:
                     reply = read_reply(response, writes=False)
                     if reply.code == "drop-metadata":
-                        self._nodes.confirm_cluster(node, DISCOVERY_TIMEOUT)
+                        self._nodes.confirm_cluster(node, FIRST_EVENT_TIMEOUT)
                     return reply
                 yield from self._read(node, response)
         except NETWORK_ERRORS as error:

@@ -1,18 +1,19 @@
 import { compact, MAX_IDLE } from "./compact.js";
-import { Detour } from "./detour.js";
+import { canServe } from "./detour.js";
 import { hasCode, StoreError } from "./errors.js";
 import { TokenExchange } from "./exchange.js";
 import { RetryState } from "./idempotency.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
-import { QuorumSearch } from "./quorum.js";
-import { errorOf, isRead, isResult, isUntrusted, isWrite, noReply, type Reply, type Request } from "./request.js";
+import { NO_QUORUM_PENALTY, type Failure, type Goal } from "./policy.js";
+import {
+  errorOf, Impatient, isRead, isResult, isUntrusted, isWrite, noReply, type Reply, type Request,
+} from "./request.js";
+import { Router } from "./router.js";
 import { Sender } from "./sender.js";
 import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 
-export const MIN_BACKOFF = 50; // bounds of the backoff, in ms, after a round in which all nodes failed
-export const MAX_BACKOFF = 1000;
 const FRESHER_READ_TIME = 500; // ms for which a read with a result starts requests to nodes that may have a quorum
 const NOT_STARTED = "the call was canceled or timed out before it started";
 const FINAL_STATUSES = [409, 412, 422]; // these statuses are the result of a write; others concern only one attempt
@@ -43,10 +44,10 @@ class Call {
   degraded = false; // an attempt was or may have been applied without a quorum, although it would have preferred one
   #failure: StoreError;
   #failureHasCause = false; // #failure names what the cluster lacks
-  #detour: Node | undefined; // if set, it comes first in each round
   #hasTurn = false; // it counts toward the limit of the queue
   #linearizable: boolean; // it is a read, and its attempts have quorum=true
   #hopeless = false; // no failure in this round can go away by itself
+  readonly #route: Router;
   readonly #retry: RetryState;
   readonly #tokens: TokenExchange;
   readonly #attempts: Scope; // ends with the signal, or at the retry deadline
@@ -61,6 +62,8 @@ class Call {
     const { consistency, current = false } = request;
     this.#linearizable = isRead(request) && (consistency === "strong" || (consistency === "default" && current));
     this.#failure = new StoreError("unavailable", NOT_STARTED, request.key);
+    this.#route = new Router(nodes, request.key, signal);
+    this.#route.severalKeys = request.severalKeys ?? false;
     this.#retry = new RetryState(nodes, request);
     this.#attempts = new Scope(signal);
     const sender = new Sender(nodes, this.#retry, this.#attempts.signal, deadline);
@@ -74,7 +77,6 @@ class Call {
     try {
       if (signal.aborted) throw new StoreError("unavailable", NOT_STARTED, request.key, "", signal.reason);
       this.#retry.begin();
-      if (nodes.hasDetours) await this.#takeDetour(nodes.order(request.key)[0]);
       return await this.#tryRounds();
     } catch (error) {
       definite = !signal.aborted && !hasCode(error, "unknown");
@@ -88,41 +90,36 @@ class Call {
   }
 
   async #tryRounds(): Promise<Reply> {
-    for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
+    this.#route.startRound(this.#goal());
+    await this.#takeDetour();
+    for (;;) {
       this.#hopeless = true;
       const reply = await this.#tryRound();
       if (reply) return reply;
       if (this.#hopeless || this.#retry.shouldGiveUp()) throw this.#failure; // retrying cannot help
       this.#endTurn(); // retries for an unavailable shard must not hold up calls for the others
-      await sleep(backoff, this.#attempts.signal);
+      do {
+        await sleep(this.#route.backoff(), this.#attempts.signal);
+        this.#checkProgress();
+      } while (!this.session.skipsQueue && !this.nodes.policy.takeRetry(now())); // other calls must not end a lease
+      this.#route.startRound(this.#goal());
     }
   }
 
   /** Tries each node once, and falls back as soon as all that could have a quorum have refused. */
   async #tryRound(): Promise<Reply | undefined> {
-    const { nodes, request } = this;
-    const search = new QuorumSearch(nodes, request);
-    const failed = new Set<Node>(); // for another reason than a refusal
-    for (;;) {
-      const { refused } = search;
-      const searching = refused.length > 0 && this.#mayFallBack();
-      let node: Node | undefined;
-      if (searching) {
-        await search.dismissUnready(failed, this.signal);
-        if (search.candidates().length === 0) await nodes.awaitDiscovery((this.deadline - now()) / 2, this.signal);
-        const candidates = search.candidates();
-        if (candidates.length === 0) return this.#fallBack(refused);
-        node = candidates.find((candidate) => !failed.has(candidate));
-      }
-      node ??= [this.#detour, ...nodes.order(request.key, this.#seeksQuorum(), this.#seeksLeader())]
-        .find((n) => n && !failed.has(n) && !refused.includes(n));
-      if (!node) return undefined;
-      const reply = await this.#attempt(node, searching && !refused.includes(node));
+    const route = this.#route;
+    for (const node of route) {
+      const searching = route.mayFallBack && route.refused.length > 0;
+      const reply = await this.#attempt(node, searching && route.refusals(node) === 0);
       if (!reply) continue;
-      if (await this.#isFinal(node, reply)) return this.#accept(await this.#findFresher(node, reply));
-      if (this.#isRefusal(reply)) search.recordRefusal(node, reply);
-      else failed.add(node);
+      if (await this.#isFinal(node, reply)) return this.#accept(await this.#findFresher(reply));
+      route.mayFallBack = this.#mayFallBack();
+      if (!route.mayFallBack) continue;
+      const tooOld = this.#linearizable && reply.fields?.needs === "release";
+      if (tooOld || await route.noQuorumReachable((this.deadline - now()) / 2)) return this.#fallBack();
     }
+    return undefined;
   }
 
   /** Reports whether the call stays with the nearest node only to avoid the latency of other regions. */
@@ -132,40 +129,30 @@ class Call {
     return consistency === "default" && key !== "" && !excluded && !this.#linearizable && this.nodes.spansRegions(key);
   }
 
-  /** Prefers the alternative to a node if there is one that can serve the call, and reports whether it did. */
-  async #takeDetour(from?: Node): Promise<boolean> {
-    if (this.#detour || !this.#mayTakeDetour()) return false;
+  /** Prefers another replica if the nearest has no quorum and the other can serve the call, and reports that. */
+  async #takeDetour(refusedBy?: Node): Promise<boolean> {
+    const { nodes, session, request, signal } = this;
+    const route = this.#route;
+    if (route.first || now() < session.strandedUntil || !this.#mayTakeDetour()) return false;
+    const from = refusedBy ?? route.peek();
+    const to = from && await route.detour(from, refusedBy !== undefined);
+    if (!to) return false;
     const timeout = (this.deadline - now()) / 2; // the rest is for the nearest node
-    this.#detour = await from?.detour?.targetFor(this.session, this.request.key, this.signal, timeout);
-    return this.#detour !== undefined;
+    if (!await canServe(nodes, to, session, request.key, signal, timeout)) {
+      session.strandedUntil = now() + NO_QUORUM_PENALTY;
+      return false;
+    }
+    route.first = to;
+    route.newRound(now());
+    return true;
   }
 
-  /** Looks for an alternative if a reply shows that a node has no quorum. Reports whether a command must go there. */
-  async #seekDetour(node: Node, reply: Reply): Promise<boolean> {
-    const refused = this.#isRefusal(reply);
-    if (!(refused || reply.noQuorum) || !this.#mayTakeDetour()) return false;
-    const detour = (node.detour ??= new Detour(this.nodes, node));
-    if (!refused) return false;
-    await detour.awaitFirstCheck(this.signal);
-    return this.#takeDetour(node);
-  }
-
-  #seeksQuorum(): boolean {
-    const { consistency, needsQuorum, quorum, longPoll, plain } = this.request;
-    return Boolean(needsQuorum || quorum || longPoll) || (consistency !== "available" && !plain);
-  }
-
-  /** Reports whether the next attempt is a command or a linearizable read. */
-  #seeksLeader(): boolean {
-    const { key, consistency, needsQuorum, quorum } = this.request;
-    if (!isWrite(this.request)) return this.#linearizable;
-    if (needsQuorum || quorum || consistency === "strong") return true;
-    return this.#seeksQuorum() && !this.nodes.spansRegions(key);
-  }
-
-  #isRefusal({ code, fields }: Reply): boolean {
-    const needs = code === "unavailable" && fields?.needs;
-    return needs === "quorum" || (needs === "release" && this.#linearizable);
+  #goal(): Goal {
+    const { key, consistency, needsQuorum, quorum, longPoll, plain } = this.request;
+    if (longPoll) return "quorum";
+    if (this.#linearizable || needsQuorum || quorum || consistency === "strong") return "leader";
+    if (consistency === "available" || plain || this.nodes.spansRegions(key)) return "any";
+    return isWrite(this.request) ? "leader" : "quorum";
   }
 
   #mayFallBack(): boolean {
@@ -174,13 +161,15 @@ class Call {
   }
 
   /** Continues a read as a causal one, or sends a write as a plain one. The next round asks for a command again. */
-  async #fallBack(refused: Node[]): Promise<Reply | undefined> {
+  async #fallBack(): Promise<Reply | undefined> {
+    this.#route.goal = "any";
+    this.#route.fallBack();
     if (this.#linearizable) {
       this.#linearizable = false;
       return this.#tryRound();
     }
     await this.#waitSettled();
-    for (const node of refused) {
+    for (const node of this.#route) {
       if (!this.#retry.mayFallBack) break;
       this.#retry.fallingBack = true;
       const reply = await this.#attempt(node);
@@ -191,23 +180,17 @@ class Call {
   }
 
   /** If a causal read was served without a quorum, briefly tries to get a result from a node that has one. */
-  async #findFresher(first: Node, lastResort: Reply): Promise<Reply> {
+  async #findFresher(lastResort: Reply): Promise<Reply> {
     const { key, consistency } = this.request;
     if (!lastResort.noQuorum || consistency !== "default" || this.nodes.spansRegions(key)) return lastResort;
-    const search = new QuorumSearch(this.nodes, this.request);
-    search.recordRefusal(first, lastResort);
-    const failed = new Set<Node>();
-    for (const end = now() + FRESHER_READ_TIME; now() < end && !this.signal.aborted; ) {
-      const node = search.promising().find((candidate) => !failed.has(candidate));
-      if (!node) break;
-      const reply = await this.#tokens.send(node, this.request);
+    const end = now() + FRESHER_READ_TIME;
+    this.#route.goal = "fresher";
+    for (const node of this.#route) {
+      if (now() >= end || this.signal.aborted) break;
+      // A node without a quorum refuses a linearizable read and closes the connection, so a balancer chooses again.
+      this.#linearizable = this.#route.refusals(node) > 0;
+      const reply = await this.#send(node);
       if (isResult(reply) && !reply.noQuorum) return reply;
-      if (isResult(reply)) {
-        search.recordRefusal(node, reply);
-      } else {
-        failed.add(node);
-        node.recordFailure(!reply.fields, reply.abandoned);
-      }
     }
     return lastResort;
   }
@@ -226,18 +209,40 @@ class Call {
     this.#checkProgress();
     this.node = node;
     if (check && isWrite(this.request)) {
+      const began = now();
       try {
         await this.nodes.fetchStatus(node, this.#attempts.signal);
-        if (node.unreachable) throw new Error("a proxy cannot reach it");
+        if (node.health === "down") throw new Error("a proxy cannot reach it");
       } catch (error) {
-        return { ...noReply(error), abandoned: this.#attempts.signal.aborted };
+        return this.#record(node, noReply(error), began);
       }
     }
+    let reply = await this.#send(node);
+    if (this.#retry.leaveSharedStream(reply)) reply = await this.#send(node);
+    if (reply.fields?.needs === "quorum" && await this.#takeDetour(node)) return undefined;
+    return this.#retry.retryWithLess(node, reply) ? this.#send(node) : reply;
+  }
+
+  async #send(node: Node): Promise<Reply> {
+    const began = now();
     const request = this.#linearizable ? { ...this.request, quorum: true } : this.request;
-    let reply = await this.#tokens.send(node, request);
-    if (this.#retry.leaveSharedStream(reply)) reply = await this.#tokens.send(node, request);
-    if (await this.#seekDetour(node, reply)) return undefined;
-    return this.#retry.retryWithLess(node, reply) ? this.#tokens.send(node, request) : reply;
+    return this.#record(node, await this.#tokens.send(node, request), began);
+  }
+
+  /** Tells the policy the outcome of an attempt, and returns it. */
+  #record(node: Node, reply: Reply, began: number): Reply {
+    const failure = this.#failureOf(reply);
+    if (failure) this.#route.recordFailure(node, failure, began);
+    else if (!this.request.longPoll && !reply.fields?.needs) this.nodes.policy.served(now() - began);
+    return reply;
+  }
+
+  #failureOf({ code, fields, noQuorum, cause }: Reply): Failure | undefined {
+    if (fields?.needs === "quorum" || (noQuorum && this.request.consistency !== "available")) return "no-quorum";
+    if ((code !== "unavailable" && code !== "unknown") || fields?.needs === "release") return undefined;
+    if (fields) return "rejected";
+    if (!this.#attempts.signal.aborted) return cause instanceof Impatient ? "unanswered" : "unreachable";
+    return this.request.longPoll ? undefined : "unanswered"; // the end of a wait is not the node's fault
   }
 
   /** Throws if there must be no further attempt. */
@@ -245,7 +250,8 @@ class Call {
     const configError = this.nodes.checkConfig();
     // After a possible write, "invalid" would claim that it was not applied.
     if (configError) throw this.#retry.maybeApplied ? this.#failure : configError;
-    if (this.signal.aborted || now() >= this.#retry.deadline || this.#retry.clusterWasReplaced) throw this.#failure;
+    const expired = this.#attempts.signal.aborted || now() >= this.#retry.deadline;
+    if (expired || this.#retry.clusterWasReplaced) throw this.#failure;
   }
 
   #endTurn(): void {
@@ -260,11 +266,7 @@ class Call {
     if (retry.probing && code !== "unavailable" && code !== "unknown") throw this.#failure; // there is a quorum
     const applied = isResult(reply) || code === "took-effect" || code === "unknown";
     this.degraded ||= applied && retry.fellBack && !fields?.committed;
-    if (isResult(reply)) {
-      const sawQuorum = isRead(this.request) ? !reply.noQuorum : fields?.committed;
-      if (sawQuorum) node.recordQuorum(fields?.["shard-id"] ?? "", true);
-      return true;
-    }
+    if (isResult(reply)) return true;
     const error = errorOf(reply, this.request.key, node);
     if (retry.maybeApplied && retry.isOvertaken(reply)) throw this.#failure; // the earlier attempt's record may be gone
     if (status === 422) retry.discardStream(); // the cluster has seen a later key of the stream
@@ -272,9 +274,6 @@ class Call {
     this.#recordError(error, reply);
     if (code !== "unavailable" && code !== "unknown") throw this.#failure;
     this.#hopeless &&= isUntrusted(reply.cause) || reply.outdated === true;
-    if (this.request.longPoll && this.signal.aborted) return false; // the end of a wait is not the node's fault
-    // An old node is healthy, and still the best for other calls.
-    if (!(this.#linearizable && fields?.needs === "release")) node.recordFailure(!fields, reply.abandoned);
     retry.recordFailure(reply);
     if (code === "unknown") this.#attempts.limit(Math.max(retry.deadline - now(), 0));
     if (code === "unknown" && retry.singleReplica) await this.#waitSettled(); // no deduplication until then

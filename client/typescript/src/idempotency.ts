@@ -82,6 +82,11 @@ export class RetryState {
     if (!definite && this.maybeApplied && left > 0) this.request.onUnknown?.(this.#id, left);
   }
 
+  /** Whether the last attempt had an idempotency key. */
+  get keyed(): boolean {
+    return this.#window > 0;
+  }
+
   /** Whether the cluster may already know the idempotency key, from an attempt or from the caller. */
   get #idRequired(): boolean {
     return this.maybeApplied || typeof this.request.id === "string";

@@ -107,7 +107,7 @@ export class Identity {
   #successor(): string {
     let next = "";
     let tookName = false;
-    let tookAll = this.configured.length > 1 || !this.#usesOwnAddresses();
+    let tookAll = true;
     for (const base of this.configured) {
       const report = this.#reports.get(base);
       if (!report) {
@@ -118,17 +118,19 @@ export class Identity {
       next = report.cluster;
       tookName ||= hasHost(base, report.address) || report.address === this.#members.get(base);
     }
-    return (tookName || tookAll) && !this.#isMinority(next) ? next : "";
+    const soleOwnAddress = this.configured.length === 1 && this.#usesOwnAddresses();
+    return (tookName || (tookAll && !soleOwnAddress)) && !this.#isMinority(next, tookAll) ? next : "";
   }
 
   /**
    * Reports whether a cluster is at most half the size of the client's, or lacks most configured addresses. A member
    * that boots without its volume can found such a cluster while the others are down.
    */
-  #isMinority(cluster: string): boolean {
+  #isMinority(cluster: string, tookAll: boolean): boolean {
     const reports = [...this.#reports.values()].filter((report) => report.cluster === cluster);
     if (reports.some((report) => report.restored)) return false; // an operator has chosen its size
     const names = new Set(reports.flatMap((report) => [report, ...report.nodes]).map((node) => node.address));
+    if (tookAll && (names.size > 1 || this.configured.length >= this.#size)) return false; // it is not one stray member
     const isListed = (base: string) => names.has(this.#members.get(base) ?? new URL(base).host);
     const taken = this.configured.filter((base) => this.#reports.get(base)?.cluster === cluster || isListed(base));
     return 2 * names.size <= this.#size || 2 * taken.length < this.configured.length;

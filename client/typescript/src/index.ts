@@ -13,6 +13,7 @@
  *
  *     store.ts         Store, the public API
  *     options.ts       its configuration and options
+ *     option_names.ts  warnings about unknown options
  *     change.ts        Change and Result, for transactions
  *     write.ts         the requests for writes
  *     listing.ts       the requests for listings and reads of several keys
@@ -30,7 +31,8 @@
  *     compact.ts       merging the remaining tokens on a node
  *     request.ts       requests and decoded responses
  *     call.ts          retries, failover and fallback
- *     quorum.ts        which nodes must refuse before a call falls back
+ *     policy.ts        choosing nodes, abandoning requests and bounding retries, without IO
+ *     router.ts        the clock and the waiting for that policy
  *     exchange.ts      the tokens of a call
  *     sender.ts        one HTTP request, with its timeout
  *     queue.ts         the limit on calls in flight
@@ -38,7 +40,7 @@
  *     streams.ts       generating idempotency keys
  *     slot.ts          the slot of a key
  *     upload.ts        the extra time that a large value needs on a slow link
- *     nodes.ts         node preference, discovery and health checks
+ *     nodes.ts         discovery and probes
  *     node.ts          what is known about one node
  *     identity.ts      which cluster the client belongs to, and when it follows a new one
  *     regions.ts       which shards span regions

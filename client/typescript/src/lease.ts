@@ -6,7 +6,7 @@ import { now, Scope, sleep } from "./time.js";
 
 const RENEW_AFTER = 1 / 3; // fraction of the ttl
 const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock differences
-const FAILOVER_AFTER = 1 / 8; // fraction of the ttl; a node that has just been partitioned still passes health checks
+const FAILOVER_AFTER = 1 / 8; // fraction of the ttl; a node that has just been partitioned still passes probes
 const MIN_FAILOVER = 250; // bounds of that time, in ms
 const MAX_FAILOVER = 2000;
 const CLEANUP_TIMEOUT = 30_000; // ms for releasing a lease that its caller never received

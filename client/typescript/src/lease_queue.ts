@@ -1,7 +1,7 @@
-import { MAX_BACKOFF, MIN_BACKOFF } from "./call.js";
 import { hasCode, StoreError } from "./errors.js";
 import { pathOf } from "./escape.js";
 import type { Lease } from "./lease.js";
+import { MAX_BACKOFF, MIN_BACKOFF } from "./policy.js";
 import { entryIn, isUntrusted, type Reply, type Request } from "./request.js";
 import { Scope, sleep } from "./time.js";
 

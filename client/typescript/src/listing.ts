@@ -22,16 +22,19 @@ export function readRequest(keys: readonly string[]): Request {
 export async function* listPages(
   send: (request: Request) => Promise<Reply>, prefix: string, values: boolean, options: ListOptions,
 ): AsyncGenerator<Fields, void> {
-  const { end, reverse, limit = Infinity } = options;
+  const { after, end, reverse, limit = Infinity } = options;
   if (limit !== Infinity && !(Number.isInteger(limit) && limit > 0)) {
     throw new StoreError("invalid", `limit must be a positive integer, got ${limit}`);
   }
   if (end !== undefined && (typeof end !== "string" || !end)) {
     throw new StoreError("invalid", `end must be a non-empty string, got ${JSON.stringify(end)}`);
   }
+  if (after && typeof after !== "string") {
+    throw new StoreError("invalid", `after must be a string, got ${JSON.stringify(after)}`);
+  }
   const since060 = Boolean(end || reverse);
   const range = [`prefix=${escape(prefix)}`, end && `end=${escape(end)}`, reverse && "reverse=true"];
-  let query = [...range, values && "values=true"];
+  let query = [...range, after && `after=${escape(after)}`, values && "values=true"];
   for (let left = limit; left > 0; ) {
     const path = `${KEYS_PATH}?${[...query, left < MAX_PAGE && `limit=${left}`].filter(Boolean).join("&")}`;
     const request: Request = { method: "GET", path, key: "", scope: prefix, headers: PREFER_TAGS, since060 };

@@ -2,21 +2,20 @@ import { TOKEN_HEADER } from "./compact.js";
 import { StoreError } from "./errors.js";
 import { checkTokenCluster, CLUSTER_HEADER, Identity, OtherCluster } from "./identity.js";
 import { Node, type Location, type Member, type Status } from "./node.js";
+import { Policy, PROBE_TIME, type ProbeResult, type Wait } from "./policy.js";
 import { Queue } from "./queue.js";
 import { MultiRegionShards } from "./regions.js";
+import { Impatient } from "./request.js";
 import { Streams } from "./streams.js";
 import { abortable, now, Scope, sleep } from "./time.js";
 import { UploadTimer } from "./upload.js";
 
 const NODES_PATH = "/sequitur/nodes";
-const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
-const DISCOVERY_RETRY_INTERVAL = 1000; // ms between discoveries after a failure
-const LAG_CHECK_INTERVAL = 5000; // ms between discoveries while a node lags
+const CONFIG_RETRY_INTERVAL = 1000; // ms between discoveries while the configured nodes are unusable
 const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
 const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
 const REDISCOVERY_WAIT = 250; // how long a fallback waits for the discovery that finds out
-const HEALTH_CHECK_TIME = 1000; // the wait before a health check, and the timeout of the check
-const MAX_LEADER_DETOUR = 10; // how many ms slower than twice the nearest node a preferred leader may be
+const REVIEW_INTERVAL = 50; // how often a slow request consults the policy
 const MAX_CACHED_KEYS = 10_000; // the number of keys whose shard is cached
 
 export function parseNodeUrl(text: string): string {
@@ -30,7 +29,7 @@ export function parseNodeUrl(text: string): string {
   throw new StoreError("invalid", reason);
 }
 
-/** The nodes that a client knows: discovery, health checks, and the order in which nodes are tried. */
+/** The nodes that a client knows: their discovery, and the probes that the policy asks for. */
 export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
   mixedUntil = -Infinity; // until then, some member is assumed not to support idempotency keys
@@ -38,9 +37,8 @@ export class Nodes {
   readonly queue = new Queue();
   readonly streams = new Streams();
   readonly uploads = new UploadTimer();
-  #all: Node[];
+  readonly policy: Policy<Node>;
   readonly #owners = new Map<string, string>();
-  readonly #leaders = new Map<string, string>(); // by shard, the address of its leader; it only selects a known node
   readonly #headers: Record<string, string>;
   readonly #fetch: typeof fetch;
   #lastDiscovery = -Infinity; // Infinity while a discovery is running
@@ -52,18 +50,14 @@ export class Nodes {
   constructor(
     bases: string[], secret: string, private readonly config: Location & { discover?: boolean }, send: typeof fetch,
   ) {
-    this.#all = bases.map((base) => new Node(base, true));
+    this.policy = new Policy(bases.map((base) => new Node(base, true)));
+    for (const node of this.policy.endpoints) {
+      node.indirect = bases.length === 1; // until its status shows otherwise
+      node.describe(undefined, config);
+    }
     this.identity = new Identity(bases);
     this.#headers = secret ? { Authorization: "Bearer " + secret } : {};
     this.#fetch = (url, init) => send(url, init); // a browser's fetch throws if it is called as a method
-  }
-
-  get count(): number {
-    return this.#all.length;
-  }
-
-  get hasDetours(): boolean {
-    return this.#all.some((node) => node.detour);
   }
 
   /** Returns the error for a call if the last discovery found the configured nodes unusable, and repeats it if due. */
@@ -73,37 +67,6 @@ export class Nodes {
     return new StoreError("invalid", this.#configError);
   }
 
-  /**
-   * Returns the nodes in order of preference: responsive, with a quorum if `byQuorum` is set, without lag, same region,
-   * a replica of the key, same zone, the leader if `toLeader` is set, fast.
-   */
-  order(key = "", byQuorum = false, toLeader = false): Node[] {
-    this.discoverIfDue();
-    for (const node of this.#all) node.recheckQuorum(() => this.hasQuorum(node));
-    const time = now();
-    const owner = this.shardOf(key);
-    const needsQuorum = byQuorum && !this.spansRegions(key);
-    const near = 2 * Math.min(...this.#all.map((node) => node.latency));
-    const leader = toLeader ? this.#leaderOf(owner) : undefined;
-    const { zone, region } = this.config;
-    const cost = (n: Node) => {
-      const otherRegion = Boolean(region) && n.member?.region !== region;
-      const otherZone = otherRegion || (Boolean(zone) && n.member?.zone !== zone);
-      const otherShard = !owner || n.member?.["shard-id"] !== owner;
-      const unhealthy = [n.unresponsive, needsQuorum && n.lacksQuorum(owner), n.avoidUntil > time, n.lagging];
-      const leads = leader !== undefined && n.member?.address === leader && n.latency <= near + MAX_LEADER_DETOUR;
-      const penalties = [...unhealthy, otherRegion, otherShard, otherZone, !leads, n.latency > near + 1];
-      return penalties.reduce((sum, penalty) => 2 * sum + +penalty, 0) + n.rank;
-    };
-    return [...this.#all].sort((a, b) => cost(a) - cost(b));
-  }
-
-  /** Returns the address of a shard's presumed leader. An unknown shard has one only if there is no other shard. */
-  #leaderOf(shard: string): string | undefined {
-    const shards = new Set(shard ? [shard] : this.#all.map((node) => node.member?.["shard-id"]).filter(Boolean));
-    return shards.size === 1 ? this.#leaders.get([...shards][0] ?? "") : undefined;
-  }
-
   /** Returns the shard of a key, or "" if it is not known. */
   shardOf(key: string): string {
     return this.#owners.get(key) ?? "";
@@ -111,7 +74,7 @@ export class Nodes {
 
   /** Reports whether the replicas of a key are in several regions. If its shard is not known, all shards must be. */
   spansRegions(key: string): boolean {
-    return (this.#multiRegion ??= new MultiRegionShards(this.#all)).has(this.shardOf(key));
+    return (this.#multiRegion ??= new MultiRegionShards(this.policy.endpoints)).has(this.shardOf(key));
   }
 
   recordShard(key: string, shard: string): void {
@@ -135,15 +98,13 @@ export class Nodes {
       response.body?.cancel().catch(() => undefined); // frees the connection
       throw error;
     }
-    node.recordContact(response);
-    const leader = response.headers.get("Sequitur-Leader");
-    if (leader && node.member) this.#leaders.set(node.member["shard-id"], leader);
+    node.recordClock(response);
+    this.policy.heard(node, response.headers.has("Sequitur-Lagging"), response.headers.get("Sequitur-Leader") ?? "");
     return response;
   }
 
-  /** GETs a path from a node. A response with any status shows that it is alive, and reveals its clock. */
-  async fetchPath(node: Node, path: string, ms: number, signal?: AbortSignal): Promise<[code: number, body: string]> {
-    const scope = new Scope(signal, ms);
+  /** GETs a path from a node, and ends the scope. */
+  async #fetchPath(node: Node, path: string, scope: Scope): Promise<[code: number, body: string]> {
     try {
       const response = await this.send(node, path, { signal: scope.signal });
       return [response.status, await abortable(response.text(), scope.signal)];
@@ -152,9 +113,16 @@ export class Nodes {
     }
   }
 
+  /** Fetches a node's status for as long as the policy waits for it. */
+  fetchStatus(node: Node, signal: AbortSignal): Promise<Status | undefined> {
+    const scope = new Scope(signal);
+    void this.supervise({ at: node, since: now(), patience: this.policy.commandPatience }, scope);
+    return this.#fetchStatus(node, scope);
+  }
+
   /** Fetches a node's cluster status. A rejection, or a response from something else, has no status fields. */
-  async fetchStatus(node: Node, signal?: AbortSignal): Promise<Status | undefined> {
-    const [code, text] = await this.fetchPath(node, NODES_PATH, DISCOVERY_TIMEOUT, signal);
+  async #fetchStatus(node: Node, scope: Scope): Promise<Status | undefined> {
+    const [code, text] = await this.#fetchPath(node, NODES_PATH, scope);
     let status: Status | undefined;
     try {
       status = JSON.parse(text);
@@ -178,38 +146,39 @@ export class Nodes {
     if (!status?.cluster) throw new Error("it does not report its cluster");
   }
 
-  /** Reports whether a node is ready, and does not warn that it has no quorum. */
-  async hasQuorum(node: Node, signal?: AbortSignal): Promise<boolean> {
-    const response = this.fetchPath(node, "/readyz", HEALTH_CHECK_TIME, signal);
-    return response.then(([code, text]) => code < 500 && !text.includes('"warning"'), () => false);
+  /** Ends the scope of a request if the policy abandons it. */
+  async supervise(wait: Wait<Node>, request: Scope, isWaiting = () => true): Promise<void> {
+    const { cluster } = this.identity;
+    await sleep(wait.since - now() + Math.min(wait.patience, PROBE_TIME), request.signal);
+    while (!request.signal.aborted && isWaiting()) {
+      const replaced = cluster && cluster !== this.identity.cluster; // the new cluster would pass the probes
+      const verdict = replaced ? "unreachable" : this.policy.review(now(), wait);
+      if (verdict === "unreachable") request.end(new Error("the node stopped responding"));
+      else if (verdict === "unanswered") request.end(new Impatient("the node is much slower than usual"));
+      else this.startProbes(verdict);
+      await sleep(REVIEW_INTERVAL, request.signal);
+    }
   }
 
-  /**
-   * Aborts a request if its node fails a health check. A healthy node may delay the request until it has
-   * the session's causal dependencies. All waiting requests share a check, so that they do not burden a slow
-   * node with more connections.
-   */
-  async monitorHealth(node: Node, request: Scope, isNeeded = () => true, initialDelay = 0): Promise<void> {
-    const { cluster } = this.identity;
-    for (let delay = initialDelay; ; delay = 0) {
-      await sleep(delay + HEALTH_CHECK_TIME, request.signal);
-      if (request.signal.aborted || !isNeeded()) return;
-      if (cluster && cluster !== this.identity.cluster) {
-        request.end(new Error("the cluster was replaced")); // the new one would pass the checks
-        return;
-      }
-      node.healthCheck ??= this.fetchPath(node, "/healthz", HEALTH_CHECK_TIME).finally(() => delete node.healthCheck);
-      await node.healthCheck.catch(() => {
-        if (isNeeded()) request.end(new Error("the node stopped responding"));
-      });
+  /** Probes nodes in the background, so that the results outlive the call that wanted them. */
+  startProbes(nodes: Node[]): void {
+    for (const node of nodes) void this.#probe(node).then((result) => node.probed(now(), result));
+  }
+
+  async #probe(node: Node): Promise<ProbeResult> {
+    try {
+      const [code, text] = await this.#fetchPath(node, "/readyz", new Scope(undefined, PROBE_TIME));
+      if (code === 502 || code === 504) return "missed"; // from a proxy
+      if (text.includes('"warning"')) return "isolated";
+      return code === 200 ? "ready" : "unready";
+    } catch (error) {
+      return error instanceof OtherCluster ? "foreign" : "missed";
     }
   }
 
   discoverIfDue(): void {
-    const failed = this.#configError !== "" || this.#all.some((node) => node.avoidUntil > this.#lastDiscovery);
     const age = now() - this.#lastDiscovery;
-    const interval = this.#all.some((node) => node.lagging) ? LAG_CHECK_INTERVAL : DISCOVERY_INTERVAL;
-    if (age <= (failed ? DISCOVERY_RETRY_INTERVAL : interval)) return;
+    if (age <= (this.#configError ? CONFIG_RETRY_INTERVAL : this.policy.discoveryInterval(this.#lastDiscovery))) return;
     this.#lastDiscovery = Infinity;
     const done = this.#runDiscovery().finally(() => {
       this.#lastDiscovery = now();
@@ -221,6 +190,7 @@ export class Nodes {
 
   /** Waits for up to `ms` for a discovery that may find more nodes: the first one, or briefly one after a pause. */
   async awaitDiscovery(ms: number, signal: AbortSignal): Promise<void> {
+    this.discoverIfDue();
     const discovery = this.#discovery;
     if (!discovery || discovery.awaitedUntil <= now()) return;
     const scope = new Scope(signal, Math.min(ms, discovery.awaitedUntil - now()));
@@ -230,7 +200,7 @@ export class Nodes {
 
   /** Discovers the members that are reachable at their own address, and measures their latency. */
   async #runDiscovery(): Promise<void> {
-    const known = this.#all;
+    const known = this.policy.endpoints;
     this.identity.beginDiscovery();
     let found = await this.#fetchStatuses(known);
     const outcome = this.identity.endDiscovery();
@@ -253,9 +223,9 @@ export class Nodes {
       }
     }
     for (const [node, status] of await this.#fetchStatuses(others)) found.set(node, status);
-    for (const [node, status] of found) node.member = members.get(status.address);
+    for (const [node, status] of found) node.describe(members.get(status.address), this.config);
     // If no node reported members, keep all nodes: any of them may be the first to come back.
-    this.#all = [...known, ...others].filter((node) => node.configured || found.has(node) || members.size === 0);
+    this.policy.endpoints = [...known, ...others].filter((n) => n.configured || found.has(n) || members.size === 0);
   }
 
   async #fetchStatuses(nodes: Node[]): Promise<Map<Node, Status>> {
@@ -263,11 +233,11 @@ export class Nodes {
     await Promise.all(nodes.map(async (node) => {
       const begin = now();
       try {
-        const status = await this.fetchStatus(node);
-        node.recordLatency(now() - begin);
+        const status = await this.#fetchStatus(node, new Scope(undefined, DISCOVERY_TIMEOUT));
+        node.recordLatency(begin);
         if (status?.cluster && Array.isArray(status.nodes)) found.set(node, status);
       } catch {
-        node.recordLatency(Infinity);
+        node.markDown();
       }
     }));
     return found;

@@ -49,6 +49,8 @@ export interface CallOptions {
 }
 
 export interface ListOptions extends CallOptions {
+  /** Lists only the keys after this one, in byte order. To continue a listing in reverse, use `end`. */
+  after?: string;
   /** Lists only the keys before this one, in byte order. Needs release 0.6.0. */
   end?: string;
   /** Lists at most this many keys, over all pages. */

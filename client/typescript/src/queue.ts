@@ -1,4 +1,4 @@
-const MAX_CALLS = 256; // in flight; thousands of connections would make a busy node fail its health checks
+const MAX_CALLS = 256; // in flight; thousands of connections would make a busy node fail its probes
 
 /** Limits the calls in flight. The others start in the order of their arrival. */
 export class Queue {

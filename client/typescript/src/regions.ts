@@ -7,7 +7,7 @@ export class MultiRegionShards {
 
   constructor(nodes: readonly Node[]) {
     const statusesOf = (some: readonly Node[]) => some.flatMap(({ status }) => (status?.nodes.length ? [status] : []));
-    const reports = statusesOf(nodes.filter((node) => !node.unreachable)).filter((s) => s["multi-region-shards"]);
+    const reports = statusesOf(nodes.filter((n) => n.health !== "down")).filter((s) => s["multi-region-shards"]);
     // Older releases list only the members that are up, so the last list of an unreachable node counts too.
     const regions = regionsByShard(reports.length > 0 ? reports : statusesOf(nodes));
     const shards = [...regions.keys()];

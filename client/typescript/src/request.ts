@@ -24,7 +24,7 @@ export interface Request {
   longPoll?: boolean; // it waits for a lease, and writes nothing
   getPath?: string; // this POST is a read, which releases before 0.6.0 take as a GET of this path
   since060?: boolean; // releases before 0.6.0 reject it as invalid
-  attemptTimeout?: number; // ms after which this write fails over even from a healthy node; doubles each time
+  attemptTimeout?: number; // ms; replaces a command's usual patience, and doubles each time
   /** Called if the write ends as unknown. For `ms` more milliseconds, a retry with `id` reveals its outcome. */
   onUnknown?: (id: string, ms: number) => void;
 }
@@ -63,10 +63,12 @@ export interface Reply {
   status?: number;
   cause?: unknown;
   noQuorum?: boolean; // the node has served a causal read, but sees no quorum
-  abandoned?: boolean; // the client stopped waiting, so the node may only be slow
   outdated?: boolean; // the node's own release is too old for the request
   sentTokens?: string[]; // those of the request, which the response's token replaces
 }
+
+/** The cause of a reply for which the client has stopped waiting, although the node may be healthy. */
+export class Impatient extends Error {}
 
 /** Reports whether a reply is a success, or says that its key does not exist. */
 export function isResult({ code, fields }: Reply): boolean {

@@ -2,18 +2,20 @@ import { TOKEN_HEADER } from "./compact.js";
 import type { RetryState } from "./idempotency.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
-import { isResult, isUnsent, isWrite, noReply, outdated, readReply, type Reply, type Request } from "./request.js";
-import { abortable, Scope } from "./time.js";
+import {
+  Impatient, isResult, isUnsent, isWrite, noReply, outdated, readReply, type Reply, type Request,
+} from "./request.js";
+import { abortable, now, Scope } from "./time.js";
 
-const FIRST_READ_TIMEOUT = 500; // ms that a read waits for its first node; doubles after each slow node
-const LONG_POLL_TIMEOUT = 2000; // the same for a long poll, which a node holds for about a second
+const READ_PATIENCE = 500; // ms that a read waits for its first node; doubles after each slow node
+const LONG_POLL_PATIENCE = 2000; // the same for a long poll, which a node holds for about a second
 const NO_SUCH_ROUTE = [403, 404, 405]; // from an old node, or from a proxy that was set up for one
 const URL_TOO_LONG = [414, 431];
 const MAX_URL = 32 << 10; // bytes; a node needs the rest of its limit for the headers
 
 /** Sends the HTTP requests of one call, and decides how long each may take. */
 export class Sender {
-  #patience = 1; // the factor for timeouts
+  #slowAttempts = 0; // how many it has abandoned at nodes that may be healthy
 
   constructor(
     private readonly nodes: Nodes,
@@ -25,21 +27,16 @@ export class Sender {
   /** Sends a request with tokens that fit its header. A read with `quorum` is linearizable. It never throws. */
   async send(node: Node, request: Request, tokens: string[]): Promise<Reply> {
     const headers = tokens.length > 0 ? { ...request.headers, [TOKEN_HEADER]: tokens.join(",") } : request.headers;
-    // A request that waits for a quorum waits while its node is healthy, but any other soon fails over.
-    const usual = request.longPoll ? LONG_POLL_TIMEOUT : FIRST_READ_TIMEOUT;
-    const timeout = isWrite(request) || request.quorum ? request.attemptTimeout : usual;
-    const scope = new Scope(this.signal, timeout && timeout * this.#patience);
+    const scope = new Scope(this.signal);
     try {
       const full = { ...request, headers };
       const reply = await (isWrite(request) ? this.#write(node, full, scope) : this.#read(node, full, scope));
       if (reply.code === "drop-metadata") {
-        const failed = (error: unknown) => ({ ...noReply(error), abandoned: this.signal.aborted });
-        return await this.nodes.confirmCluster(node, this.signal).then(() => reply, failed);
+        return await this.nodes.confirmCluster(node, this.signal).then(() => reply, noReply);
       }
       const shard = reply.fields?.["shard-id"];
       if (shard) this.nodes.recordShard(request.key, shard);
-      if (scope.timedOut) this.#patience *= 2;
-      reply.abandoned = scope.timedOut || this.signal.aborted;
+      if (reply.cause instanceof Impatient) this.#slowAttempts++;
       const isNew = request.since060 || (request.quorum && !isWrite(request));
       return isNew && reply.status === 400 && reply.code === "invalid" ? await this.#explain(node, reply) : reply;
     } finally {
@@ -47,18 +44,29 @@ export class Sender {
     }
   }
 
-  async #write(node: Node, { method, body, headers }: Request, scope: Scope): Promise<Reply> {
+  #patience(request: Request): number {
+    const factor = 2 ** this.#slowAttempts;
+    if (!isWrite(request)) return factor * (request.longPoll ? LONG_POLL_PATIENCE : READ_PATIENCE);
+    if (request.attemptTimeout) return factor * request.attemptTimeout;
+    // A command leaves a slow node only once, since it may be slow at any node.
+    const mayLeave = this.retry.keyed && !this.retry.singleReplica && !request.replicas && this.#slowAttempts === 0;
+    return mayLeave ? this.nodes.policy.commandPatience : Infinity;
+  }
+
+  async #write(node: Node, request: Request, scope: Scope): Promise<Reply> {
+    const { method, body, headers } = request;
     const { nodes, retry } = this;
     const { signal } = scope;
     let sent = false;
     let succeeded = false;
     try {
-      if (node.unresponsive || node.window === undefined) await nodes.fetchStatus(node, signal);
+      if (node.health !== "responsive" || node.window === undefined) await nodes.fetchStatus(node, signal);
       const reason = retry.skipReason(node);
       if (reason) return { code: "unavailable", reason };
       const [path, idHeader] = retry.attempt(node, this.deadline);
       if (signal.aborted) throw signal.reason;
-      void nodes.monitorHealth(node, scope, undefined, retry.upload); // a health check would queue behind the body
+      const since = now() + retry.upload; // an earlier probe would queue behind the body
+      void nodes.supervise({ at: node, since, patience: this.#patience(request), keyed: retry.keyed }, scope);
       sent = true;
       const response = await nodes.send(node, path, { method, body, headers: { ...headers, ...idHeader }, signal });
       const reply = await abortable(readReply(response, true), signal);
@@ -71,12 +79,13 @@ export class Sender {
     }
   }
 
-  async #read(node: Node, { method, path, getPath, body, headers, quorum }: Request, scope: Scope): Promise<Reply> {
+  async #read(node: Node, request: Request, scope: Scope): Promise<Reply> {
+    const { method, path, getPath, body, headers, quorum } = request;
     const { signal } = scope;
     const withOption = (url: string) => (quorum ? `${url}${url.includes("?") ? "&" : "?"}quorum=true` : url);
     try {
       if (signal.aborted) throw signal.reason;
-      if (quorum) void this.nodes.monitorHealth(node, scope);
+      void this.nodes.supervise({ at: node, since: now(), patience: this.#patience(request) }, scope);
       let response = await this.nodes.send(node, withOption(path), { method, body, headers, signal });
       const isDenied = response.status === 403 && (getPath ?? "").length > MAX_URL; // the GET would hide that
       if (getPath && NO_SUCH_ROUTE.includes(response.status) && !isDenied) {

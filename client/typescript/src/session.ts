@@ -10,6 +10,7 @@ const isToken = (text: string) => text.length > CLUSTER_PREFIX_LEN && /^[\w-]+$/
  * become redundant.
  */
 export class Session {
+  strandedUntil = -Infinity; // until then it takes no detour, because only the nearest node seems to have its writes
   /** The number of calls in flight or queued. */
   calls = 0;
   /** Its calls renew a lease, and do not count toward the limit of calls in flight. */

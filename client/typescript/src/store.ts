@@ -8,6 +8,7 @@ import { Lease, type Write } from "./lease.js";
 import { LeaseWaiter } from "./lease_queue.js";
 import { listPages, readRequest } from "./listing.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
+import { OPTIONS, warnOfUnknown } from "./option_names.js";
 import type {
   AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
   UpdateOptions, WriteOptions,
@@ -37,6 +38,7 @@ export class Store {
 
   /** `nodes` lists one or more members of the cluster, as host:port or as URLs. The others are discovered. */
   constructor(nodes: string | readonly string[], config: Config = {}) {
+    warnOfUnknown(config, OPTIONS.config);
     this.#given = [nodes].flat().map(parseNodeUrl);
     this.#config = { ...config };
     if (this.#given.length === 0) throw new StoreError("invalid", "nodes must list at least one node");
@@ -71,6 +73,7 @@ export class Store {
 
   /** Returns the value of a key with its ETag and expiry time, or `undefined` if the key does not exist. */
   async getEntry<T = unknown>(key: string, options: CallOptions = {}): Promise<Entry<T> | undefined> {
+    warnOfUnknown(options, OPTIONS.call);
     return this.#getEntry(key, options);
   }
 
@@ -80,6 +83,7 @@ export class Store {
 
   /** Reads up to 10,000 keys from one consistent snapshot. Missing keys are omitted. */
   async read<T = unknown>(keys: readonly string[], options: CallOptions = {}): Promise<Map<string, Entry<T>>> {
+    warnOfUnknown(options, OPTIONS.call);
     return this.#read(keys, options);
   }
 
@@ -94,11 +98,12 @@ export class Store {
 
   /** Writes a value and returns its ETag, or `undefined` if a proxy drops the header. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
+    warnOfUnknown(options, OPTIONS.put);
     const { ttl, keepTtl } = options;
     if (!keepTtl) return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
     // A node of release 0.5.0 would ignore the option in a PUT, but rejects it in a transaction.
     const [conditions, others] = splitConditions(key, options);
-    return (await this.write([{ key, value, ttl, keepTtl, ...conditions }], others))[0]?.tag;
+    return (await this.#write([{ key, value, ttl, keepTtl, ...conditions }], others))[0]?.tag;
   }
 
   /**
@@ -106,13 +111,15 @@ export class Store {
    * missing key stays missing. Needs a quorum, and release 0.6.0.
    */
   async touch(key: string, ttl: number, options: DeleteOptions = {}): Promise<boolean> {
+    warnOfUnknown(options, OPTIONS.delete);
     const [conditions, others] = splitConditions(key, options);
-    const [result] = await this.write([{ key, touch: true, ttl: seconds(ttl), ...conditions }], others);
+    const [result] = await this.#write([{ key, touch: true, ttl: seconds(ttl), ...conditions }], others);
     return result?.existed === true;
   }
 
   /** Deletes a key and reports whether it existed. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
+    warnOfUnknown(options, OPTIONS.delete);
     return !(await this.#call(deleteRequest(key, options, this.#consistency(options)), options)).code;
   }
 
@@ -123,6 +130,7 @@ export class Store {
    * may remain. After an error some keys may be gone, and the call can be repeated.
    */
   async deletePrefix(prefix: string, options: Omit<WriteOptions, "id"> = {}): Promise<number> {
+    warnOfUnknown(options, OPTIONS.write);
     if (!prefix) throw new StoreError("invalid", "the prefix must not be empty, because that would delete every key");
     if (typeof (options as WriteOptions).id === "string") {
       throw new StoreError("invalid", "deletePrefix makes several writes, so it cannot have an id", prefix);
@@ -144,6 +152,7 @@ export class Store {
    * nothing is written, and the `key` of the "not-met" error identifies the change.
    */
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
+    warnOfUnknown(options, OPTIONS.write);
     return this.#write(changes, options);
   }
 
@@ -163,6 +172,7 @@ export class Store {
   async transact<T = unknown>(
     keys: readonly string[], decide: Decide<T>, options: CallOptions = {},
   ): Promise<Result[]> {
+    warnOfUnknown(options, OPTIONS.call);
     const own = { signal: options.signal, consistency: this.#consistency(options) };
     const readCurrent = () => this.#read<T>(keys, own, true);
     return transact(this, keys, decide, own, own.consistency === "default" ? readCurrent : undefined);
@@ -192,6 +202,7 @@ export class Store {
    * it may have acquired.
    */
   async tryAcquire(key: string, holder: unknown, options: LeaseOptions): Promise<Lease> {
+    warnOfUnknown(options, OPTIONS.lease);
     const { ttl, signal, changes } = options;
     this.#consistency(options); // it must be valid, although an acquisition is always a command
     const writers = { caller: this.#write, background: this.#leaseSession().#write };
@@ -241,6 +252,7 @@ export class Store {
     change: (old: T | undefined) => T | undefined | Promise<T | undefined>,
     options: UpdateOptions = {},
   ): Promise<T | undefined> {
+    warnOfUnknown(options, OPTIONS.update);
     const readCurrent = () => this.#getEntry<T>(key, options, true);
     return update(this, key, change, options, this.#consistency(options) === "default" ? readCurrent : undefined);
   }
@@ -262,6 +274,7 @@ export class Store {
 
   /** Returns the entries whose key starts with `prefix`, in byte order, from one consistent snapshot. */
   async snapshot<T = unknown>(prefix = "", options: CallOptions = {}): Promise<Entry<T>[]> {
+    warnOfUnknown(options, OPTIONS.call);
     const { signal, consistency } = options;
     const first = await this.#pages(prefix, true, { signal, consistency }).next();
     if (!first.done && !first.value.next && !first.value.torn) return pageOf<T>(first.value).entries;
@@ -279,12 +292,14 @@ export class Store {
 
   /** Watches a prefix: yields all of its keys first, then each change. Each step is added to the session. */
   watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
+    warnOfUnknown(options, OPTIONS.call);
     const path = `${KEYS_PATH}?prefix=${escape(prefix)}&pulse=1`;
     const prefersQuorum = this.#consistency(options) !== "available";
     return new Watch(this.#nodes, this.#session, path, prefix, options.signal, prefersQuorum);
   }
 
   #pages(prefix: string, values: boolean, options: ListOptions): AsyncGenerator<Fields, void> {
+    warnOfUnknown(options, OPTIONS.list);
     return listPages((request) => this.#call(request, options), prefix, values, options);
   }
 

@@ -34,7 +34,6 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
 export class Scope {
   readonly #controller = new AbortController();
   readonly signal = this.#controller.signal;
-  timedOut = false;
   #cancel?: () => void;
   readonly #follow = () => this.end(this.parent?.reason);
 
@@ -48,10 +47,7 @@ export class Scope {
   limit(ms?: number): void {
     this.#cancel?.();
     if (ms === undefined) return;
-    this.#cancel = after(ms, () => {
-      this.timedOut = true;
-      this.end(new Error("timed out"));
-    });
+    this.#cancel = after(ms, () => this.end(new Error("timed out")));
   }
 
   end(reason?: unknown): void {

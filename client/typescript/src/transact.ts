@@ -1,8 +1,8 @@
-import { MIN_BACKOFF } from "./call.js";
 import { NO_TAG, type Change, type Result } from "./change.js";
 import { versionOf, type Entry } from "./entry.js";
 import { hasCode, StoreError } from "./errors.js";
 import type { CallOptions } from "./options.js";
+import { MIN_BACKOFF } from "./policy.js";
 import { sleep } from "./time.js";
 
 /** Computes the changes of a transaction from the entries that exist. */

@@ -1,10 +1,10 @@
-import { MIN_BACKOFF, MAX_BACKOFF } from "./call.js";
 import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, PREFER_TAGS, type Entry, type ListedEntry } from "./entry.js";
 import { checkTokenCluster } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
+import { Router } from "./router.js";
 import type { Session } from "./session.js";
 import { abortable, now, Scope, sleep } from "./time.js";
 import { CLUSTER_PREFIX_LEN } from "./token.js";
@@ -50,24 +50,29 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Step<T>, void> {
-    for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
+    let route = new Router(this.nodes, "", this.signal);
+    for (;;) {
       const configError = this.nodes.checkConfig();
       if (configError) throw configError;
-      const order = this.nodes.order("", this.prefersQuorum);
-      let untrusted = 0;
-      for (const node of order) {
-        const before = this.#asOf;
-        const end = yield* this.#listen(node);
+      route.startRound(this.prefersQuorum && !this.nodes.spansRegions("") ? "quorum" : "any");
+      let untrusted = true;
+      for (const node of route) {
         if (this.signal.aborted) return;
-        if (isUntrusted(end.cause)) untrusted++;
-        if (end.code !== "unavailable" || untrusted === order.length) throw errorOf(end, "", node);
-        node.recordFailure(end.cause !== undefined);
-        if (this.#asOf !== before) {
-          backoff = MIN_BACKOFF;
-          break; // more nodes may have been discovered by now
+        const before = this.#asOf;
+        const began = now();
+        const end = yield* this.#listen(node);
+        const progressed = this.#asOf !== before;
+        if (end.cause && !(progressed && this.signal.aborted)) route.recordFailure(node, "unanswered", began);
+        if (this.signal.aborted) return;
+        untrusted &&= isUntrusted(end.cause);
+        if (end.code !== "unavailable" || (untrusted && !route.peek())) throw errorOf(end, "", node);
+        route.recordFailure(node, "rejected", began);
+        if (progressed) {
+          route = new Router(this.nodes, "", this.signal); // start over, with the shortest pause
+          break;
         }
       }
-      await sleep(backoff, this.signal);
+      await sleep(route.backoff(), this.signal);
     }
   }
 
@@ -77,7 +82,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
     const before = this.#asOf;
     const hasHeartbeat = () => this.#asOf !== before;
     const scope = new Scope(this.signal, FIRST_EVENT_TIMEOUT);
-    void this.nodes.monitorHealth(node, scope, () => !hasHeartbeat());
+    void this.nodes.supervise({ at: node, since: now(), patience: Infinity }, scope, () => !hasHeartbeat());
     try {
       if (this.#lastEventId) {
         headers["Last-Event-ID"] = this.#lastEventId;

@@ -66,6 +66,7 @@ var scriptCases = map[string]func(*testing.T, *driver){
 const (
 	root          = "../../.."
 	pythonPath    = "PYTHONPATH=" + root + "/client/python:" + root + "/examples/python"
+	scenarios     = "SCENARIOS=" + root + "/client/internal/policy/testdata/scenarios.txt"
 	driverTimeout = 2 * time.Minute // ends a driver that hangs
 )
 

@@ -207,7 +207,8 @@ func (a arguments) option(name string) any {
 // keyRange converts the prefix and the options of a listing.
 func (a arguments) keyRange() client.Range {
 	end, _ := a.option("end").(string)
-	return client.Range{Prefix: a.text(0), End: end, Limit: int(integer(a.option("limit"))), Reverse: a.option("reverse") == true}
+	after, _ := a.option("after").(string)
+	return client.Range{Prefix: a.text(0), After: after, End: end, Limit: int(integer(a.option("limit"))), Reverse: a.option("reverse") == true}
 }
 
 // options converts argument i, if there is one.

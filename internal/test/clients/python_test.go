@@ -14,6 +14,12 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
+func TestPythonPolicy(t *testing.T) {
+	optIn(t)
+	t.Parallel()
+	runCommand(t, []string{pythonPath, scenarios}, python("policy_test.py")...)
+}
+
 func TestPythonFork(t *testing.T) {
 	optIn(t)
 	t.Parallel()

@@ -21,8 +21,8 @@ func TestTypeScriptOnly(t *testing.T) {
 		_, _ = io.WriteString(w, client.SessionState(r.Context())) // the client may be gone
 	})))
 	t.Cleanup(service.Close)
-	env := []string{"STORE_NODE=" + storetest.Start(t, 1, 1).Nodes[0].Address, "GO_SERVICE=" + service.URL}
-	for _, name := range []string{"values", "middleware", "calls"} {
+	env := []string{"STORE_NODE=" + storetest.Start(t, 1, 1).Nodes[0].Address, "GO_SERVICE=" + service.URL, scenarios}
+	for _, name := range []string{"values", "middleware", "calls", "policy"} {
 		t.Run(name, func(t *testing.T) {
 			script := name + "_test.mjs"
 			runCommand(t, nil, "cp", "testdata/"+script, dir)

@@ -114,6 +114,29 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
             self.assertRaises(NotMet, await asyncio.to_thread(cleanups.get))
         self.assertEqual(await self.store.snapshot(self.key, consistency="strong"), [])
 
+    async def test_canceled_call_leaves_hung_node(self) -> None:
+        hung: list[str] = []
+        sending, original = threading.Event(), _http.Transport.send
+
+        def send(transport: _http.Transport, base: str, method: str, *args: Any) -> Any:
+            if method == "PUT" and not hung:
+                hung.append(base)
+                sending.set()
+                _cancel.sleep(600)
+            if base in hung:
+                self.assertNotEqual(method, "PUT")
+                raise TimeoutError
+            return original(transport, "http://" + os.environ["NODE"], method, *args)
+
+        with mock.patch.object(_http.Transport, "send", send), mock.patch("sequitur._async.MAX_THREADS", 1):
+            store = AsyncStore(["127.0.0.1:1", "127.0.0.1:2"], discover=False)
+            self.addCleanup(store.close)
+            await asyncio.to_thread(store._store._nodes.await_discovery, 10)
+            task = asyncio.create_task(store.put(self.key, 1))
+            await asyncio.to_thread(sending.wait)
+            await self.cancel(task)
+            await store.put(self.key, 2)
+
     async def test_cancel_closes_connection(self) -> None:
         events: asyncio.Queue[str] = asyncio.Queue()
 

@@ -111,6 +111,18 @@ for (const [runtime, setUp] of [["this runtime", ""], ["an older runtime", "dele
   });
 }
 
+test("an unknown option causes one warning, and valid ones none", async (t) => {
+  const { mock } = t.mock.method(console, "warn", () => {});
+  await store.put("warnings", 1, { ttl: 60, keepTtl: true, ifAbsent: true });
+  await store.add("warnings", 1, { max: 5 });
+  await store.update("warnings", (n) => n + 1, { ttl: 60 });
+  await store.update("warnings", () => undefined, { keepTtl: true });
+  await (await store.acquire("warnings", "ada", { ttl: 60, waitMs: 10_000 })).release();
+  for (let i = 0; i < 2; i++) await store.keys("warnings", { start: "a" }).next();
+  await store.get("warnings", { quorum: true });
+  assert.deepEqual(mock.calls.map((call) => call.arguments[0].split('"')[1]), ["start", "quorum"]);
+});
+
 test("invalid options are rejected", async () => {
   assert.throws(() => new Store(node, { consistency: "linearizable" }), { code: "invalid", message: /"linearizable"/ });
   await store.put("options/a", 1);

@@ -166,7 +166,7 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "together": together,
     "burst": burst,
     "session": lambda n, new, seen: stores.update({new: stores[n].session(seen)}),
-    "reached": lambda n: len(stores[n]._nodes._all),
+    "reached": lambda n: len(stores[n]._nodes.policy.endpoints),
     "seen": lambda n: stores[n].seen,
     "merge": lambda n, seen: stores[n].merge(seen),
     "get": lambda n, key, options={}: stores[n].get(key, "absent", **options),

@@ -1,0 +1,318 @@
+"""Where a client sends a request, how long it waits, and when it retries.
+
+This module does no IO and reads no clock, and the caller must serialize its calls. Times are in seconds. The rules are
+in docs/store/failover.md, and client/internal/policy/testdata/scenarios.txt tests them in all three clients.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Generic, Literal, TypeVar
+
+MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the pause between two rounds
+PROBE_TIME = 1.0  # the timeout of a probe, the least time between two, and the wait before a request causes any
+FAILURE_PENALTY = 2.0  # how long other endpoints are preferred after a failure
+NO_QUORUM_PENALTY = 5.0  # how long a report of a missing quorum holds
+MAX_REFUSALS = 12  # how often an indirect endpoint must refuse a call before it counts as having no quorum
+MIN_REFUSALS = 3  # the same for NO_QUORUM_PENALTY after that
+REFUSAL_AGE = 1.0  # an older refusal does not count in a new round
+NEAR_MARGIN, LEADER_MARGIN = 0.001, 0.01  # how much slower than twice the nearest an endpoint may be, and count as near
+MAX_SILENCE = 30.0  # after this time a request leaves a hung node, even if no other responds
+PROBED_OTHERS = 2  # how many alternatives a waiting request probes
+DETOUR_WAIT = 0.5  # how long after a first refusal calls wait for the probes of other replicas
+RETRY_BURST, RETRY_RATE = 256, 50  # the size of the retry budget, and what it regains in a second
+
+RESPONSIVE, SILENT, DOWN = range(3)  # a silent endpoint may be merely slow
+RESPONSES = ("unready", "isolated", "ready")
+
+Goal = Literal["any", "quorum", "leader", "fresher"]
+Failure = Literal["no-quorum", "rejected", "unanswered", "unreachable"]
+ProbeResult = Literal["missed", "foreign", "unready", "isolated", "ready"]
+
+
+class Endpoint:
+    """An address at which the client reaches the cluster. The caller sets the first group of attributes."""
+
+    def __init__(self, rank: float) -> None:
+        self.rank = rank  # spreads clients over equally good endpoints
+        self.name = ""  # the address by which the members know its node
+        self.shard = ""
+        self.indirect = False  # it is not its node's own address, so each connection may reach another node
+        self.other_region = False  # the client has a region, and the node is not known to be in it
+        self.other_zone = False  # the same for the zone
+        self.latency = math.inf  # of the last discovery
+
+        self.health = RESPONSIVE
+        self.lagging = False
+        self.failed_at = -math.inf
+        self.no_quorum_at: dict[str, float] = {}  # its last report, by shard or ""
+        self.no_quorum_since = -math.inf  # the first of its current reports
+        self.searched_at = -math.inf  # when it last refused one call MAX_REFUSALS times
+        self.probing = False
+        self.probe_began = -math.inf
+        self.probe_ended = -math.inf
+        self.probe: ProbeResult | None = None
+
+    def mark_down(self) -> None:
+        """Record that a discovery could not reach it."""
+        self.health = DOWN
+        self.latency = math.inf
+
+    def probed(self, now: float, result: ProbeResult) -> None:
+        if result == "isolated" and not self.lacks_quorum(now, ""):
+            self.no_quorum_since = now
+        self.probing = False
+        self.probe_ended = now
+        self.probe = result
+        self.health = RESPONSIVE if result in RESPONSES else max(self.health, SILENT)
+
+    def has_failed(self, now: float) -> bool:
+        return now - self.failed_at < FAILURE_PENALTY
+
+    def lacks_quorum(self, now: float, shard: str) -> bool:
+        """Report whether it is assumed to have no quorum of a shard or, if shard is empty, of some shard."""
+        reported = any(shard in ("", of) and now - at < NO_QUORUM_PENALTY for of, at in self.no_quorum_at.items())
+        return reported or self.probe == "isolated" and shard in ("", self.shard)
+
+
+E = TypeVar("E", bound=Endpoint)
+
+
+@dataclass
+class Route:
+    """The state of one call, which tries each endpoint once in a round. The caller keeps the first group current."""
+
+    shard: str = ""  # of the first key
+    several_keys: bool = False  # other shards may be involved too
+    goal: Goal = "any"  # fresher: a read has a result from a node without a quorum
+    may_fall_back: bool = False
+    first: Endpoint | None = None  # it comes first while it is responsive
+
+    tried: list[Endpoint] = field(default_factory=list)
+    rejected: list[Endpoint] = field(default_factory=list)
+    refused: list[tuple[Endpoint, float]] = field(default_factory=list)
+    last_backoff: float = 0
+
+    def refusals(self, e: Endpoint) -> int:
+        return sum(by is e for by, _ in self.refused)
+
+    def backoff(self) -> float:
+        """Return the next pause. After it, the call needs Policy.take_retry for a new round, or else pauses again."""
+        self.last_backoff = min(max(MIN_BACKOFF, 2 * self.last_backoff), MAX_BACKOFF)
+        return self.last_backoff
+
+    def new_round(self, now: float) -> None:
+        self.tried = []
+        self.rejected = []
+        self.refused = [(by, at) for by, at in self.refused if now - at < REFUSAL_AGE]
+
+    def fall_back(self) -> None:
+        """Start a round that needs no quorum. A later search for one starts from the beginning."""
+        self.new_round(math.inf)
+
+    def is_ruled_out(self, now: float, e: Endpoint) -> bool:
+        """Report whether e has refused the call often enough to show that it leads to no quorum."""
+        searched = now - e.searched_at < NO_QUORUM_PENALTY
+        if not e.indirect or searched and self.goal == "fresher":
+            return self.refusals(e) > 0
+        return self.refusals(e) >= (MIN_REFUSALS if searched else MAX_REFUSALS)
+
+
+@dataclass
+class Wait(Generic[E]):
+    """A request in flight."""
+
+    at: E
+    since: float  # when it should have arrived
+    patience: float = math.inf  # after this time it may leave even a node that passes its probes
+    keyed: bool = False  # it is a write with an idempotency key
+    missed_at: float = math.inf  # when its endpoint was last seen to miss a probe
+
+
+class Policy(Generic[E]):
+    """What a client has learned from all its calls."""
+
+    def __init__(self, endpoints: list[E]) -> None:
+        self.endpoints = endpoints
+        self._leaders: dict[str, str] = {}  # by shard, the name of its leader
+        self._latency = 0.0  # the moving average of the response time
+        self._last_failure = -math.inf
+        self._retries = 0.0
+        self._refilled_at = -math.inf
+
+    @property
+    def command_patience(self) -> float:
+        """The patience for a command that is safe to retry. It allows for an election."""
+        return max(4, 10 * self._latency)
+
+    def heard(self, e: E, lagging: bool, leader: str) -> None:
+        """Record a response of any kind, and the leader that it names."""
+        e.health = RESPONSIVE
+        e.lagging = lagging
+        if leader:
+            self._leaders[e.shard] = leader
+
+    def served(self, took: float) -> None:
+        """Record that a request got its result. That earns one retry."""
+        self._latency += (took - self._latency) / 8
+        self._retries += 1
+
+    def failed(self, now: float, route: Route, e: E, failure: Failure, took: float) -> None:
+        if failure == "no-quorum":
+            if not e.lacks_quorum(now, ""):
+                e.no_quorum_since = now
+            e.no_quorum_at[route.shard] = now
+            route.refused.append((e, now))
+            if route.refusals(e) == MAX_REFUSALS:
+                e.searched_at = now
+        elif failure == "rejected":
+            route.rejected.append(e)
+            e.failed_at = now
+        elif failure == "unanswered":
+            e.health = max(e.health, SILENT)
+            if took < 4 * self._latency + 0.03:  # probably the caller's haste, so any response restores e
+                return
+            e.failed_at = now
+        else:
+            e.health = DOWN
+            e.failed_at = now
+        self._last_failure = now
+
+    def take_retry(self, now: float) -> bool:
+        """Take one retry from the budget, and report whether there was one."""
+        self._retries = min(RETRY_BURST, self._retries + (now - self._refilled_at) * RETRY_RATE)
+        self._refilled_at = now
+        if self._retries < 1:
+            return False
+        self._retries -= 1
+        return True
+
+    def discovery_interval(self, last: float) -> float:
+        """Return the time from the discovery that ended at last to the next one."""
+        if last < self._last_failure + FAILURE_PENALTY:
+            return 1
+        return 5 if any(e.lagging for e in self.endpoints) else 30
+
+    def next(self, now: float, route: Route) -> E | None:
+        """Return the endpoint for the next attempt, or None at the end of the round."""
+        fresher = route.goal == "fresher"
+        if fresher or route.may_fall_back and route.refused:
+            replicas = self._reachable_replicas(route)
+            untried = [e for e in replicas if e not in route.tried]
+            if fresher:
+                untried = [e for e in untried if e.health == RESPONSIVE and not e.lacks_quorum(now, route.shard)]
+            refusing = [e for e in replicas if 0 < route.tried.count(e) <= route.refusals(e)]
+            eligible = untried or [e for e in refusing if not route.is_ruled_out(now, e)]
+            if eligible or fresher:
+                return self._best(now, route, eligible)
+        return self._best(now, route, [e for e in self.endpoints if e not in route.tried])
+
+    def search(self, now: float, route: Route) -> Literal["possible", "pending", "exhausted"]:
+        """Return the state of a call's search for a quorum. If it is pending, a probe in flight will decide."""
+        left = [e for e in self._reachable_replicas(route) if not route.is_ruled_out(now, e)]
+        # A busy node is worth waiting for, but not one that is starting or was deleted.
+        if not route.refused or any(e not in route.rejected or e.probe == "ready" and not e.probing for e in left):
+            return "possible"
+        return "pending" if any(e.probing for e in left) else "exhausted"
+
+    def due_probes(self, now: float) -> list[E]:
+        """Return the endpoints that the caller must now probe. Call it at the start of a round, and after a failure."""
+        suspects = []
+        for e in self.endpoints:
+            if e.health == DOWN:  # it is left to the discovery
+                continue
+            if e.lacks_quorum(now, ""):
+                suspects += [e, *self._siblings(e)]
+            elif e.health == SILENT or e.has_failed(now):
+                suspects.append(e)
+        return _begin_probes(now, suspects)
+
+    def detour(self, now: float, route: Route, start: E) -> tuple[E | None, bool]:
+        """Return a replica that has shown a quorum if start has none, and whether a probe is worth waiting for."""
+        if not start.lacks_quorum(now, route.shard):
+            return None, False
+        siblings = self._siblings(start)
+        ready = [e for e in siblings if e.probe == "ready" and start.no_quorum_since - e.probe_ended < PROBE_TIME]
+        pending = not ready and any(e.probing for e in siblings) and now - start.no_quorum_since < DETOUR_WAIT
+        return self._best(now, route, ready), pending
+
+    def review(self, now: float, wait: Wait[E]) -> tuple[Failure | None, list[E]]:
+        """Return the failure with which to abandon a waiting request, or else the endpoints to probe."""
+        waited = now - wait.since
+        overdue = waited >= wait.patience
+        if waited < PROBE_TIME and not overdue:
+            return None, []
+
+        def result_of(e: E) -> ProbeResult | None:
+            return e.probe if e.probe_ended > max(wait.since, now - 2 * PROBE_TIME) else None
+
+        others = [e for e in self.endpoints if e is not wait.at]
+        other_responds = any(result_of(e) in RESPONSES for e in others)
+        own = result_of(wait.at)
+        if own == "foreign" or own == "missed" and (other_responds or waited >= MAX_SILENCE):
+            return "unreachable", []
+        if own == "missed":
+            wait.missed_at = now
+
+        siblings = self._siblings(wait.at) if own in ("isolated", "unready") else []
+        isolated = wait.keyed and any(result_of(e) == "ready" for e in siblings)
+        stuck = own in RESPONSES and self._suspects_connection(now, wait)
+        if (isolated or stuck or overdue and other_responds) and self.take_retry(now):
+            return "unanswered", []
+        # Unresponsive endpoints take turns, so that the first to return is found.
+        others.sort(key=lambda e: -math.inf if e.health == RESPONSIVE else e.probe_ended)
+        return None, _begin_probes(now, [wait.at, *others[:PROBED_OTHERS], *siblings])
+
+    def _suspects_connection(self, now: float, wait: Wait[E]) -> bool:
+        """Report whether a request should get a new connection to an endpoint that passes its probes."""
+        waited = now - wait.since
+        if now - wait.missed_at >= PROBE_TIME:  # the node is back, and still does not respond to the request
+            return True
+        if wait.at.indirect:  # the connection may lead to a hung node
+            return waited >= wait.patience or wait.keyed and waited >= 2 * self.command_patience
+        return waited >= max(wait.patience, self.command_patience)
+
+    def _best(self, now: float, route: Route, eligible: list[E]) -> E | None:
+        near = 2 * min(e.latency for e in self.endpoints)
+        leader = self._leader_of(route.shard) if route.goal == "leader" else None
+        ranked = sorted(eligible, key=lambda e: (
+            e.health,
+            e is not route.first,
+            route.goal != "any" and e.lacks_quorum(now, route.shard),
+            e.has_failed(now),
+            e.lagging,
+            e.other_region,
+            not route.shard or e.shard != route.shard,
+            e.other_zone,
+            e.name != leader or e.latency > near + LEADER_MARGIN,
+            e.latency > near + NEAR_MARGIN,
+            e.rank,
+        ))
+        return ranked[0] if ranked else None
+
+    def _leader_of(self, shard: str) -> str | None:
+        """Return the name of a shard's presumed leader. An unknown shard has one only if there is no other shard."""
+        shards = {shard} if shard else {e.shard for e in self.endpoints if e.shard}
+        return self._leaders.get(shards.pop()) if len(shards) == 1 else None
+
+    def _reachable_replicas(self, route: Route) -> list[E]:
+        """Return the reachable replicas of the call's shard or, if none is known, all reachable endpoints."""
+        reachable = [e for e in self.endpoints if e.health != DOWN]
+        if not route.shard or route.several_keys or all(e.shard != route.shard for e in reachable):
+            return reachable
+        return [e for e in reachable if e.shard in (route.shard, "")]  # an isolated node does not list the others
+
+    def _siblings(self, of: E) -> list[E]:
+        return [e for e in self.endpoints if e is not of and of.shard in ("", e.shard) and e.health != DOWN]
+
+
+def _begin_probes(now: float, endpoints: Iterable[E]) -> list[E]:
+    begun = []
+    for e in endpoints:
+        if not e.probing and now - e.probe_began >= PROBE_TIME:
+            e.probing = True
+            e.probe_began = now
+            begun.append(e)
+    return begun

@@ -1,0 +1,83 @@
+// Runs the scenarios in the file $SCENARIOS, whose head describes the commands.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+import { Endpoint, Policy, Route } from "./node_modules/sequitur-kv/dist/policy.js";
+
+const show = (output) => [output ?? []].flat().map((item) => item.name ?? item).join(" ");
+
+function newCommands() {
+  const policy = new Policy([]);
+  const named = (name) => policy.endpoints.find((e) => e.name === name);
+  let now = 0;
+  let route;
+  let wait;
+  function* round() {
+    for (let e = policy.next(now, route); e; e = policy.next(now, route)) {
+      route.tried.push(e);
+      yield e;
+    }
+  }
+  return {
+    endpoints(...names) {
+      const create = (name, i) => Object.assign(new Endpoint(i / names.length), { name, shard: "1", latency: 1 });
+      policy.endpoints = names.map(create);
+    },
+    set(name, fact, value = true) {
+      const field = fact.replace(/-(.)/, (_, letter) => letter.toUpperCase());
+      named(name)[field] = fact === "latency" ? Number(value) : value;
+    },
+    sleep(ms) {
+      now += Number(ms);
+    },
+    heard: (name, what = "") => policy.heard(named(name), what === "lagging", what.replace("lagging", "")),
+    served: (ms) => policy.served(Number(ms)),
+    call(goal, shard, ...flags) {
+      route = Object.assign(new Route(), { goal, shard: shard.replace("?", "") });
+      route.mayFallBack = flags.includes("fallback");
+      route.severalKeys = flags.includes("several");
+    },
+    first(name) {
+      route.first = named(name);
+    },
+    next: () => round().next().value,
+    rest: () => [...round()],
+    refuse() {
+      for (const e of round()) policy.failed(now, route, e, "no-quorum", 0);
+      return route.tried.length;
+    },
+    fail: (name, failure, ms = 0) => policy.failed(now, route, named(name), failure, Number(ms)),
+    pause() {
+      route.newRound(now);
+      return route.backoff();
+    },
+    search: () => policy.search(now, route),
+    detour: (name) => policy.detour(now, route, named(name)),
+    probes: () => policy.dueProbes(now),
+    probed: (name, result) => named(name).probed(now, result),
+    send(name, limit, keyed) {
+      const patience = limit === "command" ? policy.commandPatience : Number(limit) || Infinity;
+      wait = { at: named(name), since: now, patience, keyed: Boolean(keyed) };
+    },
+    review: () => policy.review(now, wait),
+    drain() {
+      let count = 0;
+      while (policy.takeRetry(now)) count++;
+      return count;
+    },
+    discovery: () => policy.discoveryInterval(now),
+  };
+}
+
+for (const text of readFileSync(process.env.SCENARIOS, "utf8").split("\nscenario ").slice(1)) {
+  const [title, ...lines] = text.trim().split("\n");
+  test(title, () => {
+    const commands = newCommands();
+    for (const [i, line] of lines.entries()) {
+      const [command, want = ""] = line.split(" -> ");
+      const [name, ...args] = command.split(" ");
+      const got = show(commands[name](...args));
+      assert.equal(got, want, `step ${i + 1}, ${command}: got "${got}", want "${want}"`);
+    }
+  });
+}
