@@ -110,6 +110,8 @@ type Input struct {
 	Memory MemoryPressure
 	// Records determines which writes may add an idempotency record. Stats.Records has the memory that these use.
 	Records RecordPressure
+	// OverShare raises Records for one client.
+	OverShare AccountPressure
 	// Snapshotting reports that the shell is reading all keys for a snapshot or a watcher, and must not miss a deletion.
 	// The node then delays the collection of tombstones at all members.
 	Snapshotting bool

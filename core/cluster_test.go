@@ -67,6 +67,7 @@ type node struct {
 	memory  core.MemoryPressure
 	space   core.DiskPressure
 	budget  core.RecordPressure
+	share   core.AccountPressure
 	log     [][]core.Record
 	before  [][]core.Record // the log before the last wipe
 	durable core.Position
@@ -199,6 +200,7 @@ func (c *cluster) step(name string, input core.Input) {
 	input.Mono = c.now
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
 	input.Durable, input.Full, input.Memory, input.Records = n.durable, n.full, n.memory, n.budget
+	input.OverShare = n.share
 	input.Disk = n.space
 	n.machine.Step(input, &c.output)
 	if c.steps++; c.steps%64 == 0 && !c.unchecked { // Check is slow

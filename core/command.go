@@ -68,6 +68,8 @@ func (cmd *command) run() {
 		cmd.writeIfConditionHolds()
 	case step.Kind == hidden.Apply:
 		cmd.applyChange()
+	case step.Kind == hidden.Release:
+		cmd.releaseStreams()
 	default:
 		cmd.runTransactionStep()
 	}
@@ -175,7 +177,7 @@ func (cmd *command) writeIfConditionHolds() {
 // applyChange runs a write of one key that may have an idempotency key.
 func (cmd *command) applyChange() {
 	c := cmd.call
-	if c.step.ID != (hidden.ID{}) && (cmd.replayReceipt() || cmd.rejectIfOutdated()) {
+	if c.step.ID != (hidden.ID{}) && (cmd.rejectIfLate() || cmd.replayReceipt() || cmd.rejectIfOutdated()) {
 		return
 	}
 	current, effect, ok := cmd.evaluateSingleChange(&c.step.Change)
@@ -184,7 +186,8 @@ func (cmd *command) applyChange() {
 	}
 	r := cmd.collector.resultForLookup(statusOfEffect(&effect), current, 0)
 	if c.step.ID != (hidden.ID{}) {
-		cmd.writes = append(cmd.writes, commandWrite{Version: cmd.newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief))})
+		receipt := cmd.newReceipt(c, cmd.time, effect, cmd.recordWindow(c.step.Brief), cmd.earlierCalls(c.step.Call))
+		cmd.writes = append(cmd.writes, commandWrite{Version: receipt})
 		cmd.noteSender()
 	}
 	if written := cmd.appendWrites(); len(written) > 0 {

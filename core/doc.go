@@ -116,6 +116,7 @@
 //	idempotency_names.go        finding them if nodes disagree about the name of a client
 //	idempotency_budget.go       rejecting writes whose records would take too much memory
 //	idempotency_streams.go      keeping only the record of a stream's latest call
+//	idempotency_deadlines.go    streams with an end: rejecting late calls, and releasing records
 //	command_records.go          the idempotency records of commands
 //	command_expiry.go           the expiry times that a command sets and observes
 //	transaction_log.go          locks, decisions and resolutions as commands

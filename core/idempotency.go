@@ -19,8 +19,8 @@ import (
 const aloneWindow = time.Minute
 
 // newReceipt returns the version that stores the effect of the call c, which was executed at the time t. It expires
-// after window, unless it is the record of a stream.
-func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration) store.Version {
+// after window, unless it is the record of a stream. earlier is as in hidden.StreamRecord.
+func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window time.Duration, earlier uint64) (v store.Version) {
 	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Digest: c.step.Digest, Clock: t, Effect: effect}
 	if effect.Failed() && len(effect.Value) > hidden.MaxShown {
 		receipt.Effect.Value, receipt.Large = nil, true
@@ -28,9 +28,14 @@ func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window tim
 		receipt.Large = coordinator.OmitHolder(&receipt.Effect, &c.step.Change)
 	}
 	if call := c.step.Call; call.Exists() {
-		return e.streamRecordVersion(call, c.slot, hidden.NewStreamReceipt(call.Number, receipt))
+		record := hidden.NewStreamReceipt(call.Number, receipt)
+		record.Earlier = earlier
+		v = e.streamRecordVersion(call, c.slot, t, record)
+	} else {
+		v = store.Version{Key: hidden.ReceiptKey(c.slot, receipt.ID), Value: hidden.AppendReceipt(nil, &receipt), TTL: secondsOf(window)}
 	}
-	return store.Version{Key: hidden.ReceiptKey(c.slot, receipt.ID), Value: hidden.AppendReceipt(nil, &receipt), TTL: secondsOf(window)}
+	v.Notes = accountNotes(c.step.Account)
+	return v
 }
 
 // findReceipt returns the receipt for the idempotency key of c, and the version that holds it, which is nil if there is

@@ -20,19 +20,39 @@ const (
 	RecordsFull                 // a write may only replace the record of its stream
 )
 
+// AccountPressure is the RecordPressure for a client that has used up its share of the budget.
+type AccountPressure struct {
+	Account store.Account
+	Level   RecordPressure
+}
+
+// RecordBytesOf returns the part of Stats.Records that belongs to an account.
+func (m *Machine) RecordBytesOf(account store.Account) store.RecordBytes {
+	return m.store.RecordBytesOf(account)
+}
+
+// accountNotes returns the metadata of a record that belongs to an account.
+func accountNotes(account store.Account) []byte { return store.Metadata{Account: account}.Encode() }
+
 // rejectionForBudget returns the response to c, whose step is about to be recorded, if the budget does not allow that.
 // mustGoOn is set if the step changes a key without adding data, as a deletion or the renewal of a lease does.
 func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup func(key string) *store.Version) (r callResult, rejected bool) {
 	step := c.step
-	if ev.records == RecordsFree || mustGoOn {
+	level := ev.records
+	whose := ""
+	if step.Account == ev.overShare.Account && ev.overShare.Level > level {
+		level = ev.overShare.Level
+		whose = " for this client"
+	}
+	if level == RecordsFree || mustGoOn {
 		return r, false
 	}
 	hasID := step.ID != hidden.ID{} || step.Proposal.Digest != hidden.Digest{}
 	record, _ := findStreamRecord(step.Call, c.slot, lookup)
 	isBarrier := step.Call.Exists() && step.Change.Action == wire.Check // of a snapshot, which must work at a full node
-	if record.Number != 0 || isBarrier || ev.records == RecordsShort && (step.Call.Exists() || !hasID) {
+	if record.Number != 0 || isBarrier || level == RecordsShort && (step.Call.Exists() || !hasID) {
 		return r, false
 	}
-	return callResult{status: wire.StatusFull, reason: coordinator.OverBudget + ev.config.Address +
+	return callResult{status: wire.StatusFull, reason: coordinator.OverBudget + ev.config.Address + whose +
 		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"}, true
 }

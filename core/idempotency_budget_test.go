@@ -88,3 +88,32 @@ func TestStatsCountRecords(t *testing.T) {
 		}
 	})
 }
+
+func (c *cluster) recordBytesOf(client string) (sum uint64) {
+	for _, n := range c.nodes {
+		sum += n.machine.RecordBytesOf(store.AccountOf(client)).Total()
+	}
+	return sum
+}
+
+func TestShareOfOneClient(t *testing.T) {
+	forEachShape(t, nil, func(c *cluster, keys []string) {
+		add := func(client, id string) wire.Write {
+			return wire.Write{ID: id, Client: client, Changes: addOnStream(1, keys).Changes}
+		}
+		c.wantReplayed(add("shop", "1"), false)
+		c.wantReplayed(add("shop", streamKey(1)), false)
+		c.wantReplayed(add("shop", ""), false)
+		all := c.recordBytes()
+		for _, n := range c.nodes {
+			n.share = core.AccountPressure{Account: store.AccountOf("shop"), Level: core.RecordsShort}
+		}
+		c.wantWriteStatus("n3", add("shop", "2"), wire.StatusFull)
+		c.wantReplayed(add("shop", "1"), true)
+		c.wantReplayed(add("bank", "2"), false)
+		c.wantReplayed(add("", "3"), false)
+		if own := c.recordBytesOf("shop"); own != all {
+			c.t.Errorf("the client is charged %d bytes, want %d", own, all)
+		}
+	})
+}

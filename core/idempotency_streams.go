@@ -31,10 +31,14 @@ func resultForOutdated(t hlc.Time) callResult {
 	return callResult{status: wire.StatusBusy, clock: t, reason: "The write was delayed for too long" + nothingWritten}
 }
 
-// streamRecordVersion returns the version that stores a stream's record. It has the same time to live for all kinds of
-// writes, because it also stands for the records that it replaces.
-func (e *nodeEnv) streamRecordVersion(call hidden.StreamCall, slot shard.Slot, record hidden.StreamRecord) store.Version {
-	return store.Version{Key: call.RecordKey(slot), Value: record.Encode(), TTL: secondsOf(e.recordWindow(true))}
+// streamRecordVersion returns the version that stores a stream's record at the time t. It has the same time to live for
+// all kinds of writes, because it also stands for the records that it replaces.
+func (e *nodeEnv) streamRecordVersion(call hidden.StreamCall, slot shard.Slot, t hlc.Time, record hidden.StreamRecord) store.Version {
+	ttl := secondsOf(e.recordWindow(true))
+	if call.End != 0 {
+		ttl = min(ttl, ttlUntil(t, call.End))
+	}
+	return store.Version{Key: call.RecordKey(slot), Value: record.Encode(), TTL: ttl}
 }
 
 // findStreamRecord returns the record of the stream of call in a slot, and the version that holds it. Both are zero if

@@ -118,6 +118,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
 	m.out, m.mono, m.durable, m.records, m.snapshotting = output, input.Mono, input.Durable, input.Records, input.Snapshotting
+	m.overShare = input.OverShare
 	m.router.beginStep()
 	m.resumeIfPaused(input.Wall)
 	m.clocks.updateWallTime(input.Wall)

@@ -36,6 +36,7 @@ type nodeEnv struct {
 	lowDisk      bool           // see Input.Disk
 	memory       MemoryPressure // includes the effect of a low disk
 	records      RecordPressure
+	overShare    AccountPressure
 	snapshotting bool // see Input.Snapshotting
 	out          *Output
 }

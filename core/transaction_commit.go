@@ -13,7 +13,8 @@ import (
 // they succeed (§24). A coordinator sends it only once, so any other result means that the attempt never commits.
 func (cmd *command) commit() {
 	step := cmd.call.step
-	if earlier := cmd.decisionKeyToReplay(step.Attempt.Decision); cmd.replayDecision(earlier) || cmd.rejectIfUsedByOtherWrite(earlier) {
+	earlier := cmd.decisionKeyToReplay(step.Attempt.Decision)
+	if cmd.replayDecision(earlier) || cmd.rejectIfLate() || cmd.rejectIfUsedByOtherWrite(earlier) {
 		return
 	}
 	if cmd.wouldDelayExpiries(&step.Attempt) { // the next attempt has a later time

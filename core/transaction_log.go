@@ -128,7 +128,7 @@ func (cmd *command) awaitsDependencies(key string) bool {
 func (cmd *command) transact() {
 	step := cmd.call.step
 	hasID, earlier := step.ID != hidden.ID{}, cmd.decisionKeyToReplay(step.Attempt.Decision)
-	if hasID && (cmd.replayDecision(earlier) || cmd.rejectIfUsedByOtherWrite(earlier) || cmd.rejectIfOutdated()) {
+	if hasID && (cmd.replayDecision(earlier) || cmd.rejectIfLate() || cmd.rejectIfUsedByOtherWrite(earlier) || cmd.rejectIfOutdated()) {
 		return
 	}
 	next, outcome, ok := cmd.evaluateAll()
@@ -142,7 +142,7 @@ func (cmd *command) transact() {
 		d.Context = cmd.contextAt(cmd.time, cmd.firstDot())
 	}
 	if hasID {
-		cmd.keepOutcome(coordinator.WithoutLargeValue(d))
+		cmd.keepOutcome(coordinator.WithoutLargeValue(d), step.Account)
 		cmd.noteSender()
 	}
 	cmd.submitDecision(&d)
@@ -225,7 +225,7 @@ func (cmd *command) decideInLog() {
 		d.Verdict != hidden.Failed && d.Attempt.Time > cmd.table(c.slot).Floor {
 		cmd.changeTable(c.key).Floor = d.Attempt.Time
 	}
-	if cmd.replayDecision(earlier) {
+	if cmd.replayDecision(earlier) || cmd.rejectIfLate() {
 		return
 	}
 	// A later call of the stream may have replaced a commit of this attempt, so the response must not be an abort.
@@ -268,10 +268,16 @@ func (cmd *command) recordVerdict(d *hidden.Decision) {
 		return isHere
 	})
 	if len(d.Keys) == 0 {
-		cmd.keepOutcome(*d)
+		cmd.keepOutcome(*d, cmd.call.step.Account)
 	} else {
 		t := cmd.changeTable(cmd.call.key)
-		t.Open = append(t.Open, store.Version{Key: d.Attempt.Decision, Dot: cmd.firstDot(), Context: causal.Pack(d.Context), Value: hidden.AppendDecision(nil, d)})
+		t.Open = append(t.Open, store.Version{
+			Key:     d.Attempt.Decision,
+			Dot:     cmd.firstDot(),
+			Context: causal.Pack(d.Context),
+			Value:   hidden.AppendDecision(nil, d),
+			Notes:   accountNotes(cmd.call.step.Account),
+		})
 	}
 	cmd.noteSender()
 }
@@ -293,25 +299,33 @@ func (cmd *command) rejectIfUsedByOtherWrite(decisionKey string) bool {
 	if reason == "" {
 		return false
 	}
-	if step := cmd.call.step; step.Kind == hidden.Decide { // its intents are released, and the other record will expire
-		cmd.abort(&step.Proposal.Attempt)
-		cmd.appendWrites()
-	}
-	cmd.submit(callResult{status: wire.StatusReused, reason: reason})
+	cmd.rejectKey(callResult{status: wire.StatusReused, reason: reason})
 	return true
 }
 
+// rejectKey ends a command whose idempotency key cannot be used, with the result r.
+func (cmd *command) rejectKey(r callResult) {
+	if step := cmd.call.step; step.Kind == hidden.Decide { // its intents are released, and a later copy may not be rejected
+		cmd.abort(&step.Proposal.Attempt)
+		cmd.appendWrites()
+	}
+	cmd.submit(r)
+}
+
 // keepOutcome stores the decision of a finished transaction, until its idempotency key expires or its stream moves on.
-func (cmd *command) keepOutcome(d hidden.Decision) {
+func (cmd *command) keepOutcome(d hidden.Decision, account store.Account) {
 	d.Keys = nil
+	var v store.Version
 	if call := hidden.StreamCallOfDecision(d.Attempt.Decision); call.Exists() {
 		// It is written even if it loses against a later call, whose record may be a plain write that only this node has.
 		record := hidden.StreamRecord{Number: call.Number, IsTransaction: true, Result: hidden.AppendDecision(nil, &d)}
-		cmd.writes = append(cmd.writes, commandWrite{Version: cmd.streamRecordVersion(call, cmd.call.slot, record)})
-		return
+		record.Earlier = cmd.earlierCalls(call)
+		v = cmd.streamRecordVersion(call, cmd.call.slot, cmd.time, record)
+	} else {
+		v = decisionVersion(hidden.KeyOfKind(store.KindOutcome, d.Attempt.Decision), &d, true, cmd.recordWindow(d.Brief))
 	}
-	key := hidden.KeyOfKind(store.KindOutcome, d.Attempt.Decision)
-	cmd.writes = append(cmd.writes, commandWrite{Version: decisionVersion(key, &d, true, cmd.recordWindow(d.Brief))})
+	v.Notes = accountNotes(account)
+	cmd.writes = append(cmd.writes, commandWrite{Version: v})
 }
 
 // submitDecision logs the command's writes, and responds with d.
@@ -361,7 +375,7 @@ func (cmd *command) resolve() {
 func (cmd *command) finishInLog() {
 	c := cmd.call
 	if v := cmd.table(c.slot).Find(c.key); v != nil {
-		cmd.keepOutcome(hidden.DecisionOf(v.Value))
+		cmd.keepOutcome(hidden.DecisionOf(v.Value), v.Metadata().Account)
 		t := cmd.changeTable(c.key)
 		t.Remove(c.key)
 		t.Finished.Merge(cmd.context)

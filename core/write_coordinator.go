@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -30,6 +31,10 @@ func (ch *writeCoordinator) startWrite(c *call) {
 	}
 	if ch.configuration.MinRelease < release.V060 && slices.ContainsFunc(write.Changes, func(c wire.Change) bool { return c.KeepsValueOrExpiry() }) {
 		ch.responder.respond(c, callResult{status: wire.StatusTooOld, reason: "touch and keep-ttl require that all members run release 0.6.0 or later" + nothingWritten})
+		return
+	}
+	if ch.configuration.MinRelease < release.V070 && (write.Deadline != 0 || hidden.StreamCallOf(write.ID).End != 0) {
+		ch.responder.respond(c, callResult{status: wire.StatusLate, reason: "Deadlines require that all members run release 0.7.0 or later"})
 		return
 	}
 	if len(ch.running) >= ch.config.MaxWaiting {
@@ -64,7 +69,7 @@ func invalidWriteReason(w *wire.Write, err error) string {
 			return fmt.Sprintf("The key %q appears in more than one change", key)
 		}
 	}
-	if w.Alone && w.NeedsQuorum() {
+	if len(w.Releases) == 0 && w.Alone && w.NeedsQuorum() {
 		return "The write needs a quorum, so it cannot use w=1"
 	}
 	return ""

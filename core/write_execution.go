@@ -82,6 +82,10 @@ func (px *plainExecutor) applyOrPrepareChange(c *call) {
 	current, after := px.expirer.lookupWithExpiry(c)
 	lookup := func(key string) *store.Version { v, _ := px.store.Lookup(key); return v }
 	if hasID {
+		if r, rejected := px.evaluator.rejectionForDeadline(c, lookup); rejected {
+			px.responder.respond(c, r)
+			return
+		}
 		if r, found := px.evaluator.resultFromReceipt(c, current, lookup); found {
 			r.after = px.latestPosition()
 			px.confirmer.respondWhenConfirmed(c, r)
@@ -121,7 +125,7 @@ func (px *plainExecutor) applyOrPrepareChange(c *call) {
 		versions = append(versions, next)
 	}
 	if hasID {
-		versions = append(versions, px.newReceipt(c, px.minTimestamp(c), effect, min(px.config.RepeatWindow, aloneWindow)))
+		versions = append(versions, px.newReceipt(c, px.minTimestamp(c), effect, min(px.config.RepeatWindow, aloneWindow), 0))
 		versions = px.appendSenderName(versions, c)
 	}
 	if len(versions) > 0 {

@@ -151,6 +151,14 @@ groups:
           summary: "{{ $labels.instance }} has used 85% of its memory for data"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#memory-full
 
+      - alert: SequiturRecordsFull
+        expr: max_over_time(sequitur_problems{kind="records-full"}[1m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes, because idempotency records have used up their budget"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#records-full
+
       - alert: SequiturRestoreTooLarge
         expr: sequitur_problems{kind="restore-too-large"} > 0
         for: 2m

@@ -105,14 +105,14 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		if rt.path == listingPath && rt.permission == auth.Read && isWatchRequest(r) {
 			r = withSecretFromCookie(r)
 		}
-		if rt.permission == auth.Write && len(r.Header[idempotencyKeyHeader]) > 0 {
+		if rt.permission == auth.Write && (len(r.Header[idempotencyKeyHeader]) > 0 || rt.path == listingPath) { // it may leave a record
 			r = n.withClientName(r)
 		}
 		prefix := ""
 		if rt.prefix != nil {
 			prefix = rt.prefix(r, params)
 		}
-		if rt.path == listingPath && rt.permission == auth.Write || rt.path == readPath { // the keys are in the body
+		if rt.path == listingPath && rt.permission == auth.Write || rt.path == readPath || rt.path == releasePath { // the keys are in the body
 			n.handleOrDeny(w, r, params, rt, n.guard.AuthorizeForSomeKeys(r, rt.permission))
 			return
 		}

@@ -60,6 +60,7 @@
 //	change_parser.go         parsing and validating one change of a POST or a transaction
 //	change_execution.go      executing a POST, a transaction or an idempotent write, and its JSON response
 //	request_options.go       w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
+//	record_deadlines.go      deadlines in the time of the cluster, and releasing idempotency records
 //	read_options.go          the options that make a read use a quorum
 //	conditional_headers.go   If-Match, If-None-Match and ETag; 304 and 412
 //	leader_hint.go           the header that tells clients where to send commands

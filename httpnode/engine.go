@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/outbox"
 	"github.com/sequitur-kv/sequitur/internal/base/steptime"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -75,8 +76,9 @@ type engine struct {
 
 	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
 	hidesCounts   bool
-	requireQuorum bool     // see Config.RequireQuorum
-	excluded      []uint64 // see Config.ExcludedClusters
+	requireQuorum bool        // see Config.RequireQuorum
+	guard         *auth.Guard // knows the clients that share the budget for idempotency records; may be nil
+	excluded      []uint64    // see Config.ExcludedClusters
 
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed
@@ -251,7 +253,9 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Durable, input.Memory = e.durable, e.memory.state
 	e.space.setInput(&input)
 	input.Full = input.Full || e.removedDirectory != ""
-	input.Records, input.Snapshotting = e.memory.recordPressure, e.snapshots.Load() > 0
+	input.Records = e.memory.recordState.level
+	input.OverShare = e.memory.recordState.overShare
+	input.Snapshotting = e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
 		e.recording.RecordInput(&input)

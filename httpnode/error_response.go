@@ -43,6 +43,9 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 		writeUnmetRequirementError(w, r, "release", response)
 	case wire.StatusReused:
 		writeError(w, r, http.StatusUnprocessableEntity, response.Reason)
+	case wire.StatusLate:
+		setTimeHeader(w, response.Clock.Millis())
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, response.Reason)
 	case wire.StatusInvalid:
 		writeError(w, r, http.StatusBadRequest, response.Reason)
 	case wire.StatusUnknown:

@@ -15,6 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -59,6 +60,10 @@ func (m *fakeMachine) Replica() causal.ReplicaID { return 2 }
 func (m *fakeMachine) Shard() shard.ID { return 1 }
 
 func (m *fakeMachine) ShardLeader() string { return m.leader }
+
+func (m *fakeMachine) DeadlineTime() int64 { return 0 }
+
+func (m *fakeMachine) RecordBytesOf(store.Account) store.RecordBytes { return store.RecordBytes{} }
 
 func (m *fakeMachine) Applied() causal.Coverage { return m.have }
 

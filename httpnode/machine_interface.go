@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -24,6 +25,8 @@ type stateMachine interface {
 	UnreplicatedWarning() string
 	RejoinWarning() string
 	ShardLeader() string
+	DeadlineTime() int64
+	RecordBytesOf(account store.Account) store.RecordBytes
 
 	// The following methods supply the data for the /metrics and /sequitur/status endpoints.
 	Incarnation() view.IncarnationID

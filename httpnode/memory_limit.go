@@ -44,10 +44,12 @@ type memoryMonitor struct {
 	idleGCs     int       // forced GCs since one that followed a change, or that found memory full
 	exceededAt  time.Time // the last check at which the heap was above the limit of state
 
-	records        store.RecordBytes // of the idempotency records at the last check; see record_budget.go
-	liveRecords    uint64            // their part of live
-	recordPressure core.RecordPressure
-	nextWarning    time.Time // earliest time to log a rise of recordPressure
+	records          store.RecordBytes // of the idempotency records at the last check; see record_budget.go
+	liveRecords      uint64            // their part of live
+	recordState      recordState
+	recordProblem    string    // the latest text of problemRecordsFull
+	recordProblemEnd time.Time // until when it is reported
+	nextWarning      time.Time // earliest time to log it
 }
 
 func newMemoryMonitor(limit uint64) memoryMonitor {

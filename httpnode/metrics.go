@@ -89,7 +89,7 @@ func outcomeLabel(class int, o requestOutcome) string {
 		return "invalid"
 	case o == outcomeAbandoned:
 		return "given_up"
-	case o == outcomeUnknown || status == 0 || status >= wire.StatusInvalid:
+	case o == outcomeUnknown || status == 0 || status == wire.StatusInvalid:
 		return ""
 	}
 	switch status {
@@ -103,7 +103,7 @@ func outcomeLabel(class int, o requestOutcome) string {
 		if class != classAdministration {
 			return ""
 		}
-	case wire.StatusUnconfirmed, wire.StatusUnmet, wire.StatusReused, wire.StatusTooOld, wire.StatusBusy:
+	case wire.StatusUnconfirmed, wire.StatusUnmet, wire.StatusReused, wire.StatusTooOld, wire.StatusBusy, wire.StatusLate:
 		if !isWriteOperationClass(class) {
 			return ""
 		}

@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"slices"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -23,7 +24,7 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
 	problemDiskFull, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
-	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster,
+	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster, problemRecordsFull,
 }
 
 // The kinds of problem of a node that rejects new values.
@@ -32,8 +33,8 @@ const (
 	problemMemoryFull core.ProblemKind = "memory-full"
 )
 
-// spaceProblems returns the problems of the node at address, if its disk or its memory is full. copied is the shard
-// that it is copying, or zero.
+// spaceProblems returns the problems of the node at address, if its disk, its memory or its budget for idempotency
+// records is full. copied is the shard that it is copying, or zero.
 func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems []ProblemStatus) {
 	if s.space.isFull() {
 		level := s.space.level
@@ -49,6 +50,9 @@ func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems
 				"restart that node with the --max-memory of the other replicas, or delete it from the view"
 		}
 		problems = append(problems, ProblemStatus{Kind: problemMemoryFull, Member: address, Text: text})
+	}
+	if time.Now().Before(s.memory.recordProblemEnd) {
+		problems = append(problems, ProblemStatus{Kind: problemRecordsFull, Member: address, Text: s.memory.recordProblem})
 	}
 	return problems
 }

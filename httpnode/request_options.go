@@ -102,6 +102,7 @@ type requestOptions struct {
 	keepTTL   bool
 	cond      core.Condition
 	id        string // the idempotency key, or ""
+	deadline  int64  // see wire.Write
 	late      bool   // the deadline in the until option has passed
 	problem   string // the first error, or ""
 }
@@ -168,6 +169,9 @@ func (opts *requestOptions) parseHeaders(header http.Header) {
 		if ids := header[idempotencyKeyHeader]; len(ids) > 0 {
 			opts.setIdempotencyKey(ids)
 		}
+		if values := header[deadlineHeader]; len(values) > 0 {
+			opts.setDeadline(values)
+		}
 	}
 	for _, name := range unsupportedConditionHeaders {
 		if len(header[name]) > 0 {
@@ -212,6 +216,7 @@ func (opts *requestOptions) readTokens(e *engine, r *http.Request, session *cook
 // A plain write with w=local and a generated idempotency key sets write.Alone too, so that it stays in its region.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	write.ID, write.RequireQuorum = opts.id, opts.quorum
+	write.Deadline = opts.deadline
 	if opts.copies == core.CopiesLocal && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix) {
 		write.Alone = !write.NeedsQuorum()
 	}

@@ -48,6 +48,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		{post, listingPath, auth.Write, nil, false, k.serveTransaction}, // authorizeChanges checks each key
 		{get, listingPath, auth.Read, listingKeyPrefix, false, lists.serveListing},
 		{post, readPath, auth.Read, nil, false, lists.serveRead}, // authorizeKeys checks each key
+		{post, releasePath, auth.Write, nil, false, k.serveRelease},
 
 		{get, "/key-value-store-view", auth.Observe, nil, false, a.serveGetView},
 		{put, "/key-value-store-view", auth.Administer, nil, true, a.serveAddNode},

@@ -65,6 +65,7 @@ func latestOfStream(key string, ttl uint32, lookup func(key string) *store.Versi
 	if record.IsTransaction {
 		record.Result = detachDecision(record.Result)
 	}
+	record.Earlier = 0 // release 0.6.0 cannot read it
 	v.Key, v.Value = key, record.Encode()
 	return v
 }

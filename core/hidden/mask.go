@@ -144,11 +144,13 @@ func (m Mask) receipt(r Receipt) Receipt {
 }
 
 func (m Mask) streamRecord(s StreamRecord) StreamRecord {
-	if !s.IsTransaction {
-		return NewStreamReceipt(s.Number, m.receipt(s.Receipt()))
+	switch {
+	case s.IsTransaction:
+		d := m.decision(DecisionOf(s.Result))
+		s.Result = AppendDecision(nil, &d)
+	case !s.IsReleased():
+		s.Result = NewStreamReceipt(s.Number, m.receipt(s.Receipt())).Result
 	}
-	d := m.decision(DecisionOf(s.Result))
-	s.Result = AppendDecision(nil, &d)
 	return s
 }
 

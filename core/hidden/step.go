@@ -1,6 +1,8 @@
 package hidden
 
 import (
+	"math"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -25,6 +27,7 @@ const (
 	Resolve  // like Settle, for the intents that Lock has stored on Keys
 	Read     // reads Keys, and returns a wire.ListingPart and a Reading. It travels as an OpGet, from release 0.6.0 on
 	Commit   // like Transact, for an attempt that has locked its other keys in one other shard; from release 0.6.0 on
+	Release  // lets the records of Releases expire at Deadline; from release 0.7.0 on
 )
 
 // Step is a request to an owner that executes one phase of a wire.Write. It is the value of an OpStep.
@@ -49,6 +52,11 @@ type Step struct {
 	KnowsStreams bool
 	Call         StreamCall
 
+	// The following fields, and Call.End, need the minimum release 0.7.0.
+	Deadline int64                // with a Call that has an end, and in a Release: see wire.Write. It is never after that end
+	Account  store.Account        // Apply, Transact, Decide: the client whose share of the budget the record uses
+	Releases []wire.StreamRelease // Release
+
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
 	Senior  bool     // Lock, with Waits: go ahead of other commands; needs the minimum release 0.6.0
@@ -65,6 +73,7 @@ type Step struct {
 const (
 	hasSender    = 0x80 // its Sender follows
 	knowsStreams = 0x40 // its Call follows
+	hasLimits    = 0x20 // its Deadline, Call.End and Account follow
 )
 
 // Encode returns the value of the OpStep.
@@ -79,6 +88,12 @@ func (s *Step) Encode() []byte {
 		if buf = codec.AppendUint(buf, s.Call.Number); s.Call.Exists() {
 			buf = append(buf, s.Call.Stream[:]...)
 		}
+	}
+	if s.Deadline != 0 || s.Account != 0 {
+		buf[0] |= hasLimits
+		buf = codec.AppendUint(buf, uint64(s.Deadline))
+		buf = codec.AppendUint(buf, uint64(s.Call.End))
+		buf = codec.AppendUint(buf, uint64(s.Account))
 	}
 	switch s.Kind {
 	case Apply:
@@ -112,6 +127,8 @@ func (s *Step) Encode() []byte {
 		buf = codec.AppendStrings(codec.AppendUint(appendAttempt(buf, &s.Attempt), uint64(s.At)), s.Keys)
 	case Read:
 		buf = codec.AppendStrings(appendQuery(buf, &s.Query), s.Keys)
+	case Release:
+		buf = wire.AppendReleases(buf, s.Releases)
 	}
 	return buf
 }
@@ -120,7 +137,7 @@ func (s *Step) Encode() []byte {
 func ReadStep(data []byte) (*Step, error) {
 	r := codec.NewReader(data)
 	first := r.Byte()
-	s := &Step{Kind: Kind(first &^ (hasSender | knowsStreams)), KnowsStreams: first&knowsStreams != 0}
+	s := &Step{Kind: Kind(first &^ (hasSender | knowsStreams | hasLimits)), KnowsStreams: first&knowsStreams != 0}
 	if first&hasSender != 0 {
 		s.Sender = readSender(&r)
 	}
@@ -128,6 +145,9 @@ func ReadStep(data []byte) (*Step, error) {
 		if s.Call.Number = r.Uint(); s.Call.Exists() {
 			copy(s.Call.Stream[:], r.Raw(len(s.Call.Stream)))
 		}
+	}
+	if first&hasLimits != 0 {
+		s.readLimits(&r)
 	}
 	switch s.Kind {
 	case Apply:
@@ -168,10 +188,21 @@ func ReadStep(data []byte) (*Step, error) {
 		s.Attempt, s.At, s.Keys = readAttempt(&r), hlc.Time(r.Uint()), readKeys(&r)
 	case Read:
 		s.Query, s.Keys = readQuery(&r), r.Strings()
+	case Release:
+		s.Releases = wire.ReadReleases(&r)
 	default:
 		r.Fail()
 	}
 	return s, r.Close()
+}
+
+func (s *Step) readLimits(r *codec.Reader) {
+	s.Deadline = int64(r.UintMax(wire.MaxDeadline))
+	s.Call.End = int64(r.UintMax(wire.MaxDeadline))
+	s.Account = store.Account(r.UintMax(math.MaxUint32))
+	if s.Deadline == 0 && s.Account == 0 {
+		r.Fail()
+	}
 }
 
 // patience returns the encoding of Waits and Senior.

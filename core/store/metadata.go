@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -25,7 +26,12 @@ type Metadata struct {
 	// A time that ends a millisecond belongs to an ordinary value instead, whose timestamp was too far from the present
 	// for its TTL to count from there.
 	Expires hlc.Time
+	// Account is the client of an idempotency record or an unfinished decision. These have neither State nor Expires.
+	Account Account
 }
+
+// accountBytes is the size of an encoded Metadata.Account. It takes the place of State too.
+const accountBytes = 4
 
 // expiresBytes is the size of an encoded Metadata.Expires. It takes the place of State, which is always longer.
 const expiresBytes = 8
@@ -35,11 +41,14 @@ const expiresAndState = "\x80\x00"
 
 // Encode returns the encoding of n for Version.Notes.
 func (n Metadata) Encode() []byte {
-	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 && n.Expires == 0 {
+	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 && n.Expires == 0 && n.Account == 0 {
 		return nil
 	}
 	buf := make([]byte, 0, 16+len(n.Receipts)+len(n.State))
 	buf = codec.AppendBytes(codec.AppendUint(buf, n.Joint), n.Receipts)
+	if n.Account != 0 {
+		return binary.LittleEndian.AppendUint32(buf, uint32(n.Account))
+	}
 	if n.Expires != 0 {
 		if len(n.State) > 0 {
 			buf = append(buf, expiresAndState...)
@@ -58,6 +67,8 @@ func (v *Version) Metadata() (n Metadata) {
 	n.Joint, n.Receipts = r.Uint(), r.Bytes()
 	switch {
 	case r.Err() != nil:
+	case r.Remaining() == accountBytes:
+		n.Account = Account(binary.LittleEndian.Uint32(r.Raw(accountBytes)))
 	case r.Remaining() == expiresBytes:
 		n.Expires = hlc.Time(r.Fixed64())
 	case r.Remaining() > 0:

@@ -52,7 +52,7 @@ type systemKeys struct {
 	all        int      // number of keys, including tombstones
 	live       int      // number of keys that are not deleted
 	unresolved []*entry // the live keys without a TTL, which have yet to be resolved
-	records    RecordBytes
+	records    recordUsage
 }
 
 // update adjusts the counts and the list of open transactions for the new version v of a system key. isNew is true if
@@ -165,7 +165,7 @@ func (h *systemKeys) appendUnresolved(open []*Version) []*Version {
 
 // checkInvariants returns an error if the counts or the list of unresolved keys differ from the system keys in s.
 func (h *systemKeys) checkInvariants(s *slotTable) error {
-	all, live, open, records := 0, 0, 0, RecordBytes{}
+	all, live, open, records := 0, 0, 0, recordUsage{}
 	for e := range s.all {
 		if !shard.IsSystemKey(e.key()) {
 			continue
@@ -180,7 +180,7 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 			}
 		}
 	}
-	if records != h.records {
+	if !records.equal(&h.records) {
 		return fmt.Errorf("the bytes of idempotency records are counted as %+v, want %+v", h.records, records)
 	}
 	if all != h.all || live != h.live || open != len(h.unresolved) {

@@ -26,6 +26,12 @@ type Write struct {
 	// RequireQuorum forbids applying the write without a quorum, which a write that needs none otherwise may be.
 	RequireQuorum bool
 	Changes       []Change // 1 to MaxChanges, with distinct keys
+
+	// Deadline is the time from which this request must not be applied, in Unix milliseconds, or zero. It needs an ID on
+	// a stream with an end.
+	Deadline int64
+	// Releases takes the place of Changes in a request that lets the records of streams expire at Deadline.
+	Releases []StreamRelease
 }
 
 // GeneratedIDPrefix begins an idempotency key that a client library has generated for the retries of one call. Such a
@@ -35,6 +41,9 @@ const GeneratedIDPrefix = "sequitur-auto-"
 // StreamIDPrefix begins a generated idempotency key that names a call on a stream. It is followed by the stream's random
 // name of at least 22 letters and digits, a dot, and the call's decimal number, from 1. A client makes the calls of a
 // stream one at a time with increasing numbers, so the record of a call replaces all earlier records.
+//
+// A hyphen and a time in Unix milliseconds may follow the name. The stream then ends at that time: its record expires,
+// and its calls are late.
 const StreamIDPrefix = GeneratedIDPrefix + "s."
 
 // MaxGeneratedIDWindow is the longest time for which an idempotency key with GeneratedIDPrefix is kept.
@@ -155,9 +164,21 @@ func (c *Change) UnfitReason(value []byte, maxSetBytes int) string {
 	}
 }
 
+// The flags of an encoded Write.
+const (
+	writeAlone = 1 << iota
+	writeRequiresQuorum
+	writeHasDeadline // Deadline and Releases follow
+	writeFlagsEnd
+)
+
 // AppendWrite appends the encoding of w.
 func AppendWrite(buf []byte, w *Write) []byte {
 	buf = appendFlags(codec.AppendString(buf, w.ID), w.Alone, w.RequireQuorum)
+	if w.Deadline != 0 {
+		buf[len(buf)-1] |= writeHasDeadline
+		buf = AppendReleases(codec.AppendUint(buf, uint64(w.Deadline)), w.Releases)
+	}
 	buf = codec.AppendUint(buf, uint64(len(w.Changes)))
 	for i := range w.Changes {
 		buf = AppendChangeOfKey(buf, &w.Changes[i])
@@ -175,7 +196,16 @@ func AppendWrite(buf []byte, w *Write) []byte {
 func ReadWrite(data []byte) (w Write, err error) {
 	r := codec.NewReader(data)
 	w.ID = r.String()
-	w.Alone, w.RequireQuorum = readFlags(&r)
+	flags := r.UintMax(writeFlagsEnd - 1)
+	w.Alone = flags&writeAlone != 0
+	w.RequireQuorum = flags&writeRequiresQuorum != 0
+	if flags&writeHasDeadline != 0 {
+		w.Deadline = int64(r.UintMax(MaxDeadline))
+		w.Releases = ReadReleases(&r)
+		if w.Deadline == 0 {
+			r.Fail()
+		}
+	}
 	w.Changes = make([]Change, r.UintMax(MaxChanges))
 	for i := range w.Changes {
 		w.Changes[i] = ReadChangeOfKey(&r)
@@ -190,7 +220,7 @@ func ReadWrite(data []byte) (w Write, err error) {
 			r.Fail()
 		}
 	}
-	if len(w.Changes) == 0 {
+	if (len(w.Changes) == 0) == (len(w.Releases) == 0) {
 		r.Fail()
 	}
 	return w, r.Close()

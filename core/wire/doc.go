@@ -12,6 +12,7 @@
 //	forwarded_request.go  forwarded requests and their replies; operations and statuses
 //	condition.go          the condition of a write
 //	atomic_write.go       idempotent writes, transactions, counters, sets and leases; their outcome
+//	stream_release.go     releasing the records of idempotency streams
 //	listing.go            queries for keys or recent writes, and the parts that are returned
 //	durability.go         the durability report
 //	notice.go             a node's clocks, shutdown and release

@@ -112,6 +112,11 @@ const (
 	StatusTooOld  // the request needs a later release than the cluster's minimum; never sent between nodes
 	StatusBusy    // another transaction has locked a key
 	StatusInvalid // the Write is malformed, or contradicts itself
+
+	// StatusLate means that a call on a stream came after its deadline, and has no record. This request had no effect,
+	// but another copy of it may have had one. Clock is the time from which a new deadline can count, or zero if the
+	// node accepts no deadlines yet.
+	StatusLate
 	statusEnd
 )
 
@@ -120,7 +125,7 @@ func (s Status) String() string {
 	names := [...]string{
 		"invalid", "found", "not found", "created", "replaced", "deleted", "answered", "waiting", "uncovered", "moved",
 		"bad token", "unsatisfied", "shard down", "overloaded", "forming", "refused", "no shard", "no answer", "declined", "no majority", "rolled back", "outcome unknown", "unfinished", "disk full", "unconfirmed", "condition not met",
-		"unfit", "id reused", "earlier release", "busy", "invalid write",
+		"unfit", "id reused", "earlier release", "busy", "invalid write", "late",
 	}
 	return names[min(int(s), len(names)-1)]
 }

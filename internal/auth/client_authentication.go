@@ -114,3 +114,14 @@ func parseBearerSecret(header string) (secret string, ok bool) {
 	}
 	return strings.TrimSpace(header[len(scheme):]), true
 }
+
+// Writers returns the sorted names of the clients that may write some keys. It is empty without a clients file.
+func (g *Guard) Writers() []string {
+	if g == nil {
+		return nil
+	}
+	if clients := g.current.Load().clients; clients != nil {
+		return clients.writers
+	}
+	return nil
+}

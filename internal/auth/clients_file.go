@@ -36,8 +36,9 @@ const Anonymous = "-"
 // Clients is a parsed clients file: the known clients and their permissions.
 type Clients struct {
 	byHash    map[[hashIndexLen]byte]*Client
-	dummy     *Client // compared with unknown secrets, so that they take the same time
-	anonymous *Client // for clients without a secret; nil if no line allows them
+	dummy     *Client  // compared with unknown secrets, so that they take the same time
+	anonymous *Client  // for clients without a secret; nil if no line allows them
+	writers   []string // see Guard.Writers
 }
 
 // hashIndexLen is the number of leading bytes of a secret's hash by which clients are looked up. The lookup need not
@@ -108,6 +109,9 @@ func (c *Clients) addLine(fields []string) error {
 		return errors.New("only read and write permissions can be limited to key prefixes; grant other permissions on a separate line")
 	}
 	client.grants = append(client.grants, g)
+	if at, found := slices.BinarySearch(c.writers, client.Name); !found && g.permissions[Write] {
+		c.writers = slices.Insert(c.writers, at, client.Name)
+	}
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -160,13 +161,17 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	if first&inputRecords != 0 {
 		second = r.Byte()
 	}
+	share := core.AccountPressure{Level: core.RecordPressure(second % (1 << diskShift) >> shareShift)}
+	if share.Level != core.RecordsFree {
+		share.Account = store.Account(r.Uint())
+	}
 	p.last.mono += time.Duration(r.Uint())
 	p.last.wall += unzigzag(r.Uint())
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
 		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
-		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << diskShift)), Disk: core.DiskPressure(second >> diskShift),
-		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable,
+		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << shareShift)), Disk: core.DiskPressure(second >> diskShift),
+		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share,
 	}
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:

@@ -86,10 +86,11 @@ const (
 	inputDiskFull     = 1 << 7
 	memoryShift       = 5
 	inputSnapshotting = 1 << 4
-	inputRecords      = 1 << 3 // Input.Records or Input.Disk is not zero, and a byte with both follows
+	inputRecords      = 1 << 3 // a byte with the levels of Input.Records, OverShare and Disk follows
 	kindMask          = inputRecords - 1
 
-	diskShift = 4 // in that second byte
+	shareShift = 2 // in that second byte
+	diskShift  = 4
 )
 
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
@@ -103,8 +104,11 @@ func (w *Writer) RecordInput(in *core.Input) {
 		first |= inputDiskFull
 	}
 	b := append(w.item[:0], first)
-	if in.Records != core.RecordsFree || in.Disk != core.DiskFree {
-		b = append(w.item[:0], first|inputRecords, byte(in.Records)|byte(in.Disk)<<diskShift)
+	if second := byte(in.Records) | byte(in.OverShare.Level)<<shareShift | byte(in.Disk)<<diskShift; second != 0 {
+		b = append(w.item[:0], first|inputRecords, second)
+	}
+	if in.OverShare.Level != core.RecordsFree {
+		b = codec.AppendUint(b, uint64(in.OverShare.Account))
 	}
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
 	b = codec.AppendUint(b, zigzag(in.Wall-w.last.wall))

@@ -109,6 +109,11 @@ type Result struct {
 	LateAt time.Duration // when the owner of a plain write begins to reject it as late
 }
 
+// rejectsKey reports whether r rules out every further request with the write's idempotency key and deadline.
+func (r *Result) rejectsKey() bool {
+	return r.Status == wire.StatusReused || r.Status == wire.StatusLate
+}
+
 func (r *Result) isWrite() bool {
 	return r.Status >= wire.StatusCreated && r.Status <= wire.StatusDeleted
 }

@@ -24,4 +24,5 @@
 //	outcome.go       the outcome in a decision, and the response to a transaction
 //	resolution.go    requesting a decision, and resolving intents
 //	recovery.go      intents and decisions that their coordinator has left open
+//	release.go       releasing the records of idempotency streams
 package coordinator

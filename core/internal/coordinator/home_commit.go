@@ -72,7 +72,7 @@ func (t *transaction) abortUnlessCommitted() {
 	known := causal.Context{Epoch: t.seen.Epoch, Clock: t.seen.Clock}
 	t.decide(&hidden.Decision{Attempt: t.try}, &t.whole, known, func(d *hidden.Decision, r Result) {
 		switch {
-		case r.Status == wire.StatusReused, t.mayHaveExpired(d, &r, known.Clock):
+		case r.rejectsKey(), t.mayHaveExpired(d, &r, known.Clock):
 			t.endWithoutDecision()
 		case d == nil && !t.leavesRetryToClient(&r) && t.retry(t.abortUnlessCommitted):
 			t.note(Repeated)

@@ -10,7 +10,15 @@ import (
 // decide requests the decision on a proposal. whole identifies its transaction, and is empty if the proposal has no
 // verdict. then gets nil if the response has no decision.
 func (t *Task) decide(proposal *hidden.Decision, whole *hidden.Step, context causal.Context, then func(*hidden.Decision, Result)) {
-	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal, Sender: whole.Sender, KnowsStreams: whole.KnowsStreams, Call: whole.Call}
+	step := &hidden.Step{
+		Kind:         hidden.Decide,
+		Proposal:     *proposal,
+		Sender:       whole.Sender,
+		KnowsStreams: whole.KnowsStreams,
+		Call:         whole.Call,
+		Deadline:     whole.Deadline,
+		Account:      whole.Account,
+	}
 	if step.Call.Exists() {
 		step.ID = whole.ID
 	}

@@ -250,7 +250,7 @@ func (t *transaction) undo() {
 // giveWay ends an attempt that was rejected, and makes another one if that may succeed.
 func (t *transaction) giveWay(r Result) {
 	t.undo()
-	again := r.Status == wire.StatusBusy || r.Status == wire.StatusUnknown || r.Status == wire.StatusForming || t.doubt && r.Status != wire.StatusReused && !t.leavesRetryToClient(&r)
+	again := r.Status == wire.StatusBusy || r.Status == wire.StatusUnknown || r.Status == wire.StatusForming || t.doubt && !r.rejectsKey() && !t.leavesRetryToClient(&r)
 	if r.Status == wire.StatusNoMajority && !t.Alone && !t.NeedsQuorum() {
 		t.note(WithoutQuorum)
 		t.Alone, again = true, true
@@ -288,7 +288,7 @@ func (t *transaction) propose(proposal, whole *hidden.Decision, inDoubt bool) {
 		switch {
 		case inDoubt && t.mayHaveExpired(d, &r, proposedAt):
 			t.endWithoutDecision()
-		case d == nil && (!inDoubt || r.Status == wire.StatusReused):
+		case d == nil && (!inDoubt || r.rejectsKey()):
 			t.giveWay(r)
 		case d == nil && !t.leavesRetryToClient(&r) && t.retry(func() { t.propose(proposal, whole, true) }):
 			t.note(Repeated)

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -49,6 +51,8 @@ func (w *write) start() {
 	switch {
 	case w.gone:
 		w.respondToClient(Result{Status: wire.StatusUnsatisfied})
+	case len(w.Releases) > 0:
+		w.releaseStreams()
 	case len(w.Changes) == 1:
 		w.sendSingleKeyWrite()
 	default:
@@ -88,6 +92,10 @@ func (w *write) identify(step *hidden.Step, home string) {
 	}
 	if step.KnowsStreams = step.Brief && w.in.isAtLeast(release.V060); step.KnowsStreams {
 		step.Call = hidden.StreamCallOf(w.ID)
+	}
+	step.Deadline = min(step.Call.End, cmp.Or(w.Deadline, step.Call.End))
+	if w.in.isAtLeast(release.V070) {
+		step.Account = store.AccountOf(w.Client)
 	}
 	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() && w.in.isAtLeast(release.V060) {
 		step.Sender = hidden.Sender{Credential: w.Credential, Name: client, Home: home, Key: w.ID}
@@ -139,7 +147,7 @@ func (w *write) handleSingleKeyResult(r Result) {
 		w.respondWithOutcome(r)
 	case w.canOmitKey(&r):
 		w.respondToClient(Result{Status: wire.StatusTooOld, Reason: r.Reason + ". The clients of release 0.6.0 and later need fewer records"})
-	case r.Status == wire.StatusReused || !w.doubt, w.leavesRetryToClient(&r):
+	case r.rejectsKey() || !w.doubt, w.leavesRetryToClient(&r):
 		w.respondToClient(r)
 	case w.ID != "" && w.retryAfter(r.LateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
 		w.note(Repeated)
@@ -202,15 +210,15 @@ func (w *write) respondToClient(r Result) {
 	if w.doubt && !r.Status.RevealsState() && r.Status != wire.StatusReused {
 		r = Result{Status: wire.StatusUnknown}
 	}
-	if r.Status == wire.StatusReused && w.mayHaveLostRecord() {
+	if r.rejectsKey() && w.mayHaveLostRecord() {
 		r = Result{Status: wire.StatusUnknown}
 	}
 	w.respond(r)
 }
 
-// mayHaveLostRecord reports whether the write may have been applied, and its record replaced since. A copy of the
-// client's process can continue the stream at any time. The client resends a rejected write on another stream, so the
-// rejection must be certain.
+// mayHaveLostRecord reports whether the write may have been applied, and its record has expired or been replaced
+// since. A copy of the client's process can continue the stream at any time. The client resends a rejected write on
+// another stream, so the rejection must be certain.
 func (w *write) mayHaveLostRecord() bool {
 	return w.uncertain && hidden.StreamCallOf(w.ID).Exists()
 }
