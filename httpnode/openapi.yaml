@@ -87,6 +87,7 @@ paths:
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Deadline"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
         - {name: keep-ttl, in: query, schema: {$ref: "#/components/schemas/KeepTTL"}}
       requestBody:
@@ -126,6 +127,7 @@ paths:
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Deadline"
       requestBody:
         content:
           application/json:
@@ -161,6 +163,7 @@ paths:
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Deadline"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
         - {name: keep-ttl, in: query, schema: {$ref: "#/components/schemas/KeepTTL"}}
       requestBody:
@@ -316,6 +319,7 @@ paths:
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
+        - $ref: "#/components/parameters/Deadline"
         - $ref: "#/components/parameters/TokenHeader"
         - $ref: "#/components/parameters/TokenQuery"
         - $ref: "#/components/parameters/Session"
@@ -389,6 +393,47 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Compressed"}
         "503": {$ref: "#/components/responses/Unavailable"}
+
+  /key-value-store-release:
+    post:
+      operationId: releaseStreams
+      tags: [keys]
+      summary: Let the idempotency records of finished streams expire early.
+      description: A record that does not match its key and checksum stays until its stream ends. The request is safe to retry.
+      security: [{secret: [write]}, {}]
+      parameters:
+        - $ref: "#/components/parameters/RequestId"
+        - $ref: "#/components/parameters/Cluster"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [deadline, streams]
+              properties:
+                deadline: {type: integer, format: int64, minimum: 1, description: The latest deadline that was sent on these streams.}
+                streams:
+                  type: array
+                  minItems: 1
+                  maxItems: 1024
+                  items:
+                    type: object
+                    required: [key, slot, checksum]
+                    properties:
+                      key: {type: string, description: The idempotency key of the stream's last call.}
+                      slot: {type: integer, minimum: 0, maximum: 1023}
+                      checksum: {type: string, description: "The exclusive or of the numbers of all its calls, in decimal."}
+      responses:
+        "200":
+          description: The records that match expire at the deadline.
+          content: {application/json: {schema: {type: object, required: [message], properties: {message: {type: string}}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "503": {$ref: "#/components/responses/WriteFailed"}
 
   /key-value-store-view:
     parameters:
@@ -697,6 +742,8 @@ paths:
       responses:
         "200":
           description: The members that are up. A node that is not serving returns an empty list.
+          headers:
+            Sequitur-Time: {$ref: "#/components/headers/Time"}
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Nodes"}
@@ -856,6 +903,13 @@ components:
         `repeat-window-seconds` gets the original response. A key that begins with `sequitur-auto-` is
         kept for at most 5 minutes.
       schema: {type: string, minLength: 1, maxLength: 257}
+    Deadline:
+      name: Sequitur-Deadline
+      in: header
+      description: >-
+        The time from which this request is not applied, counted from `Sequitur-Time`. It needs an `Idempotency-Key` of
+        the form `sequitur-auto-s.NAME-END.N`, whose record expires at `END`.
+      schema: {type: integer, format: int64, minimum: 1}
     RequestId:
       name: X-Request-Id
       in: header
@@ -874,6 +928,11 @@ components:
     ShardId: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/ShardId"}}
 
   headers:
+    Time:
+      description: >-
+        The cluster's time in Unix milliseconds, from which deadlines count. It is absent or 0 if the node has none to
+        offer. In the response to a write, it shows that this request came after its deadline, and wrote nothing.
+      schema: {type: string}
     Token:
       description: The `causal-metadata` of the response. Absent if that is empty.
       schema: {$ref: "#/components/schemas/Token"}
@@ -1058,6 +1117,7 @@ components:
         ETag: {$ref: "#/components/headers/ETag"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
+        Sequitur-Time: {$ref: "#/components/headers/Time"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     ChangeFailed:
@@ -1424,7 +1484,7 @@ components:
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
             replicas-differed, volume-missing, volume-outdated, second-cluster,
             tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
-            data-set-aside, data-lost, disk-full, memory-full, directory-removed, clone, wrong-clock, clock-lead,
+            data-set-aside, data-lost, disk-full, memory-full, records-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
         shard-id: {type: string, description: "The shard that has no quorum or misses a replica, or whose commands fail."}

@@ -95,7 +95,7 @@ func (s *recordState) problem(address string) string {
 	case core.RecordsShort:
 		return cause + "writes with new idempotency keys that applications have chosen; raise --max-memory, or shorten --idempotency-window"
 	case core.RecordsFull:
-		return cause + "writes that need a new record; raise --max-memory, and reuse or close short-lived clients"
+		return cause + "writes that need a new record; raise --max-memory, shorten --idempotency-window, or close short-lived clients"
 	default:
 		return ""
 	}

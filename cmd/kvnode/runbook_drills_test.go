@@ -185,6 +185,20 @@ func drillMemoryFull(t *testing.T, d *drill) {
 	d.restart(t, 0)
 }
 
+// drillRecordsFull fills the budget with failed conditions, whose records hold the key's value.
+func drillRecordsFull(t *testing.T, d *drill) {
+	d.begin(t, 1)
+	d.restartWith(t, 0, "MAX_MEMORY=32MiB", "MAX_VALUE_SIZE=64KiB")
+	d.waitReady(t)
+	d.write(t, 0, "PUT", keysPath+"k", `{"value":"`+strings.Repeat("v", 1000)+`"}`)
+	for i := range 4000 {
+		d.request(t, 0, "POST", keysPath+"k", `{"add":1}`, "Idempotency-Key", fmt.Sprint(i))
+	}
+	d.wantNoticed(t, "problem (records-full)", "SequiturRecordsFull")
+	d.run(t, exitFailed, "--idempotency-window")
+	d.restart(t, 0)
+}
+
 func drillRestoreTooLarge(t *testing.T, d *drill) {
 	d.begin(t, 1)
 	d.fillCache(t)

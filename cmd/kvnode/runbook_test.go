@@ -28,6 +28,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved, "data-lost": drillDataLost,
 	"replicas-differed": drillReplicasDiffered, "security-downgrade": drillSecurityDowngrade,
 	"volume-missing": drillVolumeMissing, "volume-outdated": drillVolumeOutdated, "second-cluster": drillSecondCluster,
+	"records-full": drillRecordsFull,
 }
 
 // TestRunbook runs all drills. Each must use all commands of its entry, and end with a healthy cluster.

@@ -73,7 +73,7 @@ type Step struct {
 const (
 	hasSender    = 0x80 // its Sender follows
 	knowsStreams = 0x40 // its Call follows
-	hasLimits    = 0x20 // its Deadline, Call.End and Account follow
+	hasDeadline  = 0x20 // its Deadline, Call.End and Account follow
 )
 
 // Encode returns the value of the OpStep.
@@ -90,7 +90,7 @@ func (s *Step) Encode() []byte {
 		}
 	}
 	if s.Deadline != 0 || s.Account != 0 {
-		buf[0] |= hasLimits
+		buf[0] |= hasDeadline
 		buf = codec.AppendUint(buf, uint64(s.Deadline))
 		buf = codec.AppendUint(buf, uint64(s.Call.End))
 		buf = codec.AppendUint(buf, uint64(s.Account))
@@ -137,7 +137,7 @@ func (s *Step) Encode() []byte {
 func ReadStep(data []byte) (*Step, error) {
 	r := codec.NewReader(data)
 	first := r.Byte()
-	s := &Step{Kind: Kind(first &^ (hasSender | knowsStreams | hasLimits)), KnowsStreams: first&knowsStreams != 0}
+	s := &Step{Kind: Kind(first &^ (hasSender | knowsStreams | hasDeadline)), KnowsStreams: first&knowsStreams != 0}
 	if first&hasSender != 0 {
 		s.Sender = readSender(&r)
 	}
@@ -146,8 +146,8 @@ func ReadStep(data []byte) (*Step, error) {
 			copy(s.Call.Stream[:], r.Raw(len(s.Call.Stream)))
 		}
 	}
-	if first&hasLimits != 0 {
-		s.readLimits(&r)
+	if first&hasDeadline != 0 {
+		s.readDeadlineAndAccount(&r)
 	}
 	switch s.Kind {
 	case Apply:
@@ -196,7 +196,7 @@ func ReadStep(data []byte) (*Step, error) {
 	return s, r.Close()
 }
 
-func (s *Step) readLimits(r *codec.Reader) {
+func (s *Step) readDeadlineAndAccount(r *codec.Reader) {
 	s.Deadline = int64(r.UintMax(wire.MaxDeadline))
 	s.Call.End = int64(r.UintMax(wire.MaxDeadline))
 	s.Account = store.Account(r.UintMax(math.MaxUint32))

@@ -86,6 +86,9 @@ func Modifiers() []invariants.Modifier {
 	}, invariants.Modifier{
 		Name: mixed.MissingVolumes,
 		Says: "one node, the owners of a shard or all nodes start without their volumes, which return later; only for the mixed scenarios",
+	}, invariants.Modifier{
+		Name: mixed.Deadlines,
+		Says: "short-lived clients with deadlines, released idempotency records, and late copies; only for the mixed scenarios",
 	})
 }
 

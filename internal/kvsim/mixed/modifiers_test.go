@@ -24,7 +24,7 @@ func TestEveryModifierApplies(t *testing.T) {
 		}
 		seed := uint64(1)
 		cluster := s.cluster(0)
-		changesNodes := cluster.Restores.Num > 0 || cluster.VariesSettings || cluster.HasOwnClocks || cluster.TakesRareBranches || name == RareRequests
+		changesNodes := cluster.Restores.Num > 0 || cluster.VariesSettings || cluster.HasOwnClocks || cluster.TakesRareBranches || name == RareRequests || name == Deadlines
 		for ; !changesNodes && reflect.DeepEqual(s.Draw(seed).Faults, base.Draw(seed).Faults); seed++ {
 			if seed == 20 {
 				t.Fatalf("%s adds nothing", name)

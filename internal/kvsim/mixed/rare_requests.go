@@ -49,6 +49,7 @@ func (s Scenario) configureNodes(seed netsim.Seed, c *harness.Cluster) {
 
 // clientOptions returns the behavior of the clients that their planned operations do not describe.
 func (s Scenario) clientOptions(seed netsim.Seed) (o workload.Options) {
+	o.Deadlines = slices.Contains(s.Modifiers, Deadlines)
 	if slices.Contains(s.Modifiers, RareRequests) {
 		rare := drawRareRequests(seed)
 		o.Authentication = rare.authentication

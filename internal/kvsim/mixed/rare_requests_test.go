@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
@@ -26,6 +27,7 @@ func TestRareAreasAreReached(t *testing.T) {
 		{"budget of records", three, []string{RareRequests}, hasRejectionForBudget},
 		{"replay under one name", three, []string{RareRequests}, hasReplay(workload.Authenticated)},
 		{"replay under another name", three, []string{RareRequests}, hasReplay(workload.Securing)},
+		{"late copy of a released call", six, []string{Deadlines}, hasLateCopyAfterRelease},
 		{"leaving a queue", three, []string{RareRequests}, hasLeftQueue},
 		{"expired decision", six, []string{RareRequests, harness.RareBranches}, hasExpiredDecision},
 		{"repair of a counter or set", three, []string{RareRequests, harness.Rollback}, hasRepairedCounterOrSet},
@@ -70,6 +72,22 @@ func hasReplay(authentication workload.Authentication) func(r *run) bool {
 		}
 		return false
 	}
+}
+
+// hasLateCopyAfterRelease reports whether a copy of a completed call was late even before its deadline.
+func hasLateCopyAfterRelease(r *run) bool {
+	for i, a := range r.log.Attempts {
+		isCopy := r.plan[a.Operation].Request.(workload.Request).Kind == workload.Resend
+		isLate := a.Response != nil && a.Response.Status == wire.StatusLate
+		if !isCopy || !isLate {
+			continue
+		}
+		write, _ := wire.ReadWrite(a.Request.Value)
+		if a.Response.Clock.Millis() < min(write.Deadline, hidden.StreamCallOf(r.log.Calls[i].ID).End) {
+			return true
+		}
+	}
+	return false
 }
 
 func hasLeftQueue(r *run) bool {

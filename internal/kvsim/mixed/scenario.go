@@ -10,6 +10,7 @@
 //	cluster.go       the size, regions and hosts of the cluster
 //	modifiers.go     the operators and the further faults of package harness
 //	rare_requests.go authenticated clients, exhausted budgets and short windows
+//	deadlines.go     the modifier for short-lived clients
 //	missing_volumes.go nodes that start without their volumes
 //	backups.go       the imports from backups, and how the oracle sees them
 //	run.go           running a case
@@ -121,7 +122,7 @@ func (s Scenario) workloadShape(seed netsim.Seed) workload.Shape {
 	shape := workload.Shape{
 		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: s.phases().ChaosEnd,
 		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(seed), Consistency: s.Consistency,
-		Distant: s.Regions > 0, OnlyProbes: s.sendsOnlyProbes(seed),
+		Distant: s.Regions > 0, OnlyProbes: s.sendsOnlyProbes(seed), LateCopies: slices.Contains(s.Modifiers, Deadlines),
 	}
 	for node := netsim.MaxNodes; node < s.Nodes; node++ {
 		shape.Hosts = append(shape.Hosts, s.hostOf(node))

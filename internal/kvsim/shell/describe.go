@@ -134,6 +134,9 @@ func describeFirstWrite(writes []store.Version) string {
 // describeTxnRequest describes the keys and idempotency key of an encoded wire.Write, for traces.
 func describeTxnRequest(encoded []byte) string {
 	write, _ := wire.ReadWrite(encoded) // encoded by a simulated client, so valid
+	if len(write.Releases) > 0 {
+		return "release the stream of " + write.Releases[0].ID
+	}
 	var keys []string
 	for i := range write.Changes {
 		keys = append(keys, write.Changes[i].Key)
@@ -156,6 +159,8 @@ func describeTxnPhase(f *wire.Forward) string {
 		return fmt.Sprintf("commit %s for attempt %x of %s", f.Key, step.Attempt.Nonce, describeSystemKey(step.Attempt.Decision))
 	case hidden.Settle:
 		return fmt.Sprintf("settle %s for attempt %x at %s", f.Key, step.Attempt.Nonce, step.At)
+	case hidden.Release:
+		return fmt.Sprintf("release %d idempotency records", len(step.Releases))
 	case hidden.Finish:
 		return "finish " + describeSystemKey(f.Key)
 	default:

@@ -45,6 +45,8 @@ type Options struct {
 	LeavesQueues bool
 	// OmitsGeneratedIDs makes a client send the writes with AutoID without an idempotency key.
 	OmitsGeneratedIDs bool
+	// Deadlines puts those writes on streams with an end; see deadlines.go.
+	Deadlines bool
 }
 
 // Authentication is how the nodes identify the clients.
@@ -84,6 +86,9 @@ type Client struct {
 	watcher shell.Watcher
 	stream  stream
 
+	process   process
+	completed []*task // the commands of all its processes that have a definite result
+
 	task    *task
 	pending *shell.Request // of the current attempt, or nil between attempts
 	call    int            // its index in the log
@@ -93,6 +98,7 @@ type Client struct {
 // task is an operation in progress.
 type task struct {
 	Request
+	deadlineState
 	operation int
 	name      string
 	node      int
@@ -159,6 +165,9 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 			return
 		}
 		c.task, c.todo = c.beginTask(c.todo[0], now.Mono), c.todo[1:]
+		if c.task != nil && c.log.Options.Deadlines {
+			c.beginDeadlines(c.task, now.Mono, out)
+		}
 	}
 	t := c.task
 	call := oracle.Call{
@@ -176,7 +185,9 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		call.RequireQuorum = true
 	}
 	c.log.requests++
-	c.pending, c.wake = encode(&call, &t.Request, c.identityAt(t)), min(t.deadline, now.Mono+t.timeout)
+	write := c.identityAt(t)
+	write.Deadline = c.nextDeadline(t, now.Mono)
+	c.pending, c.wake = encode(&call, &t.Request, write), min(t.deadline, now.Mono+t.timeout)
 	if t.search != nil && t.search.lastResort >= 0 {
 		c.wake = min(c.wake, now.Mono+briefAttempt)
 	}
@@ -232,7 +243,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	}
 	original := c.sent[t.ID]
 	if t.Kind == Resend && t.Stream {
-		original = c.stream.older
+		original = c.originalOfLateCopy(o.At)
 	}
 	switch {
 	case original != nil && now >= original.idExpires, original == nil && t.Kind == Resend:
@@ -259,6 +270,7 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	switch t.id = t.ID; {
 	case t.Kind == Resend:
 		t.id = original.id
+		t.lastSent = original.lastSent
 	case t.ID == AutoID && c.log.Options.OmitsGeneratedIDs:
 		t.id = ""
 	case t.Shared:
@@ -313,11 +325,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	case call.Status.Definite():
 		c.token = string(response.Token)
 		c.seen.Remember(call)
-		if t.Shared {
-			c.log.shared.completed++
-		} else if t.Stream && t.Kind == Write {
-			c.stream.complete(t, call.IsCommand() && c.log.FirstAttempt(call).IsCommand())
-		}
+		c.completeOnStream(t, call)
 	case call.Status == oracle.Unknown:
 		t.maybeApplied, retry = true, t.Changes == nil || t.id != ""
 	case response.Status == wire.StatusNoMajority && t.search == nil && t.ID == AutoID && t.id != "" && !t.maybeApplied && !t.Quorum && !oracle.NeedsQuorum(t.Changes):
@@ -335,6 +343,21 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
 	if response == nil || c.plan[t.operation].Timeout < LongTimeout { // with the long timeout, it stays with a node that responds
 		t.node = c.nextNode(t)
+	}
+}
+
+// completeOnStream records that t has a definite result, if it is a call on a stream.
+func (c *Client) completeOnStream(t *task, call *oracle.Call) {
+	if !t.Stream || t.Kind != Write {
+		return
+	}
+	switch isCommand := call.IsCommand() && c.log.FirstAttempt(call).IsCommand(); {
+	case t.Shared:
+		c.log.shared.completed++
+	case t.allowance != 0:
+		c.completeOnProcess(t, isCommand)
+	default:
+		c.stream.complete(t, isCommand)
 	}
 }
 

@@ -19,6 +19,8 @@ const briefAttempt = 200 * netsim.Millisecond
 type Cluster interface {
 	// Replicas returns the nodes that serve a key, and reports whether they are in several regions.
 	Replicas(key string) (nodes []int, multiRegion bool)
+	// DeadlineTime returns the time that a node offers for deadlines, or zero.
+	DeadlineTime(node int) int64
 	// IsRunning reports whether a node accepts connections.
 	IsRunning(node int) bool
 	// MayStayBroken reports whether a node is outside the core of a service run, whose faults have not ended.

@@ -36,6 +36,7 @@ type Shape struct {
 	Distant       bool // the nodes are so far apart that competing transactions may use up LongTimeout
 	Local         bool // some writes use w=local
 	Transactional bool // many writes are conditional, transactions or repeated
+	LateCopies    bool // many writes on streams are repeated later
 	Consistency   Consistency
 }
 
@@ -283,7 +284,7 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		r.Garbled, r.Once = true, true
 	}
 	g.add(o, r)
-	if g.Consistency != "" && o.At != g.Probe && g.Below(10) == 0 {
+	if o.At != g.Probe && g.drawsLateCopy() {
 		late := lab.Operation{Client: o.Client, At: o.At, Node: int(g.Below(uint64(g.Nodes))), Timeout: g.Round}
 		g.add(late, Request{Kind: Resend, Stream: true, Aside: true, Once: true})
 	}

@@ -12,6 +12,7 @@
 //	last_seen.go    completing changes from the values that a client has seen
 //	fallback.go     the search for a quorum under the default setting
 //	stream.go       generated idempotency keys that release their predecessors
+//	deadlines.go    streams with an end, their release, and late copies
 //	listing.go      the ranges of listings
 //	encode.go       converting requests for the store, and responses for the oracle
 //	describe.go     describing calls in failure traces

@@ -59,3 +59,11 @@ func shareStreams(draw netsim.Stream, plan []lab.Operation) {
 		}
 	}
 }
+
+// drawsLateCopy reports whether a write is followed by a copy of an earlier call on a stream.
+func (g *generator) drawsLateCopy() bool {
+	if g.LateCopies {
+		return g.Below(3) == 0
+	}
+	return g.Consistency != "" && g.Below(10) == 0
+}
