@@ -165,6 +165,7 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 	if s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}
+	s.clock.update(response.Header)
 	s.nodes.markResponsive(n, response.Header)
 	if st.Address != "" {
 		s.nodes.recordOwnAddress(n, st.Address)

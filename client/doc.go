@@ -96,6 +96,7 @@
 //	detour.go                            leaving a node without a quorum in a shard that spans regions
 //	idempotency.go                       when an idempotency key is sent, reused or dropped
 //	idempotency_stream.go                generating idempotency keys
+//	idempotency_deadline.go              their deadlines, and releasing their records
 //	upload_time.go                       the extra time that a large value needs on a slow link
 //	node_set.go, discovery.go            the known nodes, their clocks and releases; member discovery
 //	node_regions.go                      which shards span regions

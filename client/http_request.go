@@ -47,6 +47,7 @@ type request struct {
 	needsQuorum   bool      // the write needs a quorum even without an idempotency key
 	plainByOption bool      // the caller's options select a write that waits for no quorum
 	bulk          bool      // it is one of many, so it has an idempotency key only if the cluster can soon drop that
+	acquires      bool      // it acquires a lease, so releaseAbandoned may retry it after its call
 	idSource      idempotencyKeySource
 	id            string // the idempotency key, if idSource is callerIdempotencyKey
 
@@ -86,6 +87,7 @@ type nodeResponse struct {
 	Ticket    string // the caller's place in the queue for the lease
 
 	status     int
+	late       bool // the write came after its deadline
 	retryAfter bool // the response has a Retry-After header
 	noQuorum   bool // the node served the read although it has no quorum, so the result may be far behind
 }
@@ -258,6 +260,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	if code == "" || code == codeNotFound && r.key != "" && bytes.Contains(text, []byte(`"doesExist"`)) {
 		return attemptOutcome{node: n, response: resp}
 	}
+	resp.late = code == Unknown && s.clock.update(response.Header)
 	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires, Value: string(resp.Value)}
 	return attemptOutcome{node: n, sent: begin, response: resp, err: failure}
 }

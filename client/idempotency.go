@@ -36,7 +36,9 @@ const (
 
 // retryState tracks the attempts of one write.
 type retryState struct {
-	stream *keyStream // the source of a generated idempotency key; nil if there is none
+	stream        *keyStream    // the source of a generated idempotency key; nil if there is none
+	needsStream   bool          // the next attempt takes one; only then is the time of the cluster known
+	extraLifetime time.Duration // added to attemptLifetime
 
 	id            string    // the idempotency key of the next attempt; "" if none
 	maybeApplied  bool      // an earlier attempt may have been applied
@@ -98,12 +100,11 @@ func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
 	if !rejected || c.stream == nil || !c.stream.mayBeShared() {
 		return false
 	}
-	c.store.streams.discardAll() // the copy has those too
+	c.store.streams.removeAll() // the copy has those too
 	if c.maybeApplied {
 		return false
 	}
-	c.stream = newKeyStream(c.stream.slot)
-	c.id = c.stream.nextKey()
+	c.leaveStream()
 	return true
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 func TestCopiesOfStreamHaveDifferentKeys(t *testing.T) {
-	original := newKeyStream(0)
+	original := newKeyStream(0, 0, 0)
 	seen := map[string]bool{original.nextKey(): true}
 	for range 100 {
 		resumed := *original
@@ -24,7 +24,7 @@ func TestStreamEndsBeforeItsNumberOverflows(t *testing.T) {
 	var last hidden.StreamCall
 	streams := 0
 	for range 150_000 {
-		stream := pool.take(0)
+		stream := pool.take(0, 0, 0)
 		call := hidden.StreamCallOf(stream.nextKey())
 		pool.put(stream)
 		if call.Stream != last.Stream {

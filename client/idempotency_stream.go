@@ -3,6 +3,8 @@ package client
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -26,10 +28,35 @@ type keyStream struct {
 	slot      shard.Slot // where its record is kept
 	number    uint64     // of the latest call
 	idleSince time.Time  // when the previous call ended; zero for a new stream
+	checksum  uint64     // the exclusive or of the numbers of its calls
+
+	// These are times of the clusterClock, or zero for a stream without an end.
+	end      int64 // when its record expires
+	deadline int64 // the latest one of its attempts
 }
 
-func newKeyStream(slot shard.Slot) *keyStream {
-	return &keyStream{prefix: generatedKeyPrefix + "s." + rand.Text() + ".", slot: slot}
+// newKeyStream returns a stream for calls that need their record for the time keep. It lasts twice as long, so that later
+// calls can continue it. now is the time of the clusterClock.
+func newKeyStream(slot shard.Slot, now int64, keep time.Duration) *keyStream {
+	k := &keyStream{slot: slot}
+	name := rand.Text()
+	if now != 0 {
+		k.end = now + 2*keep.Milliseconds()
+		name += "-" + strconv.FormatInt(k.end, 10)
+	}
+	k.prefix = generatedKeyPrefix + "s." + name + "."
+	return k
+}
+
+// canContinue reports whether an idle stream suits a call. The arguments are those of newKeyStream.
+func (k *keyStream) canContinue(now int64, keep time.Duration) bool {
+	switch {
+	case time.Since(k.idleSince) > generatedKeyWindow: // its record has expired, and it may be from a snapshot
+		return false
+	case now == 0:
+		return k.end == 0
+	}
+	return k.end >= now+keep.Milliseconds()
 }
 
 // nextKey returns the idempotency key for the stream's next call.
@@ -37,8 +64,11 @@ func (k *keyStream) nextKey() string {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // it never fails; math/rand has its state in memory, which a snapshot would copy
 	k.number += 1 + binary.BigEndian.Uint64(random[:])>>(64-streamStepBits)
-	return k.prefix + strconv.FormatUint(k.number, 10)
+	k.checksum ^= k.number
+	return k.lastKey()
 }
+
+func (k *keyStream) lastKey() string { return k.prefix + strconv.FormatUint(k.number, 10) }
 
 // mayBeShared reports whether the stream existed before its current call, so that a copy of the process may have it.
 func (k *keyStream) mayBeShared() bool { return !k.idleSince.IsZero() }
@@ -50,18 +80,19 @@ type streamPool struct {
 	idle map[shard.Slot][]*keyStream
 }
 
-// take returns a stream of the slot that carries no call. It does not continue a stream whose record has expired: that
-// would save nothing, and the stream may be from a snapshot.
-func (p *streamPool) take(slot shard.Slot) *keyStream {
+// take returns a stream that carries no call. The arguments are those of newKeyStream.
+func (p *streamPool) take(slot shard.Slot, now int64, keep time.Duration) *keyStream {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	idle := p.idle[slot]
-	if len(idle) == 0 || time.Since(idle[len(idle)-1].idleSince) > generatedKeyWindow {
-		delete(p.idle, slot)
-		return newKeyStream(slot)
+	for i, k := range slices.Backward(idle) {
+		if k.canContinue(now, keep) {
+			p.idle[slot] = idle[:i]
+			return k
+		}
 	}
-	p.idle[slot] = idle[:len(idle)-1]
-	return idle[len(idle)-1]
+	delete(p.idle, slot)
+	return newKeyStream(slot, now, keep)
 }
 
 // put returns a stream to the pool. Its call must have a definite result.
@@ -78,9 +109,13 @@ func (p *streamPool) put(k *keyStream) {
 	p.idle[k.slot] = append(p.idle[k.slot], k)
 }
 
-// discardAll drops the idle streams.
-func (p *streamPool) discardAll() {
+// removeAll removes the idle streams, and returns them.
+func (p *streamPool) removeAll() (streams []*keyStream) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for _, slot := range slices.Sorted(maps.Keys(p.idle)) {
+		streams = append(streams, p.idle[slot]...)
+	}
 	p.idle = nil
+	return streams
 }

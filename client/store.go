@@ -46,6 +46,7 @@ type Store struct {
 	consistency    Consistency
 	onFallback     func(key string)
 	streams        streamPool
+	clock          clusterClock
 	defaultSession *session // used by calls whose context has no session
 	nodes          nodeSet
 	identity       *clusterIdentity
@@ -137,11 +138,13 @@ func (s *Store) goBackground(work func()) {
 }
 
 // Close closes idle connections and stops renewing leases. It does not interrupt calls in flight. It waits up to 2 s
-// for the release of a lease whose acquisition has failed with [Unknown].
+// for the release of a lease whose acquisition has failed with [Unknown], and up to 1 s to release the idempotency
+// records of its writes.
 func (s *Store) Close() {
 	s.closing.Lock()
 	s.cancel()
 	s.closing.Unlock()
 	s.background.Wait()
+	s.releaseStreams()
 	(&http.Client{Transport: s.transport}).CloseIdleConnections()
 }

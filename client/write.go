@@ -187,6 +187,7 @@ func (w *writeBuilder) buildRequest() *request {
 	r := newSingleKeyRequest(http.MethodPost, first.key)
 	r.replicas, r.repeatable, r.idSource, r.id = w.replicas, w.repeatable, w.idSource, w.id
 	r.requireQuorum, r.bulk, r.committed, r.severalKeys = w.requireQuorum, w.bulk, w.committed, len(w.changes) > 1
+	r.acquires = w.changes[0].Holder != nil
 	r.recordSlot = shard.SlotOf(slices.MinFunc(w.changes, func(a, b keyChange) int { return strings.Compare(a.key, b.key) }).key)
 	r.plainByOption = w.replicas == localReplicas || w.idSource == noIdempotencyKey && first.isUpdate()
 	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool {

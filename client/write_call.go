@@ -29,10 +29,8 @@ type writeCall struct {
 // run sends the write, and reports the outcome to the pool of idempotency keys and to the caller's callbacks.
 func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 	r := c.request
-	if c.id = r.id; c.generatesKey() {
-		c.stream = c.store.streams.take(r.recordSlot)
-		c.id = c.stream.nextKey()
-	}
+	c.id = r.id
+	c.needsStream = c.generatesKey()
 	resp, err := c.tryNodes(ctx)
 	if errors.Is(err, Unknown) {
 		r.unresolvedID = c.id
@@ -70,6 +68,7 @@ func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 		}
 		o := c.attemptAtNode(ctx, n)
 		o.seen = c.roundTokens
+		c.handleLateAttempt(&o)
 		if resp, done, err := c.handleOutcome(ctx, &o); done {
 			return resp, err
 		}
@@ -120,6 +119,7 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 			return attemptOutcome{node: n, sent: began, err: noResponseError(ctx, n, r.key, err)}
 		}
 	}
+	c.takeStream()
 	attempt, reason := c.planAttempt(s.nodes.featuresOf(n))
 	if reason != "" {
 		return skippedNode(n, r, "", reason)
@@ -128,7 +128,7 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 		return attemptOutcome{node: n, sent: time.Now(), err: noResponseError(ctx, n, r.key, err)}
 	}
 	attempt.upload = s.uploads.allowance(ctx, len(r.body))
-	headers := make([][2]string, 0, 3)
+	headers := make([][2]string, 0, 4)
 	if !c.maybeApplied || c.cluster == "" {
 		c.cluster = s.identity.current()
 	}
@@ -142,6 +142,7 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	}
 	if attempt.id != "" {
 		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
+		headers = c.appendDeadline(headers, attempt.upload)
 	}
 	begin := time.Now()
 	wait := policy.Wait{At: &n.Endpoint, Since: begin.Add(attempt.upload)} // an earlier probe would queue behind the body

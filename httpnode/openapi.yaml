@@ -394,7 +394,7 @@ paths:
         "415": {$ref: "#/components/responses/Compressed"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
-  /key-value-store-release:
+  /sequitur/release:
     post:
       operationId: releaseStreams
       tags: [keys]

@@ -20,7 +20,7 @@ import (
 const (
 	timeHeader     = "Sequitur-Time" // in the list of nodes, and in the response to a late write
 	deadlineHeader = "Sequitur-Deadline"
-	releasePath    = "/key-value-store-release"
+	releasePath    = "/sequitur/release"
 
 	maxReleaseBodyBytes = wire.MaxReleases * (maxIdempotencyKeyLength + 128)
 )

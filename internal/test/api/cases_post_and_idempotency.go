@@ -34,7 +34,7 @@ func postAndIdempotencyCases() []Case {
 
 // deadlineCases returns the test cases for a stream that has ended long ago.
 func deadlineCases() []Case {
-	const key, path = "sequitur-auto-s.0123456789abcdefABCDEF-1000.7", "/key-value-store-release"
+	const key, path = "sequitur-auto-s.0123456789abcdefABCDEF-1000.7", "/sequitur/release"
 	const release = `{"deadline":1000,"streams":[{"key":"` + key + `","slot":5,"checksum":"7"}]}`
 	cases := []Case{
 		{Method: "PUT", Path: KeysPath + "late", Body: `{"value":1}`, Header: "Idempotency-Key: " + key, Status: 503, Want: `{"error":"*","message":"Error in PUT","code":"unknown"}`},

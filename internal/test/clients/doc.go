@@ -20,6 +20,7 @@
 //	idempotency_test.go   cases: idempotency keys and retry limits
 //	slots_test.go         a case: the streams of idempotency keys follow the cluster's slots
 //	shared_stream_test.go a case: a copy of the process continues the client's streams
+//	deadlines_test.go     cases: deadlines, and releasing idempotency records
 //	lost_writes_test.go   cases: lost responses to a fallback and to an acquisition
 //	transactions_test.go  cases: counters, sets, transactions, leases
 //	watch_test.go         cases: watches

@@ -51,7 +51,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,
 	"touch and keep ttl": testTouchAndKeepTTL, "cookie middleware": testCookieMiddleware,
 	"no key after isolation": testNoKeyAfterIsolation, "streams by slot": testStreamsBySlot,
-	"shared stream": testSharedStream,
+	"shared stream": testSharedStream, "release on close": testReleaseOnClose, "end of stream": testEndOfStream, "late attempt": testLateAttempt,
 	"lost fallback": testLostFallback, "lost acquire": testLostAcquire, "leader": testLeader, "bad leader": testBadLeader,
 }
 

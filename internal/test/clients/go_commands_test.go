@@ -164,6 +164,8 @@ func (s *goSession) runWatch(ctx context.Context, command string, a arguments) (
 		}
 	case "fresh":
 		result = s.watcher.Age() < 2*time.Second
+	case "close":
+		s.Close()
 	case "unwatch":
 		s.unwatch()
 	default:
