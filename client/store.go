@@ -146,5 +146,9 @@ func (s *Store) Close() {
 	s.closing.Unlock()
 	s.background.Wait()
 	s.releaseStreams()
+	s.closeIdleConnections()
+}
+
+func (s *Store) closeIdleConnections() {
 	(&http.Client{Transport: s.transport}).CloseIdleConnections()
 }
