@@ -31,6 +31,8 @@ Reading order:
     _attempt.py      which attempts of a write are commands
     _idempotency.py  whether a write may have been applied, and when retries stop
     _streams.py      generated idempotency keys
+    _deadlines.py    their deadlines, in the time of the cluster
+    _release.py      releasing their records
     _slot.py         the slot of a key
     _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        discovery and probes

@@ -13,6 +13,7 @@ import threading
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Iterator
 from concurrent import futures
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._cancel import canceled, raise_if_canceled
@@ -122,13 +123,16 @@ class AsyncStore:
         self._pool = ProcessLocal(functools.partial(futures.ThreadPoolExecutor, MAX_THREADS, "sequitur"))
 
     def close(self) -> None:
-        self._store.close()
+        """Like Store.close, but it releases the records in a thread. Leaving `async with` waits for the release."""
+        self._store._nodes.transport.close()
+        with suppress(RuntimeError):  # the interpreter is shutting down and cannot start threads
+            threading.Thread(target=self._store.close, name="sequitur").start()
 
     async def __aenter__(self) -> AsyncStore:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        self.close()
+        await asyncio.wrap_future(_spawn(self._store.close))
 
     def session(self, seen: str = "") -> AsyncStore:
         other = copy.copy(self)

@@ -47,7 +47,7 @@ class Call:
         self._strong_read = not request.writes and request.consistency in ("strong", "current")
         self._node: Node | None = None  # of the latest attempt
         self._has_turn = False  # it counts toward MAX_CALLS
-        self._retry = RetryState(nodes, request)
+        self._retry = RetryState(nodes, request, timeout)
         self._failure: Error = Unavailable("no node responded in time", request.key)
         self._failure_needs = ""
 

@@ -9,10 +9,12 @@ from urllib.parse import urlencode
 
 from ._attempt import Attempt, WritePlan
 from ._change import NO_TAG
+from ._deadlines import ATTEMPT_LIFETIME, DEADLINE_HEADER, record_lifetime
 from ._identity import CLUSTER_HEADER
 from ._nodes import Node, Nodes
 from ._request import Reply, Request
-from ._streams import first_key
+from ._slot import slot_of
+from ._streams import Stream
 
 ID_REUSED = 422
 MAX_WRITE_DELAY = 2.0  # a write that is in transit for more seconds must not be applied
@@ -21,7 +23,7 @@ QUORUM_LOSS_TIMEOUT = 10.0  # retries stop after the quorum has been missing for
 
 
 class RetryState:
-    def __init__(self, nodes: Nodes, request: Request) -> None:
+    def __init__(self, nodes: Nodes, request: Request, timeout: float) -> None:
         self.plan = WritePlan(nodes, request)
         self.last = Attempt({})
         self.maybe_applied = False  # an earlier attempt may have been applied
@@ -30,8 +32,10 @@ class RetryState:
         self.settled_at = -math.inf  # after this time, no earlier attempt can still be applied
         self.upload = 0.0  # the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
         self._nodes, self._request, self._size = nodes, request, len(request.body or b"")
-        self._stream_key = nodes.streams.take(request.keys) if request.id is True and self.plan.has_id else None
-        self._id = request.id if isinstance(request.id, str) else str(self._stream_key or "")
+        self._stream: Stream | None = None  # an attempt takes it, since only then is the time of the cluster known
+        self._keep = record_lifetime(timeout + request.cleanup_time)
+        self._attempt_lifetime = ATTEMPT_LIFETIME
+        self._id = request.id if isinstance(request.id, str) else ""
         self._cluster = ""  # of the last attempt; it is fixed once maybe_applied is set
         self._sent = 0.0  # when the last attempt was sent
         self._wall_sent = 0.0
@@ -75,6 +79,8 @@ class RetryState:
 
     def attempt(self, node: Node, timeout: float) -> tuple[str, dict[str, str]]:
         """Return the path and the extra headers of the next attempt."""
+        if self._request.id is True and self.plan.has_id and not self._stream:
+            self._take_stream()
         self.last = self.plan.choose(node, self._id, self.maybe_applied)
         self._sent, self._in_flight = time.monotonic(), True
         self._wall_sent = time.time()
@@ -84,6 +90,9 @@ class RetryState:
             late = datetime.fromtimestamp(self._latest_arrival + node.clock_offset, timezone.utc)
             query["until"] = f"{late:%Y-%m-%dT%H:%M:%S.%fZ}"
         headers = {"Idempotency-Key": self._id} if self.last.window else {}
+        if self.last.window and self._stream and self._stream.end:
+            deadline = self._nodes.clock.next_deadline(self._stream, self._attempt_lifetime + self.upload)
+            headers[DEADLINE_HEADER] = str(deadline)
         if self.last.probe:
             headers["If-Match"] = NO_TAG
         if not (self.maybe_applied and self._cluster):
@@ -92,7 +101,23 @@ class RetryState:
             headers[CLUSTER_HEADER] = self._cluster
         return f"{self._request.path}?{urlencode(query)}", headers
 
+    def _take_stream(self) -> None:
+        slot = slot_of(min(key.encode(errors="surrogateescape") for key in self._request.keys))
+        self._stream = self._nodes.streams.take(slot, self._nodes.clock.now(), self._keep)
+        self._id = self._stream.next_key()
+
+    def _handle_late_attempt(self, reply: Reply) -> None:
+        """Turn reply into a rejection. Unlike the node, the call knows if an earlier attempt may have been applied."""
+        self._nodes.clock.update(reply.late_at)
+        reply.code = "unavailable"
+        reply.reason = "the write reached its shard after its deadline"
+        self._attempt_lifetime += ATTEMPT_LIFETIME
+        if not self.maybe_applied:
+            self._stream = None  # it may have ended
+
     def record_reply(self, reply: Reply) -> None:
+        if reply.late_at and self._stream:
+            self._handle_late_attempt(reply)
         self._in_flight = reply.code == "unknown"
         applied = reply.succeeded or reply.code in ("took-effect", "unknown")
         self._fallback_applied |= applied and self.last.fallback and not reply.fields.get("committed")
@@ -100,18 +125,16 @@ class RetryState:
 
     def is_overtaken(self, reply: Reply) -> bool:
         """Report whether reply rejects the write because a copy of this process is ahead on its stream."""
-        return reply.status == ID_REUSED and self._stream_key is not None
+        return reply.status == ID_REUSED and self._stream is not None
 
     def leave_shared_stream(self, reply: Reply) -> bool:
         """Move an overtaken write to a new stream, unless it may have been applied. Report whether to resend it."""
-        key = self._stream_key
-        if not (key and key.may_be_shared and self.is_overtaken(reply)):
+        if not (self._stream and self._stream.may_be_shared and self.is_overtaken(reply)):
             return False
-        self._nodes.streams.discard_all()  # the copy has those too
+        self._nodes.streams.remove_all()  # the copy has those too
         if self.maybe_applied:
             return False
-        self._stream_key = first_key(key.slot)
-        self._id = str(self._stream_key)
+        self._stream = None
         return True
 
     def record_not_sent(self) -> None:
@@ -120,8 +143,8 @@ class RetryState:
     def complete(self, keep_stream: bool) -> None:
         """Record that the call has a definite result, so that the cluster may forget its idempotency key."""
         self.maybe_applied = self._in_flight = False
-        if self._stream_key and keep_stream:
-            self._nodes.streams.complete(self._stream_key)
+        if self._stream and keep_stream:
+            self._nodes.streams.complete(self._stream)
 
     def record_failure(self, reply: Reply) -> None:
         """Record an attempt that ended as unavailable or unknown."""

@@ -127,7 +127,9 @@ class Lease:
 
 def _acquire(store: Store, changes: list[Change]) -> Any:
     """Write changes, the first of which acquires a lease, and return the lease's value."""
-    call = store._prepare(transaction(changes))
+    request = transaction(changes)
+    request.cleanup_time = 2 * CLEANUP_TIMEOUT
+    call = store._prepare(request)
     try:
         return results_of(call.run())[0].value
     except BaseException:

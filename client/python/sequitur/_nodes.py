@@ -15,6 +15,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ._cancel import sleep
+from ._deadlines import TIME_HEADER, ClusterClock
 from ._errors import Invalid
 from ._fork import ProcessLocal
 from ._http import CONNECT_TIMEOUT, NETWORK_ERRORS, NotSent, Transport, WaitCheck, until
@@ -79,6 +80,7 @@ class Nodes:
         self.transport = transport
         self.uploads = UploadTimer()
         self.streams = Streams()
+        self.clock = ClusterClock()
         policy = Policy([Node(base, configured=True) for base in bases])
         self.policy = policy
         self.threads = ProcessLocal(lambda: Threads(policy))
@@ -185,6 +187,7 @@ class Nodes:
             self.identity.record(node.base, report)
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
+        self.clock.update(response.getheader(TIME_HEADER, ""))
         if status.get("cluster"):
             self._regions.record(status)
         if report.address:

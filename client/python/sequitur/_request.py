@@ -8,6 +8,7 @@ from http.client import HTTPResponse
 from typing import Any
 
 from ._consistency import Level
+from ._deadlines import TIME_HEADER
 from ._entry import Entry, entry_of, key_of
 from ._errors import BY_CODE, Error, Invalid, NotMet
 from ._json import decode
@@ -29,6 +30,7 @@ class Request:
     as_get: Request | None = None  # it is a read, and this is its equivalent for release 0.5.0
     other_keys: tuple[str, ...] = ()  # the keys of a transaction after the first
     merges: bool = False  # it changes a counter or a set
+    cleanup_time: float = 0  # for how long after its call it may be repeated to learn its outcome
     consistency: Level = "default"
     attempt_timeout: float = math.inf  # replaces a command's usual patience, and doubles each time
 
@@ -52,6 +54,7 @@ class Reply:
     status: int = 0
     cause: BaseException | None = None
     no_quorum: bool = False  # a read was served by a node without a quorum, so it may be far behind
+    late_at: str = ""  # the cluster's time, if the write came after its deadline
     covered: list[str] = field(default_factory=list)  # the tokens of the request
 
     @property
@@ -98,7 +101,8 @@ def read_reply(response: HTTPResponse, writes: bool) -> Reply:
         if status < 300 and "causal-metadata" in fields:
             return Reply("", "", fields, tag, status, no_quorum=no_quorum)
         if status >= 400 and isinstance(code, str) and "error" in fields:
-            return Reply(code, fields["error"], fields, tag, status, no_quorum=no_quorum)
+            late_at = response.getheader(TIME_HEADER, "") if code == "unknown" else ""
+            return Reply(code, fields["error"], fields, tag, status, no_quorum=no_quorum, late_at=late_at)
     reason = f"the response with HTTP status {status} is not from a Sequitur node; check the address and any proxy"
     if status in (401, 403):
         return Reply("denied", reason, status=status)

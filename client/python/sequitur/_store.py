@@ -22,6 +22,7 @@ from ._lease import Lease
 from ._lease_queue import LeaseWaiter
 from ._listing import list_pages, read_request
 from ._nodes import Nodes, parse_node_url
+from ._release import release_streams
 from ._request import Reply, Request
 from ._session import Session
 from ._transact import Decide, transact, update
@@ -83,7 +84,11 @@ class Store:
         self._attempt_timeout = math.inf
 
     def close(self) -> None:
-        """Close the idle connections, which all sessions of this client share."""
+        """Release the idempotency records of finished writes, in up to 1 s, and close the idle connections.
+
+        All sessions of this client share both.
+        """
+        release_streams(self._nodes)
         self._nodes.transport.close()
 
     def __enter__(self) -> Store:

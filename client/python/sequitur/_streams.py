@@ -11,11 +11,9 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Iterable
-from dataclasses import dataclass
+from contextlib import suppress
 
 from ._fork import ProcessLocal
-from ._slot import slot_of
 
 GENERATED_PREFIX = "sequitur-auto-"  # marks a generated idempotency key
 GENERATED_WINDOW = 300.0  # the longest that a generated idempotency key is kept
@@ -27,20 +25,39 @@ def _random_step() -> int:
     return 1 + secrets.randbits(STEP_BITS)  # module random has its state in memory, which a snapshot would copy
 
 
-@dataclass(frozen=True)
-class StreamKey:
-    stream: str
-    number: int
-    slot: int  # where its record is kept
-    may_be_shared: bool = False  # the stream existed before this call, so a copy of the process may have it
+class Stream:
+    """A stream for calls that need their record for keep ms. It lasts twice as long, so that more calls can use it.
 
-    def __str__(self) -> str:
-        return f"{GENERATED_PREFIX}s.{self.stream}.{self.number}"
+    now is the time of the ClusterClock. If that is 0, the stream has no end.
+    """
 
+    def __init__(self, slot: int, now: int, keep: int) -> None:
+        self.slot = slot  # where its record is kept
+        self.end = now + 2 * keep if now else 0  # when its record expires
+        self.deadline = 0  # the latest one of its attempts
+        self.number = 0  # of the latest call
+        self.checksum = 0  # the exclusive or of the numbers of its calls
+        self.idle_since = 0.0  # when the previous call ended; 0 for a new stream
+        self._name = secrets.token_hex(16) + (f"-{self.end}" if self.end else "")
 
-def first_key(slot: int) -> StreamKey:
-    """Return the first key of a new stream."""
-    return StreamKey(secrets.token_hex(16), _random_step(), slot)
+    @property
+    def may_be_shared(self) -> bool:
+        """Whether the stream existed before its current call, so that a copy of the process may have it."""
+        return self.idle_since != 0
+
+    @property
+    def last_key(self) -> str:
+        return f"{GENERATED_PREFIX}s.{self._name}.{self.number}"
+
+    def next_key(self) -> str:
+        self.number += _random_step()
+        self.checksum ^= self.number
+        return self.last_key
+
+    def can_continue(self, now: int, keep: int) -> bool:
+        if time.time() - self.idle_since > GENERATED_WINDOW:  # its record has expired, and it may be from a snapshot
+            return False
+        return self.end >= now + keep if now else not self.end
 
 
 class Streams:
@@ -51,27 +68,28 @@ class Streams:
     """
 
     def __init__(self) -> None:
-        # By slot: the key of each stream's last call, and the time when that call ended.
-        self._idle: ProcessLocal[dict[int, list[tuple[StreamKey, float]]]] = ProcessLocal(dict)
+        self._idle: ProcessLocal[dict[int, list[Stream]]] = ProcessLocal(dict)  # by slot
 
-    def take(self, keys: Iterable[str]) -> StreamKey:
-        """Return the idempotency key for a write of keys. Its record is in the slot of the smallest one."""
-        slot = slot_of(min(key.encode(errors="surrogateescape") for key in keys))
-        idle = self._idle.get()
-        try:
-            last, ended = idle[slot].pop()
-        except LookupError:
-            return first_key(slot)
-        if time.time() - ended > GENERATED_WINDOW:  # its record has expired, and it may be from a snapshot
-            idle.pop(slot, None)
-            return first_key(slot)
-        return StreamKey(last.stream, last.number + _random_step(), slot, may_be_shared=True)
+    def take(self, slot: int, now: int, keep: int) -> Stream:
+        """Return a stream that carries no call. The arguments are those of Stream."""
+        with suppress(LookupError):
+            while True:
+                stream = self._idle.get()[slot].pop()
+                if stream.can_continue(now, keep):
+                    return stream
+        return Stream(slot, now, keep)
 
-    def complete(self, key: StreamKey) -> None:
-        """Let another call continue the stream of key. The call with key must have a definite result."""
-        if key.number < MAX_NUMBER:
-            ended = time.time()  # the monotonic clock may stand still in a snapshot
-            self._idle.get().setdefault(key.slot, []).append((key, ended))
+    def complete(self, stream: Stream) -> None:
+        """Let another call continue a stream. Its last call must have a definite result."""
+        if stream.number < MAX_NUMBER:
+            stream.idle_since = time.time()  # the monotonic clock may stand still in a snapshot
+            self._idle.get().setdefault(stream.slot, []).append(stream)
 
-    def discard_all(self) -> None:
-        self._idle.get().clear()
+    def remove_all(self) -> list[Stream]:
+        """Remove the idle streams, and return them."""
+        removed = []
+        for stack in list(self._idle.get().values()):
+            with suppress(IndexError):
+                while True:
+                    removed.append(stack.pop())  # atomic, so no other thread can take the same one
+        return removed

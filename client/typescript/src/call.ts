@@ -76,7 +76,6 @@ class Call {
     this.#hasTurn = !session.skipsQueue && (await nodes.queue.enter(signal));
     try {
       if (signal.aborted) throw new StoreError("unavailable", NOT_STARTED, request.key, "", signal.reason);
-      this.#retry.begin();
       return await this.#tryRounds();
     } catch (error) {
       definite = !signal.aborted && !hasCode(error, "unknown");

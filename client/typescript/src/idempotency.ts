@@ -1,16 +1,18 @@
 import { NO_TAG } from "./change.js";
+import { ATTEMPT_LIFETIME, DEADLINE_HEADER, recordLifetime } from "./deadlines.js";
 import { CLUSTER_HEADER } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { isWrite, type Reply, type Request } from "./request.js";
 import { slotOf } from "./slot.js";
-import { GENERATED_PREFIX, GENERATED_WINDOW, Stream } from "./streams.js";
+import { GENERATED_PREFIX, GENERATED_WINDOW, type Stream } from "./streams.js";
 import { now } from "./time.js";
 
 const MAX_WRITE_DELAY = 2000; // a write that is in transit for more ms must not be applied
 const SETTLE_TIME = 1000; // a write that a node has forwarded is applied within this time, or never
 const SINGLE_REPLICA_WINDOW = 60_000; // the longest that the idempotency key of a write with w=1 is kept
 const QUORUM_LOSS_TIMEOUT = 10_000; // retries stop after the quorum has been missing for this long
+const CLEANUP_TIME = 30_000; // for how long after its call `onUnknown` can learn the outcome of a write
 const MIXED_VERSION_PERIOD = 5000; // how long writes omit idempotency keys after an old member was reported
 
 /** Tracks the attempts of one write: which are commands, which carry its idempotency key, and when retries stop. */
@@ -22,8 +24,9 @@ export class RetryState {
   fellBack = false; // the last attempt was plain, because a command had turned out to be impossible
   upload = 0; // the time allowed for the last attempt's body, in addition to MAX_WRITE_DELAY
   readonly #size: number; // of the body, in bytes
-  #id = "";
-  #stream?: Stream; // the source of a generated idempotency key
+  #id: string;
+  #attemptLifetime = ATTEMPT_LIFETIME;
+  #stream?: Stream; // the source of a generated idempotency key; an attempt takes it, once the time is known
   #window = 0; // how long the last attempt's idempotency key is kept; 0 if it had none
   #addedQuorum = false; // the last attempt had quorum=true, to make it a command without an idempotency key
   #commandRejected = false; // a node has rejected the option or the idempotency key that made the write a command
@@ -38,17 +41,23 @@ export class RetryState {
 
   constructor(private readonly nodes: Nodes, private readonly request: Request) {
     this.#size = new TextEncoder().encode(request.body).length;
+    this.#id = typeof request.id === "string" ? request.id : "";
   }
 
-  /** Chooses the idempotency key. A call that waits in the queue has none yet, so that it occupies no stream. */
-  begin(): void {
-    const { id, key, smallestKey = key } = this.request;
-    if (id !== true) {
-      this.#id = id || "";
-      return;
-    }
-    this.#stream = this.nodes.streams.take(slotOf(smallestKey));
+  /** Generates the idempotency key, for a call that ends in `timeout` ms. */
+  #takeStream(timeout: number): void {
+    const { key, smallestKey = key, onUnknown } = this.request;
+    const keep = recordLifetime(timeout + (onUnknown ? CLEANUP_TIME : 0));
+    this.#stream = this.nodes.streams.take(slotOf(smallestKey), this.nodes.clock.time, keep);
     this.#id = this.#stream.nextKey();
+  }
+
+  /** Turns a late attempt into a rejection. Unlike the node, the call knows if an earlier one may have been applied. */
+  handleLateAttempt(reply: Reply): Reply {
+    if (!this.#stream) return reply;
+    this.#attemptLifetime += ATTEMPT_LIFETIME;
+    if (!this.maybeApplied) this.discardStream(); // it may have ended
+    return { ...reply, code: "unavailable", reason: "the write reached its shard after its deadline" };
   }
 
   /** Reports whether a reply rejects the write because a copy of this process is ahead on its stream. */
@@ -59,10 +68,9 @@ export class RetryState {
   /** Moves an overtaken write to a new stream, unless it may have been applied. Reports whether to resend it. */
   leaveSharedStream(reply: Reply): boolean {
     if (!this.isOvertaken(reply) || !this.#stream?.mayBeShared) return false;
-    this.nodes.streams.discardAll(); // the copy has those too
+    this.nodes.streams.removeAll(); // the copy has those too
     if (this.maybeApplied) return false;
-    this.#stream = new Stream(this.#stream.slot);
-    this.#id = this.#stream.nextKey();
+    this.discardStream();
     return true;
   }
 
@@ -77,8 +85,8 @@ export class RetryState {
 
   /** Ends the call. Unless its result is `definite`, the cluster must keep its record, so the stream is not reused. */
   end(definite: boolean): void {
-    if (definite && this.#stream) this.nodes.streams.release(this.#stream);
-    const left = this.deadline - now();
+    if (definite && this.#stream) this.nodes.streams.put(this.#stream);
+    const left = Math.min(this.deadline - now(), CLEANUP_TIME);
     if (!definite && this.maybeApplied && left > 0) this.request.onUnknown?.(this.#id, left);
   }
 
@@ -145,6 +153,7 @@ export class RetryState {
     const { method, path, needsQuorum, quorum, replicas } = this.request;
     this.#sent = now();
     this.#wallSent = Date.now();
+    if (this.request.id === true && !this.#stream) this.#takeStream(callDeadline - this.#sent);
     const simple = method !== "POST" && !quorum && (!this.#idRequired || this.fallingBack);
     const mixed = simple && !this.#idRequired && this.#sent < this.nodes.mixedUntil;
     const command = this.#prefersCommand && !this.fallingBack && !mixed;
@@ -169,6 +178,10 @@ export class RetryState {
     const headers: Record<string, string> = { [CLUSTER_HEADER]: this.#cluster };
     if (this.probing) headers["If-Match"] = NO_TAG;
     else if (this.#window) headers["Idempotency-Key"] = this.#id;
+    if (this.#window && this.#stream?.end) {
+      const deadline = this.nodes.clock.nextDeadline(this.#stream, this.#attemptLifetime + this.upload);
+      headers[DEADLINE_HEADER] = String(deadline);
+    }
     return [`${path}?${query}`, headers];
   }
 

@@ -38,6 +38,8 @@
  *     queue.ts         the limit on calls in flight
  *     idempotency.ts   which attempts of a write are commands or carry its idempotency key, and when retries stop
  *     streams.ts       generating idempotency keys
+ *     deadlines.ts     their deadlines, in the time of the cluster
+ *     release.ts       releasing their records
  *     slot.ts          the slot of a key
  *     upload.ts        the extra time that a large value needs on a slow link
  *     nodes.ts         discovery and probes

@@ -1,4 +1,5 @@
 import { TOKEN_HEADER } from "./compact.js";
+import { ClusterClock, TIME_HEADER } from "./deadlines.js";
 import { StoreError } from "./errors.js";
 import { checkTokenCluster, CLUSTER_HEADER, Identity, OtherCluster } from "./identity.js";
 import { Node, type Location, type Member, type Status } from "./node.js";
@@ -36,6 +37,7 @@ export class Nodes {
   readonly identity: Identity;
   readonly queue = new Queue();
   readonly streams = new Streams();
+  readonly clock = new ClusterClock();
   readonly uploads = new UploadTimer();
   readonly policy: Policy<Node>;
   readonly #owners = new Map<string, string>();
@@ -45,7 +47,7 @@ export class Nodes {
   #discovery?: { done: Promise<unknown>; awaitedUntil: number }; // the one that is running
   #multiRegion?: MultiRegionShards; // undefined after a status has changed
   #configError = "";
-  #crossOrigin = false; // a browser reaches the nodes through CORS, whose rules may not allow CLUSTER_HEADER
+  #crossOrigin = false; // a browser reaches the nodes through CORS, whose rules may not allow further headers
 
   constructor(
     bases: string[], secret: string, private readonly config: Location & { discover?: boolean }, send: typeof fetch,
@@ -99,6 +101,7 @@ export class Nodes {
       throw error;
     }
     node.recordClock(response);
+    if (!this.#crossOrigin) this.clock.update(response.headers.get(TIME_HEADER));
     this.policy.heard(node, response.headers.has("Sequitur-Lagging"), response.headers.get("Sequitur-Leader") ?? "");
     return response;
   }

@@ -1,4 +1,5 @@
 import type { ListedResult } from "./change.js";
+import { TIME_HEADER } from "./deadlines.js";
 import { entryOf, keyOf, type Entry, type ListedEntry, type ListedKey } from "./entry.js";
 import { StoreError, type Code } from "./errors.js";
 import { OtherCluster } from "./identity.js";
@@ -63,6 +64,7 @@ export interface Reply {
   status?: number;
   cause?: unknown;
   noQuorum?: boolean; // the node has served a causal read, but sees no quorum
+  late?: boolean; // the write came after its deadline
   outdated?: boolean; // the node's own release is too old for the request
   sentTokens?: string[]; // those of the request, which the response's token replaces
 }
@@ -108,7 +110,8 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
   if (response.ok && fields?.ticket !== undefined) return { code: "", fields };
   if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag, noQuorum };
   if (status >= 400 && fields?.message && fields.error && fields.code) {
-    return { code: fields.code, reason: fields.error, fields, tag, status, noQuorum };
+    const late = fields.code === "unknown" && response.headers.has(TIME_HEADER);
+    return { code: fields.code, reason: fields.error, fields, tag, status, noQuorum, late };
   }
   const reason = `the response with HTTP status ${status} is not from a Sequitur node; check the address and any proxy`;
   if (status === 401 || status === 403) return { code: "denied", reason };

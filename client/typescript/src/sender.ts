@@ -71,7 +71,7 @@ export class Sender {
       const response = await nodes.send(node, path, { method, body, headers: { ...headers, ...idHeader }, signal });
       const reply = await abortable(readReply(response, true), signal);
       succeeded = !reply.code;
-      return reply;
+      return reply.late ? retry.handleLateAttempt(reply) : reply;
     } catch (error) {
       return noReply(error, sent && (signal.aborted || !isUnsent(error))); // an abort's reason may be another's error
     } finally {

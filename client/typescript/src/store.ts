@@ -13,6 +13,7 @@ import type {
   AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
   UpdateOptions, WriteOptions,
 } from "./options.js";
+import { releaseStreams } from "./release.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
 import { Session } from "./session.js";
 import { Scope } from "./time.js";
@@ -54,6 +55,14 @@ export class Store {
     other.#nodes = this.#nodes;
     other.merge(seen);
     return other;
+  }
+
+  /**
+   * Releases the idempotency records of the finished writes of all sessions, in up to 1 s. A short-lived program should
+   * call it before it exits. It never fails, and the client remains usable.
+   */
+  close(): Promise<void> {
+    return releaseStreams(this.#nodes);
   }
 
   /** The state of the session, as an opaque string. Save it or send it to other programs. */

@@ -17,10 +17,24 @@ const MAX_NUMBER = 2n ** 63n; // a stream ends here, after about 65,000 calls
  */
 export class Stream {
   idleSince?: number; // when the previous call ended; undefined for a new stream
+  readonly end: number; // when its record expires, by the ClusterClock; 0 if it has no end
+  deadline = 0; // the latest one of its attempts
+  checksum = 0n; // the exclusive or of the numbers of its calls
   readonly #name = randomHex(4);
   #number = 0n; // of the latest call
 
-  constructor(readonly slot: number) {}
+  /**
+   * Creates a stream for calls that need their record for `keep` ms. It lasts twice as long, so that later calls can
+   * continue it. `time` is that of the ClusterClock.
+   */
+  constructor(readonly slot: number, time: number, keep: number) {
+    this.end = time ? time + 2 * keep : 0;
+  }
+
+  canContinue(time: number, keep: number): boolean {
+    if (Date.now() - (this.idleSince ?? 0) > GENERATED_WINDOW) return false; // it may be from a snapshot
+    return time ? this.end >= time + keep : this.end === 0;
+  }
 
   /** Whether the stream existed before its current call, so that a copy of the process may have it. */
   get mayBeShared(): boolean {
@@ -33,7 +47,13 @@ export class Stream {
 
   nextKey(): string {
     this.#number += 1n + BigInt.asUintN(STEP_BITS, BigInt(`0x${randomHex(2)}`));
-    return `${GENERATED_PREFIX}s.${this.#name}.${this.#number}`;
+    this.checksum ^= this.#number;
+    return this.lastKey;
+  }
+
+  get lastKey(): string {
+    const end = this.end ? `-${this.end}` : "";
+    return `${GENERATED_PREFIX}s.${this.#name}${end}.${this.#number}`;
   }
 }
 
@@ -42,25 +62,27 @@ export class Stream {
  * latest is reused first, so a slot has only as many streams as concurrent calls.
  */
 export class Streams {
-  #idle: Stream[][] = []; // by slot
+  readonly #idle: Stream[][] = []; // by slot
 
-  /** Does not continue a stream whose record has expired: that would save nothing, and it may be from a snapshot. */
-  take(slot: number): Stream {
-    const stream = this.#idle[slot]?.pop();
-    if (stream?.idleSince !== undefined && Date.now() - stream.idleSince <= GENERATED_WINDOW) return stream;
-    this.#idle[slot] = [];
-    return new Stream(slot);
+  /** Returns a stream that carries no call. The arguments are those of a new Stream. */
+  take(slot: number, time: number, keep: number): Stream {
+    const idle = this.#idle[slot] ?? [];
+    for (let stream = idle.pop(); stream; stream = idle.pop()) {
+      if (stream.canContinue(time, keep)) return stream;
+    }
+    return new Stream(slot, time, keep);
   }
 
   /** Makes a stream available again. Its last call must have had a definite result. */
-  release(stream: Stream): void {
+  put(stream: Stream): void {
     if (stream.exhausted) return;
     stream.idleSince = Date.now(); // the monotonic clock may stand still in a snapshot
     (this.#idle[stream.slot] ??= []).push(stream);
   }
 
-  discardAll(): void {
-    this.#idle = [];
+  /** Removes the idle streams, and returns them. */
+  removeAll(): Stream[] {
+    return this.#idle.splice(0).flat();
   }
 }
 

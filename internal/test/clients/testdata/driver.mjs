@@ -154,6 +154,7 @@ const commands = {
     return told && { all: told.all, changes: Object.fromEntries(changes) };
   },
   fresh: (n) => watches[n].watch.ageMs < 2000,
+  close: (n) => stores[n].close(),
   unwatch: (n) => watches[n].end.abort(),
   torn: async (n, prefix) => (await all(stores[n].pages(prefix))).map((page) => page.torn),
   snapshot: async (n, prefix) => (await stores[n].snapshot(prefix)).map(shown),

@@ -207,6 +207,7 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "watch": lambda n, prefix: watches.update({n: stores[n].watch(prefix)}),
     "step": step,
     "fresh": lambda n: watches[n].age < 2,
+    "close": lambda n: stores[n].close(),
     "unwatch": lambda n: watches[n].close(),
     "torn": lambda n, prefix: [page.torn for page in stores[n].pages(prefix)],
     "snapshot": lambda n, prefix: [shown(entry) for entry in stores[n].snapshot(prefix)],
