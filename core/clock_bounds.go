@@ -37,10 +37,13 @@ func (r *clockReadings) add(reading timeBounds) {
 }
 
 // majority returns the latest time that more than half of total clocks have reached, and the earliest time that more
-// than half have not passed. Each such majority includes a right clock, unless most clocks are wrong. ok is false if
-// there are too few readings.
+// than half have not passed. If most clocks are right, each such group includes a right one. So does exactly half of the
+// clocks, which is used if there are no more readings, unless it is a single clock. ok is false if there are fewer.
 func (r *clockReadings) majority(total int) (b timeBounds, ok bool) {
 	count, needed := len(r.earliest), total/2+1
+	if 2*count == total && count > 1 {
+		needed = count
+	}
 	if count < needed {
 		return b, false
 	}

@@ -94,22 +94,16 @@ func (c *clockTracker) noteResumed() {
 	}
 }
 
-// compareClocks moves the bounds into those that a majority of the shard's owners gives, and then into those of a
-// majority of all members. The owners count so that a shard does not depend on the others.
+// compareClocks moves the bounds into those that the members' clocks give. A quorum of one shard is not enough, since it
+// may be a minority of the members.
 func (c *clockTracker) compareClocks() {
-	ofMembers, hasMajority := c.readClocks(c.others).majority(len(c.others) + 1)
+	agreed, ok := c.readClocks().majority(len(c.others) + 1)
 	if !c.settled {
-		agree := hasMajority && !clocksDisagree(ofMembers.earliest, ofMembers.latest)
+		agree := ok && !clocksDisagree(agreed.earliest, agreed.latest)
 		c.settled = agree || !slices.ContainsFunc(c.others, c.isClockUnknown) || c.mono-c.waitingAt >= c.config.SuspectAfter
 	}
-	if c.settled && c.servedShard != nil && !c.isSoleOwner() {
-		owners := c.servedShard.Serving
-		if ofOwners, ok := c.readClocks(owners).majority(len(owners)); ok {
-			c.moveBoundsInto(ofOwners)
-		}
-	}
-	if hasMajority {
-		c.moveBoundsInto(ofMembers)
+	if ok {
+		c.moveBoundsInto(agreed)
 	}
 	c.chooseWallTime()
 }
@@ -128,14 +122,14 @@ func (c *clockTracker) isSoleOwner() bool {
 	return c.servedShard != nil && len(c.servedShard.Serving) == 1
 }
 
-// readClocks returns the local clock and the known clocks of the given members. Once there are bounds, it omits the
+// readClocks returns the local clock and the known clocks of the other members. Once there are bounds, it omits the
 // members that are down, whose clocks may have changed.
-func (c *clockTracker) readClocks(members []int) *clockReadings {
+func (c *clockTracker) readClocks() *clockReadings {
 	c.readings.reset()
 	c.readings.add(exactly(c.local))
-	for _, i := range members {
+	for _, i := range c.others {
 		switch reading := c.peers[i].clock; {
-		case i == c.self || c.isClockUnknown(i) || c.bounds.isBounded() && !c.detector.Up(i):
+		case c.isClockUnknown(i) || c.bounds.isBounded() && !c.detector.Up(i):
 		case reading.clamp(c.local) == c.local && reading.width() <= c.config.RetryInterval.Milliseconds():
 			// A short delay of the notice explains any difference.
 			c.readings.add(exactly(c.local))
@@ -152,7 +146,7 @@ func (c *clockTracker) chooseWallTime() {
 	previous := c.inUse
 	c.inUse = c.bounds.earliest
 	if !c.bounds.isBounded() {
-		slowest := slices.Min(c.readClocks(c.others).earliest)
+		slowest := slices.Min(c.readClocks().earliest)
 		if slices.ContainsFunc(c.others, c.detector.Up) { // a jump ahead waits for their clocks
 			slowest = min(slowest, previous)
 		}
@@ -186,6 +180,25 @@ func (c *clockTracker) adoptLowerBound(millis int64) {
 	}
 }
 
+// upperMillis returns the upper bound on the present time, or zero if there is none.
+func (c *clockTracker) upperMillis() int64 {
+	if !c.bounds.isBounded() {
+		return 0
+	}
+	return c.bounds.latest + c.mono.Milliseconds()
+}
+
+// adoptUpperBound takes over the result of a member's upperMillis, from at most age milliseconds ago, if this node has no
+// upper bound. A shard that is cut off from most members thus keeps the time while its nodes restart one by one.
+func (c *clockTracker) adoptUpperBound(millis, age int64) {
+	if millis == 0 || c.bounds.isBounded() || c.expiresByTimestamps() {
+		return
+	}
+	c.bounds.latest = max(c.bounds.earliest, millis+age-c.mono.Milliseconds())
+	c.movedAt = c.mono
+	c.chooseWallTime()
+}
+
 // raiseUpperBound corrects the bounds if the given time may have passed. The monotonic clock of this node may have stood
 // still, as in a suspended virtual machine.
 func (c *clockTracker) raiseUpperBound(millis int64) {
@@ -198,19 +211,18 @@ func (c *clockTracker) raiseUpperBound(millis int64) {
 	}
 }
 
-// latestMillis returns the upper bound on the present time. ok is false if there is none yet. A sole owner that hears no
-// majority of the members has to use its own clock.
-func (c *clockTracker) latestMillis() (millis int64, ok bool) {
+// latestMillis is like upperMillis, but returns the local time if there is no upper bound.
+func (c *clockTracker) latestMillis() int64 {
 	if c.bounds.isBounded() {
-		return c.bounds.latest + c.mono.Milliseconds(), true
+		return c.upperMillis()
 	}
-	return max(c.wall, c.local+c.mono.Milliseconds()), c.settled && c.isSoleOwner()
+	return max(c.wall, c.local+c.mono.Milliseconds())
 }
 
-// canDateCommands reports whether latestMillis has a result.
-func (c *clockTracker) canDateCommands() bool {
-	_, ok := c.latestMillis()
-	return ok && c.settled
+// isTimeUnknown reports whether a minority of wrong clocks could make latestMillis too early. Of two members, one is no
+// minority. Before the upgrade to 0.7.0, every clock is trusted.
+func (c *clockTracker) isTimeUnknown() bool {
+	return !c.bounds.isBounded() && len(c.others) > 1 && !c.expiresByTimestamps()
 }
 
 // dispute returns how far the clocks of a majority are apart if that is at least maxUncertainty, and otherwise zero.
@@ -232,7 +244,8 @@ func (c *clockTracker) confirmedWallTime() int64 {
 // scheduleClockReports reports whether this node should send its clock to the other members now, and if so schedules
 // the next time. doubtful is true if it needs their clocks in return.
 func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
-	isUncertain := c.bounds.width() > 4*clockSlack
+	// If the local clock is outside the bounds, the others may have been corrected since their last readings.
+	isUncertain := c.bounds.width() > 4*clockSlack || !isWithinSlack(c.local, c.bounds.clamp(c.local))
 	if !c.settled || isUncertain {
 		c.compareClocks()
 	}

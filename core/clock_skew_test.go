@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,5 +90,124 @@ func TestDisputedTime(t *testing.T) {
 			c.wantLock("n2", "new", 3, wire.StatusCreated)
 			c.wantReplayed(increment([]string{"n"}, "id", "ada"), true)
 		})
+	}
+}
+
+// newClusterAroundShard returns a cluster of shards with three nodes each. owners are those of the key "lock".
+func newClusterAroundShard(t *testing.T, shards int) (c *cluster, owners, others []string) {
+	t.Helper()
+	c = newCluster(t, 3*shards, shards, nil)
+	c.advance(3 * time.Second)
+	c.wantLock("n1", "lock", 1, wire.StatusCreated)
+	for _, name := range c.names {
+		if c.nodes[name].machine.Lookup("lock") != nil {
+			owners = append(owners, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	c.advance(2 * time.Second)
+	return c, owners, others
+}
+
+// restartAlone stops all nodes, and starts the given ones with a clock error.
+func (c *cluster) restartAlone(names []string, skew time.Duration) {
+	for _, name := range c.names {
+		c.crash(name)
+	}
+	for _, name := range names {
+		c.nodes[name].skew = skew
+		c.restart(name)
+	}
+	c.advance(6 * time.Second)
+}
+
+func TestFastShardKeepsLease(t *testing.T) {
+	c, owners, others := newClusterAroundShard(t, 3)
+	c.wantLock("n1", "lock", 3600, wire.StatusCreated)
+	c.restartAlone(owners, 8*time.Hour)
+	c.wantLock(owners[0], "lock", 0, wire.StatusUnmet)
+	for _, name := range others {
+		c.restart(name)
+	}
+	c.advance(3 * time.Second)
+	c.wantLock(owners[0], "lock", 3600, wire.StatusUnmet)
+}
+
+func TestSlowShardDatesNothing(t *testing.T) {
+	c, owners, others := newClusterAroundShard(t, 3)
+	c.restartAlone(owners, -8*time.Hour)
+	if r := c.wantLock(owners[0], "lock", 60, wire.StatusNoMajority); !strings.Contains(r.Reason, "start the missing nodes") {
+		t.Errorf("the reason %q has no remedy", r.Reason)
+	}
+	c.wantWriteStatus(owners[0], increment([]string{"lock"}, "id", "ada"), wire.StatusNoMajority)
+	reportsIt := func(name string) bool { return c.nodes[name].machine.Stats().TimeUnknown }
+	if !slices.ContainsFunc(owners, reportsIt) {
+		t.Error("no owner reports that the time is unknown")
+	}
+
+	for _, name := range others {
+		c.restart(name)
+	}
+	c.advance(3 * time.Second)
+	c.wantLeaseOnTime(owners[0])
+	if slices.ContainsFunc(owners, reportsIt) {
+		t.Error("an owner still reports that the time is unknown")
+	}
+}
+
+// wantLeaseOnTime checks that the key "lock" is free, and can be locked for three seconds.
+func (c *cluster) wantLeaseOnTime(node string) {
+	c.t.Helper()
+	c.wantLock(node, "lock", 3, wire.StatusCreated)
+	c.advance(2500 * time.Millisecond)
+	c.wantLock(node, "lock", 3, wire.StatusUnmet)
+	c.advance(500 * time.Millisecond)
+	c.wantLock(node, "lock", 3, wire.StatusCreated)
+}
+
+func TestHalfOfTheClocksSuffice(t *testing.T) {
+	c, owners, _ := newClusterAroundShard(t, 2)
+	c.restartAlone(owners, 0)
+	c.wantLeaseOnTime(owners[0])
+}
+
+func TestIsolatedShardKeepsTimeAcrossRestarts(t *testing.T) {
+	c, owners, others := newClusterAroundShard(t, 3)
+	for _, name := range others {
+		c.crash(name)
+	}
+	for _, name := range owners {
+		c.crash(name)
+		c.nodes[name].skew = time.Hour
+		c.restart(name)
+		c.advance(6 * time.Second)
+	}
+	c.wantLeaseOnTime(owners[0])
+	for _, name := range owners {
+		if off := c.nodes[name].machine.Stats().ClockError; off.Round(time.Second) != time.Hour {
+			t.Errorf("%s reports a clock error of %v", name, off)
+		}
+	}
+}
+
+// A node that misses the correction of most clocks does not wait for their next periodic notices.
+func TestMissedClockCorrection(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	setClocks := func(skew time.Duration) {
+		c.nodes["n1"].skew = skew
+		c.nodes["n2"].skew = skew
+		c.advance(1200 * time.Millisecond)
+	}
+	timeError := func() int64 { return c.nodes["n3"].machine.AgreedTimeMillis() - epochMillis - c.now.Milliseconds() }
+	if setClocks(5 * time.Second); timeError() < 4000 {
+		t.Fatalf("n3 is %d ms ahead, and has not followed the majority", timeError())
+	}
+	c.cut["*->n3 notice"] = true
+	setClocks(0)
+	clear(c.cut)
+	if c.advance(600 * time.Millisecond); timeError() > 0 {
+		t.Errorf("n3 is still %d ms ahead", timeError())
 	}
 }

@@ -134,7 +134,7 @@ func (cmd *command) advanceForLeases(changes ...wire.Change) {
 // evaluateSingleChange evaluates the only change of a command, and adds its write. ok is false if the call has to wait
 // or was rejected.
 func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Version, effect wire.Effect, ok bool) {
-	if cmd.isLocked(change) || cmd.rejectIfTimeDisputed(*change) {
+	if cmd.isLocked(change) || cmd.rejectIfTimeUncertain(*change) {
 		return nil, effect, false
 	}
 	cmd.advanceForLeases(*change)

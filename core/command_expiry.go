@@ -49,15 +49,24 @@ func (cmd *command) commitExpiry(at hlc.Time) {
 	cmd.needsEntry = cmd.needsEntry || at.Millis() > cmd.batch.CommittedReached()
 }
 
-// rejectIfTimeDisputed rejects the command if it would start a time to live while the clocks disagree, and reports
-// whether it did. The key could otherwise outlive it by as much as they differ.
-func (cmd *command) rejectIfTimeDisputed(changes ...wire.Change) bool {
-	apart := cmd.expiry.clocks.dispute()
-	if apart == 0 || !slices.ContainsFunc(changes, func(c wire.Change) bool { return c.TTL != 0 }) {
+// rejectIfTimeUncertain rejects the command if it cannot be dated, and reports whether it did. Without an upper bound on
+// the time, a key or a record could expire early. While the bounds are far apart, a key could outlive its time to live
+// by as much.
+func (cmd *command) rejectIfTimeUncertain(changes ...wire.Change) bool {
+	clocks, step := cmd.expiry.clocks, cmd.call.step
+	hasTTL := slices.ContainsFunc(changes, func(c wire.Change) bool { return c.TTL != 0 })
+	needsRecord := step != nil && (step.ID != hidden.ID{} || step.Kind == hidden.Lock || step.Kind == hidden.Commit)
+	var reason string
+	switch {
+	case clocks.isTimeUnknown() && (hasTTL || needsRecord):
+		reason = "This write needs the time, but its shard has reached too few clocks since it started: start the missing nodes"
+	case hasTTL && clocks.dispute() != 0:
+		reason = fmt.Sprintf("A time to live needs a majority of the clocks to agree, but they differ by %s: synchronize them",
+			formatDuration(clocks.dispute()))
+	default:
 		return false
 	}
-	cmd.reject(cmd.call.rejection(wire.StatusNoMajority, fmt.Sprintf(
-		"A time to live needs a majority of the clocks to agree, but they differ by %s: synchronize them", formatDuration(apart))))
+	cmd.reject(cmd.call.rejection(wire.StatusNoMajority, reason))
 	return true
 }
 

@@ -161,9 +161,9 @@ func (q *commandQueue) settle() {
 }
 
 // evaluateWaiting runs the waiting commands whose barrier is complete, and appends their effects to the log. They
-// wait for an upper bound on the time, from which their leases and idempotency records count.
+// wait for the members' clocks, which date their leases and idempotency records.
 func (q *commandQueue) evaluateWaiting() {
-	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() && q.clocks.canDateCommands() {
+	for (q.unblocked || q.deferred) && q.catchUp.canAcceptWrites() && q.clocks.settled {
 		batch, ok := q.logs.Begin()
 		if !ok || !q.unblocked && batch.IsEarly() {
 			return

@@ -48,8 +48,7 @@ func (e *expiryClock) commandTimes(c *call) (now, start hlc.Time) {
 		return e.minTimestamp(c), e.minTimestamp(c)
 	}
 	now = e.nowFor(&c.context)
-	latest, _ := e.clocks.latestMillis()
-	return now, max(now, hlc.At(latest))
+	return now, max(now, hlc.At(e.clocks.latestMillis()))
 }
 
 // reveal records, at this node and in context, that a key has been found expired whose expiry time is at. A response
@@ -106,6 +105,7 @@ func (e *expiryClock) addTimes() {
 			}
 		case *wire.Notice:
 			times.Passed = hlc.At(e.clocks.passedMillis()).Millis()
+			times.Latest = hlc.At(e.clocks.upperMillis()).Millis()
 		}
 	}
 }

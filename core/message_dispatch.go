@@ -98,7 +98,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Reply:
 		m.router.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:
-		m.notices.receiveNotice(from, body)
+		m.notices.receiveNotice(from, body, message.Times)
 	case *wire.Release:
 		m.raft.receiveRelease(from, body)
 	case *wire.Absences:

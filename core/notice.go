@@ -78,7 +78,7 @@ func (nx *noticeExchange) looksOutdated(p *peerState, n *wire.Notice) bool {
 
 // receiveNotice handles the message in which a member reports its clock or announces its shutdown. The member's clock
 // is recorded only if the message arrived promptly enough.
-func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice) {
+func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Times) {
 	p := &nx.peers[from]
 	nx.counters.skipPast(n.SeenForward)
 	nx.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
@@ -125,6 +125,7 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice) {
 		return
 	}
 	nx.clocks.compareClocks()
+	nx.clocks.adoptUpperBound(times.Latest, max(0, roundTrip))
 }
 
 // checkBootNumber reports whether a message with the serial s comes from the latest known boot of its sender. If not,

@@ -145,6 +145,7 @@ type Stats struct {
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 	ClockError   time.Duration // how far this node's clock is ahead of the members' time; negative if behind, zero if close
 	ClockDispute time.Duration // how far the clocks of a majority are apart, if commands therefore cannot start a time to live
+	TimeUnknown  bool          // this node leads its shard, but has reached too few clocks to date commands
 
 	Lag         time.Duration    // how long this node has been missing a write that a replica has reported, or has copied its shard
 	Transfer    TransferProgress // progress of the data that it is receiving
@@ -179,6 +180,7 @@ func (m *Machine) Stats() Stats {
 	if m.configuration != nil {
 		m.addLogStats(&f)
 		f.LeadsShard, f.Lag, f.Transfer = m.commands.isLeading(), m.lag.lag, TransferProgress(m.transfers.Progress())
+		f.TimeUnknown = f.LeadsShard && m.clocks.settled && m.clocks.isTimeUnknown()
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {

@@ -70,6 +70,11 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 			"synchronize them, or start the missing nodes", address, s.ClockDispute.Round(time.Second))
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
 	}
+	if s.TimeUnknown {
+		text := fmt.Sprintf("%s has reached fewer than half of the members' clocks since it started, so its shard refuses commands with "+
+			"a time to live or an idempotency key, and transactions across shards; start the missing nodes", address)
+		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
+	}
 	if s.ClockLead >= maxClockLead {
 		text := fmt.Sprintf("the newest write is %v ahead of the clock of %s, so plain writes and idempotency keys expire late; "+
 			"a clock is or was wrong", s.ClockLead.Round(time.Second), address)

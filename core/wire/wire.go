@@ -42,6 +42,7 @@ type Message struct {
 type Times struct {
 	Reached int64    // the latest expiry time that the sender has seen pass, in milliseconds since the Unix epoch
 	Passed  int64    // a lower bound on the present time, in the same unit
+	Latest  int64    // an upper bound on it, or zero
 	Clock   hlc.Time // the highest hybrid time that the sender has seen
 }
 
@@ -239,6 +240,7 @@ func appendHeader(buf []byte, m *Message) []byte {
 	}
 	if inner == kindTimed {
 		buf = codec.AppendUint(codec.AppendUint(buf, uint64(m.Times.Reached)), uint64(m.Times.Passed))
+		buf = codec.AppendUint(buf, uint64(m.Times.Latest))
 		buf = append(codec.AppendUint(buf, uint64(m.Times.Clock)), byte(m.Body.kind()))
 	}
 	return buf
@@ -279,7 +281,12 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 	}
 	m.Times = Times{}
 	if k == kindTimed {
-		m.Times = Times{Reached: int64(r.UintMax(maxMillis)), Passed: int64(r.UintMax(maxMillis)), Clock: hlc.Time(r.Uint())}
+		m.Times = Times{
+			Reached: int64(r.UintMax(maxMillis)),
+			Passed:  int64(r.UintMax(maxMillis)),
+			Latest:  int64(r.UintMax(maxMillis)),
+			Clock:   hlc.Time(r.Uint()),
+		}
 		k = kind(r.Byte())
 		if k == 0 || k == kindRelayed || k == kindTimed || m.Times == (Times{}) {
 			r.Fail()

@@ -210,7 +210,12 @@ func drawMessage(t *rapid.T) *wire.Message {
 		Cluster: token.ClusterID(rapid.Uint64().Draw(t, "cluster")), Epoch: rapid.Uint64().Draw(t, "epoch"),
 		From: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "from")), To: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "to")),
 		Body: all[rapid.IntRange(0, len(all)-1).Draw(t, "kind")](t), Route: drawRoute(t),
-		Times: wire.Times{Reached: millis.Draw(t, "reached"), Passed: millis.Draw(t, "passed"), Clock: hlc.At(millis.Draw(t, "clock"))},
+		Times: wire.Times{
+			Reached: millis.Draw(t, "reached"),
+			Passed:  millis.Draw(t, "passed"),
+			Latest:  millis.Draw(t, "latest"),
+			Clock:   hlc.At(millis.Draw(t, "clock")),
+		},
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 func (r *Run) observeCauses(s *Server) {
 	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
 		r.Impact.HadSoleOwner = true
+		r.Impact.hadSoleMember = r.Impact.hadSoleMember || CountJoined(s.Adopted) < 2
 	}
 	if r.Cluster.VariesSettings && s.Leads {
 		var buf [2 * consensus.MaxVoters]consensus.ID

@@ -10,13 +10,14 @@ import (
 
 // faultImpact tracks the damage that the faults of a run have done or may do.
 type faultImpact struct {
-	healed       bool           // the chaos phase is over
-	Destructive  bool           // the faults destroy something permanently
-	Wipes        int            // number of disks lost
-	Forked       bool           // a false sync has made the log commit different entries at one index
-	HadSoleOwner bool           // some shard has had fewer than two owners
-	fastClocks   netsim.NodeSet // the servers whose wall clocks have been ahead
-	Expelled     bool           // a removed member ended without a handover, for a valid cause
+	healed        bool           // the chaos phase is over
+	Destructive   bool           // the faults destroy something permanently
+	Wipes         int            // number of disks lost
+	Forked        bool           // a false sync has made the log commit different entries at one index
+	HadSoleOwner  bool           // some shard has had fewer than two owners
+	hadSoleMember bool           // the cluster has had a single member
+	fastClocks    netsim.NodeSet // the servers whose wall clocks have been ahead
+	Expelled      bool           // a removed member ended without a handover, for a valid cause
 
 	volumes missingVolumes
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -19,9 +20,8 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("wrong clock") // shared with wrongClockFaults, so that the wrong clocks stay a minority
 	first := int(draw.Below(uint64(s.Servers)))
 	minority := netsim.Nodes(netsim.NodeID(first))
-	hasFiveOwners := s.Shards == 1 && s.Servers >= 5 && s.NumInitialMembers() == s.Servers
-	if hasFiveOwners && draw.Below(2) == 0 {
-		minority |= netsim.Nodes(netsim.NodeID((first + 1) % s.Servers))
+	for range (s.NumInitialMembers()-1)/2 - 1 { // they may be most or all owners of a shard
+		minority |= netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
 	}
 	others := netsim.FirstNodes(s.Servers) &^ minority
 	at := draw.Between(s.ChaosEnd/8, s.ChaosEnd/3)
@@ -50,7 +50,17 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 
 // AreFastClocksOutvoted reports whether at most one clock has been fast so far, and never had to be trusted.
 func (r *Run) AreFastClocksOutvoted() bool {
-	return r.Impact.fastClocks.Len() <= 1 && !r.Impact.HadSoleOwner && !r.Cluster.Upgrades
+	return r.Impact.fastClocks.Len() <= 1 && !r.Impact.hadSoleMember && !r.Cluster.Upgrades
+}
+
+// CountJoined returns the number of members that have an incarnation, and thus a clock.
+func CountJoined(c *view.Configuration) (count int) {
+	for i := range c.Members {
+		if c.Members[i].Life != 0 {
+			count++
+		}
+	}
+	return count
 }
 
 // exceedsOldFormats reports whether f is a large clock error in a cluster that has not been upgraded to 0.7.0 yet. The

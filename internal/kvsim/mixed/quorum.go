@@ -60,16 +60,14 @@ func (r *run) MayStayBroken(node int) bool {
 	return r.Tier() == harness.Service && r.Service.Broken.Has(r.hostOf(node)) && r.World.Now() < r.Cluster.ChaosEnd
 }
 
-// toleratedClocks returns the number of wrong clocks that were a minority of each shard's owners throughout the run.
+// toleratedClocks returns the number of wrong clocks that were a minority of the members throughout the run.
 func (r *run) toleratedClocks() int {
 	if r.Cluster.Upgrades || r.Nodes > netsim.MaxNodes { // earlier formats trust every clock; nodes on one host share theirs
 		return 0
 	}
-	owners := r.Nodes
+	members := r.Nodes
 	for _, l := range r.layouts {
-		for i := range l.Shards {
-			owners = min(owners, len(l.Shards[i].Serving))
-		}
+		members = min(members, harness.CountJoined(l.Configuration))
 	}
-	return max(0, owners-1) / 2
+	return max(0, members-1) / 2
 }

@@ -17,7 +17,7 @@ type History struct {
 // ClockError is a period in which the wall clock of a node was wrong by up to Amount, in either direction.
 type ClockError struct {
 	From, To, Amount Time
-	Outvoted         bool // the nodes of all such errors together are a minority of each shard
+	Outvoted         bool // the nodes of all such errors together are a minority of the members
 }
 
 // Call is one request to one node, with its response. Each retry is a separate call.
