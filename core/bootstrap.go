@@ -24,6 +24,7 @@ type clusterSeeker struct {
 
 	bootstrapper           *forming.Bootstrapper
 	gate                   replacementGate
+	unexpected             token.ClusterID        // the last cluster that has responded instead of Config.ExpectedCluster
 	startedAt              time.Duration          // when the search began
 	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
 	helloRounds            int                    // calls of sendHellos
@@ -111,6 +112,10 @@ func (cs *clusterSeeker) missingVolume() (p Problem, ok bool) {
 	case cs.config.ExpectedCluster != 0 && len(cs.discovery.joinTargets) == 0:
 		text := fmt.Sprintf("%s has no data, and no member of the expected cluster %016x responds. Start the nodes with their volumes, "+
 			"or add a running member to VIEW. To bootstrap a new cluster, restart without EXPECT_CLUSTER", cs.identity.Address, cs.config.ExpectedCluster)
+		if cs.unexpected != 0 {
+			text = fmt.Sprintf("%s has no data, and has found only cluster %016x, but EXPECT_CLUSTER is %016x. Correct that setting or VIEW, "+
+				"or start the nodes with their volumes", cs.identity.Address, uint64(cs.unexpected), cs.config.ExpectedCluster)
+		}
 		return Problem{Kind: ProblemVolumeMissing, Member: cs.identity.Address, Text: text}, cs.mono-cs.startedAt >= cs.config.SuspectAfter
 	}
 	return Problem{}, false

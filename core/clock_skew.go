@@ -244,8 +244,8 @@ func (c *clockTracker) confirmedWallTime() int64 {
 // scheduleClockReports reports whether this node should send its clock to the other members now, and if so schedules
 // the next time. doubtful is true if it needs their clocks in return.
 func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
-	// If the local clock is outside the bounds, the others may have been corrected since their last readings.
-	isUncertain := c.bounds.width() > 4*clockSlack || !isWithinSlack(c.local, c.bounds.clamp(c.local))
+	// While the clocks differ, any of them may have been corrected since its last reading.
+	isUncertain := !isWithinSlack(c.local, c.bounds.earliest) || !isWithinSlack(c.local, c.bounds.latest)
 	if !c.settled || isUncertain {
 		c.compareClocks()
 	}

@@ -211,3 +211,23 @@ func TestMissedClockCorrection(t *testing.T) {
 		t.Errorf("n3 is still %d ms ahead", timeError())
 	}
 }
+
+// The leader does not notice that both of its clocks have stood still. The responses to its barrier show it.
+func TestSuspendedLeaderDatesLease(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	c.wantLock("n1", "first", 0, wire.StatusCreated)
+	leader := c.nodes[c.nodes["n1"].machine.ShardLeader()]
+	leader.paused = true
+	c.advance(900 * time.Millisecond)
+	leader.paused = false
+	leader.stoodStill = 900 * time.Millisecond
+	leader.skew = -leader.stoodStill
+	c.cut["*->* notice"] = true
+
+	want := epochMillis + c.now.Milliseconds() + 3000
+	c.wantLock(leader.name, "lock", 3, wire.StatusCreated)
+	if early := want - leader.machine.Lookup("lock").Expires().Millis(); early > 0 {
+		t.Errorf("the lease ends %d ms early", early)
+	}
+}

@@ -60,6 +60,8 @@ type node struct {
 	paused  bool // neither wakes nor receives
 	full    bool // its disk is full
 
+	stoodStill time.Duration // how long its monotonic clock has not run, as in a suspended virtual machine
+
 	syncTime time.Duration // how long each sync of a slow disk takes; otherwise zero
 	syncing  core.Position // the position that the current sync covers, or zero
 	syncEnd  time.Duration
@@ -196,7 +198,7 @@ func (c *cluster) step(name string, input core.Input) {
 	if n.syncing != 0 && c.now >= n.syncEnd {
 		n.durable, n.syncing = max(n.durable, n.syncing), 0
 	}
-	input.Mono = c.now
+	input.Mono = c.now - n.stoodStill
 	input.Wall = epochMillis + (c.now + n.skew).Milliseconds()
 	input.Durable, input.Full, input.Memory, input.Records = n.durable, n.full, n.memory, n.budget
 	input.Disk = n.space
@@ -216,6 +218,8 @@ func (c *cluster) step(name string, input core.Input) {
 		c.t.Fatalf("%s requests a wake-up at %v, which a timer may take for never", name, n.wake)
 	case n.wake == core.Immediately:
 		n.wake = c.now // which may be zero
+	default:
+		n.wake += n.stoodStill
 	}
 	for _, p := range out.Probes {
 		c.probes[p]++

@@ -65,7 +65,7 @@ var fixedNumbers = []struct {
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClockSkew", "clock_skew.go clockSlack", "clock_skew.go maxUncertainty", "clock_skew.go driftPeriod",
-		"clock_skew.go scheduleClockReports *", "clock_alarms.go maxClockLead", "clock_alarms.go alarmIfHybridClockAhead *",
+		"clock_alarms.go maxClockLead", "clock_alarms.go alarmIfHybridClockAhead *",
 		"pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
