@@ -70,9 +70,14 @@ func (r *Run) recordUnmount(nodes netsim.NodeSet) {
 	}
 }
 
-// configureWithoutVolume adapts the settings of a node on a temporary disk. The first node has the VIEW with which a
-// cluster grows from one node. As the manual advises, all nodes name their cluster.
+// configureWithoutVolume adapts the settings of a node on a temporary disk. In half of the seeds, the first node has the
+// VIEW with which a cluster grows from one node, and all nodes name their cluster. The other seeds keep the default
+// settings, unless all initial members are empty, which nothing can distinguish from a new cluster.
 func (r *Run) configureWithoutVolume(server int, config *core.Config) {
+	areAllEmpty := netsim.FirstNodes(r.Cluster.NumInitialMembers())&^r.Impact.volumes.nodes == 0
+	if !areAllEmpty && r.Seed.Draw("expected cluster")%2 == 0 {
+		return
+	}
 	config.ExpectedCluster = uint64(r.Known.Cluster)
 	if server == 0 {
 		config.View, config.ShardCount = r.Names[:1], 0
