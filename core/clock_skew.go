@@ -189,12 +189,13 @@ func (c *clockTracker) upperMillis() int64 {
 }
 
 // adoptUpperBound takes over the result of a member's upperMillis, from at most age milliseconds ago, if this node has no
-// upper bound. A shard that is cut off from most members thus keeps the time while its nodes restart one by one.
+// upper bound. A shard that is cut off from most members thus keeps the time while its nodes restart one by one. A
+// later local time is kept, since the member may have been suspended.
 func (c *clockTracker) adoptUpperBound(millis, age int64) {
 	if millis == 0 || c.bounds.isBounded() || c.expiresByTimestamps() {
 		return
 	}
-	c.bounds.latest = max(c.bounds.earliest, millis+age-c.mono.Milliseconds())
+	c.bounds.latest = max(c.bounds.earliest, c.local, millis+age-c.mono.Milliseconds())
 	c.movedAt = c.mono
 	c.chooseWallTime()
 }
@@ -259,6 +260,12 @@ func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
 		c.next += heartbeatsPerNotice * c.config.HeartbeatInterval
 	}
 	return true, doubtful
+}
+
+// needsDistantClocks reports whether this node's doubt is so large that it requests the clocks of all members at once.
+// Otherwise a large cluster learns those of distant members in turn.
+func (c *clockTracker) needsDistantClocks() bool {
+	return !c.settled || c.isLocalClockWrong() || c.bounds.width() > c.config.RetryInterval.Milliseconds()
 }
 
 // hastenReports makes the heartbeats and the reports of the clock due at once.

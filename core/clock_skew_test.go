@@ -179,13 +179,13 @@ func TestIsolatedShardKeepsTimeAcrossRestarts(t *testing.T) {
 	}
 	for _, name := range owners {
 		c.crash(name)
-		c.nodes[name].skew = time.Hour
+		c.nodes[name].skew = -time.Hour
 		c.restart(name)
 		c.advance(6 * time.Second)
 	}
 	c.wantLeaseOnTime(owners[0])
 	for _, name := range owners {
-		if off := c.nodes[name].machine.Stats().ClockError; off.Round(time.Second) != time.Hour {
+		if off := c.nodes[name].machine.Stats().ClockError; off.Round(time.Second) != -time.Hour {
 			t.Errorf("%s reports a clock error of %v", name, off)
 		}
 	}
@@ -229,5 +229,37 @@ func TestSuspendedLeaderDatesLease(t *testing.T) {
 	c.wantLock(leader.name, "lock", 3, wire.StatusCreated)
 	if early := want - leader.machine.Lookup("lock").Expires().Millis(); early > 0 {
 		t.Errorf("the lease ends %d ms early", early)
+	}
+}
+
+func TestBoundsOfSuspendedMemberAreNotTrusted(t *testing.T) {
+	c := newCluster(t, 5, 1, nil)
+	c.advance(3 * time.Second)
+	for _, name := range c.names[1:] {
+		c.crash(name)
+	}
+	suspended := c.nodes["n1"]
+	suspended.paused = true
+	c.advance(time.Hour)
+	suspended.paused = false
+	suspended.stoodStill = time.Hour
+	suspended.skew = -time.Hour
+	c.restart("n2")
+	c.advance(5 * time.Second)
+	if got := c.nodes["n2"].machine.Stats().ClockDispute; got.Round(time.Second) != time.Hour {
+		t.Errorf("n2 reports a dispute of %v, want an hour", got)
+	}
+}
+
+func TestSmallClockErrorsKeepLargeClusterQuiet(t *testing.T) {
+	c := newCluster(t, 30, 10, nil)
+	c.advance(5 * time.Second)
+	before := c.messagesPerNode(4 * time.Second)
+	for _, name := range c.names[:12] {
+		c.nodes[name].skew = 400 * time.Millisecond
+	}
+	c.advance(2 * time.Second)
+	if after := c.messagesPerNode(4 * time.Second); after > 2*before {
+		t.Errorf("the messages per node rise from %.1f to %.1f", before, after)
 	}
 }

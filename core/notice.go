@@ -30,11 +30,12 @@ type noticeExchange struct {
 // If the local clock may be wrong, they also request the members' time.
 func (nx *noticeExchange) sendNotices() {
 	due, doubtful := nx.clocks.scheduleClockReports()
+	toAll := nx.stopping || doubtful && nx.clocks.needsDistantClocks()
 	for _, i := range nx.others {
 		p := &nx.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
 		// times of the writes that are forwarded to it are wrong or missing.
-		if due && (doubtful || nx.stopping || !nx.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i) {
+		if due && (toAll || !nx.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i) {
 			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), doubtful || nx.stopping || !p.isCurrentClockKnown())
 		}
 	}

@@ -49,11 +49,17 @@ const noticeTime = 750 * netsim.Millisecond
 func correctionKnownAt(reports []netsim.FaultReport, corrected netsim.Time) (known netsim.Time) {
 	for quiet := corrected; ; known = quiet + noticeTime {
 		i := slices.IndexFunc(reports, func(f netsim.FaultReport) bool {
-			return impact.ClockError(&f) == 0 && f.Touched > 0 && f.Began < quiet+noticeTime && f.Ended > quiet
+			return mayHideNotice(&f) && f.Began < quiet+noticeTime && f.Ended > quiet
 		})
 		if i < 0 {
 			return known
 		}
 		quiet = reports[i].Ended
 	}
+}
+
+// mayHideNotice reports whether f may have stopped or delayed a notice, which waits for no disk.
+func mayHideNotice(f *netsim.FaultReport) bool {
+	isHarmless := slices.Contains([]netsim.FaultKind{netsim.Duplicate, netsim.SlowSync, netsim.FalseSync}, f.Effect.Kind)
+	return f.Touched > 0 && !isHarmless && impact.ClockError(f) == 0
 }
