@@ -18,7 +18,7 @@ const lateCall = "Outcome unknown: this request came after its deadline and wrot
 // DeadlineTime returns the time from which clients count their deadlines, in Unix milliseconds. It returns zero if the
 // node accepts no deadlines yet, or does not know the time of the majority.
 func (m *Machine) DeadlineTime() int64 {
-	if m.expiresByTimestamps() || !m.clocks.canDateCommands() {
+	if m.expiresByTimestamps() || !m.clocks.settled {
 		return 0
 	}
 	return m.evaluator.deadlineTime().Millis()
@@ -26,8 +26,7 @@ func (m *Machine) DeadlineTime() int64 {
 
 // deadlineTime returns the latest time that may be the present, so that no uncertainty shortens a deadline.
 func (ev *changeEvaluator) deadlineTime() hlc.Time {
-	latest, _ := ev.expiry.clocks.latestMillis()
-	return max(ev.expiry.now(), hlc.At(latest))
+	return max(ev.expiry.now(), hlc.At(ev.expiry.clocks.latestMillis()))
 }
 
 // rejectionForDeadline returns the response to c if it can no longer be executed, and its stream has no record to replay.
