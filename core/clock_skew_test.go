@@ -156,6 +156,24 @@ func TestSlowShardDatesNothing(t *testing.T) {
 	}
 }
 
+func TestSlowShardCommitsWithDeadlines(t *testing.T) {
+	c, owners, others := newClusterAroundShard(t, 3)
+	c.restartAlone(owners, -8*time.Hour)
+	callEndingIn := func(d time.Duration) wire.Write {
+		end := c.nodes[owners[0]].machine.DeadlineTime() + d.Milliseconds()
+		return endingStream{c, []string{"lock"}, end}.callUntil(1, end)
+	}
+	c.wantWriteStatus(owners[0], callEndingIn(9*time.Hour), wire.StatusNoMajority) // the window would cut its record short
+	w := callEndingIn(time.Minute)
+	c.wantWriteStatus(owners[0], w, wire.StatusAnswered)
+	for _, name := range others {
+		c.restart(name)
+	}
+	c.advance(70 * time.Second)
+	c.wantWriteStatus(owners[1], w, wire.StatusLate)
+	c.wantValues([]string{"lock"}, "1")
+}
+
 // wantLeaseOnTime checks that the key "lock" is free, and can be locked for three seconds.
 func (c *cluster) wantLeaseOnTime(node string) {
 	c.t.Helper()

@@ -55,10 +55,11 @@ func (cmd *command) commitExpiry(at hlc.Time) {
 func (cmd *command) rejectIfTimeUncertain(changes ...wire.Change) bool {
 	clocks, step := cmd.expiry.clocks, cmd.call.step
 	hasTTL := slices.ContainsFunc(changes, func(c wire.Change) bool { return c.TTL != 0 })
-	needsRecord := step != nil && (step.ID != hidden.ID{} || step.Kind == hidden.Lock || step.Kind == hidden.Commit)
+	spansShards := cmd.call.takesLocks() || cmd.call.commitsAtHome()
+	needsWindow := step != nil && step.ID != hidden.ID{} && !cmd.recordLastsUntilEnd()
 	var reason string
 	switch {
-	case clocks.isTimeUnknown() && (hasTTL || needsRecord):
+	case clocks.isTimeUnknown() && (hasTTL || spansShards || needsWindow):
 		reason = "This write needs the time, but its shard has reached too few clocks since it started: start the missing nodes"
 	case hasTTL && clocks.dispute() != 0:
 		reason = fmt.Sprintf("A time to live needs a majority of the clocks to agree, but they differ by %s: synchronize them",

@@ -16,9 +16,12 @@ import (
 const lateCall = "Outcome unknown: this request came after its deadline and wrote nothing, but an earlier copy may have taken effect"
 
 // DeadlineTime returns the time from which clients count their deadlines, in Unix milliseconds. It returns zero if the
-// node accepts no deadlines yet, or does not know the time of the majority.
+// node accepts no deadlines yet, or if it neither knows the time nor sees a quorum of its shard.
 func (m *Machine) DeadlineTime() int64 {
 	if m.expiresByTimestamps() || !m.clocks.settled {
+		return 0
+	}
+	if m.clocks.isTimeUnknown() && (m.servedShard == nil || !m.seesQuorumOf(m.servedShard)) {
 		return 0
 	}
 	return m.evaluator.deadlineTime().Millis()
@@ -54,6 +57,12 @@ func (cmd *command) rejectIfLate() bool {
 		cmd.rejectKey(r)
 	}
 	return rejected
+}
+
+// recordLastsUntilEnd reports whether the record of the command lasts until the end of its stream, whatever the time is.
+func (cmd *command) recordLastsUntilEnd() bool {
+	end := cmd.call.step.Call.End
+	return end != 0 && ttlUntil(cmd.time, end) <= secondsOf(cmd.recordWindow(true))
 }
 
 // ttlUntil returns the shortest time to live with which a version with the timestamp t lasts until deadline.

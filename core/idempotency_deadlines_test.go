@@ -37,10 +37,12 @@ func (c *cluster) wantNoRecords() {
 	}
 }
 
-func (s endingStream) call(n int) wire.Write {
+func (s endingStream) call(n int) wire.Write { return s.callUntil(n, s.deadlineIn(5*time.Second)) }
+
+func (s endingStream) callUntil(n int, deadline int64) wire.Write {
 	w := addOnStream(n, s.keys)
 	w.ID = fmt.Sprintf("%s0123456789abcdefABCDEF-%d.%d", wire.StreamIDPrefix, s.end, n)
-	w.Deadline = s.deadlineIn(5 * time.Second)
+	w.Deadline = deadline
 	return w
 }
 

@@ -72,7 +72,7 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 	}
 	if s.TimeUnknown {
 		text := fmt.Sprintf("%s has reached fewer than half of the members' clocks since it started, so its shard refuses commands with "+
-			"a time to live or an idempotency key, and transactions across shards; start the missing nodes", address)
+			"a time to live or an idempotency key without a deadline, and transactions across shards; start the missing nodes", address)
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
 	}
 	if s.ClockLead >= maxClockLead {
