@@ -30,11 +30,12 @@ type noticeExchange struct {
 // If the local clock may be wrong, they also request the members' time.
 func (nx *noticeExchange) sendNotices() {
 	due, doubtful := nx.clocks.scheduleClockReports()
+	toAll := nx.stopping || doubtful && nx.clocks.needsDistantClocks()
 	for _, i := range nx.others {
 		p := &nx.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
 		// times of the writes that are forwarded to it are wrong or missing.
-		if due && (doubtful || nx.stopping || !nx.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i) {
+		if due && (toAll || !nx.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i) {
 			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), doubtful || nx.stopping || !p.isCurrentClockKnown())
 		}
 	}
@@ -78,7 +79,7 @@ func (nx *noticeExchange) looksOutdated(p *peerState, n *wire.Notice) bool {
 
 // receiveNotice handles the message in which a member reports its clock or announces its shutdown. The member's clock
 // is recorded only if the message arrived promptly enough.
-func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice) {
+func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Times) {
 	p := &nx.peers[from]
 	nx.counters.skipPast(n.SeenForward)
 	nx.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
@@ -125,6 +126,7 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice) {
 		return
 	}
 	nx.clocks.compareClocks()
+	nx.clocks.adoptUpperBound(times.Latest, max(0, roundTrip))
 }
 
 // checkBootNumber reports whether a message with the serial s comes from the latest known boot of its sender. If not,

@@ -32,7 +32,7 @@ var fixedNumbers = []struct {
 		"wire/wire.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
-		"hidden/mask.go blurredJoint *",
+		"hidden/mask.go blurredJoint *", "store/metadata.go accountBytes", "hidden/step.go hasDeadline",
 	}},
 	{"the hash of the comparison of replicas, the ratios of its pace, its times that never come, and how long its repairs are reported", []string{
 		"internal/antientropy/checksum.go *", "store/verification.go bytesPerScannedKey", "internal/antientropy/verifier.go routineSlowdown",
@@ -44,6 +44,7 @@ var fixedNumbers = []struct {
 	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
+		"wire/stream_release.go Max*",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead", "resume_queue.go resumeOverhead"}},
@@ -65,7 +66,7 @@ var fixedNumbers = []struct {
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClockSkew", "clock_skew.go clockSlack", "clock_skew.go maxUncertainty", "clock_skew.go driftPeriod",
-		"clock_skew.go scheduleClockReports *", "clock_alarms.go maxClockLead", "clock_alarms.go alarmIfHybridClockAhead *",
+		"clock_alarms.go maxClockLead", "clock_alarms.go alarmIfHybridClockAhead *",
 		"pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
