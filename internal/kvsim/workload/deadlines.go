@@ -34,7 +34,7 @@ type deadlineState struct {
 
 func millisOf(t netsim.Time) int64 { return t.Duration().Milliseconds() }
 
-// beginDeadlines moves a write with a generated idempotency key to the stream of the current process, if its node tells
+// beginDeadlines moves a write with a generated idempotency key to the stream of the current process, if its node offers
 // the time.
 func (c *Client) beginDeadlines(t *task, now netsim.Time, out *shell.Outbox) {
 	if t.Kind != Write || t.ID != AutoID || t.id == "" || t.Shared {

@@ -83,7 +83,7 @@ test("the stream of an aborted call is not reused", async () => {
   await assert.rejects(client.add("streams", 1, { signal }), { code: "unknown" });
   await client.add("streams", 1);
   await client.session().add("streams", 1);
-  const [aborted, first, second] = ids.map((id) => id.match(/^sequitur-auto-s\.([0-9a-f]{32})\.(\d+)$/).slice(1));
+  const [aborted, first, second] = ids.map((id) => id.match(/^sequitur-auto-s\.([0-9a-f]{32}-\d+)\.(\d+)$/).slice(1));
   assert.notEqual(first[0], aborted[0]);
   assert.equal(second[0], first[0]);
   assert.ok(BigInt(second[1]) > BigInt(first[1]));
