@@ -176,6 +176,10 @@ at 3s A-0 n1 write n0 put 10000000000000 within 10s id=auto
 // once the programs are built. Without STACK_PLANTED, it checks only that the edits still apply.
 func TestStackFindsPlanted(t *testing.T) {
 	scenarios := map[string]string{ // of the bugs that only one scenario can find
+		"canceled-call-teaches-nothing": "stack-cancel",
+		"close-keeps-records":           "stack-jobs",
+		"late-copy-applied":             "stack-jobs",
+
 		"client-ignores-cluster": "stack-reuse",
 		"silence-proves-restore": "stack-reuse",
 		"ready-through-relay":    "stack-rollout",
@@ -185,6 +189,10 @@ func TestStackFindsPlanted(t *testing.T) {
 		"writes-at-isolated-node":     "stack.default_uses_quorum",
 		"reads-at-isolated-node":      "stack.default_uses_quorum",
 		"double-write-while-securing": "oracle.exactly_once",
+
+		"canceled-call-teaches-nothing": "stack.canceled_calls_fail_over",
+		"close-keeps-records":           "stack.records_released",
+		"late-copy-applied":             "stack.", // the copy also leaves a record
 
 		// These can violate several rules of the oracle.
 		"change-ignores-write-concern": "oracle.",
