@@ -226,8 +226,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	response, err := s.sendHTTP(traced, n, r.method, path, r.body, tokens, headers...)
 	var text []byte
 	if err == nil {
-		text, err = io.ReadAll(response.Body)
-		response.Body.Close()
+		text, err = readBody(response)
 	}
 	if err != nil {
 		failure := noResponseError(ctx, n, r.key, err)
@@ -260,6 +259,25 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	}
 	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires, Value: string(resp.Value)}
 	return attemptOutcome{node: n, sent: begin, response: resp, err: failure}
+}
+
+// readBody reads and closes the body of a response.
+func readBody(response *http.Response) ([]byte, error) {
+	defer response.Body.Close()
+	const maxPreallocated = 4 << 10
+	if response.ContentLength <= 0 || response.ContentLength > maxPreallocated {
+		return io.ReadAll(response.Body)
+	}
+	text := make([]byte, response.ContentLength)
+	n, err := response.Body.Read(text)
+	if err == io.EOF { // a small body arrives in one piece
+		return text[:n], nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	rest, err := io.ReadAll(response.Body)
+	return append(text[:n], rest...), err
 }
 
 // noResponseError returns the error for a request that n did not respond to.

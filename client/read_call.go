@@ -44,7 +44,7 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 	}
 	c.startRound()
 	c.takeDetour(ctx, nil)
-	if _, ok := c.store.transport.(*http.Transport); ok {
+	if _, ok := c.store.transport.(*http.Transport); ok || c.store.ownTransport != nil {
 		return c.tryNodesFromCaller(ctx)
 	}
 	defer close(c.done)

@@ -3,13 +3,14 @@ package client
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"unicode/utf8"
 )
 
 // Package json passes over its input twice, one function call per byte, and a value would go through it once in the
 // response and once more on its own. So the common responses are split into fields here.
 
-// decode decodes the body of a response into a.
+// decode decodes the body of a response into a, which may keep a reference to text.
 func (a *nodeResponse) decode(text []byte) error {
 	if quick := *a; quick.decodeCommonFields(text) {
 		*a = quick
@@ -41,7 +42,7 @@ func (a *nodeResponse) setCommonField(name, value []byte) (ok bool) {
 	case "message", "replaced":
 		ok = true
 	case "value":
-		a.Value, ok = bytes.Clone(value), len(bytes.TrimSpace(value)) == len(value)
+		a.Value, ok = slices.Clip(value), len(bytes.TrimSpace(value)) == len(value)
 	case "doesExist":
 		a.Exists, ok = decodeBool(value)
 	case "committed":

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"github.com/sequitur-kv/sequitur/internal/base/inlinehttp"
 )
 
 // Config configures a [Store]. Only Nodes is required.
@@ -40,8 +42,8 @@ type Config struct {
 // others.
 type Store struct {
 	transport      http.RoundTripper
-	ownTransport   *http.Transport // the same if it is the built-in one, and otherwise nil
-	header         http.Header     // sent with every request
+	ownTransport   *inlinehttp.Transport // the same if it is the built-in one, and otherwise nil
+	header         http.Header           // sent with every request
 	timeout        time.Duration
 	consistency    Consistency
 	onFallback     func(key string)
@@ -71,9 +73,9 @@ func New(config Config) (*Store, error) {
 	if config.Transport == nil {
 		protocols := new(http.Protocols)
 		protocols.SetHTTP1(true) // canceling a request closes its connection; HTTP/2 would keep using a dead one
-		s.ownTransport = &http.Transport{
+		s.ownTransport = inlinehttp.New(&http.Transport{
 			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: maxConcurrentCalls, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
-		}
+		})
 		s.transport = s.ownTransport
 	}
 	if secret := strings.TrimSpace(config.Secret); strings.ContainsFunc(secret, unicode.IsControl) {

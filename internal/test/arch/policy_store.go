@@ -73,8 +73,8 @@ var storePolicies = []packagePolicy{
 	},
 	{
 		packages:  "./client",
-		allow:     []string{"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
-		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token"},
+		allow:     []string{"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie", "./internal/base/inlinehttp"},
+		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token", "./internal/test/nodeproc"},
 	},
 	{packages: "./client/internal/policy", never: []string{"net", "os"}},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},

@@ -17,6 +17,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/steptime", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
 	{packages: "./internal/base/cookie"},
+	{packages: "./internal/base/inlinehttp"},
 	{packages: "./internal/base/errno"},
 	{packages: "./internal/base/lines"},
 	{packages: "./internal/base/timestamp"},
@@ -62,7 +63,7 @@ var supportPolicies = []packagePolicy{
 	},
 	{
 		packages:  "./internal/test/clients",
-		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie"},
+		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie", "./internal/base/inlinehttp"},
 	},
 	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api", "./internal/test/transcript"}},
 	{

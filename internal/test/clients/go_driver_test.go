@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptrace"
 	"os"
 	"slices"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/base/inlinehttp"
 )
 
 // newGoDriver returns a driver for the Go client, which runs in this process.
@@ -83,7 +83,8 @@ func (g *goDriver) respond(command arguments) object {
 }
 
 func (g *goDriver) open(name string, nodes []string, config object) error {
-	transport := new(goTransport)
+	standard := &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}
+	transport := &goTransport{Transport: inlinehttp.New(standard)}
 	if config["discover"] == false {
 		transport.only = nodes
 	}
@@ -92,8 +93,8 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 		if err != nil {
 			return err
 		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
-		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+		standard.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		standard.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
 	}
 	secret, _ := config["secret"].(string)
 	zone, _ := config["zone"].(string)
@@ -134,9 +135,9 @@ func (l *fallbackLog) drain() list {
 	return keys
 }
 
-// goTransport records which nodes have responded.
+// goTransport wraps the client's built-in transport, and records which nodes have responded.
 type goTransport struct {
-	http.Transport
+	*inlinehttp.Transport
 	only    []string // if set, other nodes are unreachable, as with the option discover=false of the other clients
 	reached sync.Map
 }
@@ -145,8 +146,11 @@ func (t *goTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.only != nil && !slices.Contains(t.only, r.URL.Host) && !slices.Contains(t.only, "http://"+r.URL.Host) {
 		return nil, fmt.Errorf("%s is behind the proxy", r.URL.Host)
 	}
-	trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { t.reached.Store(r.URL.Host, true) }}
-	return t.Transport.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
+	response, err := t.Transport.RoundTrip(r)
+	if err == nil {
+		t.reached.Store(r.URL.Host, true)
+	}
+	return response, err
 }
 
 // asHTTPTransport returns an http.Transport that passes all requests to t. With it, a read takes the same path through
