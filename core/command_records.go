@@ -11,10 +11,12 @@ import (
 // replayReceipt responds to a command whose idempotency key has been used, and reports whether it has.
 func (cmd *command) replayReceipt() bool {
 	c := cmd.call
-	key := hidden.ReceiptKey(c.slot, recordID(c.step, cmd.lookup))
-	if d, _ := cmd.findDecision(hidden.KeyOfKind(store.KindDecision, key)); d.Verdict != hidden.Undecided {
-		cmd.submit(callResult{status: wire.StatusReused, reason: reused})
-		return true
+	if mayHaveOwnRecord(c.step) {
+		key := hidden.ReceiptKey(c.slot, recordID(c.step, cmd.lookup))
+		if d, _ := cmd.findDecision(hidden.KeyOfKind(store.KindDecision, key)); d.Verdict != hidden.Undecided {
+			cmd.submit(callResult{status: wire.StatusReused, reason: reused})
+			return true
+		}
 	}
 	r, found := cmd.resultFromReceipt(c, cmd.lookup(c.key), cmd.lookup)
 	if found {

@@ -38,10 +38,17 @@ func (e *nodeEnv) newReceipt(c *call, t hlc.Time, effect wire.Effect, window tim
 	return v
 }
 
+// mayHaveOwnRecord reports whether an earlier attempt of step may have left a record under its idempotency key, instead of
+// its stream. That holds for any stream that may have begun before an upgrade, which one with an end cannot.
+func mayHaveOwnRecord(step *hidden.Step) bool { return step.Call.End == 0 }
+
 // findReceipt returns the receipt for the idempotency key of c, and the version that holds it, which is nil if there is
 // none. current is the version of the written key, or nil. A receipt from before the upgrade does not name its client,
 // so it applies to all clients.
 func (ev *changeEvaluator) findReceipt(c *call, current *store.Version, lookup func(key string) *store.Version) (receipt hidden.Receipt, kept *store.Version) {
+	if !mayHaveOwnRecord(c.step) {
+		return receipt, nil
+	}
 	if v := lookup(hidden.ReceiptKey(c.slot, recordID(c.step, lookup))); v != nil && !v.Deleted {
 		receipt, kept = hidden.ReadReceipt(v.Value), v
 	} else if c.step.OldID != (hidden.ID{}) {

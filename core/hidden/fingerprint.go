@@ -34,7 +34,8 @@ type Digest [16]byte
 
 // DigestOf returns the digest of changes.
 func DigestOf(changes []wire.Change) Digest {
-	sum := sha256.Sum256(encodeChanges(changes))
+	var buf [smallChanges]byte
+	sum := sha256.Sum256(encodeChanges(buf[:0], changes))
 	return Digest(sum[:])
 }
 
@@ -44,9 +45,15 @@ func (d Digest) Contradicts(other Digest) bool {
 }
 
 // PrintOf returns a checksum of changes, which release 0.4.0 uses instead of a Digest.
-func PrintOf(changes []wire.Change) uint32 { return uint32(xxhash.Sum64(encodeChanges(changes))) }
+func PrintOf(changes []wire.Change) uint32 {
+	var buf [smallChanges]byte
+	return uint32(xxhash.Sum64(encodeChanges(buf[:0], changes)))
+}
 
-func encodeChanges(changes []wire.Change) (buf []byte) {
+// smallChanges is the size up to which changes are encoded on the stack.
+const smallChanges = 256
+
+func encodeChanges(buf []byte, changes []wire.Change) []byte {
 	for _, c := range changes {
 		if c.If.ByValue { // the text determines the value, and release 0.4.0 has only the tag of the text
 			c.If.ByValue, c.If.Tags = false, c.If.Tags[:min(1, len(c.If.Tags))]

@@ -13,8 +13,10 @@ import (
 
 // fingerprintOf returns a checksum and a digest of changes that do not depend on their order.
 func fingerprintOf(changes []wire.Change) (uint32, hidden.Digest) {
-	sorted := slices.SortedFunc(slices.Values(changes), compareKeys)
-	return hidden.PrintOf(sorted), hidden.DigestOf(sorted)
+	if !slices.IsSortedFunc(changes, compareKeys) {
+		changes = slices.SortedFunc(slices.Values(changes), compareKeys)
+	}
+	return hidden.PrintOf(changes), hidden.DigestOf(changes)
 }
 
 // indexesByKey returns the indexes of changes in the order of their keys.

@@ -75,7 +75,8 @@ var fixedNumbers = []struct {
 	{"the precision of a figure for the operator, on which no decision depends", []string{"lag.go lagResolution", "lag.go describe *", "progress.go *"}},
 	{"the length of a list in a message for the operator", []string{"view/restore_messages.go shown"}},
 	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
-	{"not a limit", []string{"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
+	{"not a limit", []string{"hidden/fingerprint.go smallChanges",
+		"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
 		"clock_alarms.go day", "clock_alarms.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
