@@ -66,17 +66,36 @@ func connectToSequiturQuorum(sys *systemUnderTest) (clients []quorumClient, err 
 			}
 		}
 		conn.followsLeader = true
-		clients = append(clients, &sequiturQuorumClient{rawClient: conn, stream: wire.StreamIDPrefix + rand.Text()})
+		hasDeadlines, err := s.acceptsDeadlines()
+		if err != nil {
+			return nil, err
+		}
+		clients = append(clients, &sequiturQuorumClient{rawClient: conn, hasDeadlines: hasDeadlines})
 	}
 	return clients, nil
+}
+
+// acceptsDeadlines reports whether the cluster offers its time, from which clients count the deadlines of their writes.
+func (s *cluster) acceptsDeadlines() (bool, error) {
+	request, err := http.NewRequestWithContext(s.ctx, http.MethodGet, "http://"+s.Addresses[0]+"/sequitur/nodes", nil)
+	if err != nil {
+		return false, err
+	}
+	response, err := s.client.Do(request)
+	if err != nil {
+		return false, err
+	}
+	return response.Header.Get("Sequitur-Time") != "", response.Body.Close()
 }
 
 // sequiturQuorumClient sends the same requests as the Go client, including the session's token.
 type sequiturQuorumClient struct {
 	*rawClient
-	stream  string // of idempotency keys
-	calls   int
-	request []byte
+	stream       string    // of idempotency keys
+	renewAt      time.Time // when it needs a new stream, if it states deadlines
+	hasDeadlines bool
+	calls        int
+	request      []byte
 }
 
 func (c *sequiturQuorumClient) read(key string) error {
@@ -86,12 +105,29 @@ func (c *sequiturQuorumClient) read(key string) error {
 
 func (c *sequiturQuorumClient) write(key string) error {
 	const body = `{"value":"` + plainValue + `"}`
+	now := time.Now() // the nodes have the same clock
+	c.renewStream(now)
 	c.calls++
 	c.request = fmt.Appendf(c.request[:0], "%s %s%s?until=", http.MethodPut, keysPath, key)
-	c.request = time.Now().Add(requestTimeout).UTC().AppendFormat(c.request, time.RFC3339Nano)
-	c.request = fmt.Appendf(c.request, " HTTP/1.1\r\nHost: n\r\nX-Causal-Metadata: %s\r\nIdempotency-Key: %s.%d\r\nContent-Length: %d\r\n\r\n%s",
+	c.request = now.Add(requestTimeout).UTC().AppendFormat(c.request, time.RFC3339Nano)
+	c.request = append(c.request, " HTTP/1.1\r\nHost: n\r\n"...)
+	if c.hasDeadlines {
+		c.request = fmt.Appendf(c.request, "Sequitur-Deadline: %d\r\n", now.Add(requestTimeout).UnixMilli())
+	}
+	c.request = fmt.Appendf(c.request, "X-Causal-Metadata: %s\r\nIdempotency-Key: %s.%d\r\nContent-Length: %d\r\n\r\n%s",
 		c.token, c.stream, c.calls, len(body), body)
 	return c.sendAndExpect("successfully")
+}
+
+// renewStream starts a stream if there is none, or if the current one is in the second half of its minute.
+func (c *sequiturQuorumClient) renewStream(now time.Time) {
+	switch {
+	case c.hasDeadlines && now.After(c.renewAt):
+		c.stream = fmt.Sprintf("%s%s-%d", wire.StreamIDPrefix, rand.Text(), now.Add(time.Minute).UnixMilli())
+		c.renewAt = now.Add(time.Minute / 2)
+	case c.stream == "":
+		c.stream = wire.StreamIDPrefix + rand.Text()
+	}
 }
 
 // sendAndExpect sends c.request, and checks that a quorum has served it and that the response contains text.
