@@ -16,6 +16,14 @@ import (
 // escapes matches the escapes in a JSON string. Its group is the byte that a lone surrogate stands for.
 var escapes = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\udc([89a-f].)|\\.`)
 
+// marshalLossless is like json.Marshal, but preserves a string that is not valid UTF-8.
+func marshalLossless(value any) ([]byte, error) {
+	if s := stringIn(value); !utf8.ValidString(s) {
+		return marshalBinaryString(s), nil
+	}
+	return json.Marshal(value)
+}
+
 // stringIn returns the string that value is or points to, or "".
 func stringIn(value any) string {
 	if p, ok := value.(*any); ok && p != nil {
@@ -49,8 +57,11 @@ func marshalBinaryString(s string) []byte {
 
 // unmarshalValue is like json.Unmarshal, but reverses marshalBinaryString.
 func unmarshalValue(text []byte, into any) error {
-	if err := json.Unmarshal(text, into); err != nil || text[0] != '"' || !bytes.Contains(text, []byte(`\udc`)) {
+	if err := json.Unmarshal(text, into); err != nil || text[0] != '"' {
 		return err
+	}
+	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
+		return nil
 	}
 	switch target := into.(type) {
 	case *string:

@@ -171,7 +171,8 @@ func (c *clusterIdentity) successor() string {
 		tookName = tookName || hasHost(baseURL, report.address) || report.address == c.members[baseURL]
 	}
 	soleOwnAddress := len(c.configured) == 1 && c.usesOwnAddresses()
-	replaced := (tookName || tookAll && !soleOwnAddress) && !c.isMinority(next, tookAll)
+	everywhere := tookAll && (tookName || len(c.configured) > 1) // one response of a load balancer shows too little
+	replaced := (tookName || tookAll && !soleOwnAddress) && !c.isMinority(next, everywhere)
 	if !replaced {
 		return ""
 	}
@@ -195,7 +196,12 @@ func (c *clusterIdentity) isMinority(cluster string, tookAll bool) bool {
 			}
 		}
 	}
-	if tookAll && (len(names) > 1 || len(c.configured) >= c.size) {
+	former := map[string]bool{}
+	for _, baseURL := range c.configured {
+		former[c.members[baseURL]] = true
+	}
+	delete(former, "")
+	if tookAll && (len(names) > 1 || len(former) >= c.size) {
 		return false
 	}
 	taken := 0

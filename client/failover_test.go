@@ -171,6 +171,25 @@ func TestHedgedListingThroughBalancer(t *testing.T) {
 	})
 }
 
+// stalePool is a transport whose many idle connections all lead to a node without a quorum.
+type stalePool struct{ scriptedTransport }
+
+func (s *stalePool) CloseIdleConnections() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lines["a"] = []string{done}
+}
+
+func TestRefusalClosesIdleConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := &stalePool{scriptedTransport{lines: map[string][]string{"a": {noQuorum}}}}
+		store, err := client.New(client.Config{Nodes: []string{"a"}, Transport: pool}) // open would wrap the transport
+		wantErr(t, err, nil)
+		defer store.Close()
+		wantErr(t, store.Put(t.Context(), "x", 1), nil)
+	})
+}
+
 // TestQueuedCallTimesOut checks that a write that times out in the queue is never sent, and fails as unavailable.
 func TestQueuedCallTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

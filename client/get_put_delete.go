@@ -18,7 +18,7 @@ const (
 
 // Get reads a key and reports whether it exists. If it does, Get decodes the value as json.Unmarshal does, and stores
 // it in the variable that the last argument points to. Pass a *json.RawMessage to receive the value undecoded, or nil
-// to test only for existence.
+// to test only for existence. See [Store.Put] for strings that are not valid UTF-8.
 func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err error) {
 	a, err := s.get(ctx, key, false)
 	if err != nil || !a.Exists || into == nil {

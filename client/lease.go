@@ -79,7 +79,7 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 // newAcquisition returns the write that acquires a lease and applies parts.
 func newAcquisition(key string, holder any, ttl time.Duration, parts []Part) *writeBuilder {
 	take := keyChange{key: key}.withOptions([]Option{TTL(ttl)})
-	take.Holder = take.encodeOrRecordError(json.Marshal, holder)
+	take.Holder = take.encodeOrRecordError(marshalLossless, holder)
 	w := newWrite(append([]Part{take}, parts...))
 	if w.rejectCallerIdempotencyKey("acquiring a lease"); ttl <= 0 {
 		w.markInvalid(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))

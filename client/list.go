@@ -36,7 +36,7 @@ type Entry struct {
 	Expires time.Time // zero if the key does not expire
 }
 
-// Decode decodes the entry's value as json.Unmarshal does, and stores it in the variable that the argument points to.
+// Decode decodes the entry's value as [Store.Get] does, and stores it in the variable that the argument points to.
 func (e *Entry) Decode(into any) error { return unmarshalValue(e.Value, into) }
 
 // Tag returns the ETag of the value, including its quotes, for use with [IfMatch].

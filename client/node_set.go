@@ -35,6 +35,8 @@ type node struct {
 	date        time.Time     // the same, parsed; zero if it is invalid
 	probed      bool          // it has responded to a status request, so features is set
 	features    nodeFeatures
+
+	reconnectedAt time.Time // when its failure last closed the idle connections
 }
 
 // nodeOf returns the node of an endpoint, or nil if e is nil.

@@ -64,9 +64,13 @@ func (r *route) recordFailure(n *node, failure policy.Failure, began time.Time) 
 	p := r.lock()
 	p.Failed(now, &r.Route, &n.Endpoint, failure, now.Sub(began))
 	due := p.DueProbes(now)
-	mayHang := failure == policy.Unanswered && n.Indirect && now.Sub(began) >= policy.ProbeTime/2
+	suspect := failure == policy.NoQuorum || failure == policy.Unanswered && now.Sub(began) >= policy.ProbeTime/2
+	reconnect := suspect && n.Indirect && now.Sub(n.reconnectedAt) >= policy.ProbeTime
+	if reconnect {
+		n.reconnectedAt = now
+	}
 	r.unlock()
-	if mayHang { // other connections may lead to the same node
+	if reconnect { // other connections may lead to the same node
 		r.store.closeIdleConnections()
 	}
 	r.store.startProbes(due)

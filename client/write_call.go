@@ -146,6 +146,8 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	begin := time.Now()
 	wait := policy.Wait{At: &n.Endpoint, Since: begin.Add(attempt.upload)} // an earlier probe would queue behind the body
 	wait.Keyed = attempt.id != ""
+	wait.Plain = attempt.singleReplica
+	wait.Urgent = c.session.skipsQueue
 	if c.mayLeaveSlowNode(&attempt) {
 		wait.Patience = s.nodes.commandPatience()
 	}

@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
+	"unicode"
 )
 
 // Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],
@@ -113,13 +113,10 @@ func (c *keyChange) encodeOrRecordError(marshal func(any) ([]byte, error), value
 // marshalValue is like json.Marshal, but adds no escapes to a value that the caller has already encoded, and
 // preserves a string that is not valid UTF-8.
 func marshalValue(value any) ([]byte, error) {
-	if s := stringIn(value); !utf8.ValidString(s) {
-		return marshalBinaryString(s), nil
-	}
 	if _, encoded := value.(json.RawMessage); encoded {
 		return marshalUnescaped(value)
 	}
-	return json.Marshal(value)
+	return marshalLossless(value)
 }
 
 // marshalUnescaped is like json.Marshal, but does not escape HTML characters, so it preserves the text of a

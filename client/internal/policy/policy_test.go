@@ -77,7 +77,10 @@ func (s *scenario) run(command string, args []string) string {
 	case "probed":
 		e.Probed(s.now, ProbeResult(slices.Index(results, arg[1])))
 	case "send":
-		s.wait = Wait{At: e, Since: s.now, Patience: duration(arg[1]), Keyed: arg[2] == "keyed"}
+		s.wait = Wait{At: e, Since: s.now, Patience: duration(arg[1])}
+		s.wait.Keyed = slices.Contains(args, "keyed")
+		s.wait.Plain = slices.Contains(args, "plain")
+		s.wait.Urgent = slices.Contains(args, "urgent")
 		if arg[1] == "command" {
 			s.wait.Patience = s.CommandPatience()
 		}

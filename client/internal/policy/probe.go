@@ -97,6 +97,8 @@ type Wait struct {
 	Since    time.Time     // when it should have arrived
 	Patience time.Duration // after this time it may leave even a node that passes its probes; 0 for never
 	Keyed    bool          // it is a write with an idempotency key
+	Plain    bool          // that write needs no quorum, so other nodes may not recognize its retry
+	Urgent   bool          // it renews a lease, so it needs no retry from the budget, and suspects its connection sooner
 
 	missedAt time.Time // when At was last seen to miss a probe
 }
@@ -129,12 +131,13 @@ func (p *Policy) Review(now time.Time, w *Wait) (Failure, []*Endpoint) {
 	}
 
 	// A node that is back, and still does not respond to the request, has probably lost the connection.
-	returned := own >= Unready && !w.missedAt.IsZero() && !within(now, w.missedAt, ProbeTime)
+	repeatable := w.Keyed || w.Patience > 0
+	returned := repeatable && own >= Unready && !w.missedAt.IsZero() && !within(now, w.missedAt, ProbeTime)
 	siblingReady := slices.ContainsFunc(p.siblings(w.At), func(e *Endpoint) bool { return resultOf(e) == Ready })
-	isolated := w.Keyed && (own == Isolated || own == Unready) && siblingReady
+	isolated := w.Keyed && !w.Plain && (own == Isolated || own == Unready) && siblingReady
 	stuck := own >= Unready && p.suspectsConnection(w, waited, overdue)
 	slow := overdue && otherResponds
-	if (returned || isolated || stuck || slow) && p.TakeRetry(now) {
+	if (returned || isolated || stuck || slow) && (w.Urgent || p.TakeRetry(now)) {
 		return Unanswered, nil
 	}
 
@@ -151,7 +154,7 @@ func (p *Policy) suspectsConnection(w *Wait, waited time.Duration, overdue bool)
 	if w.At.Indirect {
 		return overdue || w.Keyed && waited >= 2*p.CommandPatience()
 	}
-	return overdue && waited >= p.CommandPatience()
+	return overdue && (w.Urgent || waited >= p.CommandPatience())
 }
 
 // nextAlternatives returns the endpoints among others that a waiting request probes. Unresponsive ones take turns, so

@@ -89,7 +89,15 @@ func (r *Route) Backoff() time.Duration {
 func (r *Route) NewRound(now time.Time) {
 	r.tried = nil
 	r.rejected = nil
-	r.refusals = slices.DeleteFunc(r.refusals, func(f refusal) bool { return !within(now, f.at, refusalAge) })
+	var kept []refusal
+	for _, f := range r.refusals {
+		// The refusals of an indirect endpoint add up while they continue, because other failures may interrupt them.
+		continues := func(later refusal) bool { return later.by == f.by && within(now, later.at, NoQuorumPenalty) }
+		if within(now, f.at, refusalAge) || f.by.Indirect && slices.ContainsFunc(r.refusals, continues) {
+			kept = append(kept, f)
+		}
+	}
+	r.refusals = kept
 }
 
 // FallBack starts a round that needs no quorum. A later search for one starts from the beginning.
@@ -255,7 +263,9 @@ const (
 
 // Search returns the state of the call's search for a quorum.
 func (p *Policy) Search(now time.Time, r *Route) Verdict {
-	if len(r.refusals) == 0 {
+	// Another failure at an indirect endpoint concerns only one of its nodes.
+	unfinished := func(f refusal) bool { return !r.isRuledOut(now, f.by) }
+	if len(r.refusals) == 0 || slices.ContainsFunc(r.refusals, unfinished) {
 		return Possible
 	}
 	verdict := Exhausted

@@ -18,7 +18,7 @@ from ._escape import path_of
 from ._http import NETWORK_ERRORS, NotSent, WaitCheck
 from ._idempotency import ID_REUSED, RetryState
 from ._nodes import Impatient, Node, Nodes
-from ._policy import RESPONSIVE, Failure, Goal
+from ._policy import RESPONSIVE, Failure, Goal, Wait
 from ._request import Reply, Request, checked_strong, read_reply
 from ._router import Router
 from ._session import MAX_DISPLACED, Session
@@ -335,7 +335,8 @@ class Call:
                 path += "&quorum=true" if "?" in path else "?quorum=true"
             if request.writes:
                 if node.health != RESPONSIVE or node.window is None:
-                    self._nodes.await_status(node, self._remaining())
+                    patience = request.attempt_timeout * 2 ** self._slow_attempts
+                    self._nodes.await_status(node, self._remaining(), patience)
                 if skip_reason := self._retry.skip_reason(node):
                     return Reply("unavailable", skip_reason)
                 path, id_header = self._retry.attempt(node, self._remaining())
@@ -368,16 +369,24 @@ class Call:
         return checked_strong(reply) if self._strong_read else reply
 
     def _wait_check(self, node: Node, request: Request) -> WaitCheck:
+        policy = self._nodes.policy
         factor = 2 ** self._slow_attempts
-        if not request.writes:
-            patience = LONG_POLL_PATIENCE if request.long_poll else READ_PATIENCE
-            return self._nodes.supervise(node, self._remaining(), factor * patience)
-        keyed = self._retry.last.window > 0
-        patience = factor * request.attempt_timeout
-        # A command leaves a slow node only once, since it may be slow at any node.
-        if keyed and not (self._retry.last.single_replica or request.replicas or self._slow_attempts):
-            patience = min(patience, self._nodes.policy.command_patience)
-        return self._nodes.supervise(node, self._remaining(), patience, keyed, self._retry.upload)
+        wait = Wait(node, time.monotonic())
+        if request.writes:
+            wait.keyed = self._retry.last.window > 0
+            wait.plain = self._retry.last.single_replica
+            wait.urgent = request.attempt_timeout < math.inf
+            wait.patience = factor * request.attempt_timeout
+            # A command leaves a slow node only once, since it may be slow at any node.
+            if wait.keyed and not (wait.plain or request.replicas or self._slow_attempts):
+                wait.patience = min(wait.patience, policy.command_patience)
+        elif request.long_poll:
+            wait.patience = factor * LONG_POLL_PATIENCE
+        elif self._strong_read:
+            wait.patience = factor * policy.command_patience
+        else:
+            wait.patience = factor * max(READ_PATIENCE, policy.usual_time)
+        return self._nodes.supervise(wait, self._remaining(), self._retry.upload)
 
     def _remaining(self) -> float:
         return max(min(self._deadline, self._retry.deadline) - time.monotonic(), 0)

@@ -111,7 +111,8 @@ class Identity:
             return ""
         cluster = clusters.pop()
         took_over = took_name or took_all and not sole_own_address
-        return cluster if took_over and not self._is_minority(cluster, took_all) else ""
+        everywhere = took_all and (took_name or len(reports) > 1)  # one response of a load balancer shows too little
+        return cluster if took_over and not self._is_minority(cluster, everywhere) else ""
 
     def _is_minority(self, cluster: str, took_all: bool) -> bool:
         """Report whether cluster is at most half the size of the client's, or lacks most configured addresses.
@@ -122,7 +123,8 @@ class Identity:
         if any(report.restored for report in reports.values()):  # an operator has chosen its size
             return False
         names = {name for report in reports.values() for name in (report.address, *report.listed)}
-        if took_all and (len(names) > 1 or len(self._configured) >= self._size):  # it is not one stray member
+        former = {self._members[base] for base in self._configured if base in self._members}
+        if took_all and (len(names) > 1 or len(former) >= self._size):  # it is not one stray member
             return False
         taken = sum(base in reports or self._members.get(base, _host(base)) in names for base in self._configured)
         return 2 * len(names) <= self._size or 2 * taken < len(self._configured)

@@ -167,9 +167,10 @@ class Nodes:
         if not confirmed:
             raise NotSent("it does not report its cluster")
 
-    def await_status(self, node: Node, timeout: float) -> dict[str, Any]:
+    def await_status(self, node: Node, timeout: float, patience: float = math.inf) -> dict[str, Any]:
         """Fetch a node's status for as long as the policy waits for it."""
-        return self._fetch_status(node, timeout, self.supervise(node, timeout, self.policy.command_patience))
+        wait = Wait(node, time.monotonic(), min(patience, self.policy.command_patience), urgent=patience < math.inf)
+        return self._fetch_status(node, timeout, self.supervise(wait, timeout))
 
     def _fetch_status(self, node: Node, timeout: float, wait_check: WaitCheck) -> dict[str, Any]:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
@@ -194,11 +195,8 @@ class Nodes:
             node.window = status.get("repeat-window-seconds", 0)
         return status
 
-    def supervise(
-        self, node: Node, timeout: float, patience: float = math.inf, keyed: bool = False, upload: float = 0,
-    ) -> WaitCheck:
+    def supervise(self, wait: Wait[Node], timeout: float, upload: float = 0) -> WaitCheck:
         """Return a check that ends a request after timeout, or once the policy abandons it."""
-        wait = Wait(node, time.monotonic(), patience, keyed)
         in_time = until(wait.since + timeout)
 
         def wait_check(silent: float) -> None:

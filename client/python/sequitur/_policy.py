@@ -106,7 +106,9 @@ class Route:
     def new_round(self, now: float) -> None:
         self.tried = []
         self.rejected = []
-        self.refused = [(by, at) for by, at in self.refused if now - at < REFUSAL_AGE]
+        # The refusals of an indirect endpoint add up while they continue, because other failures may interrupt them.
+        continuing = {by for by, at in self.refused if by.indirect and now - at < NO_QUORUM_PENALTY}
+        self.refused = [(by, at) for by, at in self.refused if by in continuing or now - at < REFUSAL_AGE]
 
     def fall_back(self) -> None:
         """Start a round that needs no quorum. A later search for one starts from the beginning."""
@@ -128,6 +130,8 @@ class Wait(Generic[E]):
     since: float  # when it should have arrived
     patience: float = math.inf  # after this time it may leave even a node that passes its probes
     keyed: bool = False  # it is a write with an idempotency key
+    plain: bool = False  # that write needs no quorum, so other nodes may not recognize its retry
+    urgent: bool = False  # it renews a lease, so it needs no retry from the budget, and suspects its connection sooner
     missed_at: float = math.inf  # when its endpoint was last seen to miss a probe
 
 
@@ -146,6 +150,11 @@ class Policy(Generic[E]):
     def command_patience(self) -> float:
         """The patience for a command that is safe to retry. It allows for an election."""
         return max(4, 10 * self._latency)
+
+    @property
+    def usual_time(self) -> float:
+        """The time within which a healthy node nearly always responds."""
+        return 4 * self._latency + 0.03
 
     def heard(self, e: E, lagging: bool, leader: str) -> None:
         """Record a response of any kind, and the leader that it names."""
@@ -172,7 +181,7 @@ class Policy(Generic[E]):
             e.failed_at = now
         elif failure == "unanswered":
             e.health = max(e.health, SILENT)
-            if took < 4 * self._latency + 0.03:  # probably the caller's haste, so any response restores e
+            if took < self.usual_time:  # probably the caller's haste, so any response restores e
                 return
             e.failed_at = now
         else:
@@ -211,6 +220,8 @@ class Policy(Generic[E]):
 
     def search(self, now: float, route: Route) -> Literal["possible", "pending", "exhausted"]:
         """Return the state of a call's search for a quorum. If it is pending, a probe in flight will decide."""
+        if not all(route.is_ruled_out(now, by) for by, _ in route.refused):
+            return "possible"  # another failure at an indirect endpoint concerns only one of its nodes
         left = [e for e in self._reachable_replicas(route) if not route.is_ruled_out(now, e)]
         # A busy node is worth waiting for, but not one that is starting or was deleted.
         if not route.refused or any(e not in route.rejected or e.probe == "ready" and not e.probing for e in left):
@@ -257,9 +268,9 @@ class Policy(Generic[E]):
             wait.missed_at = now
 
         siblings = self._siblings(wait.at) if own in ("isolated", "unready") else []
-        isolated = wait.keyed and any(result_of(e) == "ready" for e in siblings)
+        isolated = wait.keyed and not wait.plain and any(result_of(e) == "ready" for e in siblings)
         stuck = own in RESPONSES and self._suspects_connection(now, wait)
-        if (isolated or stuck or overdue and other_responds) and self.take_retry(now):
+        if (isolated or stuck or overdue and other_responds) and (wait.urgent or self.take_retry(now)):
             return "unanswered", []
         # Unresponsive endpoints take turns, so that the first to return is found.
         others.sort(key=lambda e: -math.inf if e.health == RESPONSIVE else e.probe_ended)
@@ -268,11 +279,12 @@ class Policy(Generic[E]):
     def _suspects_connection(self, now: float, wait: Wait[E]) -> bool:
         """Report whether a request should get a new connection to an endpoint that passes its probes."""
         waited = now - wait.since
-        if now - wait.missed_at >= PROBE_TIME:  # the node is back, and still does not respond to the request
+        repeatable = wait.keyed or wait.patience < math.inf
+        if repeatable and now - wait.missed_at >= PROBE_TIME:  # the node is back, but does not respond to the request
             return True
         if wait.at.indirect:  # the connection may lead to a hung node
             return waited >= wait.patience or wait.keyed and waited >= 2 * self.command_patience
-        return waited >= max(wait.patience, self.command_patience)
+        return waited >= wait.patience and (wait.urgent or waited >= self.command_patience)
 
     def _best(self, now: float, route: Route, eligible: list[E]) -> E | None:
         near = 2 * min(e.latency for e in self.endpoints)

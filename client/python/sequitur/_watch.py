@@ -17,6 +17,7 @@ from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT, TICK
 from ._identity import FOREIGN_RESPONSE, is_foreign_token
 from ._json import decode
 from ._nodes import Node, Nodes
+from ._policy import Wait
 from ._request import Reply, read_reply
 from ._router import Router
 from ._session import Session
@@ -117,7 +118,7 @@ class Watch:
     def _listen(self, node: Node) -> Generator[Step, None, Reply]:
         """Yield the steps from one node, and return the reason why the stream ended."""
         before = self._as_of
-        supervise = self._nodes.supervise(node, math.inf)
+        supervise = self._nodes.supervise(Wait(node, time.monotonic()), math.inf)
 
         def wait_check(silent: float) -> None:
             has_heartbeat = self._as_of != before

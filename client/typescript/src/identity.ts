@@ -119,7 +119,8 @@ export class Identity {
       tookName ||= hasHost(base, report.address) || report.address === this.#members.get(base);
     }
     const soleOwnAddress = this.configured.length === 1 && this.#usesOwnAddresses();
-    return (tookName || (tookAll && !soleOwnAddress)) && !this.#isMinority(next, tookAll) ? next : "";
+    const everywhere = tookAll && (tookName || this.configured.length > 1); // a balancer's response shows too little
+    return (tookName || (tookAll && !soleOwnAddress)) && !this.#isMinority(next, everywhere) ? next : "";
   }
 
   /**
@@ -130,7 +131,8 @@ export class Identity {
     const reports = [...this.#reports.values()].filter((report) => report.cluster === cluster);
     if (reports.some((report) => report.restored)) return false; // an operator has chosen its size
     const names = new Set(reports.flatMap((report) => [report, ...report.nodes]).map((node) => node.address));
-    if (tookAll && (names.size > 1 || this.configured.length >= this.#size)) return false; // it is not one stray member
+    const former = new Set(this.configured.flatMap((base) => this.#members.get(base) ?? []));
+    if (tookAll && (names.size > 1 || former.size >= this.#size)) return false; // it is not one stray member
     const isListed = (base: string) => names.has(this.#members.get(base) ?? new URL(base).host);
     const taken = this.configured.filter((base) => this.#reports.get(base)?.cluster === cluster || isListed(base));
     return 2 * names.size <= this.#size || 2 * taken.length < this.configured.length;

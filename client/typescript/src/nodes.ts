@@ -114,9 +114,9 @@ export class Nodes {
   }
 
   /** Fetches a node's status for as long as the policy waits for it. */
-  fetchStatus(node: Node, signal: AbortSignal): Promise<Status | undefined> {
+  fetchStatus(node: Node, signal: AbortSignal, urgency?: Partial<Wait<Node>>): Promise<Status | undefined> {
     const scope = new Scope(signal);
-    void this.supervise({ at: node, since: now(), patience: this.policy.commandPatience }, scope);
+    void this.supervise({ at: node, since: now(), patience: this.policy.commandPatience, ...urgency }, scope);
     return this.#fetchStatus(node, scope);
   }
 

@@ -101,7 +101,9 @@ export class Route {
   newRound(now: number): void {
     this.tried = [];
     this.rejected = [];
-    this.refused = this.refused.filter(({ at }) => now - at < REFUSAL_AGE);
+    // The refusals of an indirect endpoint add up while they continue, because other failures may interrupt them.
+    const continuing = this.refused.filter((f) => f.by.indirect && now - f.at < NO_QUORUM_PENALTY).map((f) => f.by);
+    this.refused = this.refused.filter(({ by, at }) => continuing.includes(by) || now - at < REFUSAL_AGE);
   }
 
   /** Starts a round that needs no quorum. A later search for one starts from the beginning. */
@@ -129,6 +131,8 @@ export interface Wait<E> {
   since: number; // when it should have arrived
   patience: number; // after this time it may leave even a node that passes its probes
   keyed?: boolean; // it is a write with an idempotency key
+  plain?: boolean; // that write needs no quorum, so other nodes may not recognize its retry
+  urgent?: boolean; // it renews a lease, so it needs no retry from the budget, and suspects its connection sooner
   missedAt?: number; // when its endpoint was last seen to miss a probe
 }
 
@@ -144,6 +148,11 @@ export class Policy<E extends Endpoint> {
   /** The patience for a command that is safe to retry. It allows for an election. */
   get commandPatience(): number {
     return Math.max(4000, 10 * this.#latency);
+  }
+
+  /** The time within which a healthy node nearly always responds. */
+  get usualTime(): number {
+    return 4 * this.#latency + 30;
   }
 
   /** Records a response of any kind, and the leader that it names. */
@@ -173,7 +182,7 @@ export class Policy<E extends Endpoint> {
         break;
       case "unanswered":
         if (e.health !== "down") e.health = "silent";
-        if (took < 4 * this.#latency + 30) return; // probably the caller's haste, so any response restores it
+        if (took < this.usualTime) return; // probably the caller's haste, so any response restores it
         e.failedAt = now;
         break;
       default:
@@ -212,6 +221,8 @@ export class Policy<E extends Endpoint> {
 
   /** Returns the state of a call's search for a quorum. If it is pending, a probe in flight will decide. */
   search(now: number, route: Route): "possible" | "pending" | "exhausted" {
+    // Another failure at an indirect endpoint concerns only one of its nodes.
+    if (route.refused.some(({ by }) => !route.isRuledOut(now, by))) return "possible";
     const left = this.#reachableReplicas(route).filter((e) => !route.isRuledOut(now, e));
     // A busy node is worth waiting for, but not one that is starting or was deleted.
     const mayHaveQuorum = (e: E) => !route.rejected.includes(e) || (e.probe === "ready" && !e.probing);
@@ -250,9 +261,9 @@ export class Policy<E extends Endpoint> {
     if (own === "missed") wait.missedAt = now;
 
     const siblings = own === "isolated" || own === "unready" ? this.#siblings(wait.at) : [];
-    const isolated = wait.keyed && siblings.some((e) => resultOf(e) === "ready");
+    const isolated = wait.keyed && !wait.plain && siblings.some((e) => resultOf(e) === "ready");
     const stuck = isResponse(own) && this.#suspectsConnection(now, wait);
-    if ((isolated || stuck || (overdue && otherResponds)) && this.takeRetry(now)) return "unanswered";
+    if ((isolated || stuck || (overdue && otherResponds)) && (wait.urgent || this.takeRetry(now))) return "unanswered";
     // Unresponsive endpoints take turns, so that the first to return is found.
     const turn = (e: E) => (e.health === "responsive" ? -Infinity : e.probeEnded);
     others.sort((a, b) => turn(a) - turn(b) || 0);
@@ -260,11 +271,12 @@ export class Policy<E extends Endpoint> {
   }
 
   /** Reports whether a request should get a new connection to an endpoint that passes its probes. */
-  #suspectsConnection(now: number, { at, since, patience, keyed = false, missedAt = now }: Wait<E>): boolean {
+  #suspectsConnection(now: number, { at, since, patience, keyed = false, urgent, missedAt = now }: Wait<E>): boolean {
     const waited = now - since;
-    if (now - missedAt >= PROBE_TIME) return true; // the node is back, and still does not respond to the request
+    const repeatable = keyed || patience < Infinity;
+    if (repeatable && now - missedAt >= PROBE_TIME) return true; // the node is back, but does not respond to the request
     if (at.indirect) return waited >= patience || (keyed && waited >= 2 * this.commandPatience); // its node may hang
-    return waited >= Math.max(patience, this.commandPatience);
+    return waited >= patience && (urgent || waited >= this.commandPatience);
   }
 
   #best(now: number, route: Route, eligible: E[]): E | undefined {

@@ -46,27 +46,31 @@ export class Sender {
 
   #patience(request: Request): number {
     const factor = 2 ** this.#slowAttempts;
-    if (!isWrite(request)) return factor * (request.longPoll ? LONG_POLL_PATIENCE : READ_PATIENCE);
+    const { commandPatience, usualTime } = this.nodes.policy;
+    if (request.longPoll) return factor * LONG_POLL_PATIENCE;
+    if (!isWrite(request)) return factor * (request.quorum ? commandPatience : Math.max(READ_PATIENCE, usualTime));
     if (request.attemptTimeout) return factor * request.attemptTimeout;
     // A command leaves a slow node only once, since it may be slow at any node.
     const mayLeave = this.retry.keyed && !this.retry.singleReplica && !request.replicas && this.#slowAttempts === 0;
-    return mayLeave ? this.nodes.policy.commandPatience : Infinity;
+    return mayLeave ? commandPatience : Infinity;
   }
 
   async #write(node: Node, request: Request, scope: Scope): Promise<Reply> {
     const { method, body, headers } = request;
     const { nodes, retry } = this;
     const { signal } = scope;
+    const urgency = request.attemptTimeout ? { urgent: true, patience: this.#patience(request) } : {};
     let sent = false;
     let succeeded = false;
     try {
-      if (node.health !== "responsive" || node.window === undefined) await nodes.fetchStatus(node, signal);
+      if (node.health !== "responsive" || node.window === undefined) await nodes.fetchStatus(node, signal, urgency);
       const reason = retry.skipReason(node);
       if (reason) return { code: "unavailable", reason };
       const [path, idHeader] = retry.attempt(node, this.deadline);
       if (signal.aborted) throw signal.reason;
       const since = now() + retry.upload; // an earlier probe would queue behind the body
-      void nodes.supervise({ at: node, since, patience: this.#patience(request), keyed: retry.keyed }, scope);
+      const { keyed, singleReplica: plain } = retry;
+      void nodes.supervise({ at: node, since, patience: this.#patience(request), keyed, plain, ...urgency }, scope);
       sent = true;
       const response = await nodes.send(node, path, { method, body, headers: { ...headers, ...idHeader }, signal });
       const reply = await abortable(readReply(response, true), signal);

@@ -55,9 +55,10 @@ function newCommands() {
     detour: (name) => policy.detour(now, route, named(name)),
     probes: () => policy.dueProbes(now),
     probed: (name, result) => named(name).probed(now, result),
-    send(name, limit, keyed) {
+    send(name, limit, ...flags) {
       const patience = limit === "command" ? policy.commandPatience : Number(limit) || Infinity;
-      wait = { at: named(name), since: now, patience, keyed: Boolean(keyed) };
+      wait = { at: named(name), since: now, patience };
+      for (const flag of flags) wait[flag] = true;
     },
     review: () => policy.review(now, wait),
     drain() {

@@ -90,9 +90,9 @@ class Scenario:
     def probed(self, name: str, result: Any) -> None:
         self._named[name].probed(self._now, result)
 
-    def send(self, name: str, patience: str, keyed: str = "") -> None:
+    def send(self, name: str, patience: str, *flags: str) -> None:
         limit = self._policy.command_patience if patience == "command" else seconds(patience) or math.inf
-        self._wait = Wait(self._named[name], self._now, limit, bool(keyed))
+        self._wait = Wait(self._named[name], self._now, limit, "keyed" in flags, "plain" in flags, "urgent" in flags)
 
     def review(self) -> str:
         failure, due = self._policy.review(self._now, self._wait)
