@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -165,7 +166,9 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 	if s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}
-	s.clock.update(response.Header)
+	if path == nodesPath && st.Cluster != "" {
+		s.clock.update(cmp.Or(response.Header.Get(timeHeader), "0")) // releases before 0.7.0 send none
+	}
 	s.nodes.markResponsive(n, response.Header)
 	if st.Address != "" {
 		s.nodes.recordOwnAddress(n, st.Address)

@@ -260,7 +260,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	if code == "" || code == codeNotFound && r.key != "" && bytes.Contains(text, []byte(`"doesExist"`)) {
 		return attemptOutcome{node: n, response: resp}
 	}
-	resp.late = code == Unknown && s.clock.update(response.Header)
+	resp.late = code == Unknown && s.clock.update(response.Header.Get(timeHeader))
 	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires, Value: string(resp.Value)}
 	return attemptOutcome{node: n, sent: begin, response: resp, err: failure}
 }

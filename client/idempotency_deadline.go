@@ -26,17 +26,17 @@ const (
 	maxReleases     = 1024 // in one request
 )
 
-// clusterClock advances the last time that a node has reported by the monotonic clock. An error in it can make an
-// attempt late, but cannot make the cluster apply a write twice.
+// clusterClock advances the last time that a node has reported by the time that has elapsed since. An error in it
+// can make an attempt late, but cannot make the cluster apply a write twice.
 type clusterClock struct {
 	mu       sync.Mutex
 	reported int64
 	at       time.Time
 }
 
-// update takes the time from the header of a response, and reports whether there was one.
-func (c *clusterClock) update(header http.Header) bool {
-	millis, err := strconv.ParseInt(header.Get(timeHeader), 10, 64)
+// update takes the time from a value of timeHeader, and reports whether that has one.
+func (c *clusterClock) update(text string) bool {
+	millis, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
 		return false
 	}
@@ -54,7 +54,9 @@ func (c *clusterClock) now() int64 {
 	if c.reported <= 0 {
 		return 0
 	}
-	return c.reported + time.Since(c.at).Milliseconds()
+	now := time.Now()
+	elapsed := max(now.Sub(c.at), now.Round(0).Sub(c.at)) // only the wall clock counts a suspension
+	return c.reported + elapsed.Milliseconds()
 }
 
 // takeStream gives the write a generated idempotency key, if it still needs one.
@@ -102,13 +104,14 @@ func (c *writeCall) handleLateAttempt(o *attemptOutcome) {
 	c.extraLifetime += attemptLifetime
 	if !c.maybeApplied {
 		c.leaveStream() // it may have ended
+	} else if c.store.clock.now() >= c.stream.end {
+		c.retryDeadline = time.Now()
 	}
 }
 
 // releaseRequest is the body of a POST to releasePath.
 type releaseRequest struct {
-	Deadline int64            `json:"deadline"`
-	Streams  []releasedStream `json:"streams"`
+	Streams []releasedStream `json:"streams"`
 }
 
 type releasedStream struct {
@@ -125,21 +128,22 @@ func (s *Store) releaseStreams() {
 	defer cancel()
 	for batch := range slices.Chunk(streams, maxReleases) {
 		var release releaseRequest
+		var deadline int64
 		for _, k := range batch {
-			release.Deadline = max(release.Deadline, k.deadline)
+			deadline = max(deadline, k.deadline)
 			release.Streams = append(release.Streams, releasedStream{Key: k.lastKey(), Slot: k.slot, Checksum: k.checksum})
 		}
 		body, _ := json.Marshal(release) // numbers and strings always encode
-		s.sendRelease(ctx, body)
+		s.sendRelease(ctx, body, deadline)
 	}
 }
 
 // sendRelease tries each node once, until one has accepted the release.
-func (s *Store) sendRelease(ctx context.Context, body []byte) {
+func (s *Store) sendRelease(ctx context.Context, body []byte, deadline int64) {
 	nodes := route{store: s, slot: -1}
 	nodes.NewRound(time.Now())
 	for n := nodes.next(); n != nil && ctx.Err() == nil; n = nodes.next() {
-		response, err := s.sendHTTP(ctx, n, http.MethodPost, releasePath, body, nil)
+		response, err := s.sendHTTP(ctx, n, http.MethodPost, releasePath, body, nil, [2]string{deadlineHeader, strconv.FormatInt(deadline, 10)})
 		if err != nil {
 			continue
 		}

@@ -160,7 +160,8 @@ func TestSlowShardCommitsWithDeadlines(t *testing.T) {
 	c, owners, others := newClusterAroundShard(t, 3)
 	c.restartAlone(owners, -8*time.Hour)
 	callEndingIn := func(d time.Duration) wire.Write {
-		end := c.nodes[owners[0]].machine.DeadlineTime() + d.Milliseconds()
+		now, _ := c.nodes[owners[0]].machine.DeadlineTime()
+		end := now + d.Milliseconds()
 		return endingStream{c, []string{"lock"}, end}.callUntil(1, end)
 	}
 	c.wantWriteStatus(owners[0], callEndingIn(9*time.Hour), wire.StatusNoMajority) // the window would cut its record short

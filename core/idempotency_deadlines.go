@@ -15,16 +15,21 @@ import (
 
 const lateCall = "Outcome unknown: this request came after its deadline and wrote nothing, but an earlier copy may have taken effect"
 
-// DeadlineTime returns the time from which clients count their deadlines, in Unix milliseconds. It returns zero if the
-// node accepts no deadlines yet, or if it neither knows the time nor sees a quorum of its shard.
-func (m *Machine) DeadlineTime() int64 {
-	if m.expiresByTimestamps() || !m.clocks.settled {
-		return 0
+// DeadlineTime returns the time from which clients count their deadlines, in Unix milliseconds. That is zero if they
+// should use streams without an end. ok is false if this node knows too little, and leaves the answer to the others.
+func (m *Machine) DeadlineTime() (millis int64, ok bool) {
+	isUnknown := m.clocks.isTimeUnknown()
+	switch {
+	case m.configuration == nil || !m.clocks.settled:
+		return 0, false
+	case isUnknown && (m.servedShard == nil || !m.seesQuorumOf(m.servedShard)):
+		return 0, false
+	case m.expiresByTimestamps():
+		return 0, true
+	case !isUnknown && m.clocks.hybridClockLead() >= maxClockLead: // records expire late, so ended streams would pile up
+		return 0, true
 	}
-	if m.clocks.isTimeUnknown() && (m.servedShard == nil || !m.seesQuorumOf(m.servedShard)) {
-		return 0
-	}
-	return m.evaluator.deadlineTime().Millis()
+	return m.evaluator.deadlineTime().Millis(), true
 }
 
 // deadlineTime returns the latest time that may be the present, so that no uncertainty shortens a deadline.

@@ -20,7 +20,8 @@ type endingStream struct {
 }
 
 func (c *cluster) deadlineIn(d time.Duration) int64 {
-	return c.nodes["n1"].machine.DeadlineTime() + d.Milliseconds()
+	now, _ := c.nodes["n1"].machine.DeadlineTime()
+	return now + d.Milliseconds()
 }
 
 func (c *cluster) recordBytes() (sum uint64) {
@@ -157,5 +158,18 @@ func TestNoDeadlinesOrAccountsBeforeUpgrade(t *testing.T) {
 	c.wantReplayed(wire.Write{ID: "chosen", Client: "ada", Changes: w.Changes}, false)
 	if size := c.recordBytesOf("ada"); size != 0 {
 		t.Errorf("%d bytes of records have an account, which release 0.6.0 cannot read", size)
+	}
+}
+
+func TestNoDeadlinesWhileTimestampsAreAhead(t *testing.T) {
+	c := newCluster(t, 1, 1, nil)
+	n := c.nodes["n1"]
+	n.skew = time.Hour
+	c.advance(3 * time.Second)
+	c.put("n1", "k", "1", "")
+	n.skew = 0
+	c.advance(3 * time.Second)
+	if now, ok := n.machine.DeadlineTime(); now != 0 || !ok {
+		t.Errorf("DeadlineTime() = %d, %t, want 0, true", now, ok)
 	}
 }

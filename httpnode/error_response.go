@@ -3,6 +3,7 @@ package httpnode
 import (
 	"errors"
 	"net/http"
+	"strconv"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -44,7 +45,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusReused:
 		writeError(w, r, http.StatusUnprocessableEntity, response.Reason)
 	case wire.StatusLate:
-		setTimeHeader(w, response.Clock.Millis())
+		w.Header().Set(timeHeader, strconv.FormatInt(response.Clock.Millis(), 10))
 		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, response.Reason)
 	case wire.StatusInvalid:
 		writeError(w, r, http.StatusBadRequest, response.Reason)

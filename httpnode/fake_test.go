@@ -61,7 +61,7 @@ func (m *fakeMachine) Shard() shard.ID { return 1 }
 
 func (m *fakeMachine) ShardLeader() string { return m.leader }
 
-func (m *fakeMachine) DeadlineTime() int64 { return 0 }
+func (m *fakeMachine) DeadlineTime() (int64, bool) { return 0, false }
 
 func (m *fakeMachine) RecordBytesOf(store.Account) store.RecordBytes { return store.RecordBytes{} }
 

@@ -25,7 +25,7 @@ type stateMachine interface {
 	UnreplicatedWarning() string
 	RejoinWarning() string
 	ShardLeader() string
-	DeadlineTime() int64
+	DeadlineTime() (millis int64, ok bool)
 	RecordBytesOf(account store.Account) store.RecordBytes
 
 	// The following methods supply the data for the /metrics and /sequitur/status endpoints.

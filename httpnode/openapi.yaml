@@ -402,6 +402,11 @@ paths:
       description: A record that does not match its key and checksum stays until its stream ends. The request is safe to retry.
       security: [{secret: [write]}, {}]
       parameters:
+        - name: Sequitur-Deadline
+          in: header
+          required: true
+          description: The latest deadline that was sent on these streams.
+          schema: {type: integer, format: int64, minimum: 1}
         - $ref: "#/components/parameters/RequestId"
         - $ref: "#/components/parameters/Cluster"
       requestBody:
@@ -410,9 +415,8 @@ paths:
           application/json:
             schema:
               type: object
-              required: [deadline, streams]
+              required: [streams]
               properties:
-                deadline: {type: integer, format: int64, minimum: 1, description: The latest deadline that was sent on these streams.}
                 streams:
                   type: array
                   minItems: 1
@@ -930,8 +934,9 @@ components:
   headers:
     Time:
       description: >-
-        The cluster's time in Unix milliseconds, from which deadlines count. It is absent or 0 if the node has none to
-        offer. In the response to a write, it shows that this request came after its deadline, and wrote nothing.
+        The cluster's time in Unix milliseconds, from which deadlines count. It is 0 if clients should state none, and
+        `unknown` if only other nodes can say.
+        In the response to a write, it shows that this request came after its deadline, and wrote nothing.
       schema: {type: string}
     Token:
       description: The `causal-metadata` of the response. Absent if that is empty.

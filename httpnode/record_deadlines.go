@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -27,37 +28,36 @@ const (
 
 var releaseEstimator = memoryEstimator{perByte: 8, perElement: 64}
 
-// deadlineTime returns the result of core.Machine.DeadlineTime, or zero if the engine is not running.
-func (e *engine) deadlineTime() (millis int64) {
-	if e.err() == nil {
-		e.inspectMachine(func(m stateMachine) { millis = m.DeadlineTime() })
+// deadlineTime returns the value of timeHeader for the list of nodes.
+func (e *engine) deadlineTime() string {
+	text := "unknown"
+	if e.err() != nil {
+		return text
 	}
-	return millis
+	e.inspectMachine(func(m stateMachine) {
+		if millis, ok := m.DeadlineTime(); ok {
+			text = strconv.FormatInt(millis, 10)
+		}
+	})
+	return text
 }
 
-func setTimeHeader(w http.ResponseWriter, millis int64) {
-	w.Header()[timeHeader] = []string{strconv.FormatInt(millis, 10)}
-}
-
-// parseDeadline parses a time in Unix milliseconds. name is the header or field that holds it.
-func (opts *requestOptions) parseDeadline(name, text string) {
+// parseDeadline parses the values of deadlineHeader, of which there must be one.
+func (opts *requestOptions) parseDeadline(values []string) {
+	text := strings.Join(values, ",")
 	millis, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || millis < 1 || millis > wire.MaxDeadline {
-		opts.recordError("%s is %.100q; a time in Unix milliseconds is expected, as in the header %s", name, text, timeHeader)
+		opts.recordError("%s is %.100q; one time in Unix milliseconds is expected, as in the header %s", deadlineHeader, text, timeHeader)
 	}
 	opts.deadline = millis
 }
 
-// setDeadline parses the values of deadlineHeader, after the idempotency key.
+// setDeadline is parseDeadline for a write, whose idempotency key has been parsed.
 func (opts *requestOptions) setDeadline(values []string) {
-	switch {
-	case len(values) > 1:
-		opts.recordError("%s is given %d times; send it once", deadlineHeader, len(values))
-	case hidden.StreamCallOf(opts.id).End == 0:
+	if hidden.StreamCallOf(opts.id).End == 0 {
 		opts.recordError("%s needs an Idempotency-Key of the form %sNAME-END.N; use until= for other writes", deadlineHeader, wire.StreamIDPrefix)
-	default:
-		opts.parseDeadline(deadlineHeader, values[0])
 	}
+	opts.parseDeadline(values)
 }
 
 // serveRelease lets the records of idempotency streams expire early. Only its client knows the name of a stream, so this
@@ -83,23 +83,21 @@ func (k *keyHandler) parseRelease(w http.ResponseWriter, r *http.Request, req *k
 	b := k.newBodyBuffer()
 	defer b.release()
 	var opts requestOptions
-	var deadline, streams jsonSpan
+	var streams jsonSpan
 	err := b.readJSONObject(r, maxReleaseBodyBytes, &req.memory, releaseEstimator, func(name []byte, value jsonSpan) {
 		switch {
 		case opts.problem != "":
-		case string(name) == "deadline":
-			deadline = value
 		case string(name) == "streams":
 			streams = value
 		default:
-			opts.recordError("%.100q is not a field of a release; the fields are deadline and streams", name)
+			opts.recordError("%.100q is not a field of a release; the only field is streams", name)
 		}
 	})
 	if err != nil {
 		writeBodyError(w, r, err)
 		return false
 	}
-	opts.parseDeadline("deadline", string(deadline.text))
+	opts.parseDeadline(r.Header[deadlineHeader]) // a proxy that has dropped the deadlines of the writes drops this one too
 	req.Deadline = opts.deadline
 	if opts.problem == "" {
 		req.Releases, opts.problem = parseStreamList(streams)

@@ -174,9 +174,7 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	if slices.ContainsFunc(s.Problems, func(p ProblemStatus) bool { return p.Kind == core.ProblemSecondCluster }) {
 		s.Cluster = "" // a client must not choose a cluster that has been given up
 	}
-	if now := n.engine.deadlineTime(); now != 0 {
-		setTimeHeader(w, now)
-	}
+	w.Header().Set(timeHeader, n.engine.deadlineTime())
 	text := appendJSONString([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
 	text = appendJSONString(append(text, `,"cluster":`...), s.Cluster)
 	text = strconv.AppendInt(append(text, `,"repeat-window-seconds":`...), int64(n.config.Machine.RepeatWindow/time.Second), 10)

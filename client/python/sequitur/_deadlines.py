@@ -22,22 +22,23 @@ def record_lifetime(retry_time: float) -> int:
 
 
 class ClusterClock:
-    """Advances the last time that a node has reported by the monotonic clock.
+    """Advances the last time that a node has reported by the time that has elapsed since.
 
     An error in it can make an attempt late, but cannot make the cluster apply a write twice.
     """
 
     def __init__(self) -> None:
-        self._sample = (0, 0.0)  # the reported time and its arrival, which threads must see together
+        self._sample = (0, 0.0, 0.0)  # the reported time and its arrival by both clocks; replaced as one
 
     def update(self, header: str) -> None:
         if header.isdecimal():
-            self._sample = (int(header), time.monotonic())
+            self._sample = (int(header), time.monotonic(), time.time())
 
     def now(self) -> int:
         """Return the cluster's time in Unix milliseconds, or 0 if the cluster accepts no deadlines."""
-        reported, arrival = self._sample
-        return reported + int(1000 * (time.monotonic() - arrival)) if reported else 0
+        reported, monotonic, wall = self._sample
+        elapsed = max(time.monotonic() - monotonic, time.time() - wall)  # only the wall clock counts a suspension
+        return reported + int(1000 * elapsed) if reported else 0
 
     def next_deadline(self, stream: Stream, lifetime: float) -> int:
         """Return the deadline for an attempt that may take lifetime seconds, and note it in its stream."""

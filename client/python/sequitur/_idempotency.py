@@ -114,6 +114,8 @@ class RetryState:
         self._attempt_lifetime += ATTEMPT_LIFETIME
         if not self.maybe_applied:
             self._stream = None  # it may have ended
+        elif self._stream and self._nodes.clock.now() >= self._stream.end:
+            self._deadline = time.monotonic()
 
     def record_reply(self, reply: Reply) -> None:
         if reply.late_at and self._stream:

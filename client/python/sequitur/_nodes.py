@@ -187,8 +187,8 @@ class Nodes:
             self.identity.record(node.base, report)
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
-        self.clock.update(response.getheader(TIME_HEADER, ""))
         if status.get("cluster"):
+            self.clock.update(response.getheader(TIME_HEADER, "0"))  # releases before 0.7.0 send none
             self._regions.record(status)
         if report.address:
             node.indirect = node.base.partition("://")[2] != report.address

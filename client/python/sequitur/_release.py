@@ -6,6 +6,7 @@ import json
 import time
 from contextlib import suppress
 
+from ._deadlines import DEADLINE_HEADER
 from ._http import NETWORK_ERRORS, until
 from ._nodes import Nodes
 from ._router import Router
@@ -22,20 +23,18 @@ def release_streams(nodes: Nodes) -> None:
     give_up = time.monotonic() + RELEASE_TIMEOUT
     for start in range(0, len(streams), MAX_RELEASES):
         batch = streams[start:start + MAX_RELEASES]
-        release = {
-            "deadline": max(s.deadline for s in batch),
-            "streams": [{"key": s.last_key, "slot": s.slot, "checksum": str(s.checksum)} for s in batch],
-        }
-        _send(nodes, json.dumps(release).encode(), give_up)
+        headers = {DEADLINE_HEADER: str(max(s.deadline for s in batch))}
+        release = {"streams": [{"key": s.last_key, "slot": s.slot, "checksum": str(s.checksum)} for s in batch]}
+        _send(nodes, headers, json.dumps(release).encode(), give_up)
 
 
-def _send(nodes: Nodes, body: bytes, give_up: float) -> None:
+def _send(nodes: Nodes, headers: dict[str, str], body: bytes, give_up: float) -> None:
     """Try each node once, until one has accepted the release."""
     route = Router(nodes)
     route.new_round(time.monotonic())
     while (node := route.next()) and (left := give_up - time.monotonic()) > 0:
         with suppress(*NETWORK_ERRORS):
-            with nodes.send(node, "POST", RELEASE_PATH, {}, body, left, until(give_up)) as response:
+            with nodes.send(node, "POST", RELEASE_PATH, headers, body, left, until(give_up)) as response:
                 response.read()
             if response.status < 500:
                 return

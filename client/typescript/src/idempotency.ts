@@ -1,5 +1,5 @@
 import { NO_TAG } from "./change.js";
-import { ATTEMPT_LIFETIME, DEADLINE_HEADER, recordLifetime } from "./deadlines.js";
+import { ATTEMPT_LIFETIME, CLEANUP_TIMEOUT, DEADLINE_HEADER, recordLifetime } from "./deadlines.js";
 import { CLUSTER_HEADER } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
@@ -12,7 +12,6 @@ const MAX_WRITE_DELAY = 2000; // a write that is in transit for more ms must not
 const SETTLE_TIME = 1000; // a write that a node has forwarded is applied within this time, or never
 const SINGLE_REPLICA_WINDOW = 60_000; // the longest that the idempotency key of a write with w=1 is kept
 const QUORUM_LOSS_TIMEOUT = 10_000; // retries stop after the quorum has been missing for this long
-const CLEANUP_TIME = 30_000; // for how long after its call `onUnknown` can learn the outcome of a write
 const MIXED_VERSION_PERIOD = 5000; // how long writes omit idempotency keys after an old member was reported
 
 /** Tracks the attempts of one write: which are commands, which carry its idempotency key, and when retries stop. */
@@ -47,7 +46,7 @@ export class RetryState {
   /** Generates the idempotency key, for a call that ends in `timeout` ms. */
   #takeStream(timeout: number): void {
     const { key, smallestKey = key, onUnknown } = this.request;
-    const keep = recordLifetime(timeout + (onUnknown ? CLEANUP_TIME : 0));
+    const keep = recordLifetime(timeout + (onUnknown ? CLEANUP_TIMEOUT : 0));
     this.#stream = this.nodes.streams.take(slotOf(smallestKey), this.nodes.clock.time, keep);
     this.#id = this.#stream.nextKey();
   }
@@ -57,6 +56,7 @@ export class RetryState {
     if (!this.#stream) return reply;
     this.#attemptLifetime += ATTEMPT_LIFETIME;
     if (!this.maybeApplied) this.discardStream(); // it may have ended
+    else if (this.nodes.clock.time >= this.#stream.end) this.#deadline = now();
     return { ...reply, code: "unavailable", reason: "the write reached its shard after its deadline" };
   }
 
@@ -86,7 +86,7 @@ export class RetryState {
   /** Ends the call. Unless its result is `definite`, the cluster must keep its record, so the stream is not reused. */
   end(definite: boolean): void {
     if (definite && this.#stream) this.nodes.streams.put(this.#stream);
-    const left = Math.min(this.deadline - now(), CLEANUP_TIME);
+    const left = this.deadline - now();
     if (!definite && this.maybeApplied && left > 0) this.request.onUnknown?.(this.#id, left);
   }
 

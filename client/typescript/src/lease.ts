@@ -1,4 +1,5 @@
 import { NO_TAG, type Change, type Result } from "./change.js";
+import { CLEANUP_TIMEOUT } from "./deadlines.js";
 import { hasCode, StoreError } from "./errors.js";
 import type { CallOptions, WriteOptions } from "./options.js";
 import type { Request } from "./request.js";
@@ -9,7 +10,6 @@ const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock di
 const FAILOVER_AFTER = 1 / 8; // fraction of the ttl; a node that has just been partitioned still passes probes
 const MIN_FAILOVER = 250; // bounds of that time, in ms
 const MAX_FAILOVER = 2000;
-const CLEANUP_TIMEOUT = 30_000; // ms for releasing a lease that its caller never received
 
 /** Runs a transaction, like `Store.write`. `timeoutMs` overrides the client's. */
 export type Write = (

@@ -101,7 +101,8 @@ export class Nodes {
       throw error;
     }
     node.recordClock(response);
-    if (!this.#crossOrigin) this.clock.update(response.headers.get(TIME_HEADER));
+    const absent = path === NODES_PATH && response.ok ? "0" : null; // releases before 0.7.0 send no time
+    if (!this.#crossOrigin) this.clock.update(response.headers.get(TIME_HEADER) ?? absent);
     this.policy.heard(node, response.headers.has("Sequitur-Lagging"), response.headers.get("Sequitur-Leader") ?? "");
     return response;
   }

@@ -1,3 +1,4 @@
+import { DEADLINE_HEADER } from "./deadlines.js";
 import type { Nodes } from "./nodes.js";
 import { Router } from "./router.js";
 import { abortable, now, Scope } from "./time.js";
@@ -15,19 +16,19 @@ export async function releaseStreams(nodes: Nodes): Promise<void> {
     const batch = idle.splice(0, MAX_RELEASES);
     const deadline = Math.max(...batch.map((s) => s.deadline));
     const streams = batch.map((s) => ({ key: s.lastKey, slot: s.slot, checksum: String(s.checksum) }));
-    await send(nodes, JSON.stringify({ deadline, streams }), scope.signal);
+    await send(nodes, JSON.stringify({ streams }), deadline, scope.signal);
   }
   scope.end();
 }
 
 /** Tries each node once, until one has accepted the release. */
-async function send(nodes: Nodes, body: string, signal: AbortSignal): Promise<void> {
+async function send(nodes: Nodes, body: string, deadline: number, signal: AbortSignal): Promise<void> {
   const route = new Router(nodes, "", signal);
   route.newRound(now());
   for (const node of route) {
     if (signal.aborted) return;
     try {
-      const headers = { "Content-Type": "application/json" };
+      const headers = { "Content-Type": "application/json", [DEADLINE_HEADER]: String(deadline) };
       const response = await nodes.send(node, RELEASE_PATH, { method: "POST", headers, body, signal });
       await abortable(response.text(), signal); // frees the connection
       if (response.status < 500) return;

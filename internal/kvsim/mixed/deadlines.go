@@ -5,9 +5,9 @@ package mixed
 const Deadlines = "deadlines"
 
 // DeadlineTime implements workload.Cluster.
-func (r *run) DeadlineTime(node int) int64 {
+func (r *run) DeadlineTime(node int) (millis int64) {
 	if m := r.Servers[node].Machine; m != nil && r.IsRunning(node) {
-		return m.DeadlineTime()
+		millis, _ = m.DeadlineTime()
 	}
-	return 0
+	return millis
 }

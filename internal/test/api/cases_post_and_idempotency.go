@@ -35,15 +35,17 @@ func postAndIdempotencyCases() []Case {
 // deadlineCases returns the test cases for a stream that has ended long ago.
 func deadlineCases() []Case {
 	const key, path = "sequitur-auto-s.0123456789abcdefABCDEF-1000.7", "/sequitur/release"
-	const release = `{"deadline":1000,"streams":[{"key":"` + key + `","slot":5,"checksum":"7"}]}`
+	const deadline = "Sequitur-Deadline: 1000"
+	const release = `{"streams":[{"key":"` + key + `","slot":5,"checksum":"7"}]}`
 	cases := []Case{
 		{Method: "PUT", Path: KeysPath + "late", Body: `{"value":1}`, Header: "Idempotency-Key: " + key, Status: 503, Want: `{"error":"*","message":"Error in PUT","code":"unknown"}`},
-		{Method: "PUT", Path: KeysPath + "late", Body: `{"value":1}`, Header: "Sequitur-Deadline: 1000", Status: 400, Want: ErrorBody("*", "PUT")},
-		{Method: "POST", Path: path, Body: release, Status: 200, Want: `{"message":"Released successfully"}`},
+		{Method: "PUT", Path: KeysPath + "late", Body: `{"value":1}`, Header: deadline, Status: 400, Want: ErrorBody("*", "PUT")},
+		{Method: "POST", Path: path, Body: release, Status: 400, Want: ErrorBody("*", "POST")},
+		{Method: "POST", Path: path, Body: release, Header: deadline, Status: 200, Want: `{"message":"Released successfully"}`},
 	}
-	for _, mistake := range [][2]string{{":1000", ":0"}, {"-1000", ""}, {":5", ":1024"}, {`"7"`, "7"}, {"streams", "keys"}} {
+	for _, mistake := range [][2]string{{"-1000", ""}, {":5", ":1024"}, {`"7"`, "7"}, {"streams", "keys"}} {
 		body := strings.Replace(release, mistake[0], mistake[1], 1)
-		cases = append(cases, Case{Method: "POST", Path: path, Body: body, Status: 400, Want: ErrorBody("*", "POST")})
+		cases = append(cases, Case{Method: "POST", Path: path, Body: body, Header: deadline, Status: 400, Want: ErrorBody("*", "POST")})
 	}
 	return cases
 }

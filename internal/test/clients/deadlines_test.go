@@ -6,8 +6,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
@@ -83,16 +85,24 @@ func testLateAttempt(t *testing.T, d *driver) {
 	c.do("add", "n", 1).returns(2)
 
 	// After a lost response, another stream would apply the write twice.
-	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
-		switch n {
-		case 1:
-			cutOff(node, -1)(w, r)
-		case 2:
-			lateAt("0")(w, r)
-		default:
-			proxyTo(node, w, r)
-		}
-	})
+	loseThenLateAt := func(millis string) {
+		f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+			switch n {
+			case 1:
+				cutOff(node, -1)(w, r)
+			case 2:
+				lateAt(millis)(w, r)
+			default:
+				proxyTo(node, w, r)
+			}
+		})
+	}
+	loseThenLateAt(strconv.FormatInt(time.Now().UnixMilli(), 10))
 	c.do("add", "n", 1).returns(3)
 	f.wantAttempts(t, "id1", "id1", "id1")
+
+	// Once the stream has ended, no retry can learn the outcome.
+	loseThenLateAt(strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
+	c.do("add", "n", 1).fails("unknown")
+	f.wantAttempts(t, "id1", "id1")
 }
