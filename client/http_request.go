@@ -273,7 +273,7 @@ func readBody(response *http.Response) ([]byte, error) {
 	}
 	text := make([]byte, response.ContentLength)
 	n, err := response.Body.Read(text)
-	if err == io.EOF { // a small body arrives in one piece
+	if errors.Is(err, io.EOF) { // a small body arrives in one piece
 		return text[:n], nil
 	}
 	if err != nil {
