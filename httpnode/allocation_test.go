@@ -121,7 +121,7 @@ func routeShapes(size int) map[string]routeRow {
 		}},
 		"POST " + releasePath: {size / 2, []shape{
 			{name: "too many streams", header: []string{deadlineHeader, "1"}, body: `{"streams":[` + sequence("0", size/2) + `]}`, status: 400, factor: 2},
-			{name: "streams", header: []string{deadlineHeader, "1"}, body: `{"streams":[` + sequence(`{"key":"sequitur-auto-s.%022x-1.1"}`, 50_000) + `]}`, status: 200, factor: 32},
+			{name: "streams", header: []string{deadlineHeader, "1"}, body: `{"streams":[` + sequence(`{"key":"sequitur-auto-s.%022x-1.1","slot":0,"checksum":"1"}`, 50_000) + `]}`, status: 200, factor: 32},
 		}},
 		"GET /key-value-store-view":               {size: small},
 		"PUT /key-value-store-view":               address,

@@ -116,14 +116,16 @@ func parseStreamList(list jsonSpan) (releases []wire.StreamRelease, problem stri
 	for _, text := range texts.all() {
 		var stream struct {
 			Key      string
-			Slot     shard.Slot
-			Checksum uint64 `json:",string"`
+			Slot     *shard.Slot
+			Checksum *uint64 `json:",string"`
 		}
-		if err := json.Unmarshal(text, &stream); err != nil || stream.Slot >= shard.Slots || hidden.StreamCallOf(stream.Key).End == 0 {
+		err := json.Unmarshal(text, &stream)
+		isComplete := err == nil && stream.Slot != nil && stream.Checksum != nil
+		if !isComplete || *stream.Slot >= shard.Slots || hidden.StreamCallOf(stream.Key).End == 0 {
 			return nil, fmt.Sprintf("streams[%d] is %.100s; it needs a key of the form %sNAME-END.N, a slot below %d, and a checksum as a decimal string",
 				len(releases), text, wire.StreamIDPrefix, shard.Slots)
 		}
-		releases = append(releases, wire.StreamRelease{ID: stream.Key, Slot: stream.Slot, Checksum: stream.Checksum})
+		releases = append(releases, wire.StreamRelease{ID: stream.Key, Slot: *stream.Slot, Checksum: *stream.Checksum})
 	}
 	return releases, ""
 }

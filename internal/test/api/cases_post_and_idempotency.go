@@ -43,7 +43,7 @@ func deadlineCases() []Case {
 		{Method: "POST", Path: path, Body: release, Status: 400, Want: ErrorBody("*", "POST")},
 		{Method: "POST", Path: path, Body: release, Header: deadline, Status: 200, Want: `{"message":"Released successfully"}`},
 	}
-	for _, mistake := range [][2]string{{"-1000", ""}, {":5", ":1024"}, {`"7"`, "7"}, {"streams", "keys"}} {
+	for _, mistake := range [][2]string{{"-1000", ""}, {":5", ":1024"}, {`"7"`, "7"}, {"streams", "keys"}, {"slot", "x"}, {"checksum", "x"}} {
 		body := strings.Replace(release, mistake[0], mistake[1], 1)
 		cases = append(cases, Case{Method: "POST", Path: path, Body: body, Header: deadline, Status: 400, Want: ErrorBody("*", "POST")})
 	}
