@@ -68,6 +68,37 @@ func TestStack(t *testing.T) {
 	}
 }
 
+// TestStackClients runs seeds in which a client has to leave a node behind a balancer, learn from canceled calls, and
+// release its idempotency records.
+func TestStackClients(t *testing.T) {
+	programs := stackPrograms(t)
+	for _, test := range []struct {
+		scenario string
+		seeds    []uint64
+		count    string
+	}{
+		{"stack-balancer", []uint64{2, 6}, stack.CountRebalanced},
+		{"stack-cancel", []uint64{1, 3}, stack.CountLearned},
+		{"stack-jobs", []uint64{1}, stack.CountReleased},
+	} {
+		system, err := stack.Find(programs, test.scenario)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var tally lab.Tally
+		for _, seed := range test.seeds {
+			result := system.Runner().Run(seed)
+			if result.Failure != nil {
+				t.Errorf("go run ./internal/tools/stack run --scenario %s --seed %d: %s", test.scenario, seed, result.Failure.Explanation)
+			}
+			tally.Add(result.Tally)
+		}
+		if tally.At(test.count, 0) == 0 {
+			t.Errorf("the seeds of %s have no %s", test.scenario, test.count)
+		}
+	}
+}
+
 // TestStackFaultsReachNodes checks that kvnode notices full disks and memory, and that its phases trigger faults.
 func TestStackFaultsReachNodes(t *testing.T) {
 	basic := stack.Scenarios(stackPrograms(t))[0]
@@ -145,6 +176,10 @@ at 3s A-0 n1 write n0 put 10000000000000 within 10s id=auto
 // once the programs are built. Without STACK_PLANTED, it checks only that the edits still apply.
 func TestStackFindsPlanted(t *testing.T) {
 	scenarios := map[string]string{ // of the bugs that only one scenario can find
+		"canceled-call-teaches-nothing": "stack-cancel",
+		"close-keeps-records":           "stack-jobs",
+		"late-copy-applied":             "stack-jobs",
+
 		"client-ignores-cluster": "stack-reuse",
 		"silence-proves-restore": "stack-reuse",
 		"ready-through-relay":    "stack-rollout",
@@ -154,6 +189,10 @@ func TestStackFindsPlanted(t *testing.T) {
 		"writes-at-isolated-node":     "stack.default_uses_quorum",
 		"reads-at-isolated-node":      "stack.default_uses_quorum",
 		"double-write-while-securing": "oracle.exactly_once",
+
+		"canceled-call-teaches-nothing": "stack.canceled_calls_fail_over",
+		"close-keeps-records":           "stack.records_released",
+		"late-copy-applied":             "stack.", // the copy also leaves a record
 
 		// These can violate several rules of the oracle.
 		"change-ignores-write-concern": "oracle.",
