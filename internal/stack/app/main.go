@@ -1,5 +1,17 @@
 // Command app is the application in the runs of package stack. It makes the calls that it receives on port 8080 (see
 // package remote) with the Go client.
+//
+// # Reading order
+//
+//	main.go        receiving calls; stores and sessions
+//	read.go        reads, backups and watches
+//	write.go       writes
+//	attempts.go    recording the HTTP requests of a call
+//	balancer.go    the TCP load balancer
+//	patterns.go    concurrent uses of the client, and their audit
+//	queue.go       clients that wait for a lease
+//	jobs.go        short-lived clients, and late copies of their writes
+//	unreliable.go  delayed and lost responses
 package main
 
 import (
