@@ -104,6 +104,13 @@ func (r *run) linksCutByCaches() (cuts []netsim.FaultReport) {
 	return cuts
 }
 
+// awaitsCaches reports whether a cached name may recently have kept an empty node from rejoining. Such a node knows no
+// members, so it cannot reverse its links, and the entry is a fault that the final reads must wait for.
+func (r *run) awaitsCaches(now netsim.Time) bool {
+	losesDisk := slices.ContainsFunc(r.Faults, func(f netsim.Fault) bool { return f.Kind == netsim.Wipe })
+	return losesDisk && slices.ContainsFunc(r.names.entries, func(e staleEntry) bool { return now < e.to+settleTime })
+}
+
 // describeEarlyReadiness describes a node that was ready without hearing a member although it could reach them, or returns
 // "" if there was none.
 func (r *run) describeEarlyReadiness() string {

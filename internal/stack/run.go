@@ -143,7 +143,7 @@ func (r *run) isSettled(now netsim.Time) bool {
 	isRecent := func(c *call) bool {
 		return !c.final && c.Method != remote.Follow && (c.reply == nil || c.Changes != nil && now < c.returned+settleTime)
 	}
-	return now >= r.Settled && r.operator.isDone() && now >= r.operator.endedAt+settleTime &&
+	return now >= r.Settled && r.operator.isDone() && now >= r.operator.endedAt+settleTime && !r.awaitsCaches(now) &&
 		!slices.ContainsFunc(r.callers, (*caller).hasPlannedCalls) && !slices.ContainsFunc(r.calls, isRecent)
 }
 
