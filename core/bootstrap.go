@@ -103,6 +103,8 @@ func (c *Config) allowsCluster(id token.ClusterID) bool {
 	return c.ExpectedCluster == 0 || c.ExpectedCluster == uint64(id)
 }
 
+func (cs *clusterSeeker) noteUnexpectedCluster(id token.ClusterID) { cs.unexpected = id }
+
 // missingVolume returns the problem of a node that has no data and cannot join, once its peers have had time to respond.
 func (cs *clusterSeeker) missingVolume() (p Problem, ok bool) {
 	switch {

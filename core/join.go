@@ -211,7 +211,7 @@ func (m *Machine) receiveWelcomeAsSeeker(message *wire.Message, welcome *wire.We
 	m.seeker.gate.noteResponse(message.From, welcome)
 	switch {
 	case welcome.Formed && !m.config.allowsCluster(message.Cluster):
-		m.seeker.unexpected = message.Cluster
+		m.seeker.noteUnexpectedCluster(message.Cluster)
 	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.helloSenders, welcome.Address):
 		m.receiveWelcomeFromHelloSender(message, welcome)
 	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, welcome.Address):

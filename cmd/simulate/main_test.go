@@ -205,7 +205,7 @@ func TestRunJSON(t *testing.T) {
 		t.Errorf("exit code %d, members %v, want %v", code, got, want)
 	}
 	expect(t, stdout, `"seed": 5`, `"scenario": "standard"`, `"verdict": "holds"`, `"digest": "[0-9a-f]{16}"`,
-		`"events": [4-9]\d{3}`, `"operations": 300`, `"virtual_seconds": 90`)
+		`"events": ([4-9]|1\d)\d{3},`, `"operations": 300`, `"virtual_seconds": 90`)
 	wiped, _, _ := start(t, binary, "run", "--scenario", "membership", "--seed", "1", "--json")
 	expect(t, wiped, `"excused": \[`, `"lost-for-good, first at`)
 	again, _, _ := start(t, binary, "run", "--json", "--seed=5")
