@@ -2,9 +2,11 @@ package client
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"regexp"
 	"unicode/utf8"
 )
@@ -24,16 +26,19 @@ func marshalLossless(value any) ([]byte, error) {
 	return json.Marshal(value)
 }
 
-// stringIn returns the string that value is or points to, or "".
+// stringIn returns the string that value is or points to, or "". It ignores types that have their own encoding.
 func stringIn(value any) string {
 	if p, ok := value.(*any); ok && p != nil {
 		value = *p
 	}
-	if p, ok := value.(*string); ok && p != nil {
-		return *p
+	switch value.(type) {
+	case json.Marshaler, encoding.TextMarshaler, json.Number, *json.Number:
+		return ""
 	}
-	s, _ := value.(string)
-	return s
+	if v := reflect.Indirect(reflect.ValueOf(value)); v.Kind() == reflect.String {
+		return v.String()
+	}
+	return ""
 }
 
 // marshalBinaryString encodes a string without losing its invalid bytes.
@@ -64,11 +69,14 @@ func unmarshalValue(text []byte, into any) error {
 		return nil
 	}
 	switch target := into.(type) {
-	case *string:
-		*target = unmarshalBinaryString(text)
+	case json.Unmarshaler, encoding.TextUnmarshaler: // it has decoded itself
 	case *any:
 		if _, isString := (*target).(string); isString {
 			*target = unmarshalBinaryString(text)
+		}
+	default:
+		if v := reflect.ValueOf(into).Elem(); v.Kind() == reflect.String {
+			v.SetString(unmarshalBinaryString(text))
 		}
 	}
 	return nil

@@ -65,8 +65,8 @@ func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists b
 
 // Put sets a key to the JSON encoding of value.
 //
-// A value of type string is read back unchanged, even if it is not valid UTF-8. In any other string, such as a field of
-// a struct, package json replaces invalid bytes with U+FFFD, so use []byte for binary data there.
+// A value of a string type without its own marshaler is read back unchanged, even if it is not valid UTF-8. In any
+// other string, such as a field of a struct, package json replaces invalid bytes with U+FFFD, so use []byte there.
 func (s *Store) Put(ctx context.Context, key string, value any, options ...Option) error {
 	_, err := s.sendWrite(ctx, newSingleKeyWrite(newPutChange(key, value), options))
 	return err

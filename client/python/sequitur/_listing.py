@@ -35,6 +35,9 @@ def list_pages(
     """Yield the responses to a listing, with at most limit keys in total."""
     if limit is not None and not (isinstance(limit, int) and limit >= 0):
         raise Invalid(f"limit must be a whole number that is not negative, got {limit!r}")
+    for name, bound in ("after", after), ("end", end):
+        if bound and not isinstance(bound, str):
+            raise Invalid(f"{name} must be a string, got {bound!r}")
     path = "".join([
         f"{LIST_PATH}?prefix={escape(prefix)}", "&values=true" if values else "", "&reverse=true" if reverse else "",
         f"&after={escape(after)}" if after else "", f"&end={escape(end)}" if end else "",

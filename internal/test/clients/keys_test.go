@@ -139,6 +139,7 @@ func testBadTypes(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
 	for _, command := range []list{
 		{"get", json.RawMessage(`"\ud800"`)}, {"put", "k", 1, object{"replicas": "some"}}, {"add", "k", 0.5}, {"read", "k"},
+		{"keys", "", object{"after": 5}}, {"keys", "", object{"end": 5}},
 		{"put", "k", 1, object{"ttl": 0}}, // Go rounds it up to a second
 		{"write", list{object{"key": "k", "insert": "tea"}}}, {"write", list{object{"key": "k", "value": 1, "ifLease": 0}}},
 	} {
