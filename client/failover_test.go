@@ -47,7 +47,7 @@ func (s *scriptedTransport) line(r *http.Request) string {
 	switch r.URL.Path {
 	case "/sequitur/status", "/sequitur/nodes":
 		return "404 {}"
-	case "/readyz":
+	case "/readyz", "/healthz":
 		if s.dead[node] && r.URL.Host == s.first {
 			return "silence"
 		}

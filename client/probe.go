@@ -6,10 +6,13 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
+
+const readyPath = "/readyz"
 
 // reviewInterval is how often a waiting call consults the policy while nothing changes.
 const reviewInterval = 100 * time.Millisecond
@@ -83,11 +86,9 @@ func (s *Store) startProbes(endpoints []*policy.Endpoint) {
 func (s *Store) probe(parent context.Context, n *node) policy.ProbeResult {
 	ctx, cancel := context.WithTimeout(parent, policy.ProbeTime)
 	defer cancel()
-	response, err := s.sendHTTP(ctx, n, http.MethodGet, "/readyz", nil, nil)
-	var body []byte
-	if err == nil {
-		body, err = io.ReadAll(response.Body)
-		response.Body.Close()
+	response, body, err := s.fetchProbe(ctx, n, readyPath)
+	if err == nil && !isReadiness(response) { // a proxy may pass only /healthz
+		response, body, err = s.fetchProbe(ctx, n, "/healthz")
 	}
 	switch {
 	case parent.Err() != nil:
@@ -102,4 +103,21 @@ func (s *Store) probe(parent context.Context, n *node) policy.ProbeResult {
 		return policy.Unready
 	}
 	return policy.Ready
+}
+
+// fetchProbe requests a path from n, and reads and closes the body of the response.
+func (s *Store) fetchProbe(ctx context.Context, n *node, path string) (*http.Response, []byte, error) {
+	response, err := s.sendHTTP(ctx, n, http.MethodGet, path, nil, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	return response, body, err
+}
+
+// isReadiness reports whether a response to readyPath looks like that of a node, and not of a proxy.
+func isReadiness(response *http.Response) bool {
+	isJSON := strings.HasPrefix(response.Header.Get("Content-Type"), "application/json")
+	return isJSON && (response.StatusCode == http.StatusOK || response.StatusCode == http.StatusServiceUnavailable)
 }

@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
-	"unicode/utf8"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],

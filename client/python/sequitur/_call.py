@@ -149,6 +149,7 @@ class Call:
             too_old = self._strong_read and reply.needs == "release"
             if route.may_fall_back and (too_old or route.no_quorum_reachable(self._remaining())):
                 self._fall_back()
+        retry.end_round()
         if untrusted or retry.should_give_up():  # retrying cannot help
             self._give_up()
         return None
@@ -353,7 +354,7 @@ class Call:
                 self._nodes.confirm_cluster(node, self._remaining())
         except NETWORK_ERRORS as error:
             if sent and request.writes and not isinstance(error, NotSent):
-                reply = Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
+                reply = Reply("unknown", f"the write may have been applied: {error}", cause=error)
             else:
                 self._retry.record_not_sent()
                 return Reply("unavailable", f"no response from the node: {error}", cause=error.__cause__ or error)

@@ -41,7 +41,8 @@ class RetryState:
         self._wall_sent = 0.0
         self._in_flight = False  # the last attempt has no result yet
         self._fallback_applied = False  # a fallback attempt was or may have been applied
-        self._quorum_seen_at = math.inf  # when a quorum last seemed available, once maybe_applied is set
+        self._no_quorum_since = math.inf  # since when every round of retries has found no quorum
+        self._missed_quorum = False  # the current round has found none
 
     @property
     def deadline(self) -> float:
@@ -160,10 +161,19 @@ class RetryState:
             if not self.plan.probing:  # the other half of the window allows for a retry that waits in the cluster
                 self._deadline = min(self._deadline, self._sent + self.last.window / 2)
                 self._wall_deadline = min(self._wall_deadline, self._wall_sent + self.last.window / 2)
-            self.maybe_applied, self._quorum_seen_at = True, min(self._quorum_seen_at, now)
-        elif self.maybe_applied and reply.fields and reply.needs != "quorum":
-            self._quorum_seen_at = now
+            self.maybe_applied = True
+        elif self.maybe_applied and reply.needs == "quorum":
+            self._missed_quorum = True
+            self._no_quorum_since = min(self._no_quorum_since, now)
+        elif reply.fields:
+            self._no_quorum_since = math.inf
+
+    def end_round(self) -> None:
+        """Record the end of a round. Only refusals show that the quorum is missing; silence does not."""
+        if not self._missed_quorum:
+            self._no_quorum_since = math.inf
+        self._missed_quorum = False
 
     def should_give_up(self) -> bool:
-        """Return whether all nodes have been unresponsive or without a quorum for too long."""
-        return time.monotonic() - self._quorum_seen_at > QUORUM_LOSS_TIMEOUT
+        """Return whether the nodes have reported a missing quorum for too long."""
+        return time.monotonic() - self._no_quorum_since > QUORUM_LOSS_TIMEOUT

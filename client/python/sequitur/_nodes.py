@@ -27,6 +27,7 @@ from ._token import TOKEN_HEADER
 from ._upload import UploadTimer
 
 NODES_PATH = "/sequitur/nodes"
+READY_PATH = "/readyz"
 CONFIG_RETRY_INTERVAL = 1.0  # seconds between discoveries while the configured nodes are unusable
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 DISCOVERY_STALE = 5.0  # a node that was unreachable this long ago may be back
@@ -144,7 +145,8 @@ class Nodes:
                 raise NotSent(OTHER_CLUSTER)
             if is_foreign_token(response.getheader(TOKEN_HEADER, ""), cluster):
                 raise OSError(FOREIGN_RESPONSE)
-            self._record_contact(node, response, sent_at)
+            if path != READY_PATH or _is_readiness(response):
+                self._record_contact(node, response, sent_at)
             yield response
 
     def _record_contact(self, node: Node, response: HTTPResponse, sent_at: float) -> None:
@@ -235,8 +237,11 @@ class Nodes:
     def _probe(self, node: Node) -> ProbeResult:
         in_time = until(time.monotonic() + PROBE_TIME)
         try:
-            with self.send(node, "GET", "/readyz", {}, None, PROBE_TIME, in_time) as response:
+            with self.send(node, "GET", READY_PATH, {}, None, PROBE_TIME, in_time) as response:
                 text = response.read()
+            if not _is_readiness(response):  # a proxy may pass only /healthz
+                with self.send(node, "GET", "/healthz", {}, None, PROBE_TIME, in_time) as response:
+                    text = response.read()
         except NETWORK_ERRORS as error:
             return "foreign" if error.args == (OTHER_CLUSTER,) else "missed"
         if response.status in (502, 504):  # from a proxy
@@ -316,3 +321,8 @@ class Nodes:
             for thread in threads:
                 thread.join()
         return found
+
+
+def _is_readiness(response: HTTPResponse) -> bool:
+    """Report whether a response to READY_PATH looks like that of a node, and not of a proxy."""
+    return response.status in (200, 503) and response.getheader("Content-Type", "").startswith("application/json")

@@ -95,6 +95,7 @@ class Call {
       this.#hopeless = true;
       const reply = await this.#tryRound();
       if (reply) return reply;
+      this.#retry.endRound();
       if (this.#hopeless || this.#retry.shouldGiveUp()) throw this.#failure; // retrying cannot help
       this.#endTurn(); // retries for an unavailable shard must not hold up calls for the others
       do {
@@ -231,7 +232,8 @@ class Call {
   /** Tells the policy the outcome of an attempt, and returns it. */
   #record(node: Node, reply: Reply, began: number): Reply {
     const failure = this.#failureOf(reply);
-    if (failure) this.#route.recordFailure(node, failure, began);
+    const stale = reply.fields?.needs === "quorum" && node.dropConnection();
+    if (failure) this.#route.recordFailure(node, failure, began, stale);
     else if (!this.request.longPoll && !reply.fields?.needs) this.nodes.policy.served(now() - began);
     return reply;
   }

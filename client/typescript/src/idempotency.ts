@@ -36,7 +36,8 @@ export class RetryState {
   #wallSent = 0;
   #deadline = Infinity; // by the monotonic clock
   #wallDeadline = Infinity; // the same by the wall clock, which also runs while the machine is suspended
-  #quorumSeenAt = Infinity; // when a quorum last seemed available, once maybeApplied is set
+  #noQuorumSince = Infinity; // since when every round of retries has found no quorum
+  #missedQuorum = false; // the current round has found none
 
   constructor(private readonly nodes: Nodes, private readonly request: Request) {
     this.#size = new TextEncoder().encode(request.body).length;
@@ -217,16 +218,24 @@ export class RetryState {
       const limit = this.#mustProbe ? now() + QUORUM_LOSS_TIMEOUT : this.#sent + window / 2;
       this.#deadline = Math.min(this.#deadline, limit);
       this.#wallDeadline = Math.min(this.#wallDeadline, this.#wallSent + limit - this.#sent);
-      this.#quorumSeenAt = Math.min(this.#quorumSeenAt, now());
       this.#plainUnknown ||= this.singleReplica || this.fellBack;
       this.maybeApplied = true;
-    } else if (this.maybeApplied && fields && fields.needs !== "quorum") {
-      this.#quorumSeenAt = now();
+    } else if (this.maybeApplied && fields?.needs === "quorum") {
+      this.#missedQuorum = true;
+      this.#noQuorumSince = Math.min(this.#noQuorumSince, now());
+    } else if (fields) {
+      this.#noQuorumSince = Infinity;
     }
   }
 
-  /** Reports whether all nodes have been unresponsive or without a quorum for too long. */
+  /** Records the end of a round. Only refusals show that the quorum is missing; silence does not. */
+  endRound(): void {
+    if (!this.#missedQuorum) this.#noQuorumSince = Infinity;
+    this.#missedQuorum = false;
+  }
+
+  /** Reports whether the nodes have reported a missing quorum for too long. */
   shouldGiveUp(): boolean {
-    return now() - this.#quorumSeenAt > QUORUM_LOSS_TIMEOUT;
+    return now() - this.#noQuorumSince > QUORUM_LOSS_TIMEOUT;
   }
 }

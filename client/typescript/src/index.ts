@@ -13,7 +13,7 @@
  *
  *     store.ts         Store, the public API
  *     options.ts       its configuration and options
- *     option_names.ts  warnings about unknown options
+ *     option_names.ts  checks for unknown options
  *     change.ts        Change and Result, for transactions
  *     write.ts         the requests for writes
  *     listing.ts       the requests for listings and reads of several keys

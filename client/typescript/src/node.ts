@@ -28,6 +28,8 @@ export class Node extends Endpoint {
   window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
   oldRelease = false; // it runs a release before 0.4.0
   clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
+  #inFlight = 0;
+  #spareConnections = 0; // how many more than one fetch may keep open to it
 
   constructor(readonly base: string, readonly configured = false) {
     super(Math.random());
@@ -44,6 +46,25 @@ export class Node extends Endpoint {
   /** Whether its latest status shows a release before 0.6.0. */
   get before060(): boolean {
     return this.status !== undefined && this.status["min-release"] === undefined;
+  }
+
+  /** Counts a request as in flight until it has a response. */
+  async track(request: Promise<Response>): Promise<Response> {
+    // Requests after a refusal do not count, or concurrent searches for a quorum would prolong each other forever.
+    if (!this.lacksQuorum(now(), "")) this.#spareConnections = Math.max(this.#spareConnections, this.#inFlight);
+    this.#inFlight++;
+    try {
+      return await request;
+    } finally {
+      this.#inFlight--;
+    }
+  }
+
+  /** Records that a refusal has closed a connection, and reports whether older ones may remain. */
+  dropConnection(): boolean {
+    if (this.#spareConnections === 0) return false;
+    this.#spareConnections--;
+    return true;
   }
 
   /** Records the node's time if a response has it. */

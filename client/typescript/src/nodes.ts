@@ -12,6 +12,7 @@ import { abortable, now, Scope, sleep } from "./time.js";
 import { UploadTimer } from "./upload.js";
 
 const NODES_PATH = "/sequitur/nodes";
+const READY_PATH = "/readyz";
 const CONFIG_RETRY_INTERVAL = 1000; // ms between discoveries while the configured nodes are unusable
 const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
 const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
@@ -28,6 +29,11 @@ export function parseNodeUrl(text: string): string {
   }
   const reason = `a node address must be host:port or http(s)://host:port, got ${JSON.stringify(text)}`;
   throw new StoreError("invalid", reason);
+}
+
+/** Reports whether a response to READY_PATH looks like that of a node, and not of a proxy. */
+function isReadiness({ status, headers }: Response): boolean {
+  return (status === 200 || status === 503) && (headers.get("Content-Type") ?? "").startsWith("application/json");
 }
 
 /** The nodes that a client knows: their discovery, and the probes that the policy asks for. */
@@ -91,7 +97,8 @@ export class Nodes {
     const cluster = headers[CLUSTER_HEADER] || this.identity.cluster;
     if (cluster && !this.#crossOrigin) headers[CLUSTER_HEADER] = cluster;
     else delete headers[CLUSTER_HEADER];
-    const response = await abortable(this.#fetch(node.base + path, { ...init, headers, redirect: "manual" }), init.signal);
+    const request = this.#fetch(node.base + path, { ...init, headers, redirect: "manual" });
+    const response = await node.track(abortable(request, init.signal));
     this.#crossOrigin ||= response.type === "cors";
     try {
       if (response.headers.get(CLUSTER_HEADER) === "other") throw new OtherCluster();
@@ -100,6 +107,7 @@ export class Nodes {
       response.body?.cancel().catch(() => undefined); // frees the connection
       throw error;
     }
+    if (path === READY_PATH && !isReadiness(response)) return response;
     node.recordClock(response);
     const absent = path === NODES_PATH && response.ok ? "0" : null; // releases before 0.7.0 send no time
     if (!this.#crossOrigin) this.clock.update(response.headers.get(TIME_HEADER) ?? absent);
@@ -107,14 +115,10 @@ export class Nodes {
     return response;
   }
 
-  /** GETs a path from a node, and ends the scope. */
-  async #fetchPath(node: Node, path: string, scope: Scope): Promise<[code: number, body: string]> {
-    try {
-      const response = await this.send(node, path, { signal: scope.signal });
-      return [response.status, await abortable(response.text(), scope.signal)];
-    } finally {
-      scope.end();
-    }
+  /** GETs a path from a node. */
+  async #fetchPath(node: Node, path: string, { signal }: Scope): Promise<[response: Response, body: string]> {
+    const response = await this.send(node, path, { signal });
+    return [response, await abortable(response.text(), signal)];
   }
 
   /** Fetches a node's status for as long as the policy waits for it. */
@@ -126,7 +130,7 @@ export class Nodes {
 
   /** Fetches a node's cluster status. A rejection, or a response from something else, has no status fields. */
   async #fetchStatus(node: Node, scope: Scope): Promise<Status | undefined> {
-    const [code, text] = await this.#fetchPath(node, NODES_PATH, scope);
+    const [response, text] = await this.#fetchPath(node, NODES_PATH, scope).finally(() => scope.end());
     let status: Status | undefined;
     try {
       status = JSON.parse(text);
@@ -135,7 +139,7 @@ export class Nodes {
     }
     this.identity.record(node.base, status ?? {});
     if (this.identity.isForeign(node.base)) throw new OtherCluster();
-    node.recordStatus(code, status);
+    node.recordStatus(response.status, status);
     this.#multiRegion = undefined;
     return status;
   }
@@ -170,13 +174,18 @@ export class Nodes {
   }
 
   async #probe(node: Node): Promise<ProbeResult> {
+    const scope = new Scope(undefined, PROBE_TIME);
     try {
-      const [code, text] = await this.#fetchPath(node, "/readyz", new Scope(undefined, PROBE_TIME));
+      let result = await this.#fetchPath(node, READY_PATH, scope);
+      if (!isReadiness(result[0])) result = await this.#fetchPath(node, "/healthz", scope); // a proxy may pass only it
+      const [{ status: code }, text] = result;
       if (code === 502 || code === 504) return "missed"; // from a proxy
       if (text.includes('"warning"')) return "isolated";
       return code === 200 ? "ready" : "unready";
     } catch (error) {
       return error instanceof OtherCluster ? "foreign" : "missed";
+    } finally {
+      scope.end();
     }
   }
 

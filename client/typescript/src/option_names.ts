@@ -1,3 +1,4 @@
+import { StoreError } from "./errors.js";
 import type { AddOptions, Config, LeaseOptions, ListOptions, PutOptions } from "./options.js";
 
 type Name = keyof (AddOptions & Config & LeaseOptions & ListOptions & PutOptions) | "waitMs";
@@ -11,8 +12,10 @@ export const OPTIONS = {
   call,
   write,
   list: [...call, "after", "end", "limit", "reverse"],
-  delete: [...write, "ifMatch"],
+  delete: [...write, "ifMatch", "ifAbsent"],
   put: [...write, "ifMatch", "ifAbsent", "ttl", "keepTtl"],
+  add: [...write, "min", "max", "ttl", "refresh"],
+  set: [...write, "ttl", "refresh"],
   update: [...call, "ttl", "keepTtl"],
   lease: [...call, "ttl", "changes", "waitMs"],
 } as const;
@@ -27,4 +30,15 @@ export function warnOfUnknown(options: object, known: readonly Name[]): void {
     warned.add(name);
     console.warn(`sequitur-kv: ignoring the option ${JSON.stringify(name)}, which is not one of ${known.join(", ")}`);
   }
+}
+
+/** Like `warnOfUnknown`, but rejects what looks like a condition. Ignoring it would make the write unconditional. */
+export function checkWriteOptions(key: string, options: object, known: readonly Name[]): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || !/^if/i.test(name) || known.includes(name as Name)) continue;
+    const meant = known.find((option) => option.toLowerCase() === name.toLowerCase().replace(/[-_]/g, ""));
+    const advice = meant ? `use ${meant}` : "set the condition on a change of write";
+    throw new StoreError("invalid", `this call has no option ${name}; ${advice}`, key);
+  }
+  warnOfUnknown(options, known);
 }

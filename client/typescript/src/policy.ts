@@ -85,11 +85,16 @@ export class Route {
 
   tried: Endpoint[] = [];
   rejected: Endpoint[] = [];
-  refused: { by: Endpoint; at: number }[] = [];
+  refused: { by: Endpoint; at: number; stale: boolean }[] = [];
   #backoff = 0;
 
   refusals(e: Endpoint): number {
     return this.refused.filter(({ by }) => by === e).length;
+  }
+
+  /** Like `refusals`, but omits those on old connections, which may all lead to the same node. */
+  freshRefusals(e: Endpoint): number {
+    return this.refused.filter(({ by, stale }) => by === e && !stale).length;
   }
 
   /** Returns the next pause. After it, the call needs `Policy.takeRetry` for a new round, or else pauses again. */
@@ -115,7 +120,7 @@ export class Route {
   isRuledOut(now: number, e: Endpoint): boolean {
     const searched = now - e.searchedAt < NO_QUORUM_PENALTY;
     if (!e.indirect || (searched && this.goal === "fresher")) return this.refusals(e) > 0;
-    return this.refusals(e) >= (searched ? MIN_REFUSALS : MAX_REFUSALS);
+    return this.freshRefusals(e) >= (searched ? MIN_REFUSALS : MAX_REFUSALS);
   }
 
   /** Reports whether `e` has refused each attempt, but a new connection to it may reach a node with a quorum. */
@@ -168,13 +173,14 @@ export class Policy<E extends Endpoint> {
     this.#refilledAt -= RETRY_INTERVAL;
   }
 
-  failed(now: number, route: Route, e: E, failure: Failure, took: number): void {
+  /** Records a failed attempt. `stale` marks a refusal that may have arrived on an old connection. */
+  failed(now: number, route: Route, e: E, failure: Failure, took: number, stale = false): void {
     switch (failure) {
       case "no-quorum":
         if (!e.lacksQuorum(now, "")) e.noQuorumSince = now;
         e.noQuorumAt.set(route.shard, now);
-        route.refused.push({ by: e, at: now });
-        if (route.refusals(e) === MAX_REFUSALS) e.searchedAt = now;
+        route.refused.push({ by: e, at: now, stale });
+        if (route.freshRefusals(e) === MAX_REFUSALS) e.searchedAt = now;
         break;
       case "rejected":
         route.rejected.push(e);

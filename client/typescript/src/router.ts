@@ -33,9 +33,9 @@ export class Router extends Route {
     }
   }
 
-  recordFailure(node: Node, failure: Failure, began: number): void {
+  recordFailure(node: Node, failure: Failure, began: number, stale = false): void {
     this.shard = this.nodes.shardOf(this.key); // the response may have revealed it
-    this.nodes.policy.failed(now(), this, node, failure, now() - began);
+    this.nodes.policy.failed(now(), this, node, failure, now() - began, stale);
     this.nodes.startProbes(this.nodes.policy.dueProbes(now()));
   }
 

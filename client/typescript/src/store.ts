@@ -8,7 +8,7 @@ import { Lease, type Write } from "./lease.js";
 import { LeaseWaiter } from "./lease_queue.js";
 import { listPages, readRequest } from "./listing.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
-import { OPTIONS, warnOfUnknown } from "./option_names.js";
+import { checkWriteOptions, OPTIONS, warnOfUnknown } from "./option_names.js";
 import type {
   AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
   UpdateOptions, WriteOptions,
@@ -20,7 +20,7 @@ import { Scope } from "./time.js";
 import { transact, type Decide } from "./transact.js";
 import { update } from "./update.js";
 import { Watch } from "./watch.js";
-import { deleteRequest, header, putRequest, rejectConditions, splitConditions, transactionRequest } from "./write.js";
+import { deleteRequest, header, putRequest, splitConditions, transactionRequest } from "./write.js";
 
 const DEFAULT_TIMEOUT = 30_000;
 const MAX_CHANGES = 128; // in a transaction
@@ -107,7 +107,7 @@ export class Store {
 
   /** Writes a value and returns its ETag, or `undefined` if a proxy drops the header. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
-    warnOfUnknown(options, OPTIONS.put);
+    checkWriteOptions(key, options, OPTIONS.put);
     const { ttl, keepTtl } = options;
     if (!keepTtl) return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
     // A node of release 0.5.0 would ignore the option in a PUT, but rejects it in a transaction.
@@ -120,7 +120,7 @@ export class Store {
    * missing key stays missing. Needs a quorum, and release 0.6.0.
    */
   async touch(key: string, ttl: number, options: DeleteOptions = {}): Promise<boolean> {
-    warnOfUnknown(options, OPTIONS.delete);
+    checkWriteOptions(key, options, OPTIONS.delete);
     const [conditions, others] = splitConditions(key, options);
     const [result] = await this.#write([{ key, touch: true, ttl: seconds(ttl), ...conditions }], others);
     return result?.existed === true;
@@ -128,7 +128,7 @@ export class Store {
 
   /** Deletes a key and reports whether it existed. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
-    warnOfUnknown(options, OPTIONS.delete);
+    checkWriteOptions(key, options, OPTIONS.delete);
     return !(await this.#call(deleteRequest(key, options, this.#consistency(options)), options)).code;
   }
 
@@ -139,12 +139,16 @@ export class Store {
    * may remain. After an error some keys may be gone, and the call can be repeated.
    */
   async deletePrefix(prefix: string, options: Omit<WriteOptions, "id"> = {}): Promise<number> {
-    warnOfUnknown(options, OPTIONS.write);
     if (!prefix) throw new StoreError("invalid", "the prefix must not be empty, because that would delete every key");
     if (typeof (options as WriteOptions).id === "string") {
       throw new StoreError("invalid", "deletePrefix makes several writes, so it cannot have an id", prefix);
     }
-    rejectConditions(prefix, options);
+    for (const name of ["after", "end", "limit"] as const) {
+      if ((options as ListOptions)[name] === undefined) continue;
+      const reason = `deletePrefix has no option ${name}; to delete a range, list its keys and delete them with write`;
+      throw new StoreError("invalid", reason, prefix);
+    }
+    checkWriteOptions(prefix, options, OPTIONS.write);
     let count = 0;
     const list = (request: Request) => this.#call({ ...request, current: true }, options);
     for await (const { keys = [] } of listPages(list, prefix, false, {})) {
@@ -161,7 +165,7 @@ export class Store {
    * nothing is written, and the `key` of the "not-met" error identifies the change.
    */
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
-    warnOfUnknown(options, OPTIONS.write);
+    checkWriteOptions(changes[0]?.key ?? "", options, OPTIONS.write);
     return this.#write(changes, options);
   }
 
@@ -188,19 +192,25 @@ export class Store {
   }
 
   /** Adds to a counter and returns the new value. */
-  async add(key: string, amount: number, { min, max, ttl, refresh, ...options }: AddOptions = {}): Promise<number> {
-    const [result] = await this.write([{ key, add: amount, min, max, ttl, refresh }], options);
+  async add(key: string, amount: number, options: AddOptions = {}): Promise<number> {
+    checkWriteOptions(key, options, OPTIONS.add);
+    const { min, max, ttl, refresh, ...others } = options;
+    const [result] = await this.write([{ key, add: amount, min, max, ttl, refresh }], others);
     return result?.value as number;
   }
 
   /** Adds an element to a set. Elements are compared by JSON value. */
-  async insert(key: string, element: unknown, { ttl, refresh, ...options }: SetOptions = {}): Promise<void> {
-    await this.write([{ key, insert: [element], ttl, refresh }], options);
+  async insert(key: string, element: unknown, options: SetOptions = {}): Promise<void> {
+    checkWriteOptions(key, options, OPTIONS.set);
+    const { ttl, refresh, ...others } = options;
+    await this.write([{ key, insert: [element], ttl, refresh }], others);
   }
 
   /** Removes an element from a set. To learn whether it was there, use `write` and the result's `removed`. */
-  async remove(key: string, element: unknown, { ttl, refresh, ...options }: SetOptions = {}): Promise<void> {
-    await this.write([{ key, remove: [element], ttl, refresh }], options);
+  async remove(key: string, element: unknown, options: SetOptions = {}): Promise<void> {
+    checkWriteOptions(key, options, OPTIONS.set);
+    const { ttl, refresh, ...others } = options;
+    await this.write([{ key, remove: [element], ttl, refresh }], others);
   }
 
   /**

@@ -24,7 +24,6 @@ export function transactionRequest(
 ): Request {
   if (!changes[0]) throw new StoreError("invalid", "a write must have at least one change");
   const { key } = changes[0];
-  rejectConditions(key, options);
   const fields = changes.map(fieldsOf);
   const request: Request = {
     method: "POST", path: KEYS_PATH, key, severalKeys: changes.length > 1, body: encode(key, { changes: fields }),
@@ -43,7 +42,6 @@ export function transactionRequest(
 
 /** Separates the conditions of a write of one key from its other options. */
 export function splitConditions(key: string, options: PutOptions): [Partial<Change>, WriteOptions] {
-  rejectConditions(key, options, "ifAbsent", "ifMatch");
   const { ifAbsent, id, quorum, replicas, signal, consistency } = options;
   const ifMatch = tagFor(key, options);
   return [ifMatch === undefined ? { ifAbsent } : { ifAbsent, ifMatch }, { id, quorum, replicas, signal, consistency }];
@@ -56,15 +54,6 @@ function common(key: string, options: WriteOptions, consistency: Consistency): P
   }
   const plain = replicas === "local" || String(replicas) === "1";
   return { id: idOf(options), quorum: quorum || consistency === "strong", replicas, plain };
-}
-
-/** Rejects options that look like conditions but are not supported. Ignoring one would make the write unconditional. */
-export function rejectConditions(key: string, options: object, ...supported: string[]): void {
-  for (const [name, value] of Object.entries(options)) {
-    if (/^if/i.test(name) && value !== undefined && !supported.includes(name)) {
-      throw new StoreError("invalid", `this call has no option ${name}; set the condition on a change of write`, key);
-    }
-  }
 }
 
 function idOf({ id = true }: WriteOptions): string | boolean {

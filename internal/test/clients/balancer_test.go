@@ -3,10 +3,12 @@ package clients
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -85,5 +87,38 @@ func testSlowNode(t *testing.T, d *driver) {
 	c.do("get", "k", strong).returns(1)
 	if n := writes.Load(); n != 1 {
 		t.Errorf("the write was sent %d times, want once", n)
+	}
+}
+
+// testProxyWithoutReadiness hangs a node behind a proxy that passes /healthz, but responds to /readyz itself.
+func testProxyWithoutReadiness(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	for _, status := range []int{http.StatusOK, http.StatusNotFound, http.StatusServiceUnavailable} {
+		var hung atomic.Value // the address that has received the write
+		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut {
+				hung.Store(r.Host)
+			}
+			switch {
+			case r.URL.Path == "/readyz":
+				w.WriteHeader(status)
+			case hung.Load() == r.Host:
+				_, _ = io.Copy(io.Discard, r.Body) // so that the server notices when the client leaves
+				<-r.Context().Done()
+			default:
+				proxyTo(node, w, r)
+			}
+		})
+		var urls []string
+		for range 2 {
+			server := httptest.NewServer(handler)
+			t.Cleanup(server.Close)
+			urls = append(urls, server.URL)
+		}
+		o := d.openPinned(fmt.Sprint(status), 20, urls...).do("put", "k", 1, object{"id": false})
+		o.fails("unknown").wantMessage("the node stopped responding")
+		if strings.Contains(o.Text, "Error(") {
+			t.Errorf("the message %q names the class of an exception", o.Text)
+		}
 	}
 }

@@ -45,7 +45,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "strong read at old node": testStrongReadAtOldNode,
 	"balancer": testBalancer, "slow node": testSlowNode, "smaller cluster": testSmallerCluster,
-	"detour":        testDetour,
+	"detour": testDetour, "proxy without readiness": testProxyWithoutReadiness, "many lost responses": testManyLostResponses,
 	"isolated node": testIsolatedNode, "read under lease": testReadUnderLease, "stale refusal": testStaleRefusal,
 	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,

@@ -176,6 +176,21 @@ func testMajorityGone(t *testing.T, d *driver) {
 	c.do("get", "n").returns(1)
 }
 
+// testManyLostResponses loses responses for longer than a client waits for a quorum. No node reports a missing one, so
+// the client must keep retrying.
+func testManyLostResponses(t *testing.T, d *driver) {
+	const lost = 16 // the pauses between them add up to more than 11 s
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+		if n <= lost {
+			cutOff(node, -1)(w, r)
+		}
+		proxyTo(node, w, r)
+	})
+	d.openPinned("a", 60, f.url).do("add", "n", 1).returns(1)
+}
+
 func testWindow(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)

@@ -71,8 +71,11 @@ func (p *strictProxy) check(r *http.Request) int {
 		p.t.Errorf("%s %.40s has a line of %d bytes", r.Method, r.RequestURI, n)
 		return http.StatusBadRequest
 	}
-	if r.URL.Path == "/readyz" {
+	switch r.URL.Path {
+	case "/healthz":
 		return http.StatusOK
+	case "/readyz":
+		return http.StatusForbidden
 	}
 	key, onKey := strings.CutPrefix(r.URL.Path, "/key-value-store/")
 	if onKey && !strings.HasPrefix(key, "app/") {

@@ -123,6 +123,36 @@ test("an unknown option causes one warning, and valid ones none", async (t) => {
   assert.deepEqual(mock.calls.map((call) => call.arguments[0].split('"')[1]), ["start", "quorum"]);
 });
 
+test("the message about an unknown option names the valid ones", async (t) => {
+  const { mock } = t.mock.method(console, "warn", () => {});
+  await assert.rejects(store.put("advice", 2, { ifabsent: true }), { code: "invalid", message: /use ifAbsent/ });
+  await store.add("advice", -9, { minimum: 0 });
+  await store.insert("advice/set", 1, { expiry: 1 });
+  const lists = mock.calls.map((call) => call.arguments[0].split("quorum, ")[1]);
+  assert.deepEqual(lists, ["min, max, ttl, refresh", "ttl, refresh"]);
+});
+
+test("a write finds the quorum although many open connections lead to an isolated node", async () => {
+  const connections = 40;
+  let stale = 0;
+  const send = async (url, init) => {
+    const isCommand = init.method === "PUT" && !url.includes("w=1");
+    if (!isCommand || stale-- <= 0) return fetch(url.replace("127.0.0.1:1", node), init);
+    const body = { error: "refused", code: "unavailable", needs: "quorum", message: "Error in PUT" };
+    return new globalThis.Response(JSON.stringify(body), { status: 503 });
+  };
+  let fallbacks = 0;
+  const client = new Store("127.0.0.1:1", { fetch: send, discover: false, onFallback: () => fallbacks++ });
+  const burst = (call) => Promise.all(Array.from({ length: connections }, call));
+  await burst(() => client.get("pool"));
+  stale = connections;
+  await client.put("pool", 1);
+  assert.equal(fallbacks, 0);
+  stale = Infinity;
+  await burst(() => client.put("pool", 2));
+  assert.equal(fallbacks, connections);
+});
+
 test("invalid options are rejected", async () => {
   assert.throws(() => new Store(node, { consistency: "linearizable" }), { code: "invalid", message: /"linearizable"/ });
   await store.put("options/a", 1);
@@ -138,6 +168,7 @@ test("invalid options are rejected", async () => {
     () => store.deletePrefix(),
     () => store.deletePrefix("options/", { id: "own" }),
     () => store.deletePrefix("options/", { ifMatch: "*" }),
+    ...[{ after: "options/b" }, { end: "options/a" }, { limit: 1 }].map((o) => () => store.deletePrefix("options/", o)),
     ...[0, -1, 1.5, NaN].map((limit) => () => store.keys("", { limit }).next()),
   ]) {
     await assert.rejects(call, { code: "invalid" }, String(call));

@@ -57,7 +57,7 @@ const commands = {
   open(n, nodes, { timeout, ...config }) {
     const origins = (reached[n] = new Set());
     const noting = async (url, init) => {
-      if (bursting && url.endsWith("/readyz")) return fetch("data:,"); // on a busy machine it would time out
+      if (bursting && /(ready|health)z$/.test(url)) return fetch("data:,"); // on a busy machine it would time out
       const response = await fetch(url, init);
       origins.add(new URL(url).origin);
       return response;
