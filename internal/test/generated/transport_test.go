@@ -153,11 +153,17 @@ func setParameters(v reflect.Value, query url.Values, header http.Header) bool {
 			from, name = header, http.CanonicalHeaderKey(name)
 		}
 		texts := from[name]
-		if delete(from, name); texts == nil {
-			continue
+		delete(from, name)
+		if isOptional := value.Kind() == reflect.Pointer; isOptional {
+			if texts == nil {
+				continue
+			}
+			value.Set(reflect.New(field.Type.Elem()))
+			value = value.Elem()
 		}
-		value.Set(reflect.New(field.Type.Elem()))
-		switch value = value.Elem(); {
+		switch {
+		case texts == nil: // the generated method always sends a required parameter
+			return false
 		case value.Kind() == reflect.Slice:
 			value.Set(reflect.ValueOf(texts))
 		case len(texts) > 1:
