@@ -266,8 +266,13 @@ func (r *Run) reportShardLogPhases(outbox *shell.Outbox) {
 }
 
 // isAskedForExpiredDecision reports whether the step has received a request to read or to make a decision that has
-// expired.
-func (s *Server) isAskedForExpiredDecision(*core.Output) bool {
+// expired. The decision of a log leaves no tombstone, so this also records the expiry times of those that the step writes.
+func (s *Server) isAskedForExpiredDecision(out *core.Output) bool {
+	for _, w := range out.Accepted {
+		if w.Made != nil && w.Made.TTL != 0 && store.SystemKeyKind(w.Made.Key) == store.KindOutcome {
+			SetMapEntry(&s.Run.outcomeExpiries, w.Made.Key, w.Made.Expires().Millis())
+		}
+	}
 	if s.Run.Received == nil {
 		return false
 	}
@@ -275,6 +280,10 @@ func (s *Server) isAskedForExpiredDecision(*core.Output) bool {
 	if !ok || store.SystemKeyKind(f.Key) != store.KindDecision {
 		return false
 	}
-	isExpired := func(v *store.Version) bool { return v != nil && v.Deleted }
-	return isExpired(s.Machine.Lookup(f.Key)) || isExpired(s.Machine.Lookup(hidden.KeyOfKind(store.KindOutcome, f.Key)))
+	if v := s.Machine.Lookup(f.Key); v != nil {
+		return v.Deleted
+	}
+	outcome := hidden.KeyOfKind(store.KindOutcome, f.Key)
+	expires, wasWritten := s.Run.outcomeExpiries[outcome]
+	return wasWritten && expires <= s.Machine.AgreedTimeMillis() && s.Machine.Lookup(outcome) == nil
 }
