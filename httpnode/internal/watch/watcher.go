@@ -29,6 +29,7 @@ var (
 // Query holds the parameters of a watch.
 type Query struct {
 	Prefix      string
+	Keys        []string      // if not empty, watch these keys instead of a prefix; sorted and distinct
 	Values      bool          // the client needs the values; if false, entries may still have them
 	Heartbeat   time.Duration // the time between events while nothing changes; must be positive
 	LastEventID string        // resume after this event; ignored if it is invalid or from another cluster
