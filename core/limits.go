@@ -48,7 +48,7 @@ type Limits struct {
 	// cached DNS records, and the backoff of connections.
 	Probation time.Duration
 
-	Sorted    int           // keys sorted for one part of a listing; 2,048
+	Sorted    int           // keys sorted, or tombstones summarized, for one part of a listing; 2,048
 	Listed    int           // versions examined for one part of a listing; 256
 	PartScale int           // multiplies Listed, Changes and Config.ChunkBytes for large parts, such as those for another region; 16
 	OrderKept time.Duration // how long the sorted index is kept after a listing; 1 min

@@ -88,34 +88,30 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	if len(l.servedShard.Serving) == 1 { // otherwise another replica has confirmed the watermark's writes, so they are durable
 		after = l.collector.watermarkSavedAt
 	}
-	now, expired := l.expiry.nowFor(&c.context), hlc.Time(0)
-	up, last := l.forEachSelectedKey(q, min(scale, l.config.Limits.PartScale), func(v *store.Version, position uint64) bool {
-		switch {
-		case v.Deleted || v.ExpiredBy(now):
-			if v.TTL != 0 {
-				expired = max(expired, v.Expires())
-			}
-		default:
-			var value []byte
-			if q.Values {
-				value = v.Value
-			}
-			if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > scale*l.config.ChunkBytes) {
-				return false
-			}
-			part = wire.AppendEntry(part, v.Key, value, v.Expires())
-			count++
+	now := l.expiry.nowFor(&c.context)
+	var absent store.Absence
+	up, last := l.forEachSelectedKey(q, min(scale, l.config.Limits.PartScale), now, &absent, func(v *store.Version, position uint64) bool {
+		var value []byte
+		if q.Values {
+			value = v.Value
 		}
-		// The causal token returned to the client must also depend on the deletions that the listing has observed.
+		if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > scale*l.config.ChunkBytes) {
+			return false
+		}
+		part = wire.AppendEntry(part, v.Key, value, v.Expires())
+		count++
 		v.Context.MergeInto(&observed)
 		after = max(after, Position(position))
 		return true
 	})
+	// The response also depends on the deletions that the listing has observed.
+	observed.Merge(absent.Context)
+	after = max(after, Position(absent.Position))
 	part, pending := l.appendPending(part, func(key string) bool { return q.PartCovers(key, up, last) }, &observed)
 	if pending {
 		after = l.latestPosition()
 	}
-	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, up, last), after: after, clock: now}, observed, expired)
+	l.respondWithListingPart(c, callResult{value: wire.AppendPartEnd(part, up, last), after: after, clock: now}, observed, absent.Expired)
 }
 
 // respondWithListingPart sends one part of a key listing or of a watch's changes. The causal token in the response
@@ -144,17 +140,24 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 	l.spare = observed.Vector
 }
 
-// forEachSelectedKey iterates over the keys that q selects.
-func (l *keyLister) forEachSelectedKey(q *wire.Listing, scale int, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
+// forEachSelectedKey yields the keys that q selects and that exist at the time now. It adds the others to absent.
+func (l *keyLister) forEachSelectedKey(
+	q *wire.Listing, scale int, now hlc.Time, absent *store.Absence, yield func(*store.Version, uint64) bool,
+) (lastKey string, last bool) {
 	if len(q.Keys) == 0 {
-		return l.forEachKeyInRange(store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse}, scale, yield)
+		r := store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse}
+		return l.forEachKeyInRange(r, scale, now, absent, yield)
 	}
 	lastKey = q.After
 	for _, key := range q.Keys {
 		if key <= q.After || shard.IsSystemKey(key) || !l.servedShard.Slots.Has(shard.SlotOf(key)) {
 			continue
 		}
-		if v, position := l.store.Lookup(key); v != nil && !yield(v, position) {
+		switch v, position := l.store.Lookup(key); {
+		case v == nil:
+		case v.Deleted || v.ExpiredBy(now):
+			absent.Add(v, position)
+		case !yield(v, position):
 			return lastKey, false
 		}
 		lastKey = key
@@ -162,20 +165,21 @@ func (l *keyLister) forEachSelectedKey(q *wire.Listing, scale int, yield func(*s
 	return lastKey, true
 }
 
-// forEachKeyInRange iterates over the first keys of r, and examines at most scale times Limits.Listed versions.
-func (l *keyLister) forEachKeyInRange(r store.Range, scale int, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
+// forEachKeyInRange is like store.ListValues for this node's shard, but does up to scale times as much work.
+func (l *keyLister) forEachKeyInRange(
+	r store.Range, scale int, now hlc.Time, absent *store.Absence, yield func(*store.Version, uint64) bool,
+) (lastKey string, last bool) {
 	cursor := &r.After
 	if r.Reverse {
 		cursor = &r.End
 	}
-	for hasRoom := true; scale > 0 && hasRoom && !last; scale-- {
-		hasRoom, l.sorting = false, true // unless there is a version to examine
-		*cursor, last = l.store.ListRange(&l.servedShard.Slots, r, func(v *store.Version, position uint64) bool {
-			hasRoom, l.sorting = yield(v, position), false
+	l.sorting = !l.store.SortKeys(&l.servedShard.Slots)
+	for hasRoom := !l.sorting; scale > 0 && hasRoom && !last; scale-- {
+		*cursor, last = l.store.ListValues(&l.servedShard.Slots, r, now, absent, func(v *store.Version, position uint64) bool {
+			hasRoom = yield(v, position)
 			return hasRoom
 		})
 	}
-	l.sorting = l.sorting && !last
 	return *cursor, last
 }
 

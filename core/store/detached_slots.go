@@ -24,7 +24,9 @@ type detachedSlot struct {
 // keys.
 func (s *Store) DetachSlots(slots *shard.Set, into *DetachedKeys) {
 	s.applied = s.applied.RemoveSlots(slots)
-	s.listing = listingPosition{} // it would keep the tables in memory
+	if s.index != nil && s.index.slots.Intersects(slots) {
+		s.FreeKeyIndexes() // sorting the other keys again costs about as much as removing these, and is done in steps
+	}
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
 			continue

@@ -56,6 +56,7 @@ func (w *writer) list(slots *shard.Set, r store.Range, most int, between func())
 func TestListing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &writer{Store: store.New()}
+		w.SetLimits(store.Limits{Sorted: rapid.IntRange(0, 20).Draw(t, "sorted"), Listed: rapid.IntRange(0, 12).Draw(t, "listed")})
 		key := rapid.StringMatching(`[a-c\x00éz]{1,4}`)
 		key = rapid.Map(key, func(k string) string { return strings.ReplaceAll(k, "z", "\xff") })
 		bound := rapid.OneOf(rapid.Just(""), key)
@@ -169,6 +170,28 @@ func benchmarkListing(b *testing.B, keys int, order bool) {
 		after, last = w.List(&all, "", after, func(*store.Version, uint64) bool { return true })
 		parts++
 	}
+}
+
+// BenchmarkKeyIndex measures the index of a million keys: building it, and listing one key.
+func BenchmarkKeyIndex(b *testing.B) {
+	const keys = 1_000_000
+	w := &writer{Store: store.New()}
+	for i := range keys {
+		w.write(fmt.Sprintf("key-%06d", i), false)
+	}
+	all := shard.All()
+	b.Run("build", func(b *testing.B) {
+		for b.Loop() {
+			w.FreeKeyIndexes()
+			w.list(&all, store.Range{Prefix: "none"}, 1, func() {})
+		}
+	})
+	b.Run("seek", func(b *testing.B) {
+		w.list(&all, store.Range{Prefix: "none"}, 1, func() {})
+		for i := 0; b.Loop(); i = (i + 7919) % keys {
+			w.List(&all, fmt.Sprintf("key-%06d", i), "", func(*store.Version, uint64) bool { return true })
+		}
+	})
 }
 
 // BenchmarkListing measures one part of a listing of a million keys. The "first" case also builds the index.

@@ -17,7 +17,7 @@ type slotTable struct {
 	order          []arrival // the current versions in order of arrival, with holes for superseded ones
 	holes          int       // number of holes in order
 	floor          uint64    // nothing in the table is durable before this log position
-	keyIndex       keyIndex  // the sorted keys, while they are being listed
+	index          *keyIndex // the index that this table keeps up to date, or nil
 	deleted        []*entry  // all tombstones, and some keys that have been written again since
 	expiring       expiryQueue
 	system         systemKeys
@@ -95,7 +95,9 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 	if shard.IsSystemKey(v.Key) {
 		s.system.update(e, v, true, false)
 	} else {
-		s.keyIndex.add(e)
+		if s.index != nil {
+			s.index.insert(e)
+		}
 		s.bytes += e.memory()
 		s.tombstoneBytes += e.tombstoneMemory()
 	}
@@ -110,6 +112,8 @@ func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	isSystem, before, inTombstones := shard.IsSystemKey(v.Key), e.memory(), e.tombstoneMemory()
 	if isSystem {
 		s.system.update(e, v, false, !e.deleted)
+	} else if s.index != nil && (e.deleted || e.expiry != nil) {
+		s.index.discardAbsences(e.key())
 	}
 	s.live += oneIfLive(v.Deleted) - oneIfLive(e.deleted)
 	e.setVersion(v, position)
@@ -252,5 +256,5 @@ func (s *slotTable) checkInvariants() error {
 	case len(s.deleted) != listed:
 		return fmt.Errorf("tombstone list has %d keys, but %d entries have the inTombstoneList flag", len(s.deleted), listed)
 	}
-	return cmp.Or(s.entries.checkInvariants(), s.expiring.checkInvariants(s.order), s.system.checkInvariants(s), s.keyIndex.checkInvariants(&s.entries, s.system.all))
+	return cmp.Or(s.entries.checkInvariants(), s.expiring.checkInvariants(s.order), s.system.checkInvariants(s))
 }

@@ -25,8 +25,8 @@ type Store struct {
 	watermark watermark
 	due       hlc.Time // no key expires before this time; zero if none expires
 
-	expected      int // expected keys per slot during a restore; 0 if unknown
-	listing       listingPosition
+	expected      int       // expected keys per slot during a restore; 0 if unknown
+	index         *keyIndex // nil unless keys are being listed
 	expiryLog     expiryLog
 	traces        VersionKinds
 	intentChanges uint64
@@ -47,7 +47,7 @@ func New() *Store { return &Store{next: 1, limits: Limits{}.WithDefaults()} }
 // Limits bounds a store's auxiliary memory and its work per call. A zero field selects the default.
 type Limits struct {
 	Growth int // advances of the applied vector that are tracked individually; see SetTransferIndexLimit (default 1,024)
-	Sorted int // keys sorted in one call to List (default 2,048)
+	Sorted int // keys sorted, and tombstones summarized, in one call to List (default 2,048)
 	Listed int // versions examined in one call to List (default 256)
 	// Lapses is the number of expired keys remembered for watchers. If more keys expire between two watch queries, all
 	// tombstones are scanned. The default is 4,096.
@@ -82,11 +82,26 @@ func (s *Store) RemoveReplicas(gone func(causal.ReplicaID) bool) {
 	s.growth = slices.DeleteFunc(s.growth, func(c arrivalCheckpoint) bool { return gone(c.dot.Replica) })
 }
 
+// tableOf returns the table of a slot, and creates it if necessary.
+func (s *Store) tableOf(slot shard.Slot) *slotTable {
+	st := s.tables.at(slot)
+	if st == nil {
+		st = s.tables.getOrCreate(slot)
+		if s.index != nil && s.index.slots.Has(slot) {
+			st.index = s.index
+		}
+	}
+	return st
+}
+
 // setTable replaces the table of a slot, or removes it if with is nil.
 func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
 		s.live -= old.live
+		if old.index != nil {
+			old.index.unload(old)
+		}
 	}
 	if with != nil {
 		s.keys += with.entries.count
@@ -249,7 +264,7 @@ func (s *Store) mergeOldArrivalCheckpoints() {
 // may only now have advanced to that write, or to one that it supersedes, and a state transfer to a node that lacks the
 // write starts at this point in the arrival order.
 func (s *Store) PutIfNewer(v *Version, position uint64) PutResult {
-	st := s.tables.getOrCreate(shard.SlotOf(v.Key))
+	st := s.tableOf(shard.SlotOf(v.Key))
 	if st.order == nil && s.expected > 0 {
 		st.reserve(s.expected)
 	}

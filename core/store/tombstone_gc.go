@@ -104,7 +104,6 @@ func (s *slotTable) dropTombstones(w watermark, expired hlc.Time, dropped func(*
 	clear(s.deleted[len(kept):])
 	s.deleted = kept
 	if count > 0 {
-		s.keyIndex.removeDroppedKeys()
 		s.shrinkAfterRemovals(count)
 	}
 	return count
@@ -116,6 +115,9 @@ func (s *slotTable) remove(e *entry) {
 		s.system.all--
 		s.system.records.remove(e)
 	} else {
+		if s.index != nil {
+			s.index.remove(e)
+		}
 		s.bytes -= e.memory()
 		s.tombstoneBytes -= e.tombstoneMemory()
 	}
@@ -135,23 +137,4 @@ func (s *slotTable) shrinkAfterRemovals(removed int) {
 	s.compactArrivals()
 	s.order, s.deleted = slices.Clone(s.order), slices.Clone(s.deleted)
 	s.entries = newHashTable(s.order, s.entries.count)
-}
-
-// removeDroppedKeys removes the entries of dropped keys from the index.
-func (n *keyIndex) removeDroppedKeys() {
-	if !n.enabled {
-		return
-	}
-	kept, sorted := n.all[:0], 0
-	for i, e := range n.all {
-		if e.index < 0 {
-			continue
-		}
-		if i < n.sorted {
-			sorted++
-		}
-		kept = append(kept, e)
-	}
-	clear(n.all[len(kept):])
-	n.all, n.sorted, n.moved = kept, sorted, true
 }

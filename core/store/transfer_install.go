@@ -40,7 +40,7 @@ func (s *Store) Install(c *StagedTransfer, gone func(causal.ReplicaID) bool, ful
 		if !held.Has(slot) {
 			continue
 		}
-		switch mine := s.tables.getOrCreate(slot); {
+		switch mine := s.tableOf(slot); {
 		case full && theirs.entries.count > mine.entries.count:
 			n.Skipped = s.replaceTable(slot, theirs, position, stored, &u) || n.Skipped
 		default:

@@ -31,7 +31,7 @@ var fixedNumbers = []struct {
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 		"wire/wire.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
-		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go seekKey 255",
+		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go prefixEnd 255",
 		"hidden/mask.go blurredJoint *", "store/metadata.go accountBytes", "hidden/step.go hasDeadline",
 	}},
 	{"the hash of the comparison of replicas, the ratios of its pace, its times that never come, and how long its repairs are reported", []string{
@@ -55,7 +55,7 @@ var fixedNumbers = []struct {
 		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
 		"store/slot_table.go moveToEndOfArrivals 16",
 	}},
-	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *"}},
+	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *", "store/key_index.go maxFanout"}},
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
