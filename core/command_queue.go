@@ -54,6 +54,7 @@ type commandState struct {
 	lagging   bool             // a slot was missing a dependency at its last evaluation
 	wasLocked bool             // an intent has blocked it at some time
 	arrival   causal.Dot       // readPosition: the next write of the log at its first evaluation
+	lockedKey string           // readPosition: it waits for no key before this one
 
 	contest     *contest      // the contention queue that it is in, or nil
 	queuedUntil time.Duration // when it leaves that queue at the latest

@@ -92,6 +92,7 @@
 //	counter_allocator.go     request numbers that stay unique across crashes
 //	late_write_rejection.go  recognizing forwarded writes that arrive late
 //	listing.go               one shard's keys for a page
+//	listing_intents.go       the intents on these keys, and their decisions
 //	watch.go                 its changes for watchers
 //	ttl.go                   expiry of keys
 //	expiry_time.go           the time that decides it

@@ -146,8 +146,8 @@ func (rs *replicaState) holdsUp(c *call) (*store.Version, bool) {
 // findUndecidedIntent returns an intent on key that c depends on and whose decision it has not read, or nil. A command
 // waits for a lock instead.
 func (rs *replicaState) findUndecidedIntent(c *call, key string) *store.Version {
-	for _, v := range rs.store.OpenTransactionsInSlot(shard.SlotOf(key)) {
-		if of, ok := hidden.KeyOf(v.Key); !ok || of != key || !hidden.Within(rs.configuration, &c.context, v.Dot) {
+	for v := range rs.store.IntentsOn(key) {
+		if !hidden.Within(rs.configuration, &c.context, v.Dot) {
 			continue
 		}
 		intent := hidden.IntentOf(v)

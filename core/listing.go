@@ -107,7 +107,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	// The response also depends on the deletions that the listing has observed.
 	observed.Merge(absent.Context)
 	after = max(after, Position(absent.Position))
-	part, pending := l.appendPending(part, func(key string) bool { return q.PartCovers(key, up, last) }, &observed)
+	part, pending := l.appendPending(part, q, up, last, &observed)
 	if pending {
 		after = l.latestPosition()
 	}

@@ -1,26 +1,56 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// appendPending appends to a part the intents on the keys that a query selects. It adds the current versions of these
-// keys to met.
-func (l *keyLister) appendPending(part []byte, asks func(key string) bool, met *causal.Context) ([]byte, bool) {
-	some := false
-	for _, v := range l.store.OpenTransactions(&l.servedShard.Slots) {
-		if key, ok := hidden.KeyOf(v.Key); ok && asks(key) && hidden.IntentOf(v).Writes {
-			p := hidden.Pending{Intent: *v}
-			if p.Current, _ = l.store.Lookup(key); p.Current != nil {
-				p.Current.Context.MergeInto(met)
+// appendPending appends to a part the intents on the keys that it covers, and reports whether there are any. up and last
+// are the fields of that part; for a watch query, last is always true. It adds the current versions of these keys to met.
+func (l *keyLister) appendPending(part []byte, q *wire.Listing, up string, last bool, met *causal.Context) ([]byte, bool) {
+	before := len(part)
+	for _, key := range l.keysWithIntents(q, up, last) {
+		for v := range l.store.IntentsOn(key) {
+			isCovered := q.Since != nil || q.PartCovers(key, up, last)
+			if !isCovered || !l.servedShard.Slots.Has(shard.SlotOf(key)) || !hidden.IntentOf(v).Writes {
+				continue
 			}
-			part, some = wire.AppendIntent(part, p.Encode()), true
+			current, _ := l.store.Lookup(key)
+			if current != nil {
+				current.Context.MergeInto(met)
+			}
+			p := hidden.Pending{Intent: *v, Current: current}
+			part = wire.AppendIntent(part, p.Encode())
 		}
 	}
-	return part, some
+	return part, len(part) > before
+}
+
+// keysWithIntents returns keys that q selects, including all of the part that have an intent.
+func (l *keyLister) keysWithIntents(q *wire.Listing, up string, last bool) []string {
+	if len(q.Keys) > 0 {
+		return q.Keys
+	}
+	r := store.Range{Prefix: q.Prefix, After: q.After, End: q.End}
+	from := ""
+	switch {
+	case q.Since != nil:
+		r.After = "" // the cursor of a watch query is not a key
+	case last:
+	case up == "":
+		return nil
+	case q.Reverse:
+		from = up
+	default:
+		r.End = up + "\x00"
+	}
+	return slices.Collect(l.store.KeysWithIntents(r, from))
 }
 
 // decisions responds with the commits among the requested decisions. It extends the reader's token only if a decision

@@ -2,7 +2,6 @@ package core
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -119,13 +118,17 @@ func (cmd *command) readPosition() {
 	c := cmd.call
 	if c.arrival.Replica != cmd.firstDot().Replica {
 		c.arrival = cmd.firstDot()
+		c.lockedKey = ""
 	}
-	for _, v := range cmd.store.OpenTransactions(cmd.batch.Slots()) {
-		key, isIntent := hidden.KeyOf(v.Key)
-		isLater := v.Dot.Replica == c.arrival.Replica && v.Dot.Seq >= c.arrival.Seq
-		if isIntent && !isLater && strings.HasPrefix(key, c.step.Query.Prefix) && locksForWrite(v) {
-			cmd.verdict, cmd.blocker = verdictLocked, v
-			return
+	for key := range cmd.store.KeysWithIntents(store.Range{Prefix: c.step.Query.Prefix}, c.lockedKey) {
+		for v := range cmd.store.IntentsOn(key) {
+			isLater := v.Dot.Replica == c.arrival.Replica && v.Dot.Seq >= c.arrival.Seq
+			if !isLater && cmd.batch.Slots().Has(shard.SlotOf(key)) && locksForWrite(v) {
+				cmd.verdict = verdictLocked
+				cmd.blocker = v
+				c.lockedKey = key
+				return
+			}
 		}
 	}
 	c.after = cmd.latestPosition()
@@ -147,8 +150,8 @@ func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
 	slot := shard.SlotOf(key)
 	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
 	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && cmd.blocksReaders(&v) && cmd.waitsFor(v) })
-	for _, v := range cmd.store.OpenTransactionsInSlot(slot) {
-		if isOnKey(v) && hidden.IntentOf(v).Arbiter != hidden.ByLog {
+	for v := range cmd.store.IntentsOn(key) {
+		if hidden.IntentOf(v).Arbiter != hidden.ByLog {
 			locked, unsettled = locked || locksForWrite(v), true
 		}
 	}

@@ -50,7 +50,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	if a.count == 0 && last && cursor == 0 && since.Wait && l.suspendUntilChange(c) {
 		return
 	}
-	a.part, _ = l.appendPending(a.part, q.SelectsKey, &a.context)
+	a.part, _ = l.appendPending(a.part, q, "", true, &a.context)
 	if traces := l.store.VersionKindsSeen() &^ store.TraceAny; traces != 0 {
 		a.part = wire.AppendVersionKinds(a.part, byte(traces))
 	}

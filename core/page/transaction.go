@@ -29,14 +29,21 @@ func (s *ShardSource) addIntents(p *wire.ListingPart, changed []wire.Entry) erro
 		}
 		s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return keys[keyOfIntent(&old)] })
 	}
+	if len(p.Pending) == 0 {
+		return nil
+	}
+	added := make([]hidden.Pending, 0, len(p.Pending))
+	isAdded := make(map[string]bool, len(p.Pending))
 	for _, encoded := range p.Pending {
 		pending, err := hidden.ReadPending(encoded)
 		if err != nil {
 			return err
 		}
-		s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return old.Intent.Key == pending.Intent.Key })
-		s.pending = append(s.pending, pending)
+		added = append(added, pending)
+		isAdded[pending.Intent.Key] = true
 	}
+	s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return isAdded[old.Intent.Key] })
+	s.pending = append(s.pending, added...)
 	return nil
 }
 

@@ -29,7 +29,7 @@ func (s *Store) Check(isRetired func(causal.ReplicaID) bool) error {
 	if s.keys != keys || s.live != live {
 		return fmt.Errorf("store counts %d keys and %d live keys, want %d and %d", s.keys, s.live, keys, live)
 	}
-	return s.checkIndex()
+	return cmp.Or(s.checkIndex(), s.checkOpenTransactions())
 }
 
 // checkArrivalCheckpoints returns an error if the index for state transfers (Store.growth) has no checkpoint for some

@@ -21,7 +21,8 @@ type slotTable struct {
 	deleted        []*entry  // all tombstones, and some keys that have been written again since
 	expiring       expiryQueue
 	system         systemKeys
-	gone           int // keys removed since memory was last released
+	open           *openTransactions // set by the Store; nil in a state transfer that has not been installed
+	gone           int               // keys removed since memory was last released
 }
 
 // arrival is an element of a slot table's arrival order. The store numbers versions as it receives them, so that state

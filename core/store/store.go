@@ -30,6 +30,7 @@ type Store struct {
 	expiryLog     expiryLog
 	traces        VersionKinds
 	intentChanges uint64
+	intentKeys    []string // the keys of all slotTable.open; sorted
 }
 
 // arrivalCheckpoint is an element of the index that lets a state transfer skip the versions that the requester already
@@ -99,6 +100,7 @@ func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
 		s.live -= old.live
+		s.setOpenTransactions(old, nil)
 		if old.index != nil {
 			old.index.unload(old)
 		}
@@ -106,6 +108,7 @@ func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if with != nil {
 		s.keys += with.entries.count
 		s.live += with.live
+		s.setOpenTransactions(with, with.system.decodeOpen())
 		s.lowerNextExpiry(with.expiring.earliestExpiry())
 	}
 	s.tables.put(slot, with)
@@ -275,6 +278,9 @@ func (s *Store) PutIfNewer(v *Version, position uint64) PutResult {
 	s.live += st.live - live
 	if v.HasMetadataOrSystemKey() {
 		s.recordVersionKinds(versionKindsOf(v))
+		if mayBeOpen(SystemKeyKind(v.Key)) {
+			s.setOpenTransactions(st, st.system.decodeOpen())
+		}
 	}
 	if v.TTL != 0 {
 		s.lowerNextExpiry(v.Expires())

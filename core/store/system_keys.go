@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
@@ -30,6 +29,11 @@ const (
 // isIdempotencyRecord reports whether a system key of the given kind holds the result of a completed write.
 func isIdempotencyRecord(kind byte) bool {
 	return kind == KindReceipt || kind == KindOutcome || kind == KindStream
+}
+
+// mayBeOpen reports whether a system key of the given kind can hold an unfinished transaction.
+func mayBeOpen(kind byte) bool {
+	return kind == KindIntent || kind == KindDecision || kind == KindTable
 }
 
 // compareCallNumbers orders two versions of a key of KindStream by the numbers of their calls.
@@ -73,15 +77,6 @@ func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 	}
 }
 
-// hasIntentOn reports whether an unresolved transaction intent may refer to the key of e, that is, whether the intent's
-// name ends with that key. The tombstone of such a key must stay, because the intent may hold a counter or set from
-// before the deletion.
-func (h *systemKeys) hasIntentOn(e *entry) bool {
-	return slices.ContainsFunc(h.appendUnresolved(nil), func(open *Version) bool {
-		return SystemKeyKind(open.Key) == KindIntent && strings.HasSuffix(open.Key, string(e.key()))
-	})
-}
-
 // VersionKinds is a bit set of the special kinds of versions that a store has seen since it was created. Code for
 // counters, sets and transactions is skipped until their bit is set.
 type VersionKinds uint8
@@ -97,7 +92,7 @@ const (
 // must have metadata or a system key.
 func versionKindsOf(v *Version) VersionKinds {
 	switch kind := SystemKeyKind(v.Key); {
-	case kind == KindIntent || kind == KindDecision || kind == KindTable || kind == KindOutcome || v.Metadata().Joint != 0:
+	case mayBeOpen(kind) || kind == KindOutcome || v.Metadata().Joint != 0:
 		return TraceAny | TraceIntents
 	case v.IsCounterOrSet():
 		return TraceAny | TraceMerges
@@ -120,48 +115,6 @@ func (s *Store) VersionKindsSeen() VersionKinds { return s.traces }
 
 // TransactionChangeCount returns a counter that increases whenever a transaction intent or decision may have changed.
 func (s *Store) TransactionChangeCount() uint64 { return s.intentChanges }
-
-// OpenTransactionsInSlot returns the intents and decisions of the unfinished transactions in a slot.
-func (s *Store) OpenTransactionsInSlot(slot shard.Slot) []*Version {
-	if s.traces&TraceIntents == 0 {
-		return nil
-	}
-	if st := s.tables.at(slot); st != nil {
-		return st.system.appendUnresolved(nil)
-	}
-	return nil
-}
-
-// OpenTransactions returns the intents and decisions of the unfinished transactions in the given slots, or in all slots
-// if slots is nil.
-func (s *Store) OpenTransactions(slots *shard.Set) (open []*Version) {
-	if s.traces&TraceIntents == 0 {
-		return nil
-	}
-	for slot, st := range s.tables.all {
-		if len(st.system.unresolved) > 0 && (slots == nil || slots.Has(slot)) {
-			open = st.system.appendUnresolved(open)
-		}
-	}
-	return open
-}
-
-// appendUnresolved appends the intents and decisions of unfinished transactions to open.
-func (h *systemKeys) appendUnresolved(open []*Version) []*Version {
-	for _, e := range h.unresolved {
-		v := e.version()
-		if SystemKeyKind(e.key()) != KindTable {
-			v.Key = string(e.key())
-			open = append(open, &v)
-			continue
-		}
-		table := TransactionTableOf(&v)
-		for i := range table.Open {
-			open = append(open, &table.Open[i])
-		}
-	}
-	return open
-}
 
 // checkInvariants returns an error if the counts or the list of unresolved keys differ from the system keys in s.
 func (h *systemKeys) checkInvariants(s *slotTable) error {

@@ -93,7 +93,7 @@ func (s *slotTable) dropTombstones(w watermark, expired hlc.Time, dropped func(*
 			e.inTombstoneList = false // the key has been written again
 		case v.Expires() > expired:
 			kept = append(kept, e)
-		case !w.covers(&v) || s.system.hasIntentOn(e):
+		case !w.covers(&v) || s.open != nil && s.open.hasIntentOn(string(e.key())):
 			kept = append(kept, e)
 		default:
 			dropped(e)

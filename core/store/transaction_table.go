@@ -55,7 +55,9 @@ func TransactionTableOf(v *Version) (t TransactionTable) {
 		return t
 	}
 	r := codec.NewReader(v.Value)
-	for n := r.Count(8); n > 0 && r.Err() == nil; n-- {
+	n := r.Count(8)
+	t.Open = slices.Grow(t.Open, n)
+	for ; n > 0 && r.Err() == nil; n-- {
 		t.Open = append(t.Open, readVersionNoCopy(&r))
 	}
 	if t.Floor, t.Finished = hlc.Time(r.Uint()), causal.ReadContext(&r, nil); r.Close() != nil {
@@ -67,5 +69,5 @@ func TransactionTableOf(v *Version) (t TransactionTable) {
 // isOpenTransaction reports whether v, a version of a system key of the given kind, holds an unresolved intent or an
 // unfinished decision.
 func isOpenTransaction(kind byte, v *Version) bool {
-	return !v.Deleted && v.TTL == 0 && (kind != KindTable || len(v.Value) > 0 && v.Value[0] != 0)
+	return mayBeOpen(kind) && !v.Deleted && v.TTL == 0 && (kind != KindTable || len(v.Value) > 0 && v.Value[0] != 0)
 }

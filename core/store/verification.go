@@ -30,9 +30,8 @@ func (s *Store) Scan(slots *shard.Set, visit func(key []byte, v *Version)) {
 		if !slots.Has(slot) {
 			continue
 		}
-		hasIntents := len(st.system.appendUnresolved(nil)) > 0
 		for e := range st.all {
-			if hasIntents && !shard.IsSystemKey(e.key()) && st.system.hasIntentOn(e) {
+			if st.open != nil && st.open.hasIntentOn(string(e.key())) {
 				continue
 			}
 			e.readVersion(&v)

@@ -26,6 +26,7 @@
 //	system_keys.go        idempotency records, intents and decisions
 //	record_bytes.go       the memory of idempotency records
 //	transaction_table.go  the intents and decisions that a shard's log keeps for a slot
+//	open_transactions.go  finding the intents on a key, or on a range of keys
 //	invariants.go         consistency checks for tests
 //	deprecated.go         former names, kept for compatibility
 package store
