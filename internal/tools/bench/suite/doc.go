@@ -62,6 +62,7 @@
 //	join_and_recovery.go     a node joins, loses its data and recovers
 //	listing.go               read latency while all keys are listed
 //	lease.go                 fairness and handover time of a contended lease, and of etcd's mutex
+//	overload.go              throughput of transactions beyond the saturating load
 //	tombstone_collection.go  how soon the memory of deleted keys is freed
 //	cluster_comparison.go    comparing two clusters that differ in one respect, for the next four files
 //	secured_cluster.go       the cost of TLS and authentication

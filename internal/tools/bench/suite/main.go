@@ -131,6 +131,12 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 	case "lease":
 		flags.DurationVar(&o.period, "for", time.Minute, "duration for each system")
 		return benchLease
+	case "overload":
+		o.durable = true
+		flags.IntVar(&o.keys, "keys", 25, "number of keys in each transaction")
+		flags.IntVar(&o.connections, "connections", 4096, "highest number of clients")
+		flags.DurationVar(&o.roundTime, "turn", 6*time.Second, "duration of the measurement for each number of clients")
+		return benchOverload
 	case "soak":
 		o.durable = true
 		o.addSoakFlags(flags)
