@@ -160,7 +160,7 @@ func (s *switchingTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 	r = r.Clone(r.Context())
 	r.URL.Host, r.Close = *s.target.Load(), true
 	if id := r.Header.Get("Last-Event-ID"); id != "" && s.trimsID {
-		r.Header.Set("Last-Event-ID", strings.TrimSuffix(id, ","))
+		r.Header.Set("Last-Event-ID", strings.Split(id, ",")[0])
 	}
 	response, err := http.DefaultTransport.RoundTrip(r)
 	if r.Header.Get("Accept") == "text/event-stream" {

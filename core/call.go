@@ -24,6 +24,7 @@ type call struct {
 	slot       shard.Slot     // the key's slot
 	shard      shard.ID       // the key's shard, or the shard that the request names
 	step       *hidden.Step   // OpStep
+	watch      *wire.Listing  // the decoded value, in the state callWatching
 
 	// The following fields identify the client or member that sent the request.
 	request   RequestID          // id of a local request; zero for a forwarded call

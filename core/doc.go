@@ -94,6 +94,8 @@
 //	listing.go               one shard's keys for a page
 //	listing_intents.go       the intents on these keys, and their decisions
 //	watch.go                 its changes for watchers
+//	watch_scan.go            finding these changes
+//	watch_wait.go            watch queries that wait for a change
 //	ttl.go                   expiry of keys
 //	expiry_time.go           the time that decides it
 //
@@ -140,6 +142,7 @@
 //	pause_detection.go        detection of a paused process
 //	tombstone_gc.go           the watermark (--keep-deletions)
 //	tombstone_removal.go      dropping the tombstones below it
+//	deletion_log.go           remembering them for watchers
 //	dropped_slots.go          deleting the disk records of slots that the node has given up
 //	background_pacer.go       the pace of that work, of expiry, and of dropping tombstones
 //	durability_report.go      the reports that advance the watermark and confirm writes

@@ -31,6 +31,7 @@ func (m *Machine) sendHeartbeats() {
 	m.notices.sendNotices()
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
+	m.collector.trimDeletions()
 	m.contests.forget()
 	m.probation.beginInterval()
 	m.lag.measure(m.isCopyingOwnShard())

@@ -54,6 +54,9 @@ type Limits struct {
 	OrderKept time.Duration // how long the sorted index is kept after a listing; 1 min
 	Lapses    int           // expired keys remembered for watchers; 4,096
 
+	DeletionsKept time.Duration // how long a dropped tombstone is remembered for watchers; 10 min
+	DeletionBytes int           // memory for these; 4 MiB
+
 	Expired    int // keys expired in one step; 256
 	Tombstones int // tombstones examined in one step, which always finishes its slot; 1,024
 	Dropped    int // disk records of dropped slots that are deleted in one step; 1,024
@@ -110,6 +113,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.PartScale, 16)
 	setDefault(&l.OrderKept, time.Minute)
 	setDefault(&l.Lapses, ofStore.Lapses)
+	setDefault(&l.DeletionsKept, 10*time.Minute)
+	setDefault(&l.DeletionBytes, 4<<20)
 	setDefault(&l.Expired, 256)
 	setDefault(&l.Tombstones, 1024)
 	setDefault(&l.Dropped, 1024)

@@ -25,7 +25,6 @@ type keyLister struct {
 
 	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
 	sorting      bool           // a listing is waiting for that index, so it is built in the background
-	changed      uint64         // value of store.ArrivalCount when the watchers were last polled
 	repairedAt   hlc.Time       // time of the last repair of a key; see restartWatchers
 	mayLackKeys  bool           // replicated writes were dropped while out of space, and may still be missing
 	missed       causal.Context // writes that other nodes were known to have while out of space

@@ -46,6 +46,7 @@ type tombstoneCollector struct {
 	nextScanSlot shard.Slot    // slot at which the scan continues
 	progressAt   time.Duration // last time there was progress, or nothing to do
 	expiredUpTo  hlc.Time      // keys that expired up to this time may have left no tombstone
+	deletions    deletionLog
 
 	droppedWithMetadata []*store.Version // tombstones dropped in this Step, which may carry receipts
 }

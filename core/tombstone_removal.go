@@ -51,7 +51,20 @@ func (c *tombstoneCollector) dropTombstoneBatch() {
 	c.nextScanSlot, c.dropping = c.store.CollectTombstonesExpiredBy(expired, c.epoch, c.dropBelow, c.nextScanSlot, limit, c.dropTombstone)
 	if len(c.out.Collected) > before {
 		c.probe(ProbeCollected)
+		c.deletions.endBatch(c.boundOfDropped(), c.mono)
+		c.trimDeletions()
 	}
+}
+
+// boundOfDropped returns a bound on all tombstones that may be missing here.
+func (c *tombstoneCollector) boundOfDropped() deletionBound {
+	return deletionBound{watermark: c.watermark.Clone(), expired: c.expiredUpTo}
+}
+
+// trimDeletions keeps the deletion log within its limits.
+func (c *tombstoneCollector) trimDeletions() {
+	limits := &c.config.Limits
+	c.deletions.trim(c.mono-limits.DeletionsKept, limits.DeletionBytes)
 }
 
 func (c *tombstoneCollector) dropTombstone(v *store.Version) {
@@ -60,21 +73,29 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 		return
 	}
 	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
+	c.deletions.add(v)
 	c.out.Collected = append(c.out.Collected, CollectedTombstone{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
 	if len(v.Notes) > 0 {
 		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
 	}
 }
 
-// mayMissDeletions reports whether a watcher that resumes from since could miss a deletion, because its tombstone may
-// have been garbage collected. If a replica id has retired since the watcher's configuration epoch, the collector no
-// longer tracks it, so its deletions count as possibly missed.
-func (c *tombstoneCollector) mayMissDeletions(since *wire.ChangesSince) bool {
-	w := &c.watermark
+// mayMissDeletions reports whether the query for changes q could miss a deletion that this node has forgotten.
+func (c *tombstoneCollector) mayMissDeletions(q *wire.Listing) bool {
+	if q.Records { // the deletion log lacks them
+		return c.precedes(q.Since, new(c.boundOfDropped()))
+	}
+	return c.precedes(q.Since, &c.deletions.forgotten)
+}
+
+// precedes reports whether a watcher at since may lack a deletion that b covers. The watermark omits retired replica ids,
+// so the deletions of one that has retired since the watcher's epoch count as unseen.
+func (c *tombstoneCollector) precedes(since *wire.ChangesSince, b *deletionBound) bool {
+	w := &b.watermark
 	if w.Clock == 0 {
 		return false
 	}
-	if since.Expired < c.expiredUpTo {
+	if since.Expired < b.expired {
 		return true
 	}
 	for _, r := range c.configuration.Retirements {
@@ -110,4 +131,5 @@ func (c *tombstoneCollector) noteUnknownTombstones() {
 	if !c.expiresByTimestamps() {
 		c.expiredUpTo = min(c.expiredUpTo, hlc.EndOf(c.reached))
 	}
+	c.deletions.reset(c.boundOfDropped())
 }

@@ -1,14 +1,8 @@
 package core
 
 import (
-	"encoding/binary"
-	"errors"
-	"fmt"
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -20,12 +14,12 @@ import (
 // respondWithChanges responds to a watch query with the next part of the changes in this node's shard.
 func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
-	cursor, cursorValid := l.decodeChangesCursor(q.After)
-	if since.Epoch != 0 && l.mayMissRepairs(since) {
-		l.responder.respond(c, callResult{status: wire.StatusUncovered})
-		return
+	if q.Shared && c.state != callWatching {
+		l.endSharedQueryOf(c.forwarder)
 	}
-	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
+	cursor, cursorValid := decodeScanCursor(q.After, l.boot)
+	isTooOld := since.Epoch != 0 && (l.mayMissRepairs(since) || l.collector.mayMissDeletions(q))
+	if isTooOld || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
 		l.responder.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
@@ -39,23 +33,21 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	a := watchResponseBuilder{
 		limit: scale * l.config.ChunkBytes, q: q, configuration: l.configuration, now: now, context: causal.Context{Vector: l.spare[:0]},
 	}
-	a.context.Clock = l.clock.Highest() // the watcher's token also covers writes of other keys, and those that lost a conflict
-	next, last := cursor, true
-	if len(q.Keys) > 0 {
-		l.addChangesOfKeys(&a)
-	} else {
-		next, last = l.addChangesOfShard(&a, cursor, scale)
+	a.context.Clock = l.clock.Highest() // the watcher's position also covers writes of other keys, and those that lost a conflict
+	if since.Epoch == 0 {               // any absent key may be a dropped tombstone
+		l.contextOfDropped(causal.Dot{}).MergeInto(&a.context)
 	}
+	next := l.scanChanges(&a, cursor, scale)
+	last := next.phase == scanDone
 	l.lastListedAt = max(l.mono, 1)
-	if a.count == 0 && last && cursor == 0 && since.Wait && l.suspendUntilChange(c) {
+	if a.count == 0 && last && q.After == "" && since.Wait && l.suspendUntilChange(c, q) {
 		return
 	}
 	a.part, _ = l.appendPending(a.part, q, "", true, &a.context)
 	if traces := l.store.VersionKindsSeen() &^ store.TraceAny; traces != 0 {
 		a.part = wire.AppendVersionKinds(a.part, byte(traces))
 	}
-	up := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), next)
-	r := callResult{value: wire.AppendPartEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}
+	r := callResult{value: wire.AppendPartEnd(a.part, next.encode(l.boot), last), after: l.latestPosition(), clock: now}
 	if len(q.Keys) > 0 {
 		r.have = causal.AppendVector(nil, l.vectorForKeys(since.Vector, c.context.Vector, a.context.Vector))
 	}
@@ -77,66 +69,11 @@ func (l *keyLister) scaleOfChanges(c *call, q *wire.Listing) int {
 	return max(requested, min(requested*l.scaleForDistance(c), l.config.Limits.PartBytes/l.config.ChunkBytes))
 }
 
-// addChangesOfKeys adds the changes of the keys that the query names. They all go into one part.
-func (l *keyLister) addChangesOfKeys(a *watchResponseBuilder) {
-	a.unlimited = true
-	since := a.q.Since
-	for _, key := range a.q.Keys {
-		v, _ := l.store.Lookup(key)
-		if v == nil || !l.servedShard.Slots.Has(shard.SlotOf(key)) {
-			continue
-		}
-		if at := v.Expires(); v.HasWrite(a.isUnseen) || since.Epoch != 0 && at > since.Expired && at <= a.now {
-			a.addVersion(v)
-		}
-	}
-}
-
-// expiriesCursor is the first cursor after those of store.Changes. The cursors from here on add a slot to it.
-const expiriesCursor = 1 << 63
-
-// addChangesOfShard adds the part of the shard's changes that starts at cursor. The unseen writes come first, and then
-// the keys that have expired.
-func (l *keyLister) addChangesOfShard(a *watchResponseBuilder, cursor uint64, scale int) (next uint64, last bool) {
-	since, slots, limits := a.q.Since, &l.servedShard.Slots, &l.config.Limits
-	if cursor < expiriesCursor {
-		from := uint64(1)
-		if since.Epoch == l.configuration.Epoch {
-			from = l.store.FirstUnseenArrival(since.Vector)
-		}
-		next, last = l.store.Changes(cursor, slots, from, min(scale, limits.PartScale)*limits.Changes, func(v *store.Version) bool {
-			if a.q.Records && shard.IsSystemKey(v.Key) {
-				return !v.HasWrite(a.isUnseen) || l.addRecords(a, v)
-			}
-			return !v.HasWrite(a.isUnseen) || a.addVersion(v)
-		})
-		if !last || since.Epoch == 0 {
-			return next, last
-		}
-		cursor = expiriesCursor
-	}
-	// These parts are large, because the watcher must start over if the tombstones are dropped before the last part.
-	a.unlimited = true
-	from := shard.Slot(min(cursor-expiriesCursor, shard.Slots))
-	slot, last := l.store.ScanExpired(from, slots, since.Expired, a.now, limits.PartScale*limits.Changes, func(v *store.Version) bool {
-		if !a.isUnseen(v.Dot) {
-			a.addVersion(v)
-		}
-		return len(a.part) < limits.PartScale*l.config.ChunkBytes
-	})
-	if last {
-		return next, true
-	}
-	return expiriesCursor + uint64(slot), false
-}
-
-// decodeChangesCursor decodes the position at which the next part of a watch's changes starts. If the cursor is from
-// another node or an earlier boot, it returns the beginning, and valid is false.
-func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool) {
-	if len(after) != 16 || binary.BigEndian.Uint64([]byte(after)) != l.boot {
-		return 0, after == ""
-	}
-	return binary.BigEndian.Uint64([]byte(after[8:])), true
+// contextOfDropped returns a context that covers the dropped tombstone with the given dot, and its causes. All members
+// hold these writes.
+func (l *keyLister) contextOfDropped(dot causal.Dot) causal.Packed {
+	w := &l.collector.watermark
+	return causal.Pack(causal.Context{Epoch: l.collector.absence.Epoch(), Clock: l.clock.Highest(), Vector: w.Vector.Clone().Raise(dot)})
 }
 
 // watchResponseBuilder builds one part of the response to a watch query.
@@ -158,32 +95,45 @@ func (a *watchResponseBuilder) isUnseen(dot causal.Dot) bool {
 	return !since.Vector.Covers(dot) && (since.Epoch == 0 || !a.configuration.Retired(dot.Replica, since.Epoch))
 }
 
+// addIfChanged is like addVersion, but skips a version that the watcher has, unless it has expired since.
+func (a *watchResponseBuilder) addIfChanged(v *store.Version) bool {
+	at := v.Expires()
+	hasExpired := at > a.q.Since.Expired && at <= a.now
+	return !hasExpired && !v.HasWrite(a.isUnseen) || a.addVersion(v)
+}
+
 // addVersion appends v to the watch response if the query selects its key. It returns false if the response is full.
 func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
-	gone := v.Deleted || v.ExpiredBy(a.now)
 	if !a.q.SelectsKey(v.Key) {
 		return true
 	}
-	if gone && v.TTL != 0 {
-		a.expired = max(a.expired, v.Expires())
-	}
+	gone := v.Deleted || v.ExpiredBy(a.now)
 	if gone && a.q.Since.Epoch == 0 && a.q.After == "" { // only the first part omits deletions; a later one may have to undo an earlier part
 		v.Context.MergeInto(&a.context) // the session observes the deletion too
+		a.expired = max(a.expired, v.Expires())
 		return true
 	}
-	e := wire.Entry{Key: []byte(v.Key), Deleted: gone, Clock: v.Clock(), Dot: v.Dot}
-	if !gone {
-		e.Expires = v.Expires()
-		if a.q.Values {
-			e.Value = v.Value
-		}
+	e := wire.Entry{Key: []byte(v.Key), Deleted: gone, Clock: v.Clock(), Dot: v.Dot, Expires: v.Expires()}
+	if !gone && a.q.Values {
+		e.Value = v.Value
 	}
+	return a.addEntry(&e, v.Context)
+}
+
+// addEntry appends e, whose version has the given context. It returns false if the response is full.
+func (a *watchResponseBuilder) addEntry(e *wire.Entry, context causal.Packed) bool {
 	if !a.unlimited && a.count > 0 && len(a.part)+len(e.Key)+len(e.Value) > a.limit {
 		return false
 	}
-	a.part = wire.AppendChange(a.part, &e)
+	if e.Deleted {
+		a.expired = max(a.expired, e.Expires)
+	}
+	if a.q.Shared {
+		e.Context = context
+	}
+	a.part = wire.AppendChange(a.part, e)
 	a.count++
-	v.Context.MergeInto(&a.context)
+	context.MergeInto(&a.context)
 	return true
 }
 
@@ -229,69 +179,4 @@ func (l *keyLister) shardVector() causal.Vector {
 		}
 	}
 	return least
-}
-
-// suspendUntilChange makes the watch query c wait for the next change. It returns false if c has waited long enough or
-// the node is shutting down.
-func (l *keyLister) suspendUntilChange(c *call) bool {
-	if l.stopping {
-		return false
-	}
-	if c.state == callWatching {
-		return l.mono < c.deadline
-	}
-	wait := l.config.DependencyWait / 2
-	if c = l.responder.suspendCall(c, callWatching, wait, wait); c == nil {
-		return true // rejected by suspendCall
-	}
-	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
-	l.waiting.reschedule(c, c.deadline)
-	if l.waiting.watching.len() == 0 {
-		l.changed = l.store.ArrivalCount() // only for the first query: earlier ones have not seen this step's writes yet
-	}
-	l.waiting.watching.add(c)
-	l.sendWaitingReply(c)
-	return true
-}
-
-// pollWatchesIfChanged reevaluates the waiting watch queries if the local store has changed.
-func (l *keyLister) pollWatchesIfChanged() {
-	if l.waiting.watching.len() == 0 || l.store.ArrivalCount() == l.changed {
-		return
-	}
-	l.changed = l.store.ArrivalCount()
-	l.pollWatches()
-}
-
-// checkWaitingWatches returns an error if a query is waiting although it has a change to report.
-func (l *keyLister) checkWaitingWatches() (err error) {
-	if l.stopping && slices.ContainsFunc(l.waiting.timers.Items(), (*call).isBlockingWatch) {
-		return errors.New("a watch is still waiting during shutdown")
-	}
-	for _, c := range l.waiting.watching.all() {
-		q, _ := wire.ReadListing(c.value)
-		since := q.Since
-		l.store.Versions(func(v *store.Version) bool {
-			known := since.Vector.Covers(v.Dot) || since.Epoch != 0 && l.configuration.Retired(v.Dot.Replica, since.Epoch)
-			if !known && q.SelectsKey(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
-				err = fmt.Errorf("a watch is still waiting although write %s to key %s matches its query", v.Dot, v.Key)
-			}
-			return err == nil
-		})
-	}
-	return err
-}
-
-// pollWatches responds to each waiting watch query that has a change to report or has timed out.
-func (l *keyLister) pollWatches() {
-	for _, c := range l.waiting.watching.all() {
-		l.pollWatch(c)
-	}
-}
-
-// pollWatch responds to a waiting watch query if there is a change or its deadline has passed. It need not check the
-// query's dependencies or shard again: if this node no longer had them, the query would have finished already.
-func (l *keyLister) pollWatch(c *call) {
-	q, _ := wire.ReadListing(c.value) // decoded successfully before
-	l.respondWithChanges(c, &q)
 }

@@ -103,8 +103,6 @@ func (e *engine) deliverResponse(response *core.Response) {
 	}
 	switch {
 	case response.After <= e.durable:
-	case e.removedDirectory == "" && c.revealsNothing:
-		defer e.requestSync(response.After) // last, because Go first runs the goroutine that it woke last
 	case e.removedDirectory == "":
 		kept := *response
 		kept.Token = bytes.Clone(response.Token)

@@ -24,7 +24,6 @@ type machineCall struct {
 	mutates       bool // a write, or a change of members or shards
 	readsSnapshot bool // a query of clusterSnapshot, which is answered even if the data directory was removed
 
-	revealsNothing bool // no client learns of the response, so it need not wait for the disk
 }
 
 // callPool reuses machineCall values. Each engine has its own pool, because a call contains a channel, and

@@ -23,7 +23,7 @@ func (l *stallingLog) Append(_ bool, _ []core.Record, position core.Position) co
 	return position
 }
 
-// TestWatchWaitsForSync checks that a write is fetched during its sync, but reaches the watcher only afterwards.
+// TestWatchWaitsForSync checks that a write reaches a watcher as soon as it is durable, and no earlier.
 func TestWatchWaitsForSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, hangUp := context.WithCancel(t.Context())
@@ -36,14 +36,6 @@ func TestWatchWaitsForSync(t *testing.T) {
 		s.clients.Go(func() { do(s.node.Handler(), "PUT", keyPathPrefix+"w", `{"value":1}`) })
 		synctest.Wait()
 		s.wantKeys(watcher, 0)
-		e := s.node.engine
-		e.inspectMachine(func(stateMachine) {
-			for _, c := range e.calls {
-				if c.revealsNothing {
-					t.Error("the long poll waits for the sync")
-				}
-			}
-		})
 
 		log.stalled.Store(false)
 		log.advanced(core.Position(log.position.Load()), nil)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // watchNode implements watch.Node, which documents the methods.
@@ -22,14 +21,6 @@ func (n watchNode) PauseTombstoneCollection() func() { return n.engine.pauseTomb
 
 func (n watchNode) Submit(ctx context.Context, request core.Request, timeout time.Duration) core.Response {
 	return n.engine.submitWithTimeout(ctx, request, timeout, false)
-}
-
-func (n watchNode) Poll(ctx context.Context, request core.Request) bool {
-	c := n.engine.pool.newCall()
-	defer c.release()
-	c.revealsNothing = true
-	n.engine.submit(ctx, c, request)
-	return c.response.Status == wire.StatusAnswered
 }
 
 func (n watchNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Duration) {

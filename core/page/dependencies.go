@@ -1,35 +1,19 @@
 package page
 
 import (
-	"cmp"
 	"slices"
 	"sort"
-	"strings"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
-
-// WatchPosition is the position of a watcher: the writes and expiries that it has already seen. They form a causally
-// complete state of all keys. The zero value means that the watcher has seen nothing.
-type WatchPosition struct {
-	causal.Context
-	Expired hlc.Time // expiries are known up to this time
-
-	// Open lists the watched keys that had an intent of an unfinished transaction. While a shard is unreachable, the
-	// watcher can rule out transactions on its other keys, but only if OpenKnown states that the list is complete.
-	Open      []string
-	OpenKnown bool
-}
 
 // beginChangeQuery sets up the page to collect watch events: every shard will be queried for the changes that the
 // watcher has not seen.
 func (p *Page) beginChangeQuery() {
-	p.seen.Merge(p.query.Since.Context)
+	if !p.query.OwnKeys {
+		p.seen.Merge(p.query.Since.Context)
+	}
 	if p.query.Least != nil {
 		p.seen.Merge(*p.query.Least)
 	}
@@ -92,7 +76,7 @@ func (p *Page) resolveDependencies(timedOut bool) (needsMore bool) {
 		if s.nextExpiryTime != 0 && !s.pollsChanges {
 			s.covered, s.expiryTime, s.nextExpiryTime = s.nextCovered.RaiseAll(p.requestedVector), s.nextExpiryTime, 0
 		}
-		if p.query.Since != nil {
+		if p.query.Since != nil && !p.query.OwnKeys {
 			p.seen.Vector = p.seen.Vector.RaiseAll(s.covered)
 		}
 		needsMore = needsMore || s.pollsChanges
@@ -141,23 +125,8 @@ func (p *Page) requestMissingDependencies() (needsMore bool) {
 // shardLacksDependency reports whether the page depends on a write in the shard s that the shard's responses so far do
 // not include.
 func (p *Page) shardLacksDependency(s *ShardSource) bool {
-	var beyond causal.Vector
-	for _, dot := range p.seen.Vector {
-		if a := p.configuration.Assignment(dot.Replica); !s.covered.Covers(dot) && a != nil && a.Slots.Intersects(s.slots) {
-			beyond = append(beyond, dot)
-		}
-	}
-	if len(beyond) == 0 {
-		return false
-	}
-	for slot := range shard.Slot(shard.Slots) {
-		if s.slots.Has(slot) {
-			if _, lacks := p.configuration.Missing(slot, s.covered, beyond); lacks {
-				return true
-			}
-		}
-	}
-	return false
+	position := s.position()
+	return !position.Covers(p.configuration, p.seen.Vector)
 }
 
 // applyChange updates the page with a key that has changed since it was listed, if the key is within the page's range.
@@ -199,38 +168,4 @@ func (p *Page) truncateToLimit() {
 		p.entries = p.entries[:p.query.Limit]
 		p.lastKey, p.more = p.entries[p.query.Limit-1].Key, true
 	}
-}
-
-// WatchPosition returns the position from which a watcher resumes after it has seen the changes on this page. Call it
-// only when no more responses from shards are needed.
-func (p *Page) WatchPosition() WatchPosition {
-	k := WatchPosition{Context: p.seen.Clone()}
-	first := true
-	for i := range p.Sources {
-		if s := &p.Sources[i]; !s.idle && (first || s.expiryTime < k.Expired) {
-			k.Expired, first = s.expiryTime, false
-		}
-	}
-	k.Open, k.OpenKnown = p.openKeys()
-	k.Epoch = max(k.Epoch, p.configuration.Epoch)
-	k.Vector = p.configuration.RemoveRetiredReplicas(k.Vector, k.Epoch)
-	return k
-}
-
-// expiryOverlap is a safety margin: a resumed watch also reports the keys that expired this long before the timestamp
-// in its token, because that timestamp may be this far ahead of the replicas' clocks. Reporting an expiry twice is
-// harmless.
-const expiryOverlap = 60_000 // ms
-
-// ParseWatchPosition returns the position of a watcher from the id or the token of its last event, or from the token of
-// the first page of a listing. It returns an error if the token does not belong to this cluster.
-func ParseWatchPosition(c *view.Configuration, token string) (*WatchPosition, error) {
-	k := &WatchPosition{OpenKnown: strings.HasSuffix(token, settledSuffix)}
-	if _, _, err := c.Tokens.Merge(&k.Context, token, nil, nil); err != nil {
-		return nil, err
-	}
-	if ms := cmp.Or(k.Reached, k.Clock.Millis()); ms > expiryOverlap {
-		k.Expired = hlc.At(ms - expiryOverlap)
-	}
-	return k, nil
 }

@@ -15,6 +15,7 @@
 //	scan.go          the ranges of slots in which a shard's changes are fetched
 //	flow.go          flow control: how many parts are in flight, and how large they are
 //	dependencies.go  finding and fetching missing dependencies
+//	position.go      the position of a watcher, and the ids of its events
 //	transaction.go   transactions that have not reached all their keys
 //	skipped.go       the transactions of a shard that does not respond to a watcher
 //	deprecated.go    former names, kept for compatibility
@@ -24,6 +25,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -43,6 +45,10 @@ type Query struct {
 	// End and Reverse must not be combined with Keys or Since, and need the minimum release 0.6.0.
 	End     string // if not empty, only keys less than this one
 	Reverse bool   // descending order
+
+	// OwnKeys makes the changes, and the page's token, depend only on the selected keys and on the tokens passed to New.
+	// These must include the token of the watcher's previous page. Without it, they depend on all writes of the position.
+	OwnKeys bool
 
 	// Shared is for changes that several watchers share. The page then does not wait for the transactions of a skipped
 	// shard, and the caller must withhold it from the watchers for which Page.Undecided matches.
@@ -168,6 +174,10 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	}
 	if s.pollsChanges {
 		question.After, question.Since = cursor, p.changeQueryStart(s)
+		if p.query.OwnKeys && len(s.keys) > 0 && p.configuration.MinRelease >= release.V070 {
+			question.Filter = wire.NewFilter("", s.keys) // the owner then states its whole vector
+			question.Keys = nil
+		}
 		return question
 	}
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {

@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The cursor of a query for changes consists of the owner's boot id and a cursor of its store.
+// The cursor of a query for changes consists of the owner's boot id and a cursor of its store. A longer cursor belongs
+// to a scan that cannot be split.
 const (
 	bootLength   = 8
 	cursorLength = bootLength + 8
@@ -20,8 +21,8 @@ const (
 // therefore proceed in several ranges of slots at once. Any other query has a single range.
 //
 // The parts of different ranges may be added in any order, since they have no keys in common. The exception is the
-// expired keys, which the last range lists for all slots. They are accepted only once the other ranges are finished, or
-// an expiry could follow a newer write of its key.
+// expired keys and dropped tombstones, which the last range lists for all slots. They are accepted only once the other
+// ranges are finished, or an expiry could follow a newer write of its key.
 type scan struct {
 	ranges       []*slotRange // those that are unfinished
 	parts, slots int          // received and completed so far
@@ -75,11 +76,11 @@ func (s *scan) idleRange(splitParts int) *slotRange {
 		if r.charge == 0 && (!r.isHeld || len(s.ranges) == 1) {
 			return r
 		}
-		if n := r.slots.Len(); n > size && !r.isHeld {
+		if n := r.slots.Len(); n > size && !r.isHeld && len(r.after) == cursorLength {
 			largest, size = r, n
 		}
 	}
-	if size < 2 || len(largest.after) != cursorLength || size*s.parts < splitParts*max(s.slots, 1) {
+	if size < 2 || size*s.parts < splitParts*max(s.slots, 1) {
 		return nil
 	}
 	lower := largest.slots.Lowest((size + 1) / 2)

@@ -28,6 +28,7 @@ type Store struct {
 	expected      int       // expected keys per slot during a restore; 0 if unknown
 	index         *keyIndex // nil unless keys are being listed
 	expiryLog     expiryLog
+	changed       changedKeys
 	traces        VersionKinds
 	intentChanges uint64
 	intentKeys    []string // the keys of all slotTable.open; sorted
@@ -274,6 +275,7 @@ func (s *Store) PutIfNewer(v *Version, position uint64) PutResult {
 	keys, live := st.entries.count, st.live
 	result := st.storeIfNewer(v, position, s.next, s.watermark)
 	s.next++
+	s.changed.add(v.Key, s.limits.Lapses)
 	s.keys += st.entries.count - keys
 	s.live += st.live - live
 	if v.HasMetadataOrSystemKey() {
@@ -285,7 +287,7 @@ func (s *Store) PutIfNewer(v *Version, position uint64) PutResult {
 	if v.TTL != 0 {
 		s.lowerNextExpiry(v.Expires())
 		if v.Deleted && (result == Stored || result == Joined) { // it expired at another replica
-			s.expiryLog.add(v, s.limits.Lapses)
+			s.noteExpiry(v)
 		}
 	}
 	return result

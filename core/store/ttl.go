@@ -170,7 +170,7 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 				limit--
 			} else {
 				st.replace(e, v.ExpiryTombstone(), position)
-				s.expiryLog.add(&v, s.limits.Lapses)
+				s.noteExpiry(&v)
 				limit -= 8
 			}
 			expired(v.ExpiryTombstone())

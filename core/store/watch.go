@@ -12,6 +12,56 @@ import (
 // the same, no key has changed.
 func (s *Store) ArrivalCount() uint64 { return s.next + s.expiryLog.count }
 
+// changedKeys lists the keys that have changed since the last call of Store.TakeChangedKeys.
+type changedKeys struct {
+	keys    []string
+	from    uint64 // Store.ArrivalCount at that call
+	enabled bool
+}
+
+// add must be called once for each increment of Store.ArrivalCount; otherwise the list is incomplete.
+func (c *changedKeys) add(key string, limit int) {
+	if c.enabled && len(c.keys) < limit {
+		c.keys = append(c.keys, key)
+	}
+}
+
+// TakeChangedKeys returns the keys that were written or have expired since the last call, unless complete is false. They
+// are valid until the next change. track says whether to collect the keys for the next call.
+func (s *Store) TakeChangedKeys(track bool) (keys []string, complete bool) {
+	keys = s.changed.keys
+	complete = s.changed.from+uint64(len(keys)) == s.ArrivalCount()
+	s.changed = changedKeys{from: s.ArrivalCount(), enabled: track}
+	if track {
+		s.changed.keys = keys[:0]
+	}
+	return keys, complete
+}
+
+// noteExpiry records for watchers that v has expired.
+func (s *Store) noteExpiry(v *Version) {
+	if !shard.IsSystemKey(v.Key) {
+		s.expiryLog.add(v, s.limits.Lapses)
+		s.changed.add(v.Key, s.limits.Lapses)
+	}
+}
+
+// CountChanges estimates how many versions Changes examines from the arrival number since, and ScanExpired from the time
+// expired.
+func (s *Store) CountChanges(since uint64, expired hlc.Time) int {
+	count := s.next - since
+	if expired < s.expiryLog.from {
+		count += s.Tombstones()
+	} else {
+		for _, k := range s.expiryLog.keys {
+			if k.at > expired {
+				count++
+			}
+		}
+	}
+	return int(min(count, s.Len()))
+}
+
 // FirstUnseenArrival returns the place in the store's arrival order at which Changes must start for a watcher that has
 // seen the writes in known. The watcher has seen all earlier arrivals, apart from those of retired replica ids.
 func (s *Store) FirstUnseenArrival(known causal.Vector) uint64 {
@@ -33,9 +83,12 @@ func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, limit int
 
 // scanArrivals is like Changes, but yields entries.
 func (s *Store) scanArrivals(cursor uint64, slots *shard.Set, since uint64, limit int, yield func(*entry) bool) (next uint64, last bool) {
+	if since >= s.next {
+		return cursor, true
+	}
 	slot, number := splitCursor(cursor)
 	for at, st := range s.tables.all {
-		if at < slot || !slots.Has(at) {
+		if at < slot || !slots.Has(at) || len(st.order) == 0 || st.order[len(st.order)-1].number < since {
 			continue
 		}
 		if at > slot {
@@ -70,9 +123,6 @@ type expiredKey struct {
 
 // add records an expired key. If the log already has limit keys, it drops the older half.
 func (l *expiryLog) add(v *Version, limit int) {
-	if shard.IsSystemKey(v.Key) {
-		return
-	}
 	l.count++
 	if !l.enabled {
 		l.omit(v.Expires())

@@ -14,6 +14,7 @@
 //	atomic_write.go       idempotent writes, transactions, counters, sets and leases; their outcome
 //	stream_release.go     releasing the records of idempotency streams
 //	listing.go            queries for keys or recent writes, and the parts that are returned
+//	key_filter.go         the keys and prefixes that such a query selects
 //	durability.go         the durability report
 //	notice.go             a node's clocks, shutdown and release
 //	serial.go             the boot number and counter of heartbeats, notices and durability reports

@@ -34,6 +34,12 @@ type Listing struct {
 
 	// Scale is a factor for the usual size of a part of keys, or 0. It is ignored with Since, and needs release 0.6.0.
 	Scale int
+
+	// Filter, if not empty, takes the place of Prefix and Keys in a query with Since. It needs release 0.7.0.
+	Filter Filter
+	// Shared marks the query with a Filter that all watchers of a node share. Its entries have contexts, and it ends the
+	// node's previous query of this kind, if that is still waiting.
+	Shared bool
 }
 
 // ChangesSince turns a Listing into a query for changes: it selects the current versions, including deletions, that the
@@ -53,6 +59,7 @@ const (
 	listingRange
 	listingRecords
 	listingScale
+	listingFilter
 	listingEnd
 )
 
@@ -82,6 +89,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	if l.Scale > 0 {
 		more |= listingScale
 	}
+	if len(l.Filter) > 0 {
+		more |= listingFilter
+	}
 	if more == 0 {
 		return buf
 	}
@@ -98,6 +108,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	}
 	if l.Scale > 0 {
 		buf = codec.AppendUint(buf, uint64(l.Scale))
+	}
+	if len(l.Filter) > 0 {
+		buf = codec.AppendBool(appendFilter(buf, l.Filter), l.Shared)
 	}
 	return buf
 }
@@ -132,14 +145,29 @@ func ReadListing(data []byte) (l Listing, err error) {
 			r.Fail()
 		}
 	}
+	if more&listingFilter != 0 {
+		l.Filter = readFilter(&r)
+		l.Shared = r.Bool()
+	}
 	return l, r.Close()
 }
 
-// SelectsKey reports whether the listing selects key: whether key is in Keys or, if Keys is empty, starts with Prefix
-// and precedes End. System keys never match.
+// Selection returns l.Filter or, if that is empty, the filter for l.Keys or l.Prefix.
+func (l *Listing) Selection() Filter {
+	if len(l.Filter) > 0 {
+		return l.Filter
+	}
+	return NewFilter(l.Prefix, l.Keys)
+}
+
+// SelectsKey reports whether the listing selects key: whether key is in Filter or Keys or, if both are empty, starts with
+// Prefix and precedes End. System keys never match.
 func (l *Listing) SelectsKey(key string) bool {
 	if shard.IsSystemKey(key) {
 		return false
+	}
+	if len(l.Filter) > 0 {
+		return l.Filter.Selects(key)
 	}
 	if len(l.Keys) > 0 {
 		_, found := slices.BinarySearch(l.Keys, key)
@@ -179,6 +207,9 @@ type Entry struct {
 	Deleted bool       // deleted or expired
 	Clock   hlc.Time   // timestamp of the write
 	Dot     causal.Dot // identifies the write
+
+	// Context is the context of the version, for a query with Listing.Shared. Expires is then also set for an expired key.
+	Context causal.Packed
 }
 
 // The kinds of entries in an encoded listing response. Each entry is encoded as its kind (one byte), the fields that
@@ -191,6 +222,7 @@ const (
 	entryDeleted // timestamp and dot
 	entryPending // no key: an item of ListingPart.Pending. This kind and the next follow all keys
 	entryTraces  // no key: ListingPart.Traces
+	entryShared  // whether it is deleted, timestamp, dot, expiry and context
 )
 
 // AppendEntry appends the encoding of one key and its value to a listing response. value is JSON text, or empty.
@@ -205,6 +237,12 @@ func AppendEntry(buf []byte, key string, value []byte, expires hlc.Time) []byte 
 
 // AppendChange appends the encoding of one changed key to the response to a query for changes (Listing.Since).
 func AppendChange(buf []byte, e *Entry) []byte {
+	if len(e.Context) > 0 {
+		buf = codec.AppendBool(append(buf, entryShared), e.Deleted)
+		buf = appendDot(codec.AppendUint(buf, uint64(e.Clock)), e.Dot)
+		buf = causal.AppendPacked(codec.AppendUint(buf, uint64(e.Expires)), e.Context)
+		return codec.AppendBytes(codec.AppendBytes(buf, e.Key), e.Value)
+	}
 	kind := entryChanged
 	if e.Deleted {
 		kind = entryDeleted
@@ -269,6 +307,12 @@ func readEntry(r *codec.Reader) (e Entry, ok bool) {
 		if !e.Deleted {
 			e.Expires = hlc.Time(r.Uint())
 		}
+	case entryShared:
+		e.Deleted = r.Bool()
+		e.Clock = hlc.Time(r.Uint())
+		e.Dot = readDot(r)
+		e.Expires = hlc.Time(r.Uint())
+		e.Context = causal.BorrowPacked(r)
 	case entryPlain:
 	case entryExpires:
 		if e.Expires = hlc.Time(r.Uint()); e.Expires == 0 {

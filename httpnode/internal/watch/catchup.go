@@ -5,166 +5,154 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
-// resetToFullSnapshot makes the next event a snapshot of all watched keys. The snapshot will be at least as recent as
-// the events that the client has already received.
-func (w *Watcher) resetToFullSnapshot() {
-	if w.token != "" {
-		w.tokens += "," + w.token
-	}
-	w.known, w.token, w.all = page.WatchPosition{}, "", true
-	w.needsValues = false
+const (
+	maxEventBytes         = 1 << 20     // a long catch-up is sent in parts of about this size
+	maxSilence            = time.Second // or after this time
+	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
+	catchUpWait           = 10 * time.Second
+	// maxTurn is how long a catch-up counts toward maxConcurrentCatchUps. One that waits for a missing write, a distant
+	// owner or its client must not delay the others.
+	maxTurn = 20 * time.Millisecond
+)
+
+// startOver makes the next event a snapshot of all watched keys. The session stays, so the snapshot will be at least as
+// recent as the events that the client has already received.
+func (w *Watcher) startOver() {
+	w.position = page.WatchPosition{}
+	w.all = true
 	clear(w.repeats)
 }
 
-// catchUp queries the shards for the writes that the client has missed, and sends them to the client, until the watcher
-// can continue from the buffer of the hub. It returns false if the client has disconnected or the writes cannot
-// be fetched.
-func (w *Watcher) catchUp(ctx context.Context) bool {
-	defer w.releaseCatchUpSlot()
-	w.held, w.heldSize = nil, 0
-	w.releaseMemory()
+// catchUp queries the shards for the changes that the client has missed, and sends them. It returns the progress from
+// which the inbox has filled meanwhile, or nil if the client has disconnected or the changes cannot be fetched.
+func (w *Watcher) catchUp(ctx context.Context) *progress {
+	defer w.releaseMemory()
 	pause := collectionPause{node: w.hub.node}
 	defer pause.end()
 	for wasted := time.Duration(0); wasted < shardTimeout; {
-		if ctx.Err() != nil || !w.hub.isServing() || !w.awaitMemory(ctx) || !w.acquireCatchUpSlot(ctx) {
-			return false
+		if ctx.Err() != nil || !w.hub.isServing() || !w.awaitMemory(ctx) {
+			return nil
 		}
-		next, published, running := w.hub.streamPosition()
-		began, f := time.Now(), w.prepareFetch(&published, running)
-		w.beginTracking(&f.query, &published)
-		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
-			fits := w.reservePageMemory(p, minCatchUpMemory)
-			if w.lacking > 0 {
-				return false
-			}
-			if fits && p.Size() <= maxEventBytes && (f.skipped || time.Since(began) < maxJoinLag || w.client.TimeSinceLastWrite() < maxJoinLag) {
-				return true
-			}
-			w.releaseCatchUpSlot() // a slow client must not block other watchers
-			entries := w.takeEntries(p, published.known.Vector, running)
-			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendPartialEvent(entries) }) && w.acquireCatchUpSlot(ctx)
-		})
-		if outcome == fetchDone {
-			w.reservePageMemory(p, 0)
+		endTurn := w.hub.awaitTurn(ctx)
+		if endTurn == nil {
+			return nil
 		}
-		w.releaseCatchUpSlot()
-		if w.failed {
-			return false
-		}
-		if outcome == fetchCompacted {
-			pause.begin()
-		}
-		if outcome != fetchDone || w.lacking > 0 {
-			if outcome == fetchCompacted || len(w.known.Vector) == 0 {
-				w.resetToFullSnapshot()
-			} else if w.more { // a new fetch may lack the dependencies of the entries already sent
-				return false
-			}
-			if w.lacking == 0 {
-				fetch.Sleep(ctx, retryDelay)
-				if outcome != fetchCompacted || pause.wasSettledAt(began) {
-					wasted += time.Since(began)
-				}
-			}
-			continue
-		}
-		_, _, token := p.RangeEndAndToken()
-		w.known, w.token, w.asOf = p.WatchPosition(), string(token), f.fetchedUpToTime(w.asOf)
-		entries := w.takeEntries(p, published.known.Vector, running)
-		slices.SortFunc(entries, compareEntriesByTime)
-		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries) })
-		w.releaseMemory()
+		began := time.Now()
+		base := w.hub.restartBacklog(w.subscription)
+		outcome := w.fetchAndSend(ctx, w.hub.node.Configuration())
+		endTurn()
 		switch {
-		case !sent:
+		case w.failed:
+			return nil
+		case outcome == fetchDone:
+			return base
+		case outcome == fetchCompacted:
+			pause.begin()
+			w.startOver()
+		case w.position.Epoch == 0:
+			w.startOver()
+		case w.more: // a new fetch may lack the dependencies of the entries already sent
+			return nil
+		}
+		if w.lacking == 0 {
+			fetch.Sleep(ctx, retryDelay)
+			if outcome != fetchCompacted || pause.wasSettledAt(began) {
+				wasted += time.Since(began)
+			}
+		}
+	}
+	return nil
+}
+
+// fetchAndSend makes one attempt to catch up, in the configuration c.
+func (w *Watcher) fetchAndSend(ctx context.Context, c *view.Configuration) fetchResult {
+	if c == nil || c.Cluster != w.cluster {
+		return fetchFailed
+	}
+	if w.mayShowLostWrite(c) {
+		w.startOver()
+	}
+	isFirst := w.configuration == nil
+	f := fetcher{node: w.hub.node, query: page.Query{
+		Prefix:  w.query.Prefix,
+		Keys:    w.query.Keys,
+		Values:  w.query.Values || !isFirst && !w.all, // w.repeats compares them
+		Since:   &w.position,
+		OwnKeys: true,
+	}}
+	p, outcome := f.fetchWrites(ctx, c, w.query.Tokens+","+w.token(c), func(p *page.Page) bool {
+		fits := w.reservePageMemory(p, minCatchUpMemory)
+		if w.lacking > 0 {
 			return false
-		case !running:
-			// The watcher knows the open transactions of only its own keys.
-			from := page.WatchPosition{Context: w.known.Context, Expired: w.known.Expired}
-			w.hub.start(update{known: from, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
-		case time.Since(began) <= maxJoinLag:
-			// While a shard is down, the hub may never catch up, so only wait for it if there is no other way.
-			w.joinHub(next, &published, p.VersionKindsSeen() != 0 || w.untracked && !f.skipped)
+		}
+		isOverdue := !f.skipped && min(time.Since(f.began), w.client.TimeSinceLastWrite()) >= maxSilence
+		if fits && p.Size() <= maxEventBytes && !isOverdue {
 			return true
 		}
-	}
-	return false
-}
-
-// beginTracking prepares to record the entries that the fetch with the query q returns. published is the latest update
-// of the hub.
-func (w *Watcher) beginTracking(q *page.Query, published *update) {
-	w.newest = make(map[string]wire.Entry)
-	w.repeats.keepOnly(w.known.Open)
-	isSnapshot := w.known.Epoch == 0 // which omits deletions
-	w.untracked = isSnapshot || !q.Values || !w.hubHasCaughtUp(published)
-}
-
-// joinHub makes the watcher continue with the update that has the sequence number next. published is the update before
-// it. If waitIfAhead is true, the client gets no events until the hub has caught up with it.
-func (w *Watcher) joinHub(next int, published *update, waitIfAhead bool) {
-	w.next, w.ahead, w.needsValues = next, time.Time{}, false
-	w.joinedSettled = w.known.IsSettled(w.query.Prefix)
-	if waitIfAhead && !w.hubHasCaughtUp(published) {
-		w.ahead, w.newest = time.Now(), nil
-	}
-}
-
-// prepareFetch returns the fetcher for the writes that the client has missed. If the hub is running, the fetch includes
-// at least the writes that it has published.
-func (w *Watcher) prepareFetch(published *update, running bool) fetcher {
-	f := fetcher{node: w.hub.node, query: page.Query{Prefix: w.query.Prefix, Values: w.query.Values || w.needsValues, Since: &w.known}}
-	if !running {
-		return f
-	}
-	f.query.Least, w.asOf = &published.known.Context, published.asOf
-	// The fetch can skip a shard only if the watcher has all its published writes. If it has no others either, the
-	// hub's open keys are its own.
-	if !w.known.OpenKnown && w.hubHasCaughtUp(published) {
-		f.query.Since = new(w.known)
-		f.query.Since.Open, f.query.Since.OpenKnown = published.known.Open, published.known.OpenKnown
-	}
-	return f
-}
-
-// takeEntries removes the key-value entries that were fetched into the page p, and returns those that must be sent.
-// published is the version vector of the writes that the hub has fetched. If the hub is running, entries that it has
-// not fetched yet are recorded in w.newest and w.repeats.
-func (w *Watcher) takeEntries(p *page.Page, published causal.Vector, running bool) []wire.Entry {
-	entries := p.DrainChanges()
-	for _, e := range entries {
-		if running && !published.Covers(e.Dot) {
-			// Store only the timestamp and the write ID. Storing e.Key would keep the shard's whole response in memory.
-			w.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot}
-		}
-	}
-	return w.repeats.apply(entries, func(e wire.Entry) bool {
-		return w.hasIntent(e) || running && !w.untracked && !published.Covers(e.Dot)
+		return w.sendOrAbortIfStalled(w.reserved > 0, func() bool { return w.sendPartialEvent(w.takeEntries(p)) })
 	})
-}
-
-// acquireCatchUpSlot waits until fewer than maxConcurrentCatchUps watchers are catching up. It returns false on a
-// timeout or if the client has disconnected.
-func (w *Watcher) acquireCatchUpSlot(ctx context.Context) bool {
-	late := time.NewTimer(catchUpWait)
-	defer late.Stop()
-	select {
-	case w.hub.catchingUp <- struct{}{}:
-		w.admitted = true
-	case <-late.C:
-	case <-ctx.Done():
+	if outcome != fetchDone {
+		return outcome
 	}
-	return w.admitted
+	w.reservePageMemory(p, 0)
+	if w.lacking > 0 {
+		return fetchFailed
+	}
+	w.moveToPage(c, p)
+	if !f.skipped {
+		w.asOf = completeAsOf(w.hub.node, f.began)
+	}
+	entries := w.takeEntries(p)
+	w.repeats.keepOnly(w.position.Open)
+	slices.SortFunc(entries, compareEntriesByTime)
+	if len(entries) > 0 || isFirst || w.all || w.more {
+		w.sendOrAbortIfStalled(w.reserved > 0, func() bool { return w.sendEvent(entries) })
+	}
+	return fetchDone
 }
 
-func (w *Watcher) releaseCatchUpSlot() {
-	if w.admitted {
-		<-w.hub.catchingUp
-		w.admitted = false
+// moveToPage sets the watcher's position and session to those after the complete page p.
+func (w *Watcher) moveToPage(c *view.Configuration, p *page.Page) {
+	w.configuration = c
+	w.position = p.WatchPosition()
+	w.fetched = p.ShardPositions()
+	w.session = p.Session()
+	w.session.Vector = withoutLostWrites(c, w.session.Vector)
+	w.query.Tokens = "" // the session includes them
+}
+
+// fetchedFor returns the position of the last catch-up in the shard of a watched key.
+func (w *Watcher) fetchedFor(key []byte) *page.ShardPosition {
+	slot := shard.SlotOf(string(key))
+	return &w.fetched[slices.IndexFunc(w.fetched, func(s page.ShardPosition) bool { return s.Slots != nil && s.Slots.Has(slot) })]
+}
+
+// takeEntries removes the entries from the page p, and returns those that must be sent.
+func (w *Watcher) takeEntries(p *page.Page) []wire.Entry {
+	return w.repeats.apply(p.DrainChanges(), w.hasIntent)
+}
+
+// awaitTurn waits until fewer than maxConcurrentCatchUps watchers are catching up. It returns the function that ends the
+// turn, or nil on a timeout or if ctx ends.
+func (h *Hub) awaitTurn(ctx context.Context) (end func()) {
+	select {
+	case h.catchingUp <- struct{}{}:
+	case <-time.After(catchUpWait):
+		return nil
+	case <-ctx.Done():
+		return nil
+	}
+	timer := time.AfterFunc(maxTurn, func() { <-h.catchingUp })
+	return func() {
+		if timer.Stop() {
+			<-h.catchingUp
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
@@ -31,7 +32,7 @@ const (
 	fetchDone      fetchResult = iota
 	fetchSkipped               // one shard is not responding; continue with the others
 	fetchFailed                // a retry may succeed
-	fetchCompacted             // deletions were missed, because their tombstones have been removed
+	fetchCompacted             // deletions were missed, because the owner has forgotten them
 )
 
 // compareEntriesByTime orders entries by timestamp. Each write then comes after its dependencies, unless a dependency
@@ -41,13 +42,11 @@ func compareEntriesByTime(a, b wire.Entry) int {
 }
 
 // fetchWrites fetches new writes from all shards, in rounds. tokens holds the client's
-// causal consistency tokens. If afterRound is not nil, it is called between rounds and can return false to abort.
+// causal consistency tokens. afterRound is called between rounds and can return false to abort.
 // fetchWrites fails if the writes of one shard depend on those of a shard that stays unresponsive.
-func (f *fetcher) fetchWrites(ctx context.Context, tokens string, afterRound func(*page.Page) bool) (*page.Page, fetchResult) {
-	c := f.node.Configuration()
-	if c == nil {
-		return nil, fetchFailed
-	}
+func (f *fetcher) fetchWrites(
+	ctx context.Context, c *view.Configuration, tokens string, afterRound func(*page.Page) bool,
+) (*page.Page, fetchResult) {
 	f.query.Window = window
 	p := page.New(c, f.query, tokens)
 	parts := fetch.Parts{Submit: f.node.Submit, Page: p, Timeout: shardTimeout, Throttled: true}
@@ -71,23 +70,18 @@ func (f *fetcher) fetchWrites(ctx context.Context, tokens string, afterRound fun
 		if !p.MergeResponses(false) {
 			return p, fetchDone
 		}
-		if time.Since(answered) > shardTimeout+retryDelay || afterRound != nil && !afterRound(p) {
+		if time.Since(answered) > shardTimeout+retryDelay || !afterRound(p) {
 			return nil, fetchFailed
 		}
 	}
 }
 
-// fetchedUpToTime returns the time up to which the fetches so far are complete: they have seen every earlier write in
-// the cluster. before is the result for the previous fetch. If other members have been silent, the result is no later
-// than the last contact with them, because this node and the replicas that responded may be partitioned from the rest
-// of the cluster.
-func (f *fetcher) fetchedUpToTime(before time.Time) time.Time {
-	if !f.skipped {
-		before = f.began
-	}
-	majoritySilence, shardSilence := f.node.TimeSincePeerContact()
+// completeAsOf returns the time before which a query that began at the given time has seen all writes. That is no later
+// than the last contact with a majority, because the node and the owner may be partitioned from the rest of the cluster.
+func completeAsOf(node Node, began time.Time) time.Time {
+	majoritySilence, _ := node.TimeSincePeerContact()
 	now := time.Now()
-	return now.Add(-max(now.Sub(before), majoritySilence, shardSilence))
+	return now.Add(-max(now.Sub(began), majoritySilence))
 }
 
 // fetchRound adds the next parts to their page, and returns the worst result.
@@ -105,7 +99,7 @@ func (f *fetcher) addPart(ctx context.Context, p *page.Page, part *fetch.Part) f
 	case status == wire.StatusUncovered:
 		return fetchCompacted
 	case status != wire.StatusAnswered:
-		if len(f.query.Since.Vector) == 0 {
+		if f.query.Since.Epoch == 0 {
 			return fetchFailed // the initial state must include every shard
 		}
 		p.SkipShard(part.Source)

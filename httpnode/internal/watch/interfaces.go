@@ -26,10 +26,6 @@ type Node interface {
 	// is zero if there is no response in time.
 	Submit(ctx context.Context, request core.Request, timeout time.Duration) core.Response
 
-	// Poll waits for the response to a request, and reports whether it succeeded. It need not wait for the disk,
-	// because no client learns of the response.
-	Poll(ctx context.Context, request core.Request) bool
-
 	// PauseTombstoneCollection makes the whole cluster keep new tombstones until resume is called.
 	PauseTombstoneCollection() (resume func())
 }
@@ -58,7 +54,7 @@ type Event struct {
 	More bool
 
 	ID        string    // for Query.LastEventID
-	Token     string    // the causal token of all events so far
+	Token     string    // covers the entries and absences of all events so far, and their causes
 	AsOf      time.Time // the client has been sent all writes before this time
 	Heartbeat bool      // the event has no entries, and neither begins a snapshot nor completes earlier events
 }

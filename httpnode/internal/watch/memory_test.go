@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 const sceneValue = 1_000_000 // bytes
@@ -17,12 +15,10 @@ func TestStalledUpdates(t *testing.T) {
 		const fit = 2 * minCatchUpMemory / sceneValue
 		const updates = fit + 2 + bufferBytes/sceneValue
 		reader := s.watch(Query{Values: true}, false)
-		var stalled [fit + 2][2]*testClient
+		var stalled [updates][2]*testClient
 		for i := range updates {
 			q := Query{Prefix: string(rune('a' + i)), Values: true}
-			if i < len(stalled) {
-				stalled[i] = [2]*testClient{s.watch(q, true), s.watch(q, true)}
-			}
+			stalled[i] = [2]*testClient{s.watch(q, true), s.watch(q, true)}
 			s.put(q.Prefix, `"`+strings.Repeat("x", sceneValue)+`"`)
 			s.settle()
 		}
@@ -30,26 +26,9 @@ func TestStalledUpdates(t *testing.T) {
 			s.t.Errorf("the reader has %d entries, want %d; ended: %t", got, updates, reader.ended.Load())
 		}
 		for i, pair := range stalled {
-			if first, second, want := pair[0].ended.Load(), pair[1].ended.Load(), i >= fit; first != want || second != want {
+			if first, second, want := pair[0].ended.Load(), pair[1].ended.Load(), i == fit || i == fit+1; first != want || second != want {
 				s.t.Errorf("watchers of update %d ended: %t and %t, want %t", i, first, second, want)
 			}
 		}
 	})
-}
-
-// TestBacklogIsSmall checks that a watcher takes large updates from the hub one at a time, and misses none.
-func TestBacklogIsSmall(t *testing.T) {
-	h := NewHub(t.Context(), nil, nil, 1)
-	h.tryMarkRunning(update{})
-	topic, _ := h.subscribe("")
-	next, _, _ := h.streamPosition()
-	for _, size := range []int{1, 1, sceneValue, sceneValue, 1} {
-		h.publish(&update{size: size, entries: make([]wire.Entry, 1)})
-	}
-	for i, want := range []int{2, 1, 1, 1, 0} {
-		p, late := h.updatesSince(topic, next)
-		if next = p.next; late || len(p.updates) != want {
-			t.Errorf("backlog %d has %d updates, want %d; late: %t", i, len(p.updates), want, late)
-		}
-	}
 }

@@ -9,9 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A version of a key can reach a watcher more than once in two ways. The watcher may fetch it before the hub publishes
-// it. And if a transaction wrote it, every fetch returns it while the key has the transaction's intent, and once more
-// when the intent is resolved (SPEC §24).
+// A transaction's write can reach a watcher more than once: every catch-up returns it while the key has the intent, and it
+// arrives again when the intent is resolved (SPEC §24).
 
 // repeatFilter holds the last entry that a client was sent for each key that may be reported again. It drops only an
 // entry that equals this one, so it cannot lose a change.
@@ -35,6 +34,9 @@ func (f repeatFilter) apply(entries []wire.Entry, mayRepeat func(wire.Entry) boo
 			return false
 		}
 		digest := entryDigest{clock: e.Clock, expires: e.Expires, deleted: e.Deleted, value: sha256.Sum256(e.Value)}
+		if e.Deleted {
+			digest.expires = 0 // only feeds state it
+		}
 		if remember {
 			f[string(e.Key)] = digest
 		} else {
@@ -54,6 +56,6 @@ func (f repeatFilter) keepOnly(keys []string) {
 
 // hasIntent reports whether the key of e has an intent at the watcher's position.
 func (w *Watcher) hasIntent(e wire.Entry) bool {
-	_, found := slices.BinarySearch(w.known.Open, string(e.Key))
+	_, found := slices.BinarySearch(w.position.Open, string(e.Key))
 	return found
 }

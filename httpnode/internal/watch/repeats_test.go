@@ -1,55 +1,56 @@
 package watch
 
 import (
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// joinScene is a scene whose hub fetches and publishes only on request.
+// joinScene is a scene whose feed fetches and publishes only on request.
 type joinScene struct {
 	*scene
-	fetcher *Hub      // fetches in place of the node's hub
-	fetched []*update // not published yet
-	client  *testClient
+	mayFetch, mayPublish chan struct{}
+	client               *testClient
 }
 
 func withJoinScene(t *testing.T, test func(*joinScene)) {
 	withScene(t, func(scene *scene) {
-		s := &joinScene{scene: scene, fetcher: NewHub(scene.hub.ctx, scene.hub.node, nil, 0)}
+		s := &joinScene{scene: scene, mayFetch: make(chan struct{}), mayPublish: make(chan struct{})}
+		defer close(s.mayFetch)
+		defer close(s.mayPublish)
+		defer s.node.onFeed.Store(nil)
 		s.put("other", "0")
-		s.fetcher.tryMarkRunning(update{})
-		s.fetch()
-		_, from, _ := s.fetcher.streamPosition()
-		s.hub.tryMarkRunning(from)
-		s.fetched = nil
+		s.watch(Query{Prefix: "w/"}, false)
+		s.node.onFeed.Store(new(func(request core.Request, q wire.Listing) core.Response {
+			<-s.mayFetch
+			q.Since.Wait = false
+			request.Value = wire.AppendListing(nil, &q)
+			response := s.node.call(s.ctx, request, time.Minute)
+			<-s.mayPublish
+			return response
+		}))
+		time.Sleep(2 * pollInterval)
 		test(s)
 	})
 }
 
+// fetch lets the feed publish its previous response, if it has one, and get the next.
 func (s *joinScene) fetch() {
-	s.t.Helper()
-	before := len(s.fetcher.updates)
-	if outcome := s.fetcher.fetchAndPublish(s.hub.ctx); outcome != fetchDone {
-		s.t.Fatalf("the fetch ended with %d", outcome)
-	}
-	_, u, _ := s.fetcher.streamPosition()
-	if len(s.fetcher.updates) > before {
-		u = *s.fetcher.updates[before]
-	}
-	s.fetched = append(s.fetched, &u)
+	s.publish()
+	s.mayFetch <- struct{}{}
+	s.settle()
 }
 
 func (s *joinScene) publish() {
-	for _, u := range s.fetched {
-		s.hub.publish(u)
-		s.settle()
+	select {
+	case s.mayPublish <- struct{}{}:
+	default:
 	}
-	s.fetched = nil
+	s.settle()
 }
 
 // play runs the steps of a script, which are separated by commas. "a=1" and "-a" write and delete the key w/a.
@@ -78,27 +79,6 @@ func (s *joinScene) play(script string, values bool) {
 	}
 }
 
-// received returns the client's events in the notation of play. It omits events without entries.
-func (s *joinScene) received(values bool) string {
-	var all []string
-	for _, batch := range s.client.batches() {
-		var entries []string
-		for _, e := range batch {
-			switch key := strings.TrimPrefix(string(e.Key), "w/"); {
-			case e.Deleted:
-				entries = append(entries, "-"+key)
-			case values:
-				entries = append(entries, key+"="+string(e.Value))
-			default:
-				entries = append(entries, key+"=")
-			}
-		}
-		slices.Sort(entries)
-		all = append(all, strings.Join(entries, " "))
-	}
-	return strings.Join(all, ", ")
-}
-
 // TestWatcherAheadOfHub checks that a watcher gets each write once and in order, although the hub publishes writes that
 // the client already has.
 func TestWatcherAheadOfHub(t *testing.T) {
@@ -124,7 +104,7 @@ func TestWatcherAheadOfHub(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			withJoinScene(t, func(s *joinScene) {
 				s.play(test.script+", fetch, publish, fetch, publish, z=1, -z, fetch, publish", test.values)
-				if got, want := s.received(test.values), strings.TrimPrefix(test.want+", -z", ", "); got != want {
+				if got, want := s.client.received(test.values), strings.TrimPrefix(test.want+", -z", ", "); got != want {
 					s.t.Errorf("after %s:\ngot  %s\nwant %s", test.script, got, want)
 				}
 			})
@@ -135,31 +115,24 @@ func TestWatcherAheadOfHub(t *testing.T) {
 // TestWriteOfOpenTransaction checks that a transaction's write is sent once, although every fetch returns it until its
 // intent is resolved, and that every other change of the key is sent.
 func TestWriteOfOpenTransaction(t *testing.T) {
-	withJoinScene(t, func(s *joinScene) {
-		s.play("watch", true)
-		_, now, _ := s.fetcher.streamPosition()
-		for i, step := range []struct {
-			entry wire.Entry
-			open  bool
-		}{
-			{wire.Entry{Value: []byte("1"), Clock: 5}, true},
-			{wire.Entry{Value: []byte("1"), Clock: 5}, true},
-			{wire.Entry{Value: []byte("3"), Clock: 5}, true}, // merged with an earlier addition
-			{wire.Entry{Value: []byte("3"), Clock: 5}, false},
-			{wire.Entry{Value: []byte("3"), Clock: 6}, true},
-			{wire.Entry{Deleted: true, Clock: 6}, true}, // expired
-			{wire.Entry{Deleted: true, Clock: 6}, false},
-		} {
-			step.entry.Key, step.entry.Dot = []byte("w/a"), causal.Dot{Replica: 1, Seq: uint64(i + 1)}
-			u := now
-			if u.entries = []wire.Entry{step.entry}; step.open {
-				u.known.Open = []string{"w/a"}
-			}
-			s.fetched = append(s.fetched, &u)
-		}
-		s.publish()
-		if got, want := s.received(true), "a=1, a=3, a=3, -a"; got != want {
-			s.t.Errorf("got %s, want %s", got, want)
-		}
-	})
+	filter := repeatFilter{}
+	client := testClient{ctx: t.Context()}
+	for i, step := range []struct {
+		entry wire.Entry
+		open  bool
+	}{
+		{wire.Entry{Value: []byte("1"), Clock: 5}, true},
+		{wire.Entry{Value: []byte("1"), Clock: 5}, true},
+		{wire.Entry{Value: []byte("3"), Clock: 5}, true}, // merged with an earlier addition
+		{wire.Entry{Value: []byte("3"), Clock: 5}, false},
+		{wire.Entry{Value: []byte("3"), Clock: 6}, true},
+		{wire.Entry{Deleted: true, Clock: 6}, true}, // expired
+		{wire.Entry{Deleted: true, Clock: 6}, false},
+	} {
+		step.entry.Key, step.entry.Dot = []byte("w/a"), causal.Dot{Replica: 1, Seq: uint64(i + 1)}
+		client.Send(Event{Entries: filter.apply([]wire.Entry{step.entry}, func(wire.Entry) bool { return step.open })})
+	}
+	if got, want := client.received(true), "a=1, a=3, a=3, -a"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }

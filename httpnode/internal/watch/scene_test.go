@@ -1,9 +1,10 @@
 package watch
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,90 +12,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
-
-// machineNode is a Node with the state machine of a cluster of one, whose records are durable at once.
-type machineNode struct {
-	pauses atomic.Int32 // of tombstone collection
-
-	mu      sync.Mutex
-	machine *core.Machine
-	output  core.Output
-	origin  time.Time
-	timer   *time.Timer
-	calls   []chan core.Response // by request ID, minus one
-}
-
-func newMachineNode(t *testing.T) *machineNode {
-	m, err := core.New(core.Config{Address: "127.0.0.1:8081", Entropy: [32]byte{1}, Volatile: true, RepeatWindow: time.Minute}, nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n := &machineNode{machine: m, origin: time.Now()}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.timer = time.AfterFunc(0, func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		if t.Context().Err() == nil {
-			n.step(core.Input{Kind: core.InputWake})
-		}
-	})
-	return n
-}
-
-// step passes an input to the machine. The caller holds the mutex.
-func (n *machineNode) step(input core.Input) {
-	input.Wall, input.Mono, input.Durable = time.Now().UnixMilli(), time.Since(n.origin)+1, n.output.Position
-	n.machine.Step(input, &n.output)
-	for _, r := range n.output.Replies {
-		r.Token = bytes.Clone(r.Token)
-		n.calls[r.ID-1] <- r
-	}
-	n.timer.Reset(max(n.output.WakeAt-input.Mono, time.Microsecond))
-}
-
-func (n *machineNode) Submit(ctx context.Context, request core.Request, timeout time.Duration) core.Response {
-	call := make(chan core.Response, 1)
-	n.mu.Lock()
-	n.calls = append(n.calls, call)
-	request.ID = core.RequestID(len(n.calls))
-	n.step(core.Input{Kind: core.InputRequest, Request: request})
-	n.mu.Unlock()
-	select {
-	case response := <-call:
-		return response
-	case <-ctx.Done():
-	case <-time.After(timeout):
-	}
-	return core.Response{}
-}
-
-func (n *machineNode) Poll(ctx context.Context, request core.Request) bool {
-	return n.Submit(ctx, request, time.Hour).Status == wire.StatusAnswered
-}
-
-func (n *machineNode) Configuration() *view.Configuration {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.machine.Configuration()
-}
-
-func (n *machineNode) NotServingReason() string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.machine.NotServingReason()
-}
-
-func (*machineNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Duration) { return 0, 0 }
-
-func (n *machineNode) PauseTombstoneCollection() func() {
-	n.pauses.Add(1)
-	return func() { n.pauses.Add(-1) }
-}
 
 // testClient records its events. If it is stalled, it accepts only events without entries.
 type testClient struct {
@@ -138,31 +57,61 @@ func (c *testClient) batches() (all [][]wire.Entry) {
 	return all
 }
 
-// scene is a hub with a small memory budget, in a synctest bubble.
+// received returns the client's events in the notation of joinScene.play. It omits events without entries.
+func (c *testClient) received(values bool) string {
+	var all []string
+	for _, batch := range c.batches() {
+		var entries []string
+		for _, e := range batch {
+			switch key := strings.TrimPrefix(string(e.Key), "w/"); {
+			case e.Deleted:
+				entries = append(entries, "-"+key)
+			case values:
+				entries = append(entries, key+"="+string(e.Value))
+			default:
+				entries = append(entries, key+"=")
+			}
+		}
+		slices.Sort(entries)
+		all = append(all, strings.Join(entries, " "))
+	}
+	return strings.Join(all, ", ")
+}
+
+func (c *testClient) last() Event {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.events[len(c.events)-1]
+}
+
+// scene is a cluster whose hubs have small memory budgets.
 type scene struct {
-	t        *testing.T
-	hub      *Hub
-	token    string // of the last write
+	*cluster
+	node     *machineNode // gets the writes and the watchers
+	token    string       // of the last write
 	watchers sync.WaitGroup
 }
 
-// withScene runs test, disconnects all watchers, and checks that they have released their memory.
-func withScene(t *testing.T, test func(*scene)) {
+// withCluster runs test, disconnects all watchers, and checks that they have released their memory.
+func withCluster(t *testing.T, size int, config core.Config, test func(*scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, hangUp := context.WithCancel(t.Context())
-		node := newMachineNode(t)
-		for node.NotServingReason() != "" {
-			time.Sleep(time.Second)
-		}
-		s := &scene{t: t, hub: NewHub(ctx, node, &budget.Budget{Limit: 2 * minCatchUpMemory}, 100)}
+		s := &scene{cluster: newCluster(ctx, t, size, config)}
+		s.node = s.nodes[0]
 		test(s)
 		hangUp()
 		s.watchers.Wait()
-		if used := s.hub.memory.Used(); used != 0 {
-			t.Errorf("%d bytes are still reserved", used)
+		synctest.Wait()
+		for _, n := range s.nodes {
+			if used, buffered := n.hub.memory.Used(), n.hub.subscriptions.size; used != 0 || buffered != 0 {
+				t.Errorf("%d bytes are still reserved, and %d buffered", used, buffered)
+			}
 		}
 	})
 }
+
+// withScene is withCluster for a single node.
+func withScene(t *testing.T, test func(*scene)) { withCluster(t, 1, core.Config{}, test) }
 
 // settle lets the hub and the watchers get through their pauses.
 func (*scene) settle() {
@@ -172,7 +121,7 @@ func (*scene) settle() {
 
 func (s *scene) write(request core.Request) {
 	s.t.Helper()
-	response := s.hub.node.Submit(s.hub.ctx, request, time.Minute)
+	response := s.node.call(s.ctx, request, time.Minute)
 	if len(response.Token) == 0 {
 		s.t.Fatalf("the write failed with status %v: %s", response.Status, response.Reason)
 	}
@@ -185,13 +134,13 @@ func (s *scene) put(key, value string) {
 }
 
 func (s *scene) watch(q Query, stalled bool) *testClient {
-	q.Heartbeat = 15 * time.Second
-	w, _ := s.hub.Subscribe(q)
+	q.Heartbeat = time.Second
+	w, _ := s.node.hub.Subscribe(q)
 	c := &testClient{stalled: stalled}
-	c.ctx, c.cancel = context.WithCancel(s.hub.ctx)
+	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	s.watchers.Go(func() {
 		defer w.Close()
-		if err := w.Run(s.hub.ctx, c); !errors.Is(err, ErrEnded) {
+		if err := w.Run(s.ctx, c); !errors.Is(err, ErrEnded) {
 			s.t.Error(err)
 		}
 		c.ended.Store(true)

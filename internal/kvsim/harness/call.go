@@ -120,7 +120,7 @@ func (r *Run) ObserveResponse(response *shell.Response) {
 		return
 	}
 	var token causal.Context
-	if c.Outcome == Succeeded && c.Request.Watch == nil { // the token of a watch is a position
+	if c.Outcome == Succeeded && !c.Request.Snapshot { // the token of a snapshot is a position
 		_, _, _ = r.Known.Tokens.Merge(&token, string(response.Token), nil, nil) // an invalid one fails the client's next request
 		r.TokensInUse = true
 	}

@@ -202,6 +202,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 	}
 	l.BriefWindow = cmp.Or(l.BriefWindow, 10*time.Second)
 	l.Probation = cmp.Or(l.Probation, 5*time.Second)
+	l.DeletionsKept = cmp.Or(l.DeletionsKept, 10*time.Second)
 	l.VerifyPeriod = cmp.Or(l.VerifyPeriod, 20*time.Second)
 	l.ResendPerByte = cmp.Or(l.ResendPerByte, time.Nanosecond)
 	for _, limit := range []struct {
@@ -242,6 +243,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.ResumedBytes, 1, 16 << 10},
 		{&l.Compared, 2, 32},
 		{&l.GroupCommands, 1, 3},
+		{&l.DeletionBytes, 1, 1000},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

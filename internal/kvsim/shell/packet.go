@@ -53,6 +53,7 @@ type Response struct {
 	End     string       // the key at which the page ends
 	More    bool         // another page follows
 	Torn    bool         // the page is not causally complete
+	EventID string       // from which a watch resumes
 	Barrier bool         // the snapshot is not stale: it follows a barrier in each shard
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -56,6 +57,8 @@ type Pages struct {
 // pendingPage is a page that is being assembled.
 type pendingPage struct {
 	*page.Page
+	configuration *view.Configuration
+
 	request    *Request
 	tokens     string // those of the request and, for a strong page, of its barrier
 	since      netsim.Time
@@ -131,17 +134,22 @@ func (ps *Pages) Start(now netsim.Clock, r *Request, out *Outbox) {
 // restart starts or restarts a page.
 func (ps *Pages) restart(p *pendingPage) {
 	c, q := ps.Machine.Configuration(), p.request.Query
+	tokens := p.tokens
 	if w := p.request.Watch; w != nil {
 		if q.Since = (&page.WatchPosition{}); c != nil && w.Token != "" {
 			q.Since, _ = page.ParseWatchPosition(c, w.Token)
-			q.Since.Expired = w.Expired
+		}
+		q.OwnKeys = !p.request.Snapshot
+		if session := page.SessionOfID(w.Token); session != "" {
+			tokens += "," + session
 		}
 	}
 	if s := p.snapshot; s != nil {
 		c, q.Least = s.configuration, &s.start
 	}
 	q.Window, q.SplitParts = partWindow, 1 // even the few keys of a run are fetched in several ranges
-	p.Page = page.New(c, q, p.tokens)
+	p.Page = page.New(c, q, tokens)
+	p.configuration = c
 	p.requested, p.completing, p.resumes = nil, false, 0
 }
 
@@ -245,13 +253,15 @@ func (p *pendingPage) response(out *Outbox) *Response {
 		r.Entries, r.Token = entriesOf(p.reading.Value), p.reading.Token
 		return r
 	}
-	if p.request.Watch != nil {
-		r.Clock = p.WatchPosition().Expired
-	}
 	if s := p.snapshot; s != nil {
 		r.Entries, r.Barrier = append(s.drained, r.Entries...), !s.stale
 	}
 	r.End, r.More, r.Token = p.RangeEndAndToken()
+	if p.request.Watch != nil {
+		position := p.WatchPosition()
+		r.Clock = position.Expired
+		r.EventID = position.ResumeID(p.configuration, string(r.Token))
+	}
 	if r.Torn = p.MayLackDependencies(); r.Torn {
 		out.Probe(ProbePageTorn)
 	}

@@ -4,15 +4,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // Watch makes a listing return the changes since a position.
 type Watch struct {
-	Token   string   // of the last events; "" to start over
-	Expired hlc.Time // the time up to which expiries have been reported
-	Waits   bool     // wait for the next event if there is none yet
+	Token string // the id of the last event; "" to start over
+	Waits bool   // wait for the next event if there is none yet
 }
 
 // Watcher is a client's copy of some keys, which it maintains from watch events. The zero value is empty.
@@ -47,7 +45,7 @@ func (w *Watcher) Apply(r *Response) *Response {
 			w.entries[string(e.Key)] = e
 		}
 	}
-	w.position = Watch{Token: string(r.Token), Expired: r.Clock}
+	w.position = Watch{Token: r.EventID}
 	whole := &Response{Response: r.Response, Torn: r.Torn, Barrier: r.Barrier}
 	for _, key := range slices.Sorted(maps.Keys(w.entries)) {
 		whole.Entries = append(whole.Entries, w.entries[key])

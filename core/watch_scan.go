@@ -1,0 +1,223 @@
+package core
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// An owner has two ways to find a watcher's changes: it examines the selected keys, or the writes and expiries that the
+// watcher has not seen. It takes the cheaper one, so the cost of a query is bounded by the number of its own keys. Both
+// end with the deletions whose tombstones are gone.
+
+// scanPhase is the source of the next changes.
+type scanPhase uint8
+
+const (
+	scanArrivals scanPhase = iota // zero, so that a requester can turn a cursor of the store into a scanCursor
+	scanExpiries
+	scanKeys
+	scanDeletions
+	scanUnplanned
+	scanDone
+)
+
+// scanCursor is the place at which the next part of a watcher's changes starts.
+type scanCursor struct {
+	phase  scanPhase
+	number uint64 // a cursor of store.Changes, a slot, or the number of a deletion
+	key    string // the last key examined in the phase scanKeys
+}
+
+const (
+	// numberBytes is the size of each of the two numbers in an encoded cursor.
+	numberBytes = 8
+	// arrivalsPreference is how many times more versions a scan of arrivals may examine than a scan of keys, and still be
+	// preferred. A requester can fetch its parts in parallel.
+	arrivalsPreference = 4
+)
+
+// encode returns the cursor as a wire.ListingPart.Up. Only in the phase scanArrivals does it have the length at which a
+// requester splits the scan (package page).
+func (s scanCursor) encode(boot uint64) string {
+	buf := binary.BigEndian.AppendUint64(nil, boot)
+	buf = binary.BigEndian.AppendUint64(buf, s.number)
+	if s.phase != scanArrivals {
+		buf = append(append(buf, byte(s.phase)), s.key...)
+	}
+	return string(buf)
+}
+
+// decodeScanCursor reverses encode. If the cursor is from another boot, it returns the beginning, and valid is false.
+func decodeScanCursor(text string, boot uint64) (s scanCursor, valid bool) {
+	if len(text) < 2*numberBytes || binary.BigEndian.Uint64([]byte(text)) != boot {
+		return scanCursor{phase: scanUnplanned}, text == ""
+	}
+	s.number = binary.BigEndian.Uint64([]byte(text[numberBytes:]))
+	if rest := text[2*numberBytes:]; rest != "" {
+		s.phase = min(scanPhase(rest[0]), scanDone)
+		s.key = rest[1:]
+	}
+	return s, true
+}
+
+// scanChanges adds the part of the changes that starts at the cursor s, and returns the cursor of the next part.
+func (l *keyLister) scanChanges(a *watchResponseBuilder, s scanCursor, scale int) scanCursor {
+	limit := min(scale, l.config.Limits.PartScale) * l.config.Limits.Changes
+	if s.phase == scanUnplanned {
+		s.phase = l.planScan(a.q)
+	}
+	if s.phase == scanKeys {
+		s = l.addSelectedKeys(a, s, limit)
+	}
+	if s.phase == scanArrivals {
+		s = l.addArrivals(a, s, limit)
+	}
+	if a.q.Since.Epoch == 0 && (s.phase == scanExpiries || s.phase == scanDeletions) {
+		return scanCursor{phase: scanDone}
+	}
+	if s.phase == scanExpiries {
+		s = l.addExpiries(a, s)
+	}
+	if s.phase == scanDeletions {
+		s = l.addDeletions(a, s)
+	}
+	return s
+}
+
+// planScan returns the phase with which the scan for q begins, or scanUnplanned if the keys must be sorted first.
+func (l *keyLister) planScan(q *wire.Listing) scanPhase {
+	filter := q.Selection()
+	if q.Records || filter.Includes(wire.Selector{}) {
+		return scanArrivals
+	}
+	unseen, own := -1, 0
+	for _, s := range filter {
+		if s.Exact {
+			continue
+		}
+		if unseen < 0 {
+			unseen = l.store.CountChanges(l.firstUnseenArrival(q.Since), q.Since.Expired)
+		}
+		if unseen <= min(l.config.Limits.Listed, l.config.Limits.Changes) {
+			return scanArrivals
+		}
+		count, indexed := l.store.CountPrefix(s.Prefix, unseen)
+		if !indexed {
+			return l.planWithoutIndex(q, unseen)
+		}
+		own += count
+		if arrivalsPreference*own >= unseen {
+			return scanArrivals
+		}
+	}
+	return scanKeys
+}
+
+// planWithoutIndex is planScan while the keys are not sorted. A query that would examine most of the store helps to sort
+// them instead, which serves all watchers.
+func (l *keyLister) planWithoutIndex(q *wire.Listing, unseen int) scanPhase {
+	l.sorting = !l.store.SortKeys(&l.servedShard.Slots)
+	if _, indexed := l.store.CountPrefix("", 0); indexed {
+		return l.planScan(q)
+	}
+	if 2*uint64(unseen) < l.store.Len() || !l.sorting {
+		return scanArrivals
+	}
+	return scanUnplanned
+}
+
+func (l *keyLister) firstUnseenArrival(since *wire.ChangesSince) uint64 {
+	if since.Epoch != l.configuration.Epoch {
+		return 1
+	}
+	return l.store.FirstUnseenArrival(since.Vector)
+}
+
+// addSelectedKeys adds the changes of the selected keys, in byte order. It examines at most limit keys under prefixes.
+func (l *keyLister) addSelectedKeys(a *watchResponseBuilder, s scanCursor, limit int) scanCursor {
+	slots := &l.servedShard.Slots
+	hasRoom := true
+	examine := func(v *store.Version, _ uint64) bool {
+		limit--
+		hasRoom = limit >= 0 && a.addIfChanged(v)
+		return hasRoom
+	}
+	for _, selector := range a.q.Selection() {
+		switch key := selector.Prefix; {
+		case selector.Exact && key > s.key:
+			if v, _ := l.store.Lookup(key); v != nil && slots.Has(shard.SlotOf(key)) && !a.addIfChanged(v) {
+				return s
+			}
+			s.key = key
+		case !selector.Exact && (key > s.key || strings.HasPrefix(s.key, key)):
+			for last := false; !last; {
+				before := s.key
+				s.key, last = l.store.ListRange(slots, store.Range{Prefix: key, After: before, End: a.q.End}, examine)
+				if isSorting := s.key == before && !last; isSorting || !hasRoom {
+					return s
+				}
+			}
+		}
+	}
+	return scanCursor{phase: scanDeletions}
+}
+
+// addArrivals adds the unseen writes, slot by slot. It examines at most limit versions.
+func (l *keyLister) addArrivals(a *watchResponseBuilder, s scanCursor, limit int) scanCursor {
+	next, last := l.store.Changes(s.number, &l.servedShard.Slots, l.firstUnseenArrival(a.q.Since), limit, func(v *store.Version) bool {
+		if a.q.Records && shard.IsSystemKey(v.Key) {
+			return !v.HasWrite(a.isUnseen) || l.addRecords(a, v)
+		}
+		return !v.HasWrite(a.isUnseen) || a.addVersion(v)
+	})
+	if last {
+		return scanCursor{phase: scanExpiries}
+	}
+	return scanCursor{phase: scanArrivals, number: next}
+}
+
+// addExpiries adds the keys that have expired since the watcher saw them. A part ends only with a slot.
+func (l *keyLister) addExpiries(a *watchResponseBuilder, s scanCursor) scanCursor {
+	limits := &l.config.Limits
+	a.unlimited = true
+	from := shard.Slot(min(s.number, shard.Slots))
+	add := func(v *store.Version) bool {
+		if !a.isUnseen(v.Dot) {
+			a.addVersion(v)
+		}
+		return len(a.part) < limits.PartScale*l.config.ChunkBytes
+	}
+	slot, last := l.store.ScanExpired(from, &l.servedShard.Slots, a.q.Since.Expired, a.now, limits.PartScale*limits.Changes, add)
+	a.unlimited = false
+	if last {
+		return scanCursor{phase: scanDeletions}
+	}
+	return scanCursor{phase: scanExpiries, number: uint64(slot)}
+}
+
+// addDeletions adds the unseen deletions whose tombstones are gone. Limits.DeletionBytes bounds its work.
+func (l *keyLister) addDeletions(a *watchResponseBuilder, s scanCursor) scanCursor {
+	log, since := &l.collector.deletions, a.q.Since
+	first := log.firstMissed(func(b *deletionBound) bool { return l.collector.precedes(since, b) })
+	for s.number = max(s.number, first); s.number < log.end(); s.number++ {
+		d := log.at(s.number)
+		isMissed := a.q.SelectsKey(d.key) && (a.isUnseen(d.dot) || d.expires > since.Expired)
+		if isMissed && l.servedShard.Slots.Has(shard.SlotOf(d.key)) && !l.addDeletion(a, d) {
+			return s
+		}
+	}
+	return scanCursor{phase: scanDone}
+}
+
+// addDeletion adds d, or else the version that has replaced it, which an earlier part may have missed.
+func (l *keyLister) addDeletion(a *watchResponseBuilder, d *deletion) bool {
+	if v, _ := l.store.Lookup(d.key); v != nil {
+		return a.addIfChanged(v)
+	}
+	e := wire.Entry{Key: []byte(d.key), Deleted: true, Clock: d.clock, Dot: d.dot, Expires: d.expires}
+	return a.addEntry(&e, l.contextOfDropped(d.dot))
+}
