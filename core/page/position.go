@@ -121,6 +121,9 @@ func (p *Page) Session() causal.Context { return p.seen.Clone() }
 // only when no more responses from shards are needed.
 func (p *Page) WatchPosition() WatchPosition {
 	k := JoinPositions(p.configuration, &p.seen, p.ShardPositions())
+	if !p.query.OwnKeys { // later pages of a listing cover only the token
+		k.Vector = p.configuration.RemoveRetiredReplicas(p.seen.Vector.Clone(), k.Epoch)
+	}
 	k.Open, k.OpenKnown = p.openKeys()
 	return k
 }

@@ -40,7 +40,7 @@ func (w *Watcher) catchUp(ctx context.Context) *progress {
 		if ctx.Err() != nil || !w.hub.isServing() || !w.awaitMemory(ctx) {
 			return nil
 		}
-		endTurn := w.hub.awaitTurn(ctx)
+		endTurn := w.awaitTurn(ctx)
 		if endTurn == nil {
 			return nil
 		}
@@ -124,7 +124,6 @@ func (w *Watcher) moveToPage(c *view.Configuration, p *page.Page) {
 	w.position = p.WatchPosition()
 	w.fetched = p.ShardPositions()
 	w.session = p.Session()
-	w.session.Vector = withoutLostWrites(c, w.session.Vector)
 	w.query.Tokens = "" // the session includes them
 }
 
@@ -140,15 +139,32 @@ func (w *Watcher) takeEntries(p *page.Page) []wire.Entry {
 }
 
 // awaitTurn waits until fewer than maxConcurrentCatchUps watchers are catching up. It returns the function that ends the
-// turn, or nil on a timeout or if ctx ends.
-func (h *Hub) awaitTurn(ctx context.Context) (end func()) {
-	select {
-	case h.catchingUp <- struct{}{}:
-	case <-time.After(catchUpWait):
-		return nil
-	case <-ctx.Done():
-		return nil
+// turn, or nil if the stream must end. A stream that has begun waits without a timeout, and sends its heartbeats.
+func (w *Watcher) awaitTurn(ctx context.Context) (end func()) {
+	var heartbeat, timeout <-chan time.Time
+	if w.configuration != nil && !w.all && !w.more {
+		heartbeat = w.heartbeat.C
+	} else {
+		timeout = time.After(catchUpWait)
 	}
+	for {
+		select {
+		case w.hub.catchingUp <- struct{}{}:
+			return w.hub.limitTurn()
+		case <-heartbeat:
+			if !w.sendHeartbeat() {
+				return nil
+			}
+		case <-timeout:
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// limitTurn ends a turn after maxTurn, or when end is called.
+func (h *Hub) limitTurn() (end func()) {
 	timer := time.AfterFunc(maxTurn, func() { <-h.catchingUp })
 	return func() {
 		if timer.Stop() {

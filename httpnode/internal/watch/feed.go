@@ -28,9 +28,9 @@ const (
 
 	// pollInterval is how long a query waits for a change. One that does not wait follows, because the owner may hang.
 	pollInterval = 500 * time.Millisecond
-	// upgradePollInterval is the time between queries until the cluster's upgrade to 0.7.0. They do not wait, because an
-	// earlier release would keep the abandoned ones.
-	upgradePollInterval = 20 * time.Millisecond
+	// busyPollInterval is the time between queries that cannot wait. An owner may have too many waiting requests, and one
+	// before release 0.7.0 would keep the abandoned ones.
+	busyPollInterval = 20 * time.Millisecond
 
 	feedPartScale = 64 // asks for the largest parts, since a feed requests one at a time
 	bootLength    = 8  // of the owner's boot id, with which a cursor begins
@@ -92,24 +92,36 @@ func (f *feed) untilRefresh(ctx context.Context) context.Context {
 func (f *feed) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		patient := f.untilRefresh(ctx)
-		switch outcome := f.advance(ctx, patient, false); {
-		case outcome == fetchFailed:
+		outcome := f.advance(ctx, patient, false)
+		if outcome == fetchDone && f.state.filterVersion > 0 {
+			outcome = f.awaitChanges(ctx, patient)
+		}
+		if outcome == fetchFailed {
 			f.hub.checkConfiguration()
 			f.state.isFailing = true
 			f.hub.publish(f, f.state, nil)
 			fetch.Sleep(ctx, retryDelay)
-		case outcome == fetchCompacted:
+		}
+		if outcome == fetchCompacted {
 			f.state = feedState{}
 			f.hub.publish(f, f.state, nil)
 			fetch.Sleep(ctx, retryDelay/8)
-		case f.state.filterVersion == 0:
-		case f.configuration.MinRelease < release.V070:
-			fetch.Sleep(patient, upgradePollInterval)
-		default:
-			for patient.Err() == nil && f.advance(ctx, patient, true) == fetchDone {
-			}
 		}
 	}
+}
+
+// awaitChanges publishes changes as they happen, until patient ends or a wait has no response. The feed's next query shows
+// whether that is a failure.
+func (f *feed) awaitChanges(ctx, patient context.Context) fetchResult {
+	began := time.Now()
+	for outcome := fetchDone; outcome == fetchDone && patient.Err() == nil && f.configuration.MinRelease >= release.V070; {
+		outcome = f.advance(ctx, patient, true)
+		if outcome == fetchCompacted {
+			return outcome
+		}
+	}
+	fetch.Sleep(patient, busyPollInterval-time.Since(began))
+	return fetchDone
 }
 
 // advance fetches and publishes the next changes, and then pauses. The end of patient ends that pause, and the wait for a
@@ -166,11 +178,12 @@ func (f *feed) query(filter wire.Filter, wait bool) wire.Listing {
 type feedChanges struct {
 	feedState
 	entries []wire.Entry
+	size    int
 }
 
 // fetchParts adds all parts of the response to q to changes.
 func (f *feed) fetchParts(ctx, patient context.Context, q *wire.Listing, changes *feedChanges) fetchResult {
-	for size := 0; size <= bufferBytes; {
+	for changes.size <= bufferBytes {
 		request := core.Request{Op: wire.OpList, Shard: f.shard.ID, Value: wire.AppendListing(nil, q)}
 		var r core.Response
 		if q.Since != nil && q.Since.Wait {
@@ -191,7 +204,6 @@ func (f *feed) fetchParts(ctx, patient context.Context, q *wire.Listing, changes
 			return fetchDone
 		}
 		q.After = part.Up
-		size += len(r.Value)
 	}
 	return fetchCompacted
 }
@@ -206,6 +218,7 @@ func (f *feed) addPart(changes *feedChanges, part *wire.ListingPart, r *core.Res
 	}
 	for e, ok := part.Next(); ok; e, ok = part.Next() {
 		changes.entries = append(changes.entries, e)
+		changes.size += len(e.Key) + len(e.Value) + entryOverhead
 	}
 	for _, encoded := range part.Pending {
 		pending, err := hidden.ReadPending(encoded)

@@ -50,6 +50,9 @@ func (f *fetcher) fetchWrites(
 	f.query.Window = window
 	p := page.New(c, f.query, tokens)
 	parts := fetch.Parts{Submit: f.node.Submit, Page: p, Timeout: shardTimeout, Throttled: true}
+	if scale := len(f.query.Keys) / maxSelectors; scale > 1 { // each query repeats the keys, so it should return more
+		parts.Adjust = func(q *wire.Listing) { q.Limit = scale }
+	}
 	defer parts.Close()
 	f.began = time.Now()
 	for answered := f.began; ; {

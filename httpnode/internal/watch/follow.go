@@ -16,7 +16,7 @@ import (
 // The feeds are a shortcut for a watcher's own queries. It may use them under three conditions, for each of its shards:
 //
 //  1. It has joined the feed: its last catch-up has reached the position at which its inbox began.
-//  2. The feed covers its session, and the contexts of the entries in its inbox. The last entry of each key is then the
+//  2. The feed covers its session, and the context of the last entry of each key in its inbox. That entry is then the
 //     owner's current version, even if earlier ones came from other owners.
 //  3. These contexts cover no intent on a watched key, so no transaction is visible in part.
 //
@@ -26,6 +26,8 @@ const (
 	// A watcher with entries to send waits for the feeds until it has seen lagResponses, and lagPatience has passed.
 	lagResponses = 2
 	lagPatience  = 10 * time.Millisecond
+	// catchUpCost extends lagPatience for each watcher that has received the same update, and may have to catch up too.
+	catchUpCost = 100 * time.Microsecond
 	// recheckAfter is the time between the catch-ups of a watcher whose feeds make no progress. If one fails, the client
 	// can try another node.
 	recheckAfter = 5 * time.Second
@@ -110,7 +112,8 @@ func (f *follower) sendBacklog(ctx context.Context) (awaited <-chan struct{}, ok
 		if len(lagging) == 0 || len(entries) == 0 {
 			return nil, f.sendEntries(entries, len(b.inbox), now, &needed, len(lagging) == 0)
 		}
-		if awaited := f.awaitFeeds(ctx, now, lagging); awaited != nil {
+		patience := lagPatience + catchUpCost*time.Duration(len(b.inbox[0].update.receivers))
+		if awaited := f.awaitFeeds(ctx, now, lagging, patience); awaited != nil {
 			return awaited, true
 		}
 	}
@@ -157,20 +160,20 @@ func (f *follower) dependencies() causal.Context {
 func (f *follower) newEntries(inbox []delivery) (entries []wire.Entry, needed causal.Context, ok bool) {
 	needed = f.dependencies()
 	var context causal.Context
-	for _, d := range inbox {
-		for _, e := range d.entries {
-			if len(e.Context) == 0 {
-				return nil, needed, false
-			}
-			context = causal.Context{Vector: context.Vector[:0]}
-			e.Context.MergeInto(&context)
-			if !hidden.Includes(f.configuration, &f.session, &context) || f.isNewExpiry(&e) {
-				entries = append(entries, e)
-				needed.Merge(context)
-			}
+	latest := lastOfEachKey(inbox)
+	entries = latest[:0]
+	for _, e := range latest {
+		if len(e.Context) == 0 {
+			return nil, needed, false
+		}
+		context = causal.Context{Vector: context.Vector[:0]}
+		e.Context.MergeInto(&context)
+		if !hidden.Includes(f.configuration, &f.session, &context) || f.isNewExpiry(&e) {
+			entries = append(entries, e)
+			needed.Merge(context)
 		}
 	}
-	return lastOfEachKey(entries), needed, true
+	return entries, needed, true
 }
 
 // isNewExpiry reports whether e is an expiry that the last catch-up has not reported.
@@ -182,8 +185,11 @@ func (f *follower) isNewExpiry(e *wire.Entry) bool {
 	return e.Expires > own.Expired || !own.Vector.Covers(e.Dot)
 }
 
-// lastOfEachKey removes the entries that a later one replaces, and sorts the others by time.
-func lastOfEachKey(entries []wire.Entry) []wire.Entry {
+// lastOfEachKey returns the entries that no later one replaces, sorted by time.
+func lastOfEachKey(inbox []delivery) (entries []wire.Entry) {
+	for _, d := range inbox {
+		entries = append(entries, d.entries...)
+	}
 	if len(entries) < 2 {
 		return entries
 	}
@@ -217,16 +223,16 @@ func (f *follower) laggingFeeds(p *progress, needed *causal.Context) (lagging []
 
 // awaitFeeds asks the lagging feeds for newer states, and returns a channel that is closed when the first of them has one.
 // It returns nil if the watcher should not wait any longer.
-func (f *follower) awaitFeeds(ctx context.Context, p *progress, lagging []int) <-chan struct{} {
+func (f *follower) awaitFeeds(ctx context.Context, p *progress, lagging []int, patience time.Duration) <-chan struct{} {
 	if f.lagSince.IsZero() {
 		f.lagSince = time.Now()
 		f.responses = 0
 	}
 	if f.responses >= lagResponses {
-		if time.Since(f.lagSince) >= lagPatience {
+		if time.Since(f.lagSince) >= patience {
 			return nil
 		}
-		fetch.Sleep(ctx, lagPatience/8)
+		fetch.Sleep(ctx, patience/8)
 	}
 	for _, i := range lagging {
 		if p.states[i].isFailing {

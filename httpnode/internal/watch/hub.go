@@ -46,7 +46,7 @@ func NewHub(ctx context.Context, node Node, memory *budget.Budget, maxWatchers i
 		catchingUp:    make(chan struct{}, maxConcurrentCatchUps),
 		recheck:       make(chan struct{}, 1),
 		progress:      new(progress),
-		subscriptions: subscriptions{memory: memory, topics: make(map[wire.Selector]*topic)},
+		subscriptions: subscriptions{memory: memory, members: make(map[*subscription]struct{}), topics: make(map[wire.Selector]*topic)},
 	}
 }
 
@@ -56,7 +56,7 @@ func (h *Hub) isServing() bool { return h.ctx.Err() == nil && h.node.NotServingR
 func (h *Hub) subscribe(s *subscription) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.subscriptions.count >= h.maxWatchers {
+	if len(h.subscriptions.members) >= h.maxWatchers {
 		return false
 	}
 	if h.subscriptions.add(s) {
@@ -128,7 +128,7 @@ func (h *Hub) publish(f *feed, state feedState, entries []wire.Entry) (woken int
 	case state.filterVersion < old.filterVersion: // the feed has started over
 		h.markGaps(before)
 	case state.isFailing != old.isFailing:
-		for s := range h.subscriptions.each {
+		for s := range h.subscriptions.members {
 			s.signal()
 		}
 	}
@@ -137,7 +137,7 @@ func (h *Hub) publish(f *feed, state feedState, entries []wire.Entry) (woken int
 
 // markGaps makes all watchers fetch their changes themselves. The caller holds h.mu.
 func (h *Hub) markGaps(before *progress) {
-	for s := range h.subscriptions.each {
+	for s := range h.subscriptions.members {
 		h.subscriptions.markGap(s, before)
 	}
 }
@@ -174,7 +174,7 @@ func (h *Hub) run() {
 func (h *Hub) updateFeeds(c *view.Configuration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.running = h.subscriptions.count > 0 && h.ctx.Err() == nil
+	h.running = len(h.subscriptions.members) > 0 && h.ctx.Err() == nil
 	if !h.running {
 		c = nil
 	}

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -12,7 +13,7 @@ import (
 func (w *Watcher) mayShowLostWrite(c *view.Configuration) bool {
 	for _, dot := range w.session.Vector {
 		hasRetired := c.Retired(dot.Replica, c.Epoch) && !c.Retired(dot.Replica, w.position.Epoch)
-		if dot.Seq > survivingSeq(c, dot) || hasRetired && mayHaveDied(dot.Replica, w.configuration, c) {
+		if w.isNewlyLost(c, dot) || hasRetired && mayHaveDied(dot.Replica, w.configuration, c) {
 			return true
 		}
 	}
@@ -29,22 +30,19 @@ func mayHaveDied(id causal.ReplicaID, before, c *view.Configuration) bool {
 	return len(c.Ended) > len(before.Ended) || a != nil && a.Dead && !a.Fixed
 }
 
-// survivingSeq returns dot.Seq, or the last write of its replica id if the later ones are known to be lost.
-func survivingSeq(c *view.Configuration, dot causal.Dot) uint64 {
-	switch a := c.Assignment(dot.Replica); {
-	case a == nil || !a.Dead || !a.Fixed:
-		return dot.Seq
-	case len(a.Finals) == 0:
-		return 0
-	default:
-		return min(dot.Seq, a.Finals[len(a.Finals)-1].Seq)
+// isNewlyLost reports whether the write dot is lost in some slot, and the watcher may not have started over since.
+func (w *Watcher) isNewlyLost(c *view.Configuration, dot causal.Dot) bool {
+	a := c.Assignment(dot.Replica)
+	if a == nil || !a.Dead || !a.Fixed {
+		return false
 	}
-}
-
-// withoutLostWrites returns v without the writes that are lost in the configuration c.
-func withoutLostWrites(c *view.Configuration, v causal.Vector) (surviving causal.Vector) {
-	for _, dot := range v {
-		surviving = surviving.Raise(causal.Dot{Replica: dot.Replica, Seq: survivingSeq(c, dot)})
+	if before := w.configuration; before != nil && before.Rounds == c.Rounds || before == nil && w.position.Epoch > a.Round {
+		return false
 	}
-	return surviving
+	for slot := range shard.Slot(shard.Slots) {
+		if a.Slots.Has(slot) && dot.Seq > a.FinalSeq(slot) {
+			return true
+		}
+	}
+	return false
 }

@@ -65,6 +65,10 @@ func (s *joinScene) play(script string, values bool) {
 		case step == "transact":
 			changes := []wire.Change{{Key: "w/a", Action: wire.Delete}, {Key: "w/b", Action: wire.Put, Value: []byte("2")}}
 			s.write(core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &wire.Write{ID: "t", Changes: changes})})
+		case step == "depend": // writes w/a after a command
+			changes := []wire.Change{{Key: "other", Action: wire.Put, Value: []byte("1")}}
+			s.write(core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &wire.Write{ID: "d", Changes: changes})})
+			s.write(core.Request{Op: wire.OpPut, Key: "w/a", Value: []byte("0"), Tokens: s.token})
 		case step == "mark":
 			q.LastEventID = s.token
 		case step == "watch":
@@ -94,6 +98,7 @@ func TestWatcherAheadOfHub(t *testing.T) {
 		{"transaction in the catch-up", synced + "transact, watch", true, "-a b=2"},
 		{"overwritten value", synced + "a=2, fetch, a=3, watch", true, "a=3"},
 		{"overwritten value after a transaction", synced + "transact, fetch, b=3, watch", true, "-a b=3"},
+		{"overwritten value with another cause", "depend, fetch, a=3, watch", true, "a=3"},
 		{"writes before the resumption", "a=1, fetch, a=2, mark, watch", true, ""},
 		{"transaction before the resumption", "a=1, transact, mark, watch", true, ""},
 		{"new write in the same update", "a=1, watch, b=1", true, "a=1, b=1"},

@@ -54,9 +54,9 @@ type topic struct {
 
 // subscriptions routes entries to the inboxes of watchers.
 type subscriptions struct {
-	memory *budget.Budget
-	count  int
-	topics map[wire.Selector]*topic
+	memory  *budget.Budget
+	members map[*subscription]struct{}
+	topics  map[wire.Selector]*topic
 
 	filter        wire.Filter // includes all topics; replaced, never modified
 	filterVersion int
@@ -75,7 +75,7 @@ func (s *subscription) signal() {
 
 // add registers s, and reports whether that has changed the filter.
 func (all *subscriptions) add(s *subscription) (widened bool) {
-	all.count++
+	all.members[s] = struct{}{}
 	for _, selector := range s.filter {
 		if all.topics[selector] == nil {
 			all.topics[selector] = &topic{subscriptions: make(map[*subscription]struct{})}
@@ -92,7 +92,7 @@ func (all *subscriptions) add(s *subscription) (widened bool) {
 }
 
 func (all *subscriptions) remove(s *subscription) {
-	all.count--
+	delete(all.members, s)
 	all.restart(s)
 	for _, selector := range s.filter {
 		t := all.topics[selector]
@@ -116,17 +116,6 @@ func (all *subscriptions) narrowFilter() bool {
 	}
 	all.filterVersion++
 	return true
-}
-
-// each yields every subscription, once for each of its selectors.
-func (all *subscriptions) each(yield func(*subscription) bool) {
-	for _, t := range all.topics {
-		for s := range t.subscriptions {
-			if !yield(s) {
-				return
-			}
-		}
-	}
 }
 
 // match returns copies of the entries that belong to a topic, and their size.
