@@ -37,11 +37,12 @@ func (l *keyLister) keysWithIntents(q *wire.Listing, up string, last bool) []str
 	if len(q.Keys) > 0 {
 		return q.Keys
 	}
+	if q.Since != nil {
+		return l.watchedKeysWithIntents(q)
+	}
 	r := store.Range{Prefix: q.Prefix, After: q.After, End: q.End}
 	from := ""
 	switch {
-	case q.Since != nil:
-		r.After = "" // the cursor of a watch query is not a key
 	case last:
 	case up == "":
 		return nil
@@ -51,6 +52,18 @@ func (l *keyLister) keysWithIntents(q *wire.Listing, up string, last bool) []str
 		r.End = up + "\x00"
 	}
 	return slices.Collect(l.store.KeysWithIntents(r, from))
+}
+
+// watchedKeysWithIntents is keysWithIntents for a watch query, each of whose parts lists all intents.
+func (l *keyLister) watchedKeysWithIntents(q *wire.Listing) (keys []string) {
+	for _, s := range q.Selection() {
+		r := store.Range{Prefix: s.Prefix, End: q.End}
+		if s.Exact {
+			r.End = s.Prefix + "\x00"
+		}
+		keys = slices.AppendSeq(keys, l.store.KeysWithIntents(r, ""))
+	}
+	return keys
 }
 
 // decisions responds with the commits among the requested decisions. It extends the reader's token only if a decision

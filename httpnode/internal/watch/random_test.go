@@ -183,7 +183,7 @@ func runRandomFaults(r *randomRun) {
 	for i := range 2 * len(r.nodes) {
 		m, q := newMirror(), Query{Prefix: "w/", Values: true, Heartbeat: time.Second}
 		if i%3 == 0 {
-			q.Keys = []string{"w/1", m.cause, m.effect, m.left, m.right}
+			q.Keys = []string{"w/1", m.cause, m.effect, m.left, m.right}[:3+i%2*2] // some watch no key of the transactions
 		}
 		queries[m] = q
 		r.watchers.Go(func() {
@@ -211,7 +211,7 @@ func runRandomFaults(r *randomRun) {
 	for m, q := range queries {
 		want := r.listed(q)
 		m.mu.Lock()
-		if !maps.Equal(m.values, want) || want[m.effect] == 0 || want[m.left] == 0 {
+		if !maps.Equal(m.values, want) || want[m.effect] == 0 || len(q.Keys) == 0 && want[m.left] == 0 {
 			r.t.Errorf("a watcher ends with %v, want %v", m.values, want)
 		}
 		m.mu.Unlock()
