@@ -2,6 +2,7 @@ package wire_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -30,6 +31,10 @@ func drawListing(t *rapid.T) *wire.Listing {
 		}
 		l.Records = rapid.Bool().Draw(t, "records")
 	}
+	if rapid.Bool().Draw(t, "filter") {
+		l.Filter = wire.NewFilter(l.Prefix, slices.Sorted(slices.Values(l.Keys)))
+		l.Shared = rapid.Bool().Draw(t, "shared")
+	}
 	return l
 }
 
@@ -56,6 +61,9 @@ func TestListingRoundTrip(t *testing.T) {
 			e := wire.Entry{Key: drawBytes(t), Clock: hlc.Time(rapid.Uint64().Draw(t, "clock")), Dot: causal.Dot{Replica: 1, Seq: 7}}
 			if e.Deleted = rapid.Bool().Draw(t, "deleted"); !e.Deleted {
 				e.Value, e.Expires = drawBytes(t), hlc.Time(rapid.Uint64().Draw(t, "expires"))
+			}
+			if rapid.Bool().Draw(t, "context") {
+				e.Context = causal.Pack(causal.Context{Epoch: 1, Clock: 1, Vector: causal.Vector{e.Dot}})
 			}
 			want = append(want, e)
 			part = wire.AppendChange(part, &e)
