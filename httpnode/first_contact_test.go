@@ -39,10 +39,15 @@ const missedWrites = 200
 // restartUnreachable restarts one of three nodes after it has missed some writes. Its peers can no longer connect to it,
 // and its own connections have the given faults.
 func restartUnreachable(t *testing.T, outgoing faultnet.Link) (*Node, *faultnet.Network) {
-	network := faultnet.InMemory(t)
 	var logs [3]keptLog
-	cluster := inproc.Start(t, network, len(logs), func(at inproc.Place) (*Node, error) {
-		return nodeWithFaults(t, at, Config{Machine: core.Config{ShardCount: 1}, Log: &logs[at.Index]}), nil
+	return restartUnreachableWith(t, outgoing, func(node int) *keptLog { return &logs[node] })
+}
+
+// restartUnreachableWith is like restartUnreachable, and calls logOf at each start of a node.
+func restartUnreachableWith(t *testing.T, outgoing faultnet.Link, logOf func(node int) *keptLog) (*Node, *faultnet.Network) {
+	network := faultnet.InMemory(t)
+	cluster := inproc.Start(t, network, 3, func(at inproc.Place) (*Node, error) {
+		return nodeWithFaults(t, at, Config{Machine: core.Config{ShardCount: 1}, Log: logOf(at.Index)}), nil
 	})
 	member := cluster.Members[0]
 	if err := member.Stop(); err != nil {
@@ -94,6 +99,14 @@ func TestUnreachableNodeCatchesUpOverItsOwnConnections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := restartUnreachable(t, faultnet.Link{Delay: 20 * time.Millisecond})
+		wantReadyWithMissedWrites(t, n)
+	})
+}
+
+func TestEmptyNodeRejoinsOverItsOwnConnections(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := restartUnreachableWith(t, faultnet.Link{Delay: 20 * time.Millisecond}, func(int) *keptLog { return new(keptLog) })
 		wantReadyWithMissedWrites(t, n)
 	})
 }

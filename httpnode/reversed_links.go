@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
@@ -15,7 +14,9 @@ import (
 // like those that listener accepts.
 func (n *Node) enableReversal(server httpServer, listener *limitListener) {
 	n.transport.EnableReversal(peers.Reversal{
-		IsNeeded: n.needsReversal,
+		HasCluster: n.hasCluster,
+		IsDown:     n.isMemberDown,
+		IsNeeded:   n.needsReversal,
 		Serve: func(conn net.Conn) {
 			listener.open.Add(1)
 			one := &singleConnListener{conn: &limitedConn{Conn: n.guard.WrapConn(conn), listener: listener}, address: listener.Addr()}
@@ -24,10 +25,25 @@ func (n *Node) enableReversal(server httpServer, listener *limitListener) {
 	})
 }
 
+func (n *Node) hasCluster() (has bool) {
+	n.engine.inspectMachine(func(m stateMachine) { has = m.Configuration() != nil })
+	return has
+}
+
+func (n *Node) isMemberDown(address string) (down bool) {
+	n.engine.inspectMachine(func(m stateMachine) {
+		if c := m.Configuration(); c != nil {
+			i := c.MemberAt(address)
+			down = i >= 0 && !m.Up(i)
+		}
+	})
+	return down
+}
+
 func (n *Node) needsReversal(address string) (needed bool) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if c := m.Configuration(); c != nil {
-			i := slices.IndexFunc(c.Members, func(member view.Member) bool { return member.Address == address })
+			i := c.MemberAt(address)
 			needed = i >= 0 && (!m.Up(i) || n.engine.contact.awaitsDirectMessage(m, i))
 		}
 	})

@@ -61,12 +61,25 @@ func (c *nameCaches) isStale(at, of netsim.NodeID, now netsim.Time) bool {
 	return slices.ContainsFunc(c.entries, func(e staleEntry) bool { return e.at == at && e.of == of && now < e.to })
 }
 
-// drops reports whether a segment is lost.
-func (c *nameCaches) drops(from, to netsim.NodeID, segment *program.Segment, now netsim.Time) bool {
+// isLostToCache reports whether a segment is lost because of a stale entry.
+func (r *run) isLostToCache(from, to netsim.NodeID, segment *program.Segment) bool {
+	now := r.world.Now()
 	if segment.Kind == program.Dial {
-		return c.isStale(from, to, now)
+		return r.names.isStale(from, to, now)
 	}
-	return c.blocksOffers && c.isStale(to, from, now) && strings.Contains(segment.Data, "Sequitur-Query: reverse")
+	return r.names.isStale(to, from, now) && now < r.offersBlockedUntil() && strings.Contains(segment.Data, "Sequitur-Query: reverse")
+}
+
+// offersBlockedUntil returns when offers begin to pass. Like every other fault, their loss ends before the run settles.
+// The stale entries outlast it.
+func (r *run) offersBlockedUntil() netsim.Time {
+	switch {
+	case !r.names.blocksOffers:
+		return 0
+	case !r.operator.isDone():
+		return r.End
+	}
+	return r.operator.endedAt
 }
 
 // rollout restarts each server at a new IP address, and continues as soon as it is ready.
@@ -84,31 +97,22 @@ func (o *operator) rollout(first int) {
 	}
 }
 
-// linksCutByCaches returns, as faults, the links that a cache has cut and that readiness could not wait for. A restarted
-// node cannot tell a member that another fault hides from one that is down. Every other stale entry is the store's to
-// overcome, by reversing the link or by holding up the rollout.
-func (r *run) linksCutByCaches() (cuts []netsim.FaultReport) {
-	if !r.names.blocksOffers {
-		return nil
-	}
+// hiddenOneWayLinks returns, as faults, the links that could carry no message to a restarted node, if another fault hid
+// their sender while that node became ready. It cannot tell such a member from one that is down, for which it must not
+// wait. Every other stale entry is the store's to overcome, by reversing the link or by holding up the rollout.
+func (r *run) hiddenOneWayLinks() (cuts []netsim.FaultReport) {
 	for _, restart := range r.operator.restarts {
 		for _, e := range r.names.entries {
-			wasReadyMeanwhile := int(e.of) == restart.node && restart.to < e.to
+			end := min(e.to, r.offersBlockedUntil())
+			wasReadyMeanwhile := int(e.of) == restart.node && restart.to < end
 			sparesLink := func(broken netsim.NodeSet) bool { return !broken.Has(e.at) && !broken.Has(e.of) }
-			if wasReadyMeanwhile && !r.faultsDuring(e.from, restart.to).Tolerable(sparesLink) {
-				cut := netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(e.at), Peers: netsim.Nodes(e.of), At: e.from, For: e.to - e.from}
-				cuts = append(cuts, netsim.FaultReport{Fault: cut, Effect: cut, Began: e.from, Ended: e.to, Touched: 1})
+			if wasReadyMeanwhile && !r.faultsDuring(max(e.from, restart.to-recoveryTime), restart.to).Tolerable(sparesLink) {
+				cut := netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(e.at), Peers: netsim.Nodes(e.of), At: e.from, For: end - e.from}
+				cuts = append(cuts, netsim.FaultReport{Fault: cut, Effect: cut, Began: e.from, Ended: end, Touched: 1})
 			}
 		}
 	}
 	return cuts
-}
-
-// awaitsCaches reports whether a cached name may recently have kept an empty node from rejoining. Such a node knows no
-// members, so it cannot reverse its links, and the entry is a fault that the final reads must wait for.
-func (r *run) awaitsCaches(now netsim.Time) bool {
-	losesDisk := slices.ContainsFunc(r.Faults, func(f netsim.Fault) bool { return f.Kind == netsim.Wipe })
-	return losesDisk && slices.ContainsFunc(r.names.entries, func(e staleEntry) bool { return now < e.to+settleTime })
 }
 
 // describeEarlyReadiness describes a node that was ready without hearing a member although it could reach them, or returns

@@ -143,7 +143,7 @@ func (r *run) isSettled(now netsim.Time) bool {
 	isRecent := func(c *call) bool {
 		return !c.final && c.Method != remote.Follow && (c.reply == nil || c.Changes != nil && now < c.returned+settleTime)
 	}
-	return now >= r.Settled && r.operator.isDone() && now >= r.operator.endedAt+settleTime && !r.awaitsCaches(now) &&
+	return now >= r.Settled && r.operator.isDone() && now >= r.operator.endedAt+settleTime &&
 		!slices.ContainsFunc(r.callers, (*caller).hasPlannedCalls) && !slices.ContainsFunc(r.calls, isRecent)
 }
 
@@ -155,7 +155,7 @@ func (r *run) isOver() bool {
 // check returns the failure of a finished run, or nil.
 func (r *run) check(violation error) *lab.Failure {
 	r.faults = r.world.Faults()
-	r.faults = slices.Concat(r.faults, r.linksCutByCaches())
+	r.faults = slices.Concat(r.faults, r.hiddenOneWayLinks())
 	if stopped, ok := errors.AsType[*netsim.Violation](violation); ok {
 		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error(), Plain: true}
 		if exit, ok := errors.AsType[program.Failure](stopped.Err); ok {

@@ -152,7 +152,7 @@ func (s *server) Start(now netsim.Clock, out *outbox) {
 // Receive implements netsim.Node.
 func (s *server) Receive(now netsim.Clock, from netsim.NodeID, m message, out *outbox) {
 	s.supervise(now, out)
-	if s.run.names.drops(from, s.id, &m.Segment, s.run.world.Now()) {
+	if s.run.isLostToCache(from, s.id, &m.Segment) {
 		s.run.tally.Count(CountStaleNames, 1)
 		return
 	}

@@ -20,9 +20,13 @@ import (
 // So a node whose messages reach a member that it considers down offers a connection to that member. The two then swap
 // roles on it: the member sends its requests as if it had dialed, and authenticates in the same way. It returns to a
 // connection of its own as soon as it can open one.
+//
+// A node without its data knows no members, and makes its offers to the peers that it asks for the cluster. It would
+// replace the member whose address it claims, so they accept only if that member is gone.
 
 const (
-	queryReverse  = "reverse" // the value of QueryHeader in an offer; releases before 0.6.0 respond with 204
+	queryReverse  = "reverse"        // the value of QueryHeader in an offer; releases before 0.6.0 respond with 204
+	queryRejoin   = "reverse-rejoin" // the same from a node without a cluster; releases before 0.7.0 respond with 204
 	offerAccepted = "HTTP/1.1 101 Switching Protocols\r\n\r\n"
 
 	// deliveriesBeforeOffer is how many deliveries a peer must confirm without sending a message. A peer that has only
@@ -34,20 +38,22 @@ const (
 	offerLifetime = 2 * deliverTimeout // an unused offer is closed after this time, before the peer's server would close it
 )
 
-// Reversal holds the callbacks with which a Transport offers connections. Both may be called concurrently.
+// Reversal holds the callbacks with which a Transport offers connections. All may be called concurrently.
 type Reversal struct {
-	IsNeeded func(address string) bool // reports whether a member has no relay, or must not depend on one
-	Serve    func(net.Conn)            // serves a connection as if the node had accepted it; must not block
+	HasCluster func() bool               // reports whether this node knows its members
+	IsDown     func(address string) bool // reports whether the address is that of a member that is down
+	IsNeeded   func(address string) bool // reports whether a member has no relay, or must not depend on one
+	Serve      func(net.Conn)            // serves a connection as if the node had accepted it; must not block
 }
 
-// EnableReversal lets the transport offer connections. It accepts the offers of its peers in any case.
+// EnableReversal lets the transport offer connections. It accepts the offers of members in any case.
 func (t *Transport) EnableReversal(r Reversal) { t.reversal.Store(&r) }
 
 // offerConnIfSilent counts a delivery to p, and offers it a connection if it has long sent nothing. That includes a peer
 // that has never reached this process, perhaps because it has cached the node's previous IP address.
 func (t *Transport) offerConnIfSilent(p *peer) {
 	r := t.reversal.Load()
-	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer || !r.IsNeeded(p.address) {
+	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer || r.HasCluster() && !r.IsNeeded(p.address) {
 		return
 	}
 	p.silentDeliveries.Store(0)
@@ -80,7 +86,11 @@ func (t *Transport) offerConn(to string) net.Conn {
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	response := make([]byte, len(offerAccepted)) // a buffered reader could consume the start of the first request
-	if err = t.newQuery(to, queryReverse).Write(conn); err == nil {
+	query := queryReverse
+	if r := t.reversal.Load(); r != nil && !r.HasCluster() {
+		query = queryRejoin
+	}
+	if err = t.newQuery(to, query).Write(conn); err == nil {
 		_, err = io.ReadFull(conn, response)
 	}
 	if !stop() || err != nil || string(response) != offerAccepted {
@@ -134,13 +144,14 @@ func (c *reversedConn) Close() error {
 
 // AcceptOffer takes over the connection of r if r is an offer from a known peer, and reports whether it did.
 func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
-	if r.Header.Get(QueryHeader) != queryReverse {
+	query := r.Header.Get(QueryHeader)
+	if query != queryReverse && query != queryRejoin {
 		return false
 	}
 	t.mu.Lock()
 	p := t.peers[r.Header.Get(FromHeader)]
 	t.mu.Unlock()
-	if p == nil {
+	if p == nil || query == queryRejoin && !t.isMemberGone(p.address) {
 		return false
 	}
 	conn, _, err := http.NewResponseController(w).Hijack() // the peer sends nothing until it has a request
@@ -166,6 +177,20 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
+// isMemberGone reports whether address is that of a member that is down, and leads to no running node.
+func (t *Transport) isMemberGone(address string) bool {
+	r := t.reversal.Load()
+	return r != nil && r.IsDown(address) && !t.reachesDirectly(address, dialTimeout)
+}
+
+// reachesDirectly reports whether a node responds in time on a new connection to address.
+func (t *Transport) reachesDirectly(address string, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(t.ctx, timeout)
+	defer cancel()
+	response, _, err := t.query(ctx, address, queryProcess)
+	return err == nil && response.StatusCode == http.StatusNoContent
+}
+
 // awaitDirectConn marks offer as obsolete once this node can reach p without it. It also returns if offer is closed
 // or stays unused.
 func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
@@ -175,10 +200,7 @@ func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
 		}
 	}()
 	for begin := time.Now(); p.link.offered.Load() != offer || time.Since(begin) < offerLifetime; {
-		ctx, cancel := context.WithTimeout(t.ctx, deliverTimeout)
-		response, _, err := t.query(ctx, p.address, queryProcess)
-		cancel()
-		if err == nil && response.StatusCode == http.StatusNoContent {
+		if t.reachesDirectly(p.address, deliverTimeout) {
 			offer.obsolete.Store(true)
 			return
 		}

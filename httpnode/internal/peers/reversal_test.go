@@ -24,6 +24,7 @@ type mutePair struct {
 	mute, peer       *Transport
 	offers, received atomic.Int64 // connections and messages that the peer has served
 	open             atomic.Int64 // connections that it is serving
+	canDial          atomic.Bool  // the mute side reaches some node at the address of the peer
 }
 
 // newMutePair starts the offers. The arguments are the cluster secrets of both sides.
@@ -64,6 +65,16 @@ func (m *mutePair) send() {
 }
 
 func (m *mutePair) DialContext(_ context.Context, _, address string) (net.Conn, error) {
+	if address != muteAddress && m.canDial.Load() {
+		near, far := net.Pipe()
+		go func() {
+			defer far.Close()
+			if _, err := http.ReadRequest(bufio.NewReader(far)); err == nil {
+				_, _ = far.Write([]byte("HTTP/1.1 204 No Content\r\n\r\n"))
+			}
+		}()
+		return near, nil
+	}
 	if address != muteAddress {
 		return nil, errors.New("blocked by the firewall")
 	}
@@ -124,4 +135,23 @@ func TestUnusedOfferExpires(t *testing.T) {
 			t.Errorf("%d offers and %d open, want 1 and 0", offers, open)
 		}
 	})
+}
+
+// TestEmptyNodeDisplacesNoRunningMember checks the offers of a node without a cluster, whose address may be a mistake.
+func TestEmptyNodeDisplacesNoRunningMember(t *testing.T) {
+	for _, test := range []struct{ isDown, responds, accepted bool }{
+		{isDown: true, accepted: true},
+		{isDown: true, responds: true},
+		{isDown: false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMutePair(t, "", "")
+			m.canDial.Store(test.responds)
+			m.mute.EnableReversal(Reversal{IsDown: func(string) bool { return test.isDown }})
+			m.peer.EnableReversal(Reversal{HasCluster: func() bool { return false }})
+			if accepted := m.peer.offerConn(muteAddress) != nil; accepted != test.accepted {
+				t.Errorf("%+v: accepted is %v", test, accepted)
+			}
+		})
+	}
 }
