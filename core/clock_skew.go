@@ -34,6 +34,8 @@ type clockTracker struct {
 	movedAt   time.Duration // when a majority last confirmed them
 	inUse     int64         // offset for timestamps: local, unless that is wrong
 
+	adoptedFrom view.IncarnationID // the member that the upper bound comes from, or zero
+
 	settled   bool          // the wait for the members' clocks has ended; this proves nothing about the time
 	waitingAt time.Duration // when that wait began, or a pause during it ended
 	waitUntil time.Duration // plain writes take part in that wait until then
@@ -113,6 +115,7 @@ func (c *clockTracker) compareClocks() {
 func (c *clockTracker) moveBoundsInto(majority timeBounds) {
 	drift := int64(c.mono/driftPeriod - c.movedAt/driftPeriod)
 	c.movedAt = c.mono
+	c.adoptedFrom = 0
 	c.bounds = timeBounds{c.bounds.earliest - drift, c.bounds.latest + drift}.within(majority)
 }
 
@@ -128,16 +131,22 @@ func (c *clockTracker) readClocks() *clockReadings {
 	c.readings.reset()
 	c.readings.add(exactly(c.local))
 	for _, i := range c.others {
-		switch reading := c.peers[i].clock; {
-		case c.isClockUnknown(i) || c.bounds.isBounded() && !c.detector.Up(i):
-		case reading.clamp(c.local) == c.local && reading.width() <= c.config.RetryInterval.Milliseconds():
-			// A short delay of the notice explains any difference.
-			c.readings.add(exactly(c.local))
-		default:
-			c.readings.add(reading)
+		if !c.isClockUnknown(i) && (!c.bounds.isBounded() || c.detector.Up(i)) {
+			c.readings.add(c.readingOf(i))
 		}
 	}
 	return &c.readings
+}
+
+// readingOf returns the last reading of a member's clock, or the local clock if rounding and a short delay of the notice
+// explain the difference.
+func (c *clockTracker) readingOf(member int) timeBounds {
+	reading := c.peers[member].clock
+	containsLocal := reading.earliest-1 <= c.local && c.local <= reading.latest
+	if containsLocal && reading.width() <= c.config.RetryInterval.Milliseconds() {
+		return exactly(c.local)
+	}
+	return reading
 }
 
 // chooseWallTime sets the wall time for the timestamps of this Step. If the local clock is in doubt, it prefers an
@@ -190,12 +199,14 @@ func (c *clockTracker) upperMillis() int64 {
 
 // adoptUpperBound takes over the result of a member's upperMillis, from at most age milliseconds ago, if this node has no
 // upper bound. A shard that is cut off from most members thus keeps the time while its nodes restart one by one. A
-// later local time is kept, since the member may have been suspended.
-func (c *clockTracker) adoptUpperBound(millis, age int64) {
-	if millis == 0 || c.bounds.isBounded() || c.expiresByTimestamps() {
+// later local time is kept, since the member may have been suspended. A faster notice of that member tightens the bound.
+func (c *clockTracker) adoptUpperBound(from view.IncarnationID, millis, age int64) {
+	hasOtherBound := c.bounds.isBounded() && c.adoptedFrom != from
+	if millis == 0 || hasOtherBound || c.expiresByTimestamps() {
 		return
 	}
-	c.bounds.latest = max(c.bounds.earliest, c.local, millis+age-c.mono.Milliseconds())
+	c.adoptedFrom = from
+	c.bounds.latest = c.bounds.clamp(max(c.local, millis+age-c.mono.Milliseconds()))
 	c.movedAt = c.mono
 	c.chooseWallTime()
 }
@@ -205,6 +216,7 @@ func (c *clockTracker) adoptUpperBound(millis, age int64) {
 func (c *clockTracker) raiseUpperBound(millis int64) {
 	if offset := millis - c.mono.Milliseconds(); offset > c.bounds.latest+clockSlack {
 		c.bounds.latest = offset
+		c.adoptedFrom = 0
 		for _, i := range c.others {
 			c.peers[i].wallKnown = false // these readings are just as far behind
 		}

@@ -231,6 +231,48 @@ func TestMissedClockCorrection(t *testing.T) {
 	}
 }
 
+func TestLeaseAfterHiddenClockCorrection(t *testing.T) {
+	for _, fast := range []string{"n1", "n2"} { // one of them is the follower
+		c := newCluster(t, 3, 1, nil)
+		c.advance(3 * time.Second)
+		c.restartAlone([]string{fast}, 5*time.Second)
+		c.restart(map[string]string{"n1": "n2", "n2": "n1"}[fast])
+		c.advance(5 * time.Second)
+		c.wantLock("n1", "first", 3, wire.StatusCreated) // clocks that still disagree do not hold it up
+		c.cut["*->* notice"] = true
+		c.nodes[fast].skew = 0
+		c.advance(6 * time.Second)
+		clear(c.cut)
+		c.wantLeaseOnTime("n1")
+	}
+}
+
+func TestIsolatedShardRefusesUnconfirmedTime(t *testing.T) {
+	c, owners, others := newClusterAroundShard(t, 3)
+	fast := others[:2]
+	c.restartAlone(fast, 5*time.Second)
+	for _, name := range owners {
+		c.restart(name)
+	}
+	c.advance(6 * time.Second)
+	for _, name := range fast {
+		c.crash(name)
+		c.nodes[name].skew = 0
+	}
+	c.advance(6 * time.Second)
+	if r := c.wantLock(owners[0], "lock", 3, wire.StatusNoMajority); !strings.Contains(r.Reason, "start the missing nodes") {
+		t.Errorf("the reason %q has no remedy", r.Reason)
+	}
+	if leader := c.nodes[owners[0]].machine.ShardLeader(); !c.nodes[leader].machine.Stats().TimeUnknown {
+		t.Error("the leader does not report that the time is unknown")
+	}
+	for _, name := range fast {
+		c.restart(name)
+	}
+	c.advance(3 * time.Second)
+	c.wantLeaseOnTime(owners[0])
+}
+
 // The leader does not notice that both of its clocks have stood still. The responses to its barrier show it.
 func TestSuspendedLeaderDatesLease(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
@@ -245,7 +287,10 @@ func TestSuspendedLeaderDatesLease(t *testing.T) {
 	c.cut["*->* notice"] = true
 
 	want := epochMillis + c.now.Milliseconds() + 3000
-	c.wantLock(leader.name, "lock", 3, wire.StatusCreated)
+	c.do(leader.name, core.Request{Op: wire.OpPut, Key: "lock", Value: []byte("1"), TTL: 3, If: core.Condition{Asked: true, Not: true}})
+	c.advance(100 * time.Millisecond)
+	clear(c.cut)
+	c.advance(200 * time.Millisecond)
 	if early := want - leader.machine.Lookup("lock").Expires().Millis(); early > 0 {
 		t.Errorf("the lease ends %d ms early", early)
 	}

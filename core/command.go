@@ -47,7 +47,7 @@ type command struct {
 type verdict uint8
 
 const (
-	verdictWait    verdict = iota // it waits for its turn on a contended key
+	verdictWait    verdict = iota // it waits for its turn on a contended key, or for the clocks
 	verdictLocked                 // it waits for a transaction to release a key
 	verdictMissing                // it waits for a write that must be fetched
 	verdictReject                 // it has had no effect, and gets its response at once
@@ -136,7 +136,7 @@ func (cmd *command) advanceForLeases(changes ...wire.Change) {
 // evaluateSingleChange evaluates the only change of a command, and adds its write. ok is false if the call has to wait
 // or was rejected.
 func (cmd *command) evaluateSingleChange(change *wire.Change) (current *store.Version, effect wire.Effect, ok bool) {
-	if cmd.isLocked(change) || cmd.rejectIfTimeUncertain(*change) {
+	if cmd.isLocked(change) || cmd.lacksTime(*change) {
 		return nil, effect, false
 	}
 	cmd.advanceForLeases(*change)

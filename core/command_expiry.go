@@ -49,10 +49,10 @@ func (cmd *command) commitExpiry(at hlc.Time) {
 	cmd.needsEntry = cmd.needsEntry || at.Millis() > cmd.batch.CommittedReached()
 }
 
-// rejectIfTimeUncertain rejects the command if it cannot be dated, and reports whether it did. Without an upper bound on
+// lacksTime reports whether the command cannot be dated, and then rejects it or lets it wait. Without an upper bound on
 // the time, a key or a record could expire early. While the bounds are far apart, a key could outlive its time to live
 // by as much.
-func (cmd *command) rejectIfTimeUncertain(changes ...wire.Change) bool {
+func (cmd *command) lacksTime(changes ...wire.Change) bool {
 	clocks, step := cmd.expiry.clocks, cmd.call.step
 	hasTTL := slices.ContainsFunc(changes, func(c wire.Change) bool { return c.TTL != 0 })
 	spansShards := cmd.call.takesLocks() || cmd.call.commitsAtHome()
@@ -64,11 +64,30 @@ func (cmd *command) rejectIfTimeUncertain(changes ...wire.Change) bool {
 	case hasTTL && clocks.dispute() != 0:
 		reason = fmt.Sprintf("A time to live needs a majority of the clocks to agree, but they differ by %s: synchronize them",
 			formatDuration(clocks.dispute()))
+	case hasTTL && clocks.isBoundAhead():
+		status := cmd.confirmUpperBound()
+		if status != boundUnconfirmed {
+			return status == boundPending
+		}
+		reason = "A time to live needs a majority of the clocks to agree, but its shard reaches too few of them: start the missing nodes"
 	default:
 		return false
 	}
 	cmd.reject(cmd.call.rejection(wire.StatusNoMajority, reason))
 	return true
+}
+
+// confirmUpperBound checks the upper bound against readings from after the command's arrival, and requests them if needed.
+func (cmd *command) confirmUpperBound() boundStatus {
+	c := cmd.call
+	if c.clocksWantedAt == 0 {
+		c.clocksWantedAt = cmd.mono
+	}
+	status := cmd.expiry.clocks.checkUpperBound(c.clocksWantedAt)
+	if status == boundPending {
+		cmd.expiry.notices.requestClocks(c.clocksWantedAt)
+	}
+	return status
 }
 
 // wouldDelayExpiries reports whether the command's timestamp is far ahead of both the present and an attempt of a

@@ -65,6 +65,9 @@ func (q *commandObstacles) describeDelay(c *call) string {
 	if l := open.AwaitedPredecessor(); l != nil {
 		return q.describeHandover(l)
 	}
+	if c.clocksWantedAt != 0 && !c.decided {
+		return "A time to live needs the clocks of other nodes, which did not respond in time"
+	}
 	return "A quorum of the key's replicas did not respond in time"
 }
 

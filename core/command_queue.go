@@ -59,6 +59,8 @@ type commandState struct {
 	contest     *contest      // the contention queue that it is in, or nil
 	queuedUntil time.Duration // when it leaves that queue at the latest
 	wasQueued   bool          // a call is queued at most once
+
+	clocksWantedAt time.Duration // when it first needed new readings of the clocks, or zero
 }
 
 // isLeading reports whether this node evaluates the commands of its shard.

@@ -13,7 +13,8 @@ import (
 // expiryClock decides which expiry times have passed.
 type expiryClock struct {
 	*replicaState
-	clocks *clockTracker
+	clocks  *clockTracker
+	notices *noticeExchange
 }
 
 // expiresByTimestamps reports whether the cluster has yet to be upgraded to release 0.7.0. Earlier releases have no

@@ -98,6 +98,9 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Reply:
 		m.router.receiveReply(from, message.Epoch, body)
 	case *wire.Notice:
+		if m.clocks.isBoundAhead() {
+			m.commands.unblock() // they may be waiting for this reading
+		}
 		m.notices.receiveNotice(from, body, message.Times)
 	case *wire.Release:
 		m.raft.receiveRelease(from, body)

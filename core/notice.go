@@ -126,7 +126,7 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 		return
 	}
 	nx.clocks.compareClocks()
-	nx.clocks.adoptUpperBound(times.Latest, max(0, roundTrip))
+	nx.clocks.adoptUpperBound(nx.incarnationOf(from), times.Latest, max(0, roundTrip))
 }
 
 // checkBootNumber reports whether a message with the serial s comes from the latest known boot of its sender. If not,

@@ -50,6 +50,8 @@ type peerState struct {
 	clockKnown        bool          // clock and stamp are known
 	wallKnown         bool          // clock is known, perhaps only from a slow notice
 	clock             timeBounds    // its wall clock
+	clockReadAt       time.Duration // the earliest time at which it may have read that clock
+	clockRequestedAt  time.Duration // when a command last requested that clock
 	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
 	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
 	timeRequestsUntil time.Duration
@@ -168,7 +170,7 @@ func (p *peerState) applyNotice(n *wire.Notice) bool {
 // updateClockOffsets records how far the peer's clocks differ from the local monotonic clock. n is a clock report from
 // the peer that arrived promptly, after at most roundTrip milliseconds.
 func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration, roundTrip int64) {
-	if n.Stamp == p.clockNoticeStamp {
+	if n.Stamp == p.clockNoticeStamp && max(0, roundTrip) >= p.clock.width() {
 		return // a duplicate, which was in flight for longer
 	}
 	p.clockKnown, p.clockNoticeStamp = true, n.Stamp
@@ -180,6 +182,7 @@ func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration, roundT
 func (p *peerState) updateWallOffset(n *wire.Notice, now time.Duration, roundTrip int64) {
 	offset := int64(min(n.Wall, 1<<48)) - now.Milliseconds()
 	p.wallKnown, p.clock = true, timeBounds{offset, offset + max(0, roundTrip)}
+	p.clockReadAt = now - time.Duration(max(0, roundTrip))*time.Millisecond
 }
 
 // siblingReplica is another member that holds some of the same slots as this node.

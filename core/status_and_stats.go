@@ -180,7 +180,9 @@ func (m *Machine) Stats() Stats {
 	if m.configuration != nil {
 		m.addLogStats(&f)
 		f.LeadsShard, f.Lag, f.Transfer = m.commands.isLeading(), m.lag.lag, TransferProgress(m.transfers.Progress())
-		f.TimeUnknown = f.LeadsShard && m.clocks.settled && m.clocks.isTimeUnknown()
+		if f.LeadsShard && m.clocks.settled {
+			f.TimeUnknown = m.clocks.isTimeUnknown() || m.clocks.checkUpperBound(0) == boundUnconfirmed
+		}
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {

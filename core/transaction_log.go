@@ -82,7 +82,7 @@ func (cmd *command) evaluateAll() (next []store.Version, outcome wire.Outcome, o
 	if slices.ContainsFunc(step.Changes, func(c wire.Change) bool { return cmd.isLocked(&c) }) {
 		return nil, outcome, false
 	}
-	if cmd.rejectIfTimeUncertain(step.Changes...) {
+	if cmd.lacksTime(step.Changes...) {
 		return nil, outcome, false
 	}
 	awaitsDependencies := func(c wire.Change) bool { return cmd.awaitsDependencies(c.Key) }

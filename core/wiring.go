@@ -34,7 +34,7 @@ func (m *Machine) reset(e nodeEnv) {
 func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfer.Receiver) {
 	env, journal, placement, state := &m.nodeEnv, &m.journal, &m.placement, &m.replicaState
 	m.clocks = clockTracker{replicaState: state}
-	m.expiry = expiryClock{replicaState: state, clocks: &m.clocks}
+	m.expiry = expiryClock{replicaState: state, clocks: &m.clocks, notices: &m.notices}
 	m.imports = backupImporter{
 		nodeEnv: env, journal: journal, placement: placement, pacer: &m.pacer,
 		flow: importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)},

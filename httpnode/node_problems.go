@@ -71,8 +71,8 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
 	}
 	if s.TimeUnknown {
-		text := fmt.Sprintf("%s has reached fewer than half of the members' clocks since it started, so its shard refuses commands with "+
-			"a time to live or an idempotency key without a deadline, and transactions across shards; start the missing nodes", address)
+		text := fmt.Sprintf("%s reaches too few of the members' clocks to know the time, so its shard refuses commands with a time to live, "+
+			"and after a restart also idempotency keys without a deadline and transactions across shards; start the missing nodes", address)
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
 	}
 	if s.ClockLead >= maxClockLead {

@@ -98,7 +98,7 @@ func (o *operator) rollout(first int) {
 }
 
 // hiddenOneWayLinks returns, as faults, the links that could carry no message to a restarted node, if another fault hid
-// their sender while that node became ready. It cannot tell such a member from one that is down, for which it must not
+// their sender while that node became ready. It cannot distinguish such a member from one that is down, for which it must not
 // wait. Every other stale entry is the store's to overcome, by reversing the link or by holding up the rollout.
 func (r *run) hiddenOneWayLinks() (cuts []netsim.FaultReport) {
 	for _, restart := range r.operator.restarts {

@@ -21,7 +21,7 @@ import (
 // roles on it: the member sends its requests as if it had dialed, and authenticates in the same way. It returns to a
 // connection of its own as soon as it can open one.
 //
-// A node without its data knows no members, and makes its offers to the peers that it asks for the cluster. It would
+// A node without its data knows no members, and makes its offers to the peers that it tries to join. It would
 // replace the member whose address it claims, so they accept only if that member is gone.
 
 const (

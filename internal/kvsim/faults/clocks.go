@@ -35,31 +35,7 @@ func OutvotedClockErrors(reports []netsim.FaultReport, tolerated int) (errors []
 			To:       f.Ended.Duration(),
 			Amount:   impact.ClockError(f).Duration(),
 			Outvoted: isOutvoted,
-			KnownAt:  correctionKnownAt(reports, f.Ended).Duration(),
 		})
 	}
 	return errors
-}
-
-// noticeTime is how long a node may take to request the clocks again: a heartbeat interval, and a round trip.
-const noticeTime = 750 * netsim.Millisecond
-
-// correctionKnownAt returns the end of the first noticeTime without other faults after the correction of a clock. It
-// returns zero if no fault has interfered.
-func correctionKnownAt(reports []netsim.FaultReport, corrected netsim.Time) (known netsim.Time) {
-	for quiet := corrected; ; known = quiet + noticeTime {
-		i := slices.IndexFunc(reports, func(f netsim.FaultReport) bool {
-			return mayHideNotice(&f) && f.Began < quiet+noticeTime && f.Ended > quiet
-		})
-		if i < 0 {
-			return known
-		}
-		quiet = reports[i].Ended
-	}
-}
-
-// mayHideNotice reports whether f may have stopped or delayed a notice, which waits for no disk.
-func mayHideNotice(f *netsim.FaultReport) bool {
-	isHarmless := slices.Contains([]netsim.FaultKind{netsim.Duplicate, netsim.SlowSync, netsim.FalseSync}, f.Effect.Kind)
-	return f.Touched > 0 && !isHarmless && impact.ClockError(f) == 0
 }

@@ -1,9 +1,6 @@
 package oracle
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // An update of a counter or set that expires replaces the whole value: it writes what it has found, with its own
 // change. It therefore conflicts with unseen plain writes as a reset does, and the value may expire after it.
@@ -25,22 +22,7 @@ func (a *historyChecker) startedExpiry(w *write) (earliest, latest Time) {
 	if w.command {
 		early = a.agreedTimeError(w.invoked)
 	}
-	late := a.maxLateness(w, w.knownAt)
-	if w.command && !a.Calls[w.calls[0]].QuorumUp {
-		late = max(late, a.unknownCorrections(w))
-	}
-	return w.invoked + w.TTL - early, w.knownAt + w.TTL + late
-}
-
-// unknownCorrections returns the sum of the clock errors whose correction may not have reached the leader of the
-// command w. It starts a time to live at the latest time that may be right.
-func (a *historyChecker) unknownCorrections(w *write) (sum Time) {
-	for _, e := range a.ClockErrors {
-		if e.From <= w.knownAt && w.invoked < e.KnownAt {
-			sum += e.Amount + time.Millisecond
-		}
-	}
-	return sum
+	return w.invoked + w.TTL - early, w.knownAt + w.TTL + a.maxLateness(w, w.knownAt)
 }
 
 // maxLateness returns how far wrong clocks at time t can delay the expiry that w sets. Outvoted clocks do not delay that

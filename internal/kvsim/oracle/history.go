@@ -18,7 +18,6 @@ type History struct {
 type ClockError struct {
 	From, To, Amount Time
 	Outvoted         bool // the nodes of all such errors together are a minority of the members
-	KnownAt          Time // if another fault has hidden the correction: when all nodes must have learned of it
 }
 
 // Call is one request to one node, with its response. Each retry is a separate call.
