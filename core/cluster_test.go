@@ -70,6 +70,7 @@ type node struct {
 	space   core.DiskPressure
 	budget  core.RecordPressure
 	share   core.AccountPressure
+	unsent  int
 	log     [][]core.Record
 	before  [][]core.Record // the log before the last wipe
 	durable core.Position
@@ -204,6 +205,7 @@ func (c *cluster) step(name string, input core.Input) {
 	input.Durable, input.Full, input.Memory, input.Records = n.durable, n.full, n.memory, n.budget
 	input.OverShare = n.share
 	input.Disk = n.space
+	input.UnsentReplyBytes = n.unsent
 	n.machine.Step(input, &c.output)
 	if c.steps++; c.steps%64 == 0 && !c.unchecked { // Check is slow
 		if err := n.machine.Check(); err != nil {

@@ -17,11 +17,12 @@ import (
 // writes to a batch, and ends with a verdict, on which the commandQueue acts.
 type command struct {
 	*changeEvaluator
-	contests *contests
-	holds    *readHolds
-	awaited  awaitedKeys
-	batch    shardlog.Batch
-	call     *call
+	responder *responder
+	contests  *contests
+	holds     *readHolds
+	awaited   awaitedKeys
+	batch     shardlog.Batch
+	call      *call
 
 	time    hlc.Time       // the timestamp of its writes
 	now     hlc.Time       // the time at which it judges expiry

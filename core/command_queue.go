@@ -208,7 +208,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 	}
 	cmd := command{
 		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, awaited: q.awaited,
-		batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
+		responder: q.responder, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
 	}
 	cmd.now, cmd.start = q.evaluator.expiry.commandTimes(c)
 	if cmd.run(); cmd.unlocked {

@@ -88,6 +88,7 @@
 //	responder.go             responses, suspending a call, and overload
 //	forward.go               forwarding to an owner or a leader; proxied reads
 //	forward_receipt.go       receiving forwarded calls and their replies; "outcome unknown"
+//	reply_budget.go          the memory of replies to forwarded reads
 //	forward_dedup.go         at-most-once execution of forwarded writes
 //	counter_allocator.go     request numbers that stay unique across crashes
 //	late_write_rejection.go  recognizing forwarded writes that arrive late

@@ -119,6 +119,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
 	m.out, m.mono, m.durable, m.records, m.snapshotting = output, input.Mono, input.Durable, input.Records, input.Snapshotting
 	m.overShare = input.OverShare
+	m.unsentReplyBytes = input.UnsentReplyBytes
 	m.router.beginStep()
 	m.resumeIfPaused(input.Wall)
 	m.clocks.updateWallTime(input.Wall)

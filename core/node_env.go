@@ -39,6 +39,8 @@ type nodeEnv struct {
 	overShare    AccountPressure
 	snapshotting bool // see Input.Snapshotting
 	out          *Output
+
+	unsentReplyBytes int // see Input
 }
 
 // probe records that the rare code path p was reached, by adding p to the output of this Step.

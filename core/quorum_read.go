@@ -1,6 +1,8 @@
 package core
 
 import (
+	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -63,7 +65,7 @@ func (cmd *command) readKeys() {
 			return
 		}
 	}
-	var part []byte
+	var entries []wire.Entry
 	var expires hlc.Time
 	size := 0
 	for _, key := range keys {
@@ -74,16 +76,22 @@ func (cmd *command) readKeys() {
 			if at := v.Expires(); at != 0 && (expires == 0 || at < expires) {
 				expires = at
 			}
-			if size += len(key) + len(v.Value); size <= q.Bytes {
-				part = wire.AppendEntry(part, key, v.Value, v.Expires())
+			size += len(key) + len(v.Value)
+			if size <= q.Bytes {
+				entries = append(entries, wire.Entry{Key: []byte(key), Value: v.Value, Expires: v.Expires()})
 			}
 		}
 	}
 	if slices.ContainsFunc(keys, cmd.awaitsDependencies) {
 		return
 	}
-	if size > q.Bytes {
-		part = nil
+	fits := size <= min(q.Bytes, cmp.Or(cmd.config.MaxReplyBytes, q.Bytes))
+	if !fits {
+		entries = nil
+	} else if !cmd.responder.hasRoomForReply(cmd.call, size) {
+		cmd.unlocked = cmd.holds.end(q.Hold)
+		cmd.reject(noRoomForReply())
+		return
 	}
 	if q.Bytes == 0 {
 		if first := cmd.holds.reading(q.Hold); first != nil && cmd.isStillValid(first) {
@@ -95,9 +103,23 @@ func (cmd *command) readKeys() {
 		cmd.holds.begin(q.Hold, keys, first)
 	}
 	cmd.submit(callResult{
-		status: wire.StatusAnswered, value: wire.AppendPartEnd(part, "", size <= q.Bytes), have: reading.Encode(),
+		status: wire.StatusAnswered, value: encodeReadResult(entries, fits), have: reading.Encode(),
 		context: causal.Pack(cmd.context), joined: true,
 	})
+}
+
+// encodeReadResult returns the result of a read of several keys in one allocation. fits is false if the values are too
+// large.
+func encodeReadResult(entries []wire.Entry, fits bool) []byte {
+	size := 2 * binary.MaxVarintLen64 * (len(entries) + 1) // for lengths and expiry times
+	for i := range entries {
+		size += len(entries[i].Key) + len(entries[i].Value)
+	}
+	part := make([]byte, 0, size)
+	for _, e := range entries {
+		part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
+	}
+	return wire.AppendPartEnd(part, "", fits)
 }
 
 // appendVersionID appends bytes that differ between any two versions of a key. v may be nil.

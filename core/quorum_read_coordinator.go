@@ -63,6 +63,7 @@ type quorumRead struct {
 	contended bool         // an attempt has failed, usually because a key was locked or has changed
 	query     hidden.Query // of the current attempt
 	shards    []shardRead  // likewise, in the order in which transactions take their locks
+	size      int          // of the keys and values that it has received
 	renewal   *delayedFunc // the next renewal of its holds, or nil
 }
 
@@ -81,6 +82,7 @@ func (r *quorumRead) attempt() {
 		return
 	}
 	r.query, r.shards = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix}, r.splitByShard()
+	r.size = 0
 	if r.contended {
 		r.query.Hold = r.random.Uint64() | 1
 		r.readInTurn(0)
@@ -121,7 +123,27 @@ func (r *quorumRead) send(s *shardRead, q hidden.Query, then func(callResult)) {
 	context := r.task.seen
 	context.Epoch = max(context.Epoch, q.Epoch)
 	step := &hidden.Step{Kind: hidden.Read, Keys: s.keys, Query: q}
-	r.task.sendRequest(internalRequest{key: s.route, step: step, context: context, decided: true}, then)
+	r.task.sendRequest(internalRequest{key: s.route, step: step, context: context, decided: true}, func(result callResult) {
+		if q.Bytes > 0 && result.status.Succeeded() {
+			result.value = r.keepIfFits(result.value)
+		}
+		then(result)
+	})
+}
+
+// keepIfFits returns the result of one shard, or one that says "too large" once all results together are.
+func (r *quorumRead) keepIfFits(encoded []byte) []byte {
+	part, err := wire.ReadPart(encoded)
+	if err != nil {
+		return encoded // finish reports it
+	}
+	for e, ok := part.Next(); ok; e, ok = part.Next() {
+		r.size += len(e.Key) + len(e.Value)
+	}
+	if r.size > r.bytes {
+		return encodeReadResult(nil, false)
+	}
+	return encoded
 }
 
 // round sends q to all shards at once, stores each result at the address that into returns, and then calls done.
@@ -227,7 +249,7 @@ func (r *quorumRead) retryOrFail(failure callResult) {
 // finish responds with the entries of the first round.
 func (r *quorumRead) finish() {
 	var entries []wire.Entry
-	size, fits := 0, true
+	fits := true
 	for _, s := range r.shards {
 		part, err := wire.ReadPart(s.first.value)
 		if err != nil || r.configuration == nil {
@@ -236,18 +258,20 @@ func (r *quorumRead) finish() {
 		}
 		fits = fits && part.Last
 		for e, ok := part.Next(); ok; e, ok = part.Next() {
-			entries, size = append(entries, e), size+len(e.Key)+len(e.Value)
+			entries = append(entries, e)
 		}
 	}
-	if fits = fits && size <= r.bytes; !fits {
-		entries, size = nil, 0
+	if !fits {
+		entries = nil
 	}
-	slices.SortFunc(entries, func(a, b wire.Entry) int { return bytes.Compare(a.Key, b.Key) })
-	part := make([]byte, 0, size+8*len(entries)+8)
-	for _, e := range entries {
-		part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
+	var value []byte
+	if len(r.shards) == 1 {
+		value = r.shards[0].first.value
+	} else {
+		slices.SortFunc(entries, func(a, b wire.Entry) int { return bytes.Compare(a.Key, b.Key) })
+		value = encodeReadResult(entries, fits)
 	}
 	seen := &r.task.seen
 	seen.Vector = r.configuration.RemoveRetiredReplicas(seen.Vector, seen.Epoch)
-	r.respond(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(part, "", fits), context: causal.Pack(*seen), merged: true, after: r.task.after})
+	r.respond(callResult{status: wire.StatusAnswered, value: value, context: causal.Pack(*seen), merged: true, after: r.task.after})
 }

@@ -156,6 +156,8 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 		r.after = max(r.after, c.dedupRecordAt)
 	case c.op.Writes():
 		r.after = max(r.after, rp.dedup.persistAccepted(c.forwarder, c.counter))
+	case r.status == wire.StatusAnswered && !rp.hasRoomForReply(c, len(r.value)):
+		r = noRoomForReply()
 	}
 	reply := &wire.Reply{
 		Counter: c.counter, Status: r.status, Value: r.value, Clock: r.clock, Dot: r.dot, Count: r.count, Reason: r.reason, Have: r.have,

@@ -47,18 +47,15 @@ func (d denialReason) String() string {
 
 type connContextKey struct{}
 
-// connContext returns the http.Server.ConnContext hook that stores each connection in the context of its requests. It
-// returns nil if TLS and authentication are off.
-func (n *Node) connContext() func(context.Context, net.Conn) context.Context {
-	if n.guard == nil {
-		return nil
-	}
-	return func(ctx context.Context, conn net.Conn) context.Context {
-		if guarded, ok := conn.(*limitedConn); ok {
-			return context.WithValue(ctx, connContextKey{}, guarded.Conn)
-		}
-		return ctx
-	}
+// contextWithConn is the http.Server.ConnContext hook that stores each connection in the context of its requests.
+func contextWithConn(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, connContextKey{}, conn)
+}
+
+// connOf returns the connection of r, or nil if the caller serves Handler itself.
+func connOf(r *http.Request) *limitedConn {
+	conn, _ := r.Context().Value(connContextKey{}).(*limitedConn)
+	return conn
 }
 
 // isLocalListener reports whether listener is bound to a loopback address.
@@ -74,7 +71,10 @@ func (n *Node) requirePeerAuthAndTLS(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn, _ := r.Context().Value(connContextKey{}).(*auth.Conn)
+		var conn *auth.Conn
+		if accepted := connOf(r); accepted != nil {
+			conn, _ = accepted.Conn.(*auth.Conn)
+		}
 		if conn != nil {
 			r.TLS = conn.TLS() // package auth terminates TLS, so net/http has not set it
 		}

@@ -25,10 +25,10 @@ type snapshotter interface {
 // limit.
 const backupWriteTimeout = time.Minute
 
-// backupHandler streams the node's on-disk data to one client at a time.
+// backupHandler streams the node's on-disk data.
 type backupHandler struct {
 	node *Node
-	busy chan struct{} // semaphore, held while a backup is being sent
+	busy *clientSemaphore
 }
 
 // serveBackup sends a backup of the node's data. It does so whenever the log is readable, even if the node no longer
@@ -49,13 +49,12 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		writeUnavailable(w, r, "This node has no data, and belongs to no cluster; kvnode status shows why")
 		return
 	}
-	select {
-	case b.busy <- struct{}{}:
-		defer func() { <-b.busy }()
-	default:
+	release, ok := b.busy.tryAcquire(r)
+	if !ok {
 		writeUnavailable(w, r, "Another backup of this node is in progress; try again later")
 		return
 	}
+	defer release()
 	ctx, done := b.node.guard.ContextWhileAuthorized(r, auth.Read, "")
 	defer done()
 	var writer *backup.Writer

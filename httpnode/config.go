@@ -187,6 +187,9 @@ func (c *Config) setDefaults() {
 	if c.Machine.MaxWaitingBytes == 0 && c.MaxMemory > 0 {
 		c.Machine.MaxWaitingBytes = int(c.capToFractionOfMaxMemory(64 << 20))
 	}
+	if c.Machine.MaxReplyBytes == 0 && c.MaxMemory > 0 {
+		c.Machine.MaxReplyBytes = replyBudget(c)
+	}
 	if c.Recording.MaxBytes == 0 {
 		c.Recording.MaxBytes = DefaultMaxRecording
 	}

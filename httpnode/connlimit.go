@@ -15,12 +15,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// limitListener is a listener that limits the number of open connections. A connection over the limit immediately
-// gets a 503, so that the client learns the reason.
+// limitListener is a listener that limits the number of open connections. A connection over the limit becomes a
+// spare one, or gets a 503, so that the client learns the reason.
 type limitListener struct {
 	net.Listener
 	limit   int64
-	open    atomic.Int64 // number of open connections
+	open    atomic.Int64 // number of open connections, including spare ones
+	spares  spareConnections
 	refused atomic.Uint64
 	guard   *auth.Guard
 	logger  *slog.Logger
@@ -45,6 +46,7 @@ func connectionLimit(wanted int, descriptors uint64) int64 {
 func (n *Node) newLimitListener(listener net.Listener) *limitListener {
 	most := maxOpenFiles()
 	l := &limitListener{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), guard: n.guard, logger: n.logger}
+	l.spares.limit = int(min(l.limit/8, maxSpareConnections))
 	if l.limit < int64(n.config.MaxConnections) {
 		n.logger.Warn("the open file limit reduces the connection limit; raise it (ulimit -n) to serve more clients",
 			"connections", l.limit, "wanted", n.config.MaxConnections, "open_files", most)
@@ -67,14 +69,24 @@ func (l *limitListener) Accept() (net.Conn, error) {
 			l.logAcceptError(err)
 			return nil, err
 		}
-		if l.open.Add(1) <= l.limit {
-			return &limitedConn{Conn: l.guard.WrapConn(socket.WithRawSyscalls(conn)), listener: l}, nil
+		var spare *spareConn
+		if l.open.Load()-l.spares.count.Load() >= l.limit {
+			spare = l.spares.add(conn, l.refuse)
+			if spare == nil {
+				continue
+			}
 		}
-		l.open.Add(-1)
-		l.refused.Add(1)
-		rejectConn(conn)
+		l.open.Add(1)
+		return &limitedConn{Conn: l.guard.WrapConn(socket.WithRawSyscalls(conn)), listener: l, spare: spare}, nil
 	}
 }
+
+func (l *limitListener) refuse(conn net.Conn) {
+	l.refused.Add(1)
+	rejectConn(conn)
+}
+
+const tooManyConnections = "Too many connections; try again later"
 
 // rejectConn sends a 503 and closes conn. It never blocks, because the response fits into the send buffer of any new
 // connection.
@@ -83,7 +95,7 @@ func rejectConn(conn net.Conn) {
 	if conn.SetWriteDeadline(time.Now().Add(time.Second)) != nil {
 		return
 	}
-	text := appendRawError(nil, "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1", codeUnavailable, "Too many connections; try again later")
+	text := appendRawError(nil, "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1", codeUnavailable, tooManyConnections)
 	if _, err := conn.Write(text); err == nil {
 		_ = closeWrite(conn) // conn is closed next anyway
 	}
@@ -94,6 +106,7 @@ func rejectConn(conn net.Conn) {
 type limitedConn struct {
 	net.Conn
 	listener      *limitListener
+	spare         *spareConn // nil if it was accepted within the limit
 	closed        atomic.Bool
 	writeDeadline time.Time // the write deadline; zero: none
 	// lastRead holds the bytes that the last Read returned, for explaining a malformed request. It points into the read
@@ -122,6 +135,9 @@ func (c *limitedConn) SetWriteDeadline(t time.Time) error {
 // Close closes the connection and removes it from the listener's count of open connections.
 func (c *limitedConn) Close() error {
 	if !c.closed.Swap(true) {
+		if c.spare != nil {
+			c.listener.spares.remove(c.spare)
+		}
 		c.listener.open.Add(-1)
 	}
 	return c.Conn.Close()

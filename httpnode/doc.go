@@ -53,6 +53,8 @@
 //	json_scanner.go          the strict JSON scanner; json_quote.go encodes and decodes strings
 //	json_span.go             scanned values and arrays; offsetset.go finds duplicates with little memory
 //	memory_budgets.go        memory budgets and size estimates of requests
+//	client_semaphore.go      limits on listings and backups that no slow client can use up
+//	spare_connections.go     connections beyond the limit, for operators, probes and peers
 //	large_response.go        sending large values without copying them
 //	key_handler.go           GET, PUT and DELETE of a key: size limits and the JSON response
 //	post_handler.go          parsing a POST on a key, and a transaction

@@ -98,6 +98,10 @@ type engine struct {
 	stopping     bool
 	halted       chan struct{} // closed when fault is set
 
+	// The sums of wire.Message.CopiedBytes over sends, and over the messages in the transport.
+	heldCopies   int
+	queuedCopies func() int
+
 	ended       chan struct{} // closed by engine.close
 	monitorDone chan struct{} // closed when monitorDiskAndMemory returns; nil if it never ran
 }
@@ -107,6 +111,7 @@ func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *
 		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
 		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
+		queuedCopies:    func() int { return 0 },
 		setIncarnation:  func(view.IncarnationID) {},
 		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
@@ -255,6 +260,7 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Full = input.Full || e.removedDirectory != ""
 	input.Records = e.memory.recordState.level
 	input.OverShare = e.memory.recordState.overShare
+	input.UnsentReplyBytes = e.heldCopies + e.queuedCopies()
 	input.Snapshotting = e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
@@ -294,6 +300,7 @@ func (e *engine) stepMachine(input core.Input) {
 			e.send(s.To, s.Message)
 		} else {
 			e.sends.Add(s.After, *s)
+			e.heldCopies += s.Message.CopiedBytes()
 			e.requestSync(s.After)
 		}
 	}

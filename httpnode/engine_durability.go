@@ -96,5 +96,9 @@ func (e *engine) releaseDurableOutputs(durable core.Position) {
 	}
 	e.durable = durable
 	e.replies.Release(durable, func(r *core.Response) bool { e.deliverResponse(r); return true })
-	e.sends.Release(durable, func(s *core.OutgoingMessage) bool { e.send(s.To, s.Message); return true })
+	e.sends.Release(durable, func(s *core.OutgoingMessage) bool {
+		e.heldCopies -= s.Message.CopiedBytes()
+		e.send(s.To, s.Message)
+		return true
+	})
 }

@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strconv"
@@ -23,7 +24,7 @@ func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wi
 	case wire.StatusUnsatisfied:
 		writeUnavailable(w, r, "Causal dependencies not satisfied; try again later")
 	case wire.StatusOverloaded:
-		writeUnavailable(w, r, overloadedMessage(op))
+		writeUnavailable(w, r, cmp.Or(response.Reason, overloadedMessage(op)))
 	case wire.StatusNoAnswer:
 		writeUnavailable(w, r, "Shard is not responding; try again later")
 	case wire.StatusShardDown:

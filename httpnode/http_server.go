@@ -67,7 +67,7 @@ func (n *Node) newServer() httpServer {
 				MaxReceiveBufferPerConnection: maxUnreadBodyBytes, MaxReceiveBufferPerStream: maxUnreadBodyBytes,
 			},
 			BaseContext: func(net.Listener) context.Context { return ctx },
-			ConnContext: n.connContext(),
+			ConnContext: contextWithConn,
 			ErrorLog:    slog.NewLogLogger(serverLog{n.logger.Handler()}, slog.LevelError),
 		},
 		cancelRequests: cancel,

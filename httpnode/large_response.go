@@ -46,6 +46,7 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	}
 	a.engine.inspectMachine(func(m stateMachine) { copied = copied || m.Shard() != response.Shard })
 	memory := a.responses.NewReservation()
+	memory.Request = r
 	defer memory.Release()
 	if copied && !memory.TryGrow(budget.BytesToReserve(len(value))) {
 		delete(w.Header(), "Etag")

@@ -46,7 +46,7 @@ func listingKeyPrefix(r *http.Request, _ httprouter.Params) string {
 // listHandler serves listings, multi-key reads and watches.
 type listHandler struct {
 	*clientAPI
-	busy    chan struct{} // semaphore for pages being built
+	busy    *clientSemaphore // for pages being built
 	guard   *auth.Guard
 	deny    func(http.ResponseWriter, *http.Request, *auth.Denial) // writes the response to a client that lacks a permission
 	watches *watch.Hub
@@ -55,7 +55,7 @@ type listHandler struct {
 
 func (n *Node) newListHandler(a *clientAPI) *listHandler {
 	return &listHandler{
-		clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: n.guard, deny: n.writeDenial,
+		clientAPI: a, busy: newClientSemaphore(maxConcurrentPages, n.guard), guard: n.guard, deny: n.writeDenial,
 		// Watchers need their own limit, because the connection limit does not bound HTTP/2 streams.
 		watches: watch.NewHub(n.streams, watchNode{n.engine}, &a.events, n.config.MaxConnections), streams: n.streams,
 	}
@@ -146,7 +146,8 @@ func (q *pageQuery) prepareKeys() (problem string) {
 	}
 	slices.Sort(q.Keys)
 	q.Keys = slices.Compact(q.Keys)
-	q.Limit, q.Bytes, q.Values = len(q.Keys), maxSnapshotBytes, true
+	q.Limit = len(q.Keys)
+	q.Values = true
 	return ""
 }
 
@@ -216,19 +217,22 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 		return
 	}
 	if q.Keys == nil {
-		select {
-		case h.busy <- struct{}{}:
-			defer func() { <-h.busy }()
-		default:
+		leave, ok := h.busy.tryAcquire(r)
+		if !ok {
 			writeUnavailable(w, r, "Too many listings are in progress; try again later")
 			return
 		}
+		defer leave()
+	} else {
+		q.Bytes = h.maxReadBytes(q.quorum)
 	}
 	begin := time.Now()
 	b := &pageBuilder{engine: h.engine, query: q, tokens: texts, deadline: begin.Add(pageTimeout), memory: h.responses.NewReservation()}
+	b.memory.Request = r
 	defer b.memory.Release()
 	build := b.build
 	if q.quorum {
+		b.firstRead = h.firstReads.NewReservation()
 		build = b.buildWithQuorum
 	}
 	problem, c := build(r.Context())

@@ -24,6 +24,8 @@ type pageBuilder struct {
 	tokens   string // the client's causal-metadata
 	deadline time.Time
 
+	firstRead budget.Reservation // for the first attempt of a quorum read
+
 	mu     sync.Mutex         // guards memory, size, busy and noQuorum; shards are queried concurrently
 	memory budget.Reservation // reserved for the fetched parts
 	size   int                // total size of the fetched parts in bytes

@@ -132,6 +132,49 @@ func TestResponseBudget(t *testing.T) {
 	}
 }
 
+// TestReadLimits checks the largest reads of several keys, also while other quorum reads are in progress.
+func TestReadLimits(t *testing.T) {
+	n := realNode(t, Config{Machine: core.Config{MaxReplyBytes: 250_000}})
+	target := listingPath + "?"
+	for i := 1; i <= 5; i++ {
+		key := strconv.Itoa(i)
+		do(n.Handler(), "PUT", keyPathPrefix+key, `{"value":`+strings.Repeat("1", 100_000)+`}`)
+		target += "key=" + key + "&"
+		for _, others := range []int64{0, n.clients.firstReads.Limit} {
+			var held int64
+			n.clients.firstReads.TryAcquire(&held, others)
+			for quorum, most := range map[string]int{"quorum=true": 2, "quorum=false": 3} {
+				want := http.StatusOK
+				if i > most {
+					want = http.StatusRequestEntityTooLarge
+				}
+				if w := do(n.Handler(), "GET", target+quorum, ""); w.Code != want {
+					t.Errorf("%d keys with %s: status %d, want %d", i, quorum, w.Code, want)
+				}
+			}
+			n.clients.firstReads.ReleaseReserved(&held)
+		}
+	}
+	wantNothingReserved(t, n)
+}
+
+// TestOverloadDoesNotEndSnapshot rejects the first three attempts of a query.
+func TestOverloadDoesNotEndSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		statuses := []wire.Status{wire.StatusOverloaded, wire.StatusOverloaded, wire.StatusOverloaded, wire.StatusAnswered}
+		n := fakeNode(t, &fakeMachine{onStep: func(input core.Input, out *core.Output) {
+			if input.Kind == core.InputRequest {
+				out.Replies = append(out.Replies, core.Response{ID: input.Request.ID, Status: statuses[0]})
+				statuses = statuses[1:]
+			}
+		}}, Config{})
+		s := clusterSnapshot{engine: n.engine}
+		if r := s.submit(t.Context(), core.Request{Op: wire.OpList}, time.Second); r.Status != wire.StatusAnswered {
+			t.Errorf("the status is %v", r.Status)
+		}
+	})
+}
+
 // TestForwardedValueBudget checks that a value from another shard counts as a copy.
 func TestForwardedValueBudget(t *testing.T) {
 	var asked []core.Request

@@ -72,7 +72,9 @@ func New(config Config) (*Node, error) {
 	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
 	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
 	n.clients.setLimits(&config)
-	n.handler = n.requirePeerAuthAndTLS(n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients)))))
+	n.clients.prioritize(n.isOperator)
+	n.handler = n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients))))
+	n.handler = n.requirePeerAuthAndTLS(n.restrictSpareConnections(n.handler))
 	n.handler = n.engine.rejectOtherClusters(n.handler)
 	n.start = n.bootMachine
 	return n, nil

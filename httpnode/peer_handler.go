@@ -17,6 +17,7 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
 	n.engine.hidesCounts, n.engine.requireQuorum = n.config.Doors.ClientsFile != "", n.config.RequireQuorum
 	n.engine.guard = n.guard
+	n.engine.queuedCopies = n.transport.CopiedBytes
 	n.engine.excluded = n.config.ExcludedClusters
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
 	n.engine.setPeers, n.engine.setMinRelease = n.transport.SetMembers, n.transport.SetMinRelease

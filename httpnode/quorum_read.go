@@ -39,10 +39,16 @@ func (b *pageBuilder) readWithQuorum(ctx context.Context, limit int) (c *machine
 
 // buildWithQuorum is like build, for a query with quorum=true.
 func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *machineCall) {
-	c, part := b.readWithQuorum(ctx, maxPageBytes)
-	for limit := maxPageBytes; c.response.Status == wire.StatusAnswered && !part.Last && limit < maxSnapshotBytes; {
-		// The values arrive all at once, so their memory must be reserved first.
-		if limit = min(4*limit, maxSnapshotBytes); !b.memory.TryGrow(budget.BytesToReserve(limit)) {
+	// The values arrive all at once, so their memory must be reserved first.
+	limit := maxPageBytes
+	if b.query.Keys != nil && !b.firstRead.TryGrow(maxPageBytes) {
+		limit = budget.ConnectionMemory
+	}
+	defer b.firstRead.Release()
+	c, part := b.readWithQuorum(ctx, limit)
+	for c.response.Status == wire.StatusAnswered && !part.Last && limit < b.query.Bytes {
+		limit = min(4*limit, b.query.Bytes)
+		if !b.memory.TryGrow(budget.BytesToReserve(limit)) {
 			return errorTextForClient(errBodyBusy), c
 		}
 		c.release()
@@ -58,6 +64,7 @@ func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *m
 	case !b.memory.TryGrow(budget.BytesToReserve(len(c.response.Value))):
 		return errorTextForClient(errBodyBusy), c
 	}
+	b.memory.Shrink(budget.BytesToReserve(len(c.response.Value)))
 	for e, ok := part.Next(); ok; e, ok = part.Next() {
 		b.entries = append(b.entries, e)
 	}

@@ -68,8 +68,8 @@ func (n *Node) routes(a *clientAPI) []route {
 		{get, nodesPath, auth.ListNodes, nil, false, n.serveNodeList},
 		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
 		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
-		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).serveBackup},
-		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, (&snapshotHandler{node: n, busy: make(chan struct{}, maxConcurrentSnapshots)}).serveSnapshot},
+		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: newClientSemaphore(1, n.guard)}).serveBackup},
+		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, (&snapshotHandler{node: n, busy: newClientSemaphore(maxConcurrentSnapshots, n.guard)}).serveSnapshot},
 		{get, verificationPath, auth.Administer, nil, false, a.serveVerification},
 		{post, verificationPath, auth.Administer, nil, true, a.serveVerification},
 		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // requirePeerAuthAndTLS authenticates the peer

@@ -114,8 +114,19 @@ func (s *clusterSnapshot) read(ctx context.Context, emit func([]wire.Entry) erro
 	return s.engine.checkNoRestore()
 }
 
+// overloadRetryDelay is the pause before a snapshot repeats a query for which a node had no room.
+const overloadRetryDelay = 20 * time.Millisecond
+
+// submit returns the response to a query. It waits for room, so that a burst of other requests does not end the snapshot.
 func (s *clusterSnapshot) submit(ctx context.Context, request core.Request, timeout time.Duration) core.Response {
-	return s.engine.submitWithTimeout(ctx, request, timeout, true)
+	deadline := time.Now().Add(timeout)
+	for {
+		response := s.engine.submitWithTimeout(ctx, request, timeout, true)
+		if response.Status != wire.StatusOverloaded || ctx.Err() != nil || time.Now().After(deadline) {
+			return response
+		}
+		fetch.Sleep(ctx, overloadRetryDelay)
+	}
 }
 
 // checkNoRestore returns an error while any member imports a backup. Imports have no dependencies, so a snapshot could

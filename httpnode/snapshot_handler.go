@@ -32,7 +32,7 @@ const (
 // snapshotHandler streams consistent snapshots of the whole cluster, for kvnode backup --cluster and kvnode export.
 type snapshotHandler struct {
 	node *Node
-	busy chan struct{} // semaphore
+	busy *clientSemaphore
 }
 
 func snapshotKeyPrefix(r *http.Request, _ httprouter.Params) string {
@@ -56,13 +56,12 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		writeUnavailable(w, r, reason)
 		return
 	}
-	select {
-	case h.busy <- struct{}{}:
-		defer func() { <-h.busy }()
-	default:
+	leave, ok := h.busy.tryAcquire(r)
+	if !ok {
 		writeUnavailable(w, r, "Too many backups and exports are in progress at this node; try again later")
 		return
 	}
+	defer leave()
 	ctx, done := h.node.guard.ContextWhileAuthorized(r, auth.Read, prefix)
 	defer done()
 	defer context.AfterFunc(h.node.streams, done)()

@@ -261,6 +261,15 @@ func Decode(data []byte) (*Message, error) {
 	return m, nil
 }
 
+// CopiedBytes returns the size of the result in a reply to a listing or a read of several keys. Unlike the value of a
+// single key, that result shares no memory with the sender's store.
+func (m *Message) CopiedBytes() int {
+	if reply, ok := m.Body.(*Reply); ok && reply.Status == StatusAnswered {
+		return len(reply.Value)
+	}
+	return 0
+}
+
 // readHeader decodes the header into m and returns the encoded body. It reuses lastRoute, which may be nil, if the
 // message has the same route.
 func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte, err error) {

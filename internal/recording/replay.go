@@ -165,13 +165,17 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	if share.Level != core.RecordsFree {
 		share.Account = store.Account(r.Uint())
 	}
+	unsent := 0
+	if second&hasUnsentReplies != 0 {
+		unsent = int(r.Uint())
+	}
 	p.last.mono += time.Duration(r.Uint())
 	p.last.wall += unzigzag(r.Uint())
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
 		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
-		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << shareShift)), Disk: core.DiskPressure(second >> diskShift),
-		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share,
+		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << shareShift)), Disk: core.DiskPressure(second &^ hasUnsentReplies >> diskShift),
+		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share, UnsentReplyBytes: unsent,
 	}
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:

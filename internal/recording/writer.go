@@ -89,8 +89,9 @@ const (
 	inputRecords      = 1 << 3 // a byte with the levels of Input.Records, OverShare and Disk follows
 	kindMask          = inputRecords - 1
 
-	shareShift = 2 // in that second byte
-	diskShift  = 4
+	shareShift       = 2 // in that second byte
+	diskShift        = 4
+	hasUnsentReplies = 1 << 7
 )
 
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
@@ -104,11 +105,18 @@ func (w *Writer) RecordInput(in *core.Input) {
 		first |= inputDiskFull
 	}
 	b := append(w.item[:0], first)
-	if second := byte(in.Records) | byte(in.OverShare.Level)<<shareShift | byte(in.Disk)<<diskShift; second != 0 {
+	second := byte(in.Records) | byte(in.OverShare.Level)<<shareShift | byte(in.Disk)<<diskShift
+	if in.UnsentReplyBytes != 0 {
+		second |= hasUnsentReplies
+	}
+	if second != 0 {
 		b = append(w.item[:0], first|inputRecords, second)
 	}
 	if in.OverShare.Level != core.RecordsFree {
 		b = codec.AppendUint(b, uint64(in.OverShare.Account))
+	}
+	if in.UnsentReplyBytes != 0 {
+		b = codec.AppendUint(b, uint64(in.UnsentReplyBytes))
 	}
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
 	b = codec.AppendUint(b, zigzag(in.Wall-w.last.wall))

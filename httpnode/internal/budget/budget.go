@@ -3,8 +3,10 @@ package budget
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -12,6 +14,11 @@ import (
 // cannot lock them out.
 type Budget struct {
 	Limit int64
+	// HasPriority, if not nil, selects the requests that must not wait for slow ones. One of them at a time may exceed
+	// the limit. It is called only if the budget is short.
+	HasPriority func(*http.Request) bool
+
+	overdrawn atomic.Bool // such a request is in progress
 
 	mu      sync.Mutex
 	used    int64
@@ -138,8 +145,11 @@ func (b *Budget) HasWaiters() bool {
 // A reservation counts as at most three quarters of the limit. So a request that needs more than the whole budget still
 // succeeds, but never at the same time as another such request, and it leaves room for smaller ones.
 type Reservation struct {
-	budget *Budget
-	held   int64
+	Request *http.Request // for Budget.HasPriority; may be nil
+
+	budget    *Budget
+	held      int64
+	overdraws bool
 }
 
 // NewReservation returns an empty reservation.
@@ -149,14 +159,25 @@ func (r *Reservation) capReservationSize(size int64) int64 { return min(size, r.
 
 // TryGrow raises the reservation to at least size without waiting, and reports whether it could.
 func (r *Reservation) TryGrow(size int64) bool {
-	return r.budget.TryAcquire(&r.held, r.capReservationSize(size))
+	return r.overdraws || r.budget.TryAcquire(&r.held, r.capReservationSize(size)) || r.tryOverdraw()
+}
+
+// tryOverdraw reports whether r has become the one reservation that may exceed the limit.
+func (r *Reservation) tryOverdraw() bool {
+	b := r.budget
+	r.overdraws = r.Request != nil && b.HasPriority != nil && b.HasPriority(r.Request) && b.overdrawn.CompareAndSwap(false, true)
+	return r.overdraws
 }
 
 // GrowOrWait is like TryGrow, but if the reservation is empty, it waits up to timeout for the memory. A reservation
 // that already holds memory never waits, so two reservations cannot wait for each other.
 func (r *Reservation) GrowOrWait(ctx context.Context, size int64, timeout time.Duration) bool {
-	if size = r.capReservationSize(size); r.held > 0 || size <= maxExemptBytes {
+	if size = r.capReservationSize(size); r.held > 0 || r.overdraws || size <= maxExemptBytes {
 		return r.TryGrow(size)
+	}
+	isShort := r.budget.HasWaiters() || size > r.budget.Limit-r.budget.Used()
+	if isShort && r.tryOverdraw() {
+		return true
 	}
 	if r.budget.waitAndAcquire(ctx, size, timeout) {
 		r.held = size
@@ -168,4 +189,10 @@ func (r *Reservation) GrowOrWait(ctx context.Context, size int64, timeout time.D
 func (r *Reservation) Shrink(size int64) { r.budget.shrinkReservation(&r.held, size) }
 
 // Release returns all of the reserved memory to the budget.
-func (r *Reservation) Release() { r.Shrink(0) }
+func (r *Reservation) Release() {
+	r.Shrink(0)
+	if r.overdraws {
+		r.overdraws = false
+		r.budget.overdrawn.Store(false)
+	}
+}

@@ -108,7 +108,12 @@ func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 	}
 	f.large.Reset()
 	// Copying grows the buffer only as bytes arrive, so a large length prefix alone allocates nothing.
-	if _, err := io.CopyN(f.large, f.reader, size); err != nil {
+	copied, err := io.CopyN(f.large, f.reader, min(size, maxPooledFrame/4))
+	if err == nil && copied < size {
+		f.large.Grow(int(size-copied) + bytes.MinRead) // further doubling would allocate up to four times the size
+		_, err = io.CopyN(f.large, f.reader, size-copied)
+	}
+	if err != nil {
 		return nil, incompleteFrameError(err)
 	}
 	return f.large.Bytes(), nil
@@ -147,7 +152,7 @@ func estimateSize(message *wire.Message) int {
 	case *wire.Forward:
 		return overhead + len(b.Key) + len(b.Value)
 	case *wire.Reply:
-		return overhead + len(b.Value)
+		return overhead + len(b.Value) + len(b.Have) + len(b.Context)
 	default:
 		return overhead
 	}

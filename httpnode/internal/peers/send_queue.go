@@ -27,7 +27,8 @@ const (
 type peer struct {
 	address string
 
-	onIdle func(*peer) // called after the idle timeout; may be nil
+	onIdle func(*peer)   // called after the idle timeout; may be nil
+	copied *atomic.Int64 // see Transport.CopiedBytes
 
 	// Guarded by Transport.mu.
 	contacted bool           // a message from the peer has arrived
@@ -92,6 +93,7 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	defer p.mu.Unlock()
 	p.queue = append(p.queue, q)
 	p.bytes += q.size
+	p.countCopies(1, q)
 	if !canDelaySending(message) {
 		p.urgent++
 	}
@@ -106,6 +108,7 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	}
 	if drop > 0 {
 		p.dropped += uint64(drop)
+		p.countCopies(-1, p.queue[:drop]...)
 		clear(p.queue[:drop])
 		p.queue = p.queue[drop:]
 	}
@@ -116,6 +119,15 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 		return false
 	}
 	return p.scheduleSenderWakeup()
+}
+
+// countCopies adds the copied bytes of messages to the transport's total, or subtracts them if sign is -1.
+func (p *peer) countCopies(sign int, messages ...queuedMessage) {
+	for _, q := range messages {
+		if size := q.message.CopiedBytes(); size > 0 {
+			p.copied.Add(int64(sign * size))
+		}
+	}
 }
 
 // scheduleSenderWakeup reports whether the sender goroutine must be started or woken. If so, it records that the caller
@@ -187,6 +199,7 @@ func (p *peer) takeQueueLocked() {
 // releaseBuffers lets the garbage collector free the messages in p.batch, and the encoding buffer if it has grown too
 // large to reuse.
 func (p *peer) releaseBuffers() {
+	p.countCopies(-1, p.batch...)
 	clear(p.batch) // keep the length, which waitToFillBatch uses to detect load
 	p.merger.releaseBuffers()
 	if cap(p.body) > maxPooled {

@@ -54,6 +54,7 @@ type Transport struct {
 
 	minRelease   atomic.Uint32 // see SetMinRelease
 	lossExpected atomic.Bool   // see ExpectLosses
+	copied       atomic.Int64  // see CopiedBytes
 
 	reversal atomic.Pointer[Reversal] // see EnableReversal
 
@@ -120,6 +121,7 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 		}
 		p = newPeer(to, newPeerLink(t.ctx, t.dialerFor(to), &t.readers, t.self, to))
 		p.link.guard, p.link.process = t.guard, t.ownProcess
+		p.copied = &t.copied
 		p.onIdle = t.removeIdleNonMember
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p
@@ -128,6 +130,9 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 		t.waiting = append(t.waiting, p)
 	}
 }
+
+// CopiedBytes returns the sum of wire.Message.CopiedBytes over the messages that are queued or being sent.
+func (t *Transport) CopiedBytes() int { return int(t.copied.Load()) }
 
 // RecordMessageFrom records that a message has arrived from the peer at address, which runs the software version
 // peerVersion. If the peer was unreachable before, sending to it is retried immediately. If all peers were unreachable,

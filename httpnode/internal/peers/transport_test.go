@@ -228,6 +228,29 @@ func TestTransportHanging(t *testing.T) {
 	})
 }
 
+// Replies count from when they are queued until they are dropped, whether by a full queue or by a failed write.
+func TestCopiedBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := faultnet.InMemory(t)
+		tr, self := transportOn(t, network)
+		to := network.NewAddress()
+		network.SetLink(self, to, faultnet.Link{StallsWrites: true})
+		value := make([]byte, 1<<20)
+		for range 100 {
+			tr.Queue(to, &wire.Message{From: 1, To: 2, Body: &wire.Reply{Status: wire.StatusAnswered, Value: value}})
+		}
+		if got, want := tr.CopiedBytes(), maxQueuedBytes-len(value); got != want {
+			t.Errorf("a full queue has %d copied bytes, want %d", got, want)
+		}
+		tr.Flush()
+		time.Sleep(2 * deliverTimeout)
+		if got := tr.CopiedBytes(); got != 0 {
+			t.Errorf("%d copied bytes remain after the failure", got)
+		}
+		tr.Close(0)
+	})
+}
+
 func TestPeerQueueBytes(t *testing.T) {
 	p := &peer{}
 	big := &wire.Message{From: 1, To: 2, Body: &wire.Batch{Writes: []store.Version{{Value: make([]byte, maxQueuedBytes/4)}}}}
