@@ -158,6 +158,17 @@ func TestReadLimits(t *testing.T) {
 	wantNothingReserved(t, n)
 }
 
+func TestRoomForRead(t *testing.T) {
+	for _, test := range []struct{ limit, live, want uint64 }{{0, 900, 32}, {512, 300, 32}, {256, 60, 32}, {256, 112, 20}, {256, 200, 16}} {
+		m := newMemoryMonitor(test.limit << 20)
+		m.collect = func() {}
+		m.gauge = func() (uint64, uint64) { return test.live << 20, 1 }
+		if got := m.roomForRead(maxSnapshotBytes) >> 20; got != int(test.want) {
+			t.Errorf("%+v, in MiB: got %d", test, got)
+		}
+	}
+}
+
 // TestOverloadDoesNotEndSnapshot rejects the first three attempts of a query.
 func TestOverloadDoesNotEndSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

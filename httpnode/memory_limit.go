@@ -29,6 +29,7 @@ const maxIdleGCs = 5
 
 // memoryMonitor tracks the live heap of the process and decides when the node must reject new values.
 type memoryMonitor struct {
+	limit     uint64                      // of the process; 0: none
 	softLimit uint64                      // live bytes above which client values are rejected; 0: no limit
 	hardLimit uint64                      // live bytes above which replicated values are dropped too
 	gauge     func() (live, cycle uint64) // returns the live heap at the last GC, and that GC's number
@@ -53,7 +54,7 @@ type memoryMonitor struct {
 }
 
 func newMemoryMonitor(limit uint64) memoryMonitor {
-	m := memoryMonitor{gauge: readLiveHeap, collect: runtime.GC}
+	m := memoryMonitor{limit: limit, gauge: readLiveHeap, collect: runtime.GC}
 	if limit > 0 {
 		m.softLimit = max(limit-min(limit, memoryBase), limit/4) / 10 * 6
 		m.hardLimit = m.softLimit / 10 * 12
@@ -133,6 +134,20 @@ func (m *memoryMonitor) nextState(before core.MemoryPressure, now time.Time) cor
 		state = min(before, m.pressureOf(live/9*10))
 	}
 	return state
+}
+
+// roomForRead returns how much of a quorum read of size bytes fits beside the node's data. A sixteenth of the memory
+// always does. For more, it collects garbage, so the caller must not hold the engine's mutex.
+func (m *memoryMonitor) roomForRead(size int) int {
+	least := max(m.limit/16, 8*DefaultMaxValueSize)
+	if m.limit == 0 || uint64(size) <= least {
+		return size
+	}
+	m.collect()
+	live, _ := m.gauge()
+	const copies = 4 // two are in use at once, and those of the previous read may be garbage still
+	usable := m.limit / 4 * 3
+	return int(min(uint64(size), max(least, (usable-min(live, usable))/copies)))
 }
 
 // isMemoryFull reports whether the node is rejecting values for lack of memory.

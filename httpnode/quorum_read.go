@@ -51,6 +51,10 @@ func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *m
 		if !b.memory.TryGrow(budget.BytesToReserve(limit)) {
 			return errorTextForClient(errBodyBusy), c
 		}
+		if room := b.engine.memory.roomForRead(limit); room < limit {
+			limit = room
+			b.query.Bytes = room // this is the last attempt
+		}
 		c.release()
 		c, part = b.readWithQuorum(ctx, limit)
 	}

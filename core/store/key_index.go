@@ -18,15 +18,17 @@ type keyIndex struct {
 	pending  []arrival  // its entries from before then that have yet to be inserted
 }
 
-// maxFanout bounds the elements that one insertion into the key index moves.
-const maxFanout = 128
+const (
+	minFanout = 3   // both halves of a split node need two elements
+	maxFanout = 128 // bounds the elements that one insertion moves
+)
 
 // SortKeys does a bounded amount of the sorting that List needs, and reports whether the index has all keys of the
 // slots. Writes keep it that way.
 func (s *Store) SortKeys(slots *shard.Set) bool {
 	if s.index == nil {
 		// One call to List can cross a run of tombstones, including the leaves at both of its ends.
-		fanout := min(max(s.limits.Listed/2, 3), maxFanout)
+		fanout := min(max(s.limits.Listed/2, minFanout), maxFanout)
 		s.index = &keyIndex{keyTree: keyTree{root: new(treeNode), fanout: fanout}}
 	}
 	x := s.index

@@ -56,7 +56,7 @@ var fixedNumbers = []struct {
 		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
 		"store/slot_table.go moveToEndOfArrivals 16",
 	}},
-	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *", "store/key_index.go maxFanout"}},
+	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *", "store/key_index.go *Fanout"}},
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
