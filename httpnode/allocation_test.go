@@ -119,6 +119,11 @@ func routeShapes(size int) map[string]routeRow {
 			{name: "short keys", body: `{"keys":[` + sequence(`"%x"`, 60_000) + `]}`, status: 200, factor: 48},
 			{name: "long keys", body: `{"keys":[` + sequence(`"%0200x"`, size) + `]}`, status: 200, factor: 12},
 		}},
+		"POST " + watchPath: {size, []shape{ // a valid request would not end, so the last key is empty
+			{name: "too many keys", body: `{"keys":` + zeros + `}`, status: 400, factor: 2},
+			{name: "short keys", body: `{"keys":[` + sequence(`"%x"`, 60_000) + `,""]}`, status: 400, factor: 48},
+			{name: "long keys", body: `{"keys":[` + sequence(`"%0200x"`, size) + `,""]}`, status: 400, factor: 12},
+		}},
 		"POST " + releasePath: {size / 2, []shape{
 			{name: "too many streams", header: []string{deadlineHeader, "1"}, body: `{"streams":[` + sequence("0", size/2) + `]}`, status: 400, factor: 2},
 			{name: "streams", header: []string{deadlineHeader, "1"}, body: `{"streams":[` + sequence(`{"key":"sequitur-auto-s.%022x-1.1","slot":0,"checksum":"1"}`, 50_000) + `]}`, status: 200, factor: 32},

@@ -112,7 +112,8 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 		if rt.prefix != nil {
 			prefix = rt.prefix(r, params)
 		}
-		if rt.path == listingPath && rt.permission == auth.Write || rt.path == readPath || rt.path == releasePath { // the keys are in the body
+		isTransaction := rt.path == listingPath && rt.permission == auth.Write
+		if isTransaction || rt.path == readPath || rt.path == watchPath || rt.path == releasePath { // the keys are in the body
 			n.handleOrDeny(w, r, params, rt, n.guard.AuthorizeForSomeKeys(r, rt.permission))
 			return
 		}

@@ -78,6 +78,8 @@
 //	quorum_read.go           reads with quorum=true
 //	entry_json.go            the JSON form of one key and its value
 //	watch_handler.go         a watch: parameters, permission and refusals; package httpnode/internal/watch serves it
+//	watch_keys.go            a watch of named keys: its body, event IDs and memory
+//	watch_quorum.go          the shards without a quorum, which events report
 //	watch_stream.go          server-sent events: headers, event format, keep-alives and write deadlines
 //	watch_node.go            the engine, as a watch.Node
 //

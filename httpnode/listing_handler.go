@@ -17,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -51,6 +52,10 @@ type listHandler struct {
 	deny    func(http.ResponseWriter, *http.Request, *auth.Denial) // writes the response to a client that lacks a permission
 	watches *watch.Hub
 	streams context.Context // see Node.streams
+	quorums quorumCache
+	// watchedKeys limits the memory of the keys that streams have named. They hold it indefinitely, so it is separate
+	// from the budgets for which requests and events wait.
+	watchedKeys budget.Budget
 }
 
 func (n *Node) newListHandler(a *clientAPI) *listHandler {
@@ -58,6 +63,8 @@ func (n *Node) newListHandler(a *clientAPI) *listHandler {
 		clientAPI: a, busy: newClientSemaphore(maxConcurrentPages, n.guard), guard: n.guard, deny: n.writeDenial,
 		// Watchers need their own limit, because the connection limit does not bound HTTP/2 streams.
 		watches: watch.NewHub(n.streams, watchNode{n.engine}, &a.events, n.config.MaxConnections), streams: n.streams,
+		quorums:     quorumCache{engine: n.engine},
+		watchedKeys: budget.Budget{Limit: a.events.Limit},
 	}
 }
 
@@ -190,7 +197,7 @@ func (q *pageQuery) nextPageURL(lastKey string) string {
 
 func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	if isWatchRequest(r) {
-		h.serveWatch(w, r)
+		h.serveWatch(w, r, nil)
 		return
 	}
 	q, problem := parsePageQuery(r.URL.RawQuery)

@@ -251,11 +251,11 @@ func TestLargeEvent(t *testing.T) {
 		want = append(want, `{"key":"k","value":`+value+`}`)
 	}
 	w := httptest.NewRecorder()
-	s := newEventStream(t.Context(), w, watchQuery{Query: watch.Query{Values: true}})
+	s := newEventStream(t.Context(), w, &watchQuery{Query: watch.Query{Values: true}}, &quorumCache{engine: realNode(t, Config{}).engine})
 	if !s.Send(watch.Event{Entries: entries, All: true, More: true}) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
 		t.Errorf("got an event of %d bytes: %.100s", w.Body.Len(), w.Body)
 	}
-	if s.buffer == nil {
+	if cap(s.appendEvent(nil, &watch.Event{Entries: entries})) > maxPooledBytes {
 		t.Error("the buffer has grown too large to be reused")
 	}
 }

@@ -242,8 +242,9 @@ paths:
           schema: {type: integer, minimum: 1, maximum: 10000}
         - name: key
           in: query
-          x-only: page
-          description: Keys to read as one consistent snapshot. It can be combined only with `quorum` and `session`.
+          description: >-
+            Keys to read as one consistent snapshot, or to watch instead of a prefix. In a read, it can be combined
+            only with `quorum` and `session`. A watch requires that all members run release 0.7.0.
           schema: {type: array, items: {type: string}}
         - {name: quorum, in: query, x-only: page, schema: {$ref: "#/components/schemas/Quorum"}}
         - name: session
@@ -293,8 +294,7 @@ paths:
               schema:
                 type: string
                 description: >-
-                  Server-sent events. The `data` of each event is an `Event`, and its `id` is a token,
-                  which may be followed by a comma.
+                  Server-sent events. The `data` of each event is an `Event`, and its `id` is an opaque position.
                   Without `pulse`, a comment with the current `id` is sent at least every 15 s. When a
                   stream ends, reconnect to another node with `Last-Event-ID`.
               x-event-data: {$ref: "#/components/schemas/Event"}
@@ -387,6 +387,50 @@ paths:
             X-Causal-Metadata: {$ref: "#/components/headers/Token"}
             Set-Cookie: {$ref: "#/components/headers/SetCookie"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Page"}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /key-value-store-watch:
+    post:
+      operationId: watchKeys
+      tags: [keys]
+      summary: Watch more keys than fit into a URL.
+      description: >-
+        The response is the stream of `listKeys` with `key`. The request writes nothing, and its body may have up to
+        2 MiB. Unknown fields and parameters are rejected with 400. It requires that all members run release 0.7.0.
+      security: [{secret: [read]}, {}]
+      parameters:
+        - {name: values, in: query, description: Whether to include values. The default is true., schema: {type: boolean}}
+        - {name: pulse, in: query, description: The heartbeat interval in seconds., schema: {type: integer, minimum: 1, maximum: 15}}
+        - {name: last-event-id, in: query, description: An alternative to the header `Last-Event-ID`., schema: {type: string}}
+        - {name: Last-Event-ID, in: header, description: Resumes a stream of the same keys., schema: {type: string}}
+        - {name: Prefer, in: header, description: "With `tags`, each entry also has its entity tag.", schema: {type: string}}
+        - $ref: "#/components/parameters/TokenHeader"
+        - $ref: "#/components/parameters/TokenQuery"
+        - $ref: "#/components/parameters/SessionMarker"
+        - $ref: "#/components/parameters/RequestId"
+        - $ref: "#/components/parameters/Cluster"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [keys]
+              properties:
+                keys: {type: array, minItems: 1, maxItems: 10000, items: {$ref: "#/components/schemas/Key"}}
+                causal-metadata: {$ref: "#/components/schemas/SentToken"}
+      responses:
+        "200":
+          description: A watch stream.
+          content:
+            text/event-stream:
+              schema: {type: string}
+              x-event-data: {$ref: "#/components/schemas/Event"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
@@ -1349,6 +1393,10 @@ components:
         more: {type: boolean, description: The next event continues this one. Discard this one if the stream ends first.}
         age-ms: {type: integer, description: The time since the node last heard from every shard and a majority of the members.}
         elapsed-ms: {type: integer, description: The time since the stream began at the node.}
+        no-quorum:
+          type: array
+          description: The watched shards of which the node sees no quorum, if any. Another node may have newer values.
+          items: {$ref: "#/components/schemas/ShardId"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Change:
       type: object

@@ -144,6 +144,10 @@ func queryReaders(t *testing.T) map[string]func(query string) bool {
 			_, problem := parsePageQuery(query)
 			return !strings.Contains(problem, "is not a parameter")
 		},
+		"watchKeys": func(query string) bool {
+			_, problem := parseWatchQuery(httptest.NewRequest(http.MethodPost, "/?"+query, http.NoBody))
+			return !strings.Contains(problem, "is not a parameter")
+		},
 		"listKeys stream": func(query string) bool {
 			_, problem := parseWatchQuery(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody))
 			return !strings.Contains(problem, "is not a parameter")

@@ -47,7 +47,8 @@ func (n *Node) routes(a *clientAPI) []route {
 		{post, keyPathPrefix + "*key", auth.Write, one, false, k.servePost},
 		{post, listingPath, auth.Write, nil, false, k.serveTransaction}, // authorizeChanges checks each key
 		{get, listingPath, auth.Read, listingKeyPrefix, false, lists.serveListing},
-		{post, readPath, auth.Read, nil, false, lists.serveRead}, // authorizeKeys checks each key
+		{post, readPath, auth.Read, nil, false, lists.serveRead},   // authorizeKeys checks each key
+		{post, watchPath, auth.Read, nil, false, lists.serveWatch}, // likewise
 		{post, releasePath, auth.Write, nil, false, k.serveRelease},
 
 		{get, "/key-value-store-view", auth.Observe, nil, false, a.serveGetView},

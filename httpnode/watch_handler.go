@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/julienschmidt/httprouter"
+
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 	"github.com/sequitur-kv/sequitur/internal/auth"
@@ -37,6 +39,7 @@ type watchQuery struct {
 	tags            bool   // entries include their ETags
 	heartbeatEvents bool   // send heartbeats as events; a browser's EventSource hides SSE comments
 	seen            string // the causal-metadata parameter
+	idPrefix        string // begins each event ID; see setKeys
 }
 
 func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
@@ -49,6 +52,9 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 		switch text := texts[0]; {
 		case name == "causal-metadata":
 			q.seen = strings.Join(texts, ",")
+		case r.Method == http.MethodPost && (name == "key" || name == "prefix"):
+			return q, name + " is not a parameter of a watch that has its keys in the body"
+		case name == "key":
 		case len(texts) > 1:
 			return q, fmt.Sprintf("%.100s is given %d times", name, len(texts))
 		case name == "prefix":
@@ -65,33 +71,59 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchHeartbeat/time.Second)
 			}
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a watch stream; the parameters are prefix, values, pulse, causal-metadata and last-event-id", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a watch stream; the parameters are prefix, key, values, pulse, causal-metadata and last-event-id", name)
 		}
 	}
 	q.LastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.LastEventID) // a reconnecting browser reuses its URL, so the header wins
-	return q, ""
+	switch {
+	case given.Has("key") && given.Has("prefix"):
+		problem = "key and prefix cannot be combined"
+	case given.Has("key"):
+		problem = q.setKeys(given["key"])
+	}
+	return q, problem
 }
 
 // serveWatch serves an event stream. The stream ends when the client disconnects or loses its permission, or when the
 // node can no longer follow the cluster's writes.
-func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
+func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	q, problem := parseWatchQuery(r)
 	if problem != "" {
 		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	tokens, ok := h.readCausalMetadata(w, r, new(cookieSession), &requestOptions{op: wire.OpGet})
-	if !ok {
+	var tokens string
+	var ok bool
+	if r.Method == http.MethodPost {
+		tokens, ok = h.readWatchBody(w, r, &q)
+	} else {
+		tokens, ok = h.readCausalMetadata(w, r, new(cookieSession), &requestOptions{op: wire.OpGet})
+	}
+	if !ok || q.Keys != nil && !h.admitWatchedKeys(w, r, q.Keys) {
 		return
 	}
 	// Tokens of another cluster are ignored, because a browser would keep resending them and cannot react to an error.
 	list := strings.Fields(strings.ReplaceAll(tokens+","+q.seen, ",", " "))
 	q.Tokens = strings.Join(h.engine.keepTokensOfThisCluster(list), ",")
+	h.streamEvents(w, r, &q)
+}
 
-	ctx, end := h.guard.ContextWhileAuthorized(r, auth.Read, q.Prefix)
+// streamEvents responds to a valid watch request.
+func (h *listHandler) streamEvents(w http.ResponseWriter, r *http.Request, q *watchQuery) {
+	watched := q.Keys
+	if watched == nil {
+		watched = []string{q.Prefix}
+	}
+	ctx, end := h.guard.ContextWhileAuthorized(r, auth.Read, watched...)
 	defer end()
 	defer context.AfterFunc(h.streams, end)()
-	stream := newEventStream(ctx, w, q)
+	stream := newEventStream(ctx, w, q, &h.quorums)
+	memory := h.watchedKeys.NewReservation()
+	defer memory.Release()
+	if !memory.TryGrow(memoryOfWatchedKeys(q.Keys)) {
+		stream.reject(r, "Too many keys are watched on this node; try again later")
+		return
+	}
 	watcher, ok := h.watches.Subscribe(q.Query)
 	if ok {
 		defer watcher.Close()
@@ -107,6 +139,8 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
 		reason := "Not all shards can list their keys at the moment; try again later"
 		if err := watcher.Run(ctx, stream); errors.Is(err, watch.ErrNoMemory) {
 			reason = errorTextForClient(errBodyBusy)
+		} else if lacking := h.quorums.shardsWithoutQuorum(q.Keys); len(lacking) > 0 {
+			reason += ". This node sees no quorum of shard " + lacking[0].String()
 		}
 		stream.reject(r, cmp.Or(h.notServingReason(), reason))
 	}

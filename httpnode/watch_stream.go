@@ -22,11 +22,11 @@ const maxWriteBytes = 128 << 10
 
 // eventStream writes watch events as server-sent events. It implements watch.Client.
 type eventStream struct {
-	watchQuery
+	*watchQuery
+	quorums    *quorumCache
 	allowed    context.Context // canceled when the stream must end; nothing is written afterwards
 	w          http.ResponseWriter
 	controller *http.ResponseController
-	buffer     []byte
 	err        error // error of the first write that failed
 
 	mu      sync.Mutex // guards wrote, aborted and the write deadline
@@ -36,8 +36,15 @@ type eventStream struct {
 	opened time.Time
 }
 
-func newEventStream(allowed context.Context, w http.ResponseWriter, q watchQuery) *eventStream {
-	s := &eventStream{watchQuery: q, allowed: allowed, w: w, controller: http.NewResponseController(w), opened: time.Now()}
+func newEventStream(allowed context.Context, w http.ResponseWriter, q *watchQuery, quorums *quorumCache) *eventStream {
+	s := &eventStream{
+		watchQuery: q,
+		quorums:    quorums,
+		allowed:    allowed,
+		w:          w,
+		controller: http.NewResponseController(w),
+		opened:     time.Now(),
+	}
 	// The server's request timeout does not apply to a stream. An error only means that there is no deadline to
 	// clear.
 	_ = s.controller.SetReadDeadline(time.Time{})
@@ -48,13 +55,16 @@ func newEventStream(allowed context.Context, w http.ResponseWriter, q watchQuery
 // instead gets a 200 response that ends immediately, because its EventSource retries after that but gives up
 // permanently on any other status.
 func (s *eventStream) reject(r *http.Request, reason string) {
-	switch {
-	case !s.wrote.IsZero():
-	case isEventSource(r):
+	if !s.wrote.IsZero() {
+		return
+	}
+	if r.ProtoMajor == 1 || isEventSource(r) {
 		s.w.Header().Set("Connection", "close") // lets a TCP load balancer choose another node
+	}
+	if isEventSource(r) {
 		s.writeHeader()
 		s.w.Write(append(appendJSONString([]byte(": "), reason), "\nretry: 1000\n"...))
-	default:
+	} else {
 		writeUnavailable(s.w, r, reason)
 	}
 }
@@ -62,12 +72,21 @@ func (s *eventStream) reject(r *http.Request, reason string) {
 // Send sends e as one server-sent event. A heartbeat is only an SSE comment and the current event ID, unless the client
 // has requested events.
 func (s *eventStream) Send(e watch.Event) bool {
-	out := s.buffer[:0]
+	buffer := getBuffer() // an idle stream holds none
+	defer putBuffer(buffer)
+	*buffer = s.appendEvent(*buffer, &e)
+	_, err := s.Write(*buffer)
+	return err == nil && s.controller.Flush() == nil
+}
+
+// appendEvent appends the text of e to out. It writes the beginning of a large event to the stream instead.
+func (s *eventStream) appendEvent(out []byte, e *watch.Event) []byte {
 	if e.Heartbeat && !s.heartbeatEvents {
-		return s.writeAndFlush(fmt.Appendf(out, ": age-ms %d\nid: %s\n\n", time.Since(e.AsOf).Milliseconds(), e.ID))
+		return fmt.Appendf(out, ": age-ms %d\nid: %s%s\n\n", time.Since(e.AsOf).Milliseconds(), s.idPrefix, e.ID)
 	}
 	if !e.More {
-		out = append(append(append(out, "id: "...), e.ID...), '\n')
+		out = append(append(out, "id: "...), s.idPrefix...)
+		out = append(append(out, e.ID...), '\n')
 	}
 	out = append(out, `data: {`...)
 	if e.All {
@@ -88,7 +107,14 @@ func (s *eventStream) Send(e watch.Event) bool {
 		out = strconv.AppendInt(append(out, `,"elapsed-ms":`...), now.Sub(s.opened).Milliseconds(), 10)
 		out = append(append(append(out, `,"causal-metadata":"`...), e.Token...), '"')
 	}
-	return s.writeAndFlush(append(out, "}\n\n"...))
+	if lacking := s.quorums.shardsWithoutQuorum(s.Keys); len(lacking) > 0 {
+		out = append(out, `,"no-quorum":[`...)
+		for _, id := range lacking {
+			out = append(appendJSONString(out, id.String()), ',')
+		}
+		out[len(out)-1] = ']'
+	}
+	return append(out, "}\n\n"...)
 }
 
 func (s *eventStream) appendEntry(out []byte, e *wire.Entry) []byte {
@@ -149,14 +175,4 @@ func (s *eventStream) Abort() {
 	defer s.mu.Unlock()
 	s.aborted = true
 	_ = s.controller.SetWriteDeadline(time.Unix(1, 0))
-}
-
-// writeAndFlush writes the bytes in out to the client and flushes them. It returns false if the client has
-// disconnected, stopped reading or lost its permission.
-func (s *eventStream) writeAndFlush(out []byte) bool {
-	_, err := s.Write(out)
-	if s.buffer = out[:0]; cap(out) > maxPooledBytes {
-		s.buffer = nil
-	}
-	return err == nil && s.controller.Flush() == nil
 }

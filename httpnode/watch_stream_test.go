@@ -106,7 +106,7 @@ func TestStreamBegins(t *testing.T) {
 			t.Errorf("%+v: %q", test, text)
 		}
 	}
-	for _, query := range []string{"pulse=0", "pulse=16", "pulse=1s", "pulse=1&pulse=2", "values=no", "key=a", "limit=1", "%zz"} {
+	for _, query := range []string{"pulse=0", "pulse=16", "pulse=1s", "pulse=1&pulse=2", "values=no", "key=a&prefix=", "key=", "limit=1", "%zz"} {
 		if w := do(n.Handler(), "HEAD", listingPath+"?"+query, "", "Accept", eventStreamType); w.Code != 400 {
 			t.Errorf("%s: %d", query, w.Code)
 		}
@@ -132,7 +132,7 @@ func TestStreamsOfSecuredCluster(t *testing.T) {
 	if wide.ProtoMajor != 2 || wide.StatusCode != 200 {
 		t.Fatal(wide.Proto, wide.Status)
 	}
-	for path, want := range map[string]int{listingPath + "?prefix=b": 503, listingPath + "?prefix=a": 403, listingPath + "?key=b": 400, keyPathPrefix + "b": 401} {
+	for path, want := range map[string]int{listingPath + "?prefix=b": 503, listingPath + "?prefix=a": 403, listingPath + "?key=b": 503, keyPathPrefix + "b": 401} {
 		if r := openStream(t, client, base+path, "Cookie", cookie); r.StatusCode != want {
 			t.Errorf("%s with the cookie: %s, want %d", path, r.Status, want)
 		}

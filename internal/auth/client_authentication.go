@@ -72,8 +72,9 @@ func (g *Guard) AuthorizeForSomeKeys(r *http.Request, permission Permission) *De
 }
 
 // ContextWhileAuthorized returns a context, derived from the request's, that is canceled when a reload of the clients
-// file takes the permission away from the client. It is meant for long-running responses. The caller must cancel it.
-func (g *Guard) ContextWhileAuthorized(r *http.Request, permission Permission, prefix string) (context.Context, context.CancelFunc) {
+// file takes the permission for any of the prefixes away from the client. It is meant for long-running responses. The
+// caller must cancel it.
+func (g *Guard) ContextWhileAuthorized(r *http.Request, permission Permission, prefixes ...string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(r.Context())
 	if g == nil || g.config.ClientsFile == "" {
 		return ctx, cancel
@@ -82,8 +83,10 @@ func (g *Guard) ContextWhileAuthorized(r *http.Request, permission Permission, p
 		defer cancel()
 		for {
 			replaced := g.current.Load().replaced
-			if _, denied := g.Authorize(r, permission, prefix); denied != nil {
-				return
+			for _, prefix := range prefixes {
+				if _, denied := g.Authorize(r, permission, prefix); denied != nil {
+					return
+				}
 			}
 			select {
 			case <-replaced:

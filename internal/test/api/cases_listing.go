@@ -1,6 +1,9 @@
 package api
 
-const readPath = "/key-value-store-read"
+const (
+	readPath  = "/key-value-store-read"
+	watchPath = "/key-value-store-watch"
+)
 
 // listingCases returns test cases that list keys from several shards, with values and with pagination.
 func listingCases() []Case {
@@ -53,6 +56,8 @@ func listingCases() []Case {
 			`"entries":[{"key":"list-{node}-a","value":null},{"key":{"url":"list-{node}-%FF"},"value":null}]`),
 		Case{Method: "POST", Path: readPath, Body: `{"keys":[{"url":"list-{node}-%FF"},"list-{node}-a","list-{node}-none","","list-{node}-a"],"causal-metadata":"{l}"}`, Status: 200,
 			Want: `{"message":"Keys retrieved successfully","causal-metadata":"*","entries":[{"key":"list-{node}-a","value":null},{"key":{"url":"list-{node}-%FF"},"value":null}]}`},
+		Case{Method: "POST", Path: watchPath, Body: `{"keys":["list-{node}-a","list-{node}-b"]}`, Token: token, Header: "Accept: text/event-stream", Status: 200,
+			Want: `{"all":true,"entries":[{"key":"list-{node}-a","value":null}],"age-ms":"#","elapsed-ms":"#","causal-metadata":"*"}`},
 		watch("a", `[{"key":"list-{node}-a","value":null}]`),
 		watch("a&values=false", `[{"key":"list-{node}-a"}]`),
 	)
@@ -73,7 +78,7 @@ func badListingCases() []Case {
 		cases = append(cases, errorCase("GET", ListingPath+"?"+query, ``, 400, "*"))
 	}
 	for _, body := range []string{``, `{"keys":[]}`, `{"keys":"a"}`, `{"keys":[1]}`, `{"keys":["a"],"quorum":1}`, `{"keys":["a"],"consistent":true}`, `{"keys":["a"],"causal-metadata":7}`} {
-		cases = append(cases, errorCase("POST", readPath, body, 400, "*"))
+		cases = append(cases, errorCase("POST", readPath, body, 400, "*"), errorCase("POST", watchPath, body, 400, "*"))
 	}
 	return append(cases,
 		errorCase("POST", readPath+"?prefix=a", `{"keys":["a"]}`, 400, "*"),
