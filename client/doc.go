@@ -105,6 +105,8 @@
 //	cluster_identity.go                  which cluster the client belongs to, and when it follows a new one
 //	cluster_prefix.go                    filtering out the tokens of other clusters
 //	session_middleware.go                Handler, CookieHandler and Transport
-//	watch.go, watch_stream.go            Watch and its failover; reading the event stream
+//	watch.go, watch_scope.go             Watch; its prefix or keys, and their positions
+//	watch_failover.go, watch_stream.go   choosing a watch's node; reading the event stream
+//	watch_stall.go                       reporting stalls
 //	deprecated.go                        older names
 package client

@@ -54,12 +54,9 @@ func (s *Store) read(ctx context.Context, keys []string, verify bool) (entries m
 func (s *Store) sendRead(ctx context.Context, r request, keys []string) (*nodeResponse, error) {
 	query := url.Values{"key": keys}.Encode()
 	if len(query) > maxShortQueryBytes {
-		post, encoded := r, make([]any, len(keys))
-		for i, key := range keys {
-			encoded[i] = encodeKey(key)
-		}
+		post := r
 		post.method, post.path = http.MethodPost, readPath
-		post.body, _ = marshalUnescaped(map[string]any{"keys": encoded}) // strings always encode
+		post.body = encodeKeyList(keys)
 		a, err := s.callWithFailover(ctx, &post)
 		switch {
 		case err == nil || a == nil || !slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusForbidden}, a.status):
@@ -72,4 +69,14 @@ func (s *Store) sendRead(ctx context.Context, r request, keys []string) (*nodeRe
 	}
 	r.method, r.path = http.MethodGet, listPath+"?"+query
 	return s.callWithFailover(ctx, &r)
+}
+
+// encodeKeyList returns the body of a request that names keys.
+func encodeKeyList(keys []string) []byte {
+	encoded := make([]any, len(keys))
+	for i, key := range keys {
+		encoded[i] = encodeKey(key)
+	}
+	body, _ := marshalUnescaped(map[string]any{"keys": encoded}) // strings always encode
+	return body
 }

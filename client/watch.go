@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"iter"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // Change is a watch event: a key has a new value, or was deleted.
@@ -36,6 +33,9 @@ func (c *Change) UnmarshalJSON(text []byte) error {
 type Step struct {
 	All     bool // discard the previous state: Changes lists every existing key
 	Changes []Change
+
+	// Position identifies the state after this step, for [WatchConfig]. Save it together with that state.
+	Position string
 }
 
 // entriesAfterChanges returns the entries that remain after the changes are applied, sorted by key.
@@ -56,22 +56,59 @@ func (s Step) entriesAfterChanges() []Entry {
 // The iteration ends when ctx ends, or after it yields an error that retrying cannot fix. The watch starts from a
 // state that includes everything the session in ctx has seen, and each step is added to that session.
 //
-// A watch resumes only at a node that has all the writes, to any key, that the previous node had. Until there is such
-// a node, it waits. Use a [Watcher] to find out how stale the watch is.
+// A watch resumes only at a node that has the writes that it and its session have seen. Until there is such a node, it
+// waits. Use [Store.NewWatcher] to learn of such a stall, to watch named keys, or to resume from a saved position.
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error] {
 	return s.Watcher(prefix).Steps(ctx)
 }
 
-// Watcher is a watch that also reports its staleness. See [Store.Watch].
-type Watcher struct {
-	store  *Store
-	prefix string
-	asOf   atomic.Pointer[time.Time] // nil before the first event
+// WatchConfig configures a [Watcher]. The zero value watches all keys.
+type WatchConfig struct {
+	Prefix string // watch the keys that start with Prefix
+
+	// Keys, if not nil, lists 1 to 10,000 keys to watch instead of a prefix. The watch then needs only their shards. It
+	// fails with [Invalid] unless all nodes run release 0.7.0 or later.
+	Keys []string
+
+	// Position, if set, resumes an earlier watch of the same prefix or keys: the steps have only the later changes. If
+	// the position is too old, damaged or from another watch, the first step has all keys instead.
+	Position string
+
+	// OnStall, if set, is called with the reason once the watch has not been up to date with a quorum for 5 s, and with
+	// nil when it has recovered. The watch continues meanwhile. The calls come from one other goroutine, and end before
+	// the iteration does.
+	OnStall func(stall *Error)
 }
 
-// Watcher returns a [Watcher] for the keys that start with prefix. It contacts no node until [Watcher.Steps] is
-// iterated.
-func (s *Store) Watcher(prefix string) *Watcher { return &Watcher{store: s, prefix: prefix} }
+// Watcher is a watch that also reports its staleness and its position. See [Store.Watch].
+type Watcher struct {
+	*watchSettings
+	consumed atomic.Pointer[string]    // the event ID for Position; nil before the first event
+	asOf     atomic.Pointer[time.Time] // nil before the first event
+}
+
+// watchSettings is the constant part of a Watcher.
+type watchSettings struct {
+	store        *Store
+	scope        watchScope
+	firstEventID string // each iteration resumes after it
+	onStall      func(*Error)
+}
+
+// NewWatcher returns a [Watcher]. It contacts no node until [Watcher.Steps] is iterated, which also reports an invalid
+// config.
+func (s *Store) NewWatcher(config WatchConfig) *Watcher {
+	scope := newWatchScope(config.Prefix, config.Keys)
+	return &Watcher{watchSettings: &watchSettings{
+		store:        s,
+		scope:        scope,
+		firstEventID: scope.eventID(config.Position),
+		onStall:      config.OnStall,
+	}}
+}
+
+// Watcher is short for [Store.NewWatcher] with only a prefix.
+func (s *Store) Watcher(prefix string) *Watcher { return s.NewWatcher(WatchConfig{Prefix: prefix}) }
 
 // Steps returns an iterator over the batches of changes to the watched keys, as [Store.Watch] does.
 func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {
@@ -89,97 +126,12 @@ func (w *Watcher) Age() time.Duration {
 	return math.MaxInt64
 }
 
-// watchIteration holds the state of one range loop over [Watcher.Steps], including the position from which the watch
-// resumes.
-type watchIteration struct {
-	*Watcher
-	yield       func(Step, error) bool
-	deadline    time.Time // no further node is tried after this time; zero if unlimited
-	lastEventID string    // the id of the last applied event
-	route       route
-	lastFailure string // the error of the last node, as a suffix for an error message
-	trusted     bool   // the certificate of some node of this round has not failed verification
-	done        bool
-}
-
-// steps returns an iterator over the batches of watch events. It streams them from one node at a time, and fails over
-// to another node when a stream ends.
-func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
-	return func(yield func(Step, error) bool) {
-		w.route = route{store: w.store, slot: -1}
-		for w.yield = yield; ; {
-			if reason := w.store.nodes.configError(); reason != "" {
-				w.yieldError(&Error{Code: Invalid, Reason: reason})
-			}
-			goal := policy.WithQuorum
-			if w.store.consistencyOf(ctx) == Available || w.store.nodes.isMultiRegion(-1) {
-				goal = policy.AnyNode
-			}
-			w.route.startRound(goal)
-			w.trusted = false
-			for n := w.route.next(); n != nil; n = w.route.next() {
-				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
-					return
-				}
-				if w.watchNode(ctx, n) {
-					w.route.Route = policy.Route{} // start over, with the shortest pause
-					break
-				}
-			}
-			if w.done {
-				return
-			}
-			sleepContext(ctx, w.route.Backoff())
-		}
+// Position returns the position after the last step for which the loop's body has finished without leaving the loop.
+// Unlike that step's own position, it advances while nothing changes, so it does not become too old to resume from. It
+// is "" if the watch has no position yet. It is safe to call from any goroutine.
+func (w *Watcher) Position() string {
+	if id := w.consumed.Load(); id != nil {
+		return w.scope.position(*id)
 	}
-}
-
-// watchNode streams watch events from the node n, and handles the error that ends the stream. It reports whether any
-// event arrived.
-func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed bool) {
-	before := w.asOf.Load()
-	began := time.Now()
-	err := w.streamFromNode(ctx, n, true)
-	if err != nil && err.Code == Invalid { // older releases reject the heartbeat parameter
-		err = w.streamFromNode(ctx, n, false)
-	}
-	w.trusted = w.trusted || err == nil || !isUntrusted(err.Cause)
-	switch progressed = w.asOf.Load() != before; {
-	case err == nil, progressed && ctx.Err() != nil:
-	case ctx.Err() != nil:
-		w.lastFailure = cmp.Or(w.lastFailure, ": "+n.baseURL+": "+err.Reason)
-		w.route.recordFailure(n, policy.Unanswered, began)
-	case err.Code == Invalid, err.Code == Denied, !w.trusted && w.route.peek() == nil:
-		w.yieldError(err)
-	case err.Code == codeDropMetadata: // the cluster was replaced, so start over
-		w.lastEventID = ""
-	default:
-		w.lastFailure = ": " + n.baseURL + ": " + err.Reason
-		w.route.recordFailure(n, policy.Rejected, began)
-		if err.Cause != nil { // a broken stream does not show that the node is down
-			w.route.recordFailure(n, policy.Unanswered, began)
-		}
-	}
-	return progressed
-}
-
-// yieldError passes err to the caller's loop and ends the iteration.
-func (w *watchIteration) yieldError(err *Error) {
-	w.done = true
-	w.yield(Step{}, err)
-}
-
-// deliverStep passes a batch of changes to the caller's loop, unless the batch is only a heartbeat. It also records
-// id as the position from which to resume the watch.
-func (w *watchIteration) deliverStep(ctx context.Context, step Step, id, token string, asOf time.Time) {
-	if step.All || len(step.Changes) > 0 {
-		sess := w.store.sessionOf(ctx)
-		sess.replaceTokens(nil, token) // keep the earlier tokens: one of them may have a later clock than this one
-		w.store.prefix.setFromToken(token)
-		w.store.compactSession(ctx, sess, w.prefix, maxHeaderTokenBytes)
-		w.done = !w.yield(step, nil)
-	}
-	w.lastEventID = cmp.Or(id, token)
-	w.asOf.Store(&asOf)
-	w.store.discoverMembersIfDue()
+	return w.scope.position(w.firstEventID)
 }

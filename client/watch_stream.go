@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -20,70 +19,74 @@ const (
 	oldReleaseTimeout = 40 * time.Second        // for older releases, which send a keepalive every 15 s
 )
 
-// streamFromNode streams events from n. It returns the error that ended the stream, or nil if the caller stopped
-// iterating.
-func (w *watchIteration) streamFromNode(ctx context.Context, n *node, heartbeat bool) *Error {
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	query, in := url.Values{"prefix": {w.prefix}}, &eventStream{idleTimeout: oldReleaseTimeout}
-	if heartbeat {
-		query.Set("pulse", "1")
-		in.idleTimeout = firstEventTimeout
+// openStream returns a stream from n that has its first event. It gives up if limit ends before that.
+func (w *watchIteration) openStream(ctx, limit context.Context, n *node) (*eventStream, *Error) {
+	path := w.scope.request.path
+	s, err := w.openPath(ctx, limit, n, appendQuery(path, "pulse=1"), firstEventTimeout)
+	if err != nil && err.Code == Invalid && !w.scope.named { // older releases reject the heartbeat parameter
+		return w.openPath(ctx, limit, n, path, oldReleaseTimeout)
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.baseURL+listPath+"?"+query.Encode(), http.NoBody)
-	if err != nil {
-		return &Error{Code: Invalid, Node: n.baseURL, Reason: err.Error()}
-	}
-	r.Header = w.store.header.Clone()
-	r.Header.Set("Accept", "text/event-stream")
-	if w.lastEventID != "" {
-		r.Header.Set("Last-Event-ID", w.lastEventID)
-	} else {
-		seen, err := w.tokensForHeader(ctx, n)
-		if err != nil {
-			return err
-		}
-		if len(seen) > 0 {
-			r.Header.Set(tokenHeader, strings.Join(seen, ","))
-		}
-	}
+	return s, err
+}
 
-	in.idleTimer = time.AfterFunc(in.idleTimeout, func() { abort(errUnresponsive) })
-	defer in.idleTimer.Stop()
-	healthCtx, stopHealthChecks := context.WithCancel(ctx)
-	defer stopHealthChecks()
-	defer w.store.supervise(healthCtx, policy.Wait{At: &n.Endpoint, Since: time.Now()}, abort).Stop()
-	response, err := w.store.sendToMember(n, r)
+func (w *watchIteration) openPath(ctx, limit context.Context, n *node, path string, idleTimeout time.Duration) (*eventStream, *Error) {
+	s := &eventStream{node: n, identity: w.store.identity, body: http.NoBody, idleTimeout: idleTimeout}
+	s.ctx, s.abort = context.WithCancelCause(ctx)
+	s.lines = bufio.NewReader(s)
+	s.idleTimer = time.AfterFunc(idleTimeout, func() { s.abort(errUnresponsive) })
+	healthCtx, cancel := context.WithCancel(s.ctx)
+	supervision := w.store.supervise(healthCtx, policy.Wait{At: &n.Endpoint, Since: time.Now()}, s.abort)
+	s.stopHealthChecks = func() {
+		supervision.Stop()
+		cancel()
+	}
+	defer context.AfterFunc(limit, func() { s.abort(context.Cause(limit)) })()
+	if err := w.requestFirstEvent(s, path); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
+	ctx, n := s.ctx, s.node
+	seen, failure := w.tokensForHeader(ctx, n)
+	if failure != nil {
+		return failure
+	}
+	headers := [][2]string{{"Accept", "text/event-stream"}}
+	if w.lastEventID != "" {
+		headers = append(headers, [2]string{"Last-Event-Id", w.lastEventID})
+	}
+	response, err := w.store.sendHTTP(ctx, n, w.scope.request.method, path, w.scope.request.body, seen, headers...)
 	if err != nil {
 		return noResponseError(ctx, n, "", err)
 	}
-	defer response.Body.Close()
+	s.body = response.Body
 	w.store.nodes.markResponsive(n, response.Header)
-	if in.body, in.stopHealthChecks = response.Body, stopHealthChecks; response.StatusCode != http.StatusOK {
-		a := &nodeResponse{status: response.StatusCode}
-		_ = json.NewDecoder(io.LimitReader(in, 64<<10)).Decode(a) // on failure, the status serves as the reason
-		code := a.errorCode(&request{method: http.MethodGet})
-		if code == codeDropMetadata {
-			if err := w.store.confirmCluster(ctx, n); err != nil {
-				return noResponseError(ctx, n, "", err)
-			}
-		}
-		return &Error{Code: code, Node: n.baseURL, Reason: a.errorReason()}
+	if response.StatusCode == http.StatusOK {
+		return s.advance()
 	}
-	if err := w.readEvents(ctx, in); err != nil {
-		if strings.Contains(err.Error(), "exceeded max depth") { // every node would send the same event
-			return &Error{Code: Invalid, Node: n.baseURL, Reason: "a watched value is nested too deeply to decode", Cause: err}
-		}
-		return noResponseError(ctx, n, "", err)
+	a := &nodeResponse{status: response.StatusCode}
+	_ = json.NewDecoder(io.LimitReader(s, 64<<10)).Decode(a) // on failure, the status serves as the reason
+	if w.applied == 0 && w.scope.needsUpgrade(a) {
+		return &Error{Code: Invalid, Node: n.baseURL, Reason: "a watch of named keys needs release 0.7.0 on every node; complete the upgrade"}
 	}
-	return nil
+	code := a.errorCode(&request{method: http.MethodGet})
+	if code == codeDropMetadata {
+		if err := w.store.confirmCluster(ctx, n); err != nil {
+			return noResponseError(ctx, n, "", err)
+		}
+	}
+	return &Error{Code: code, Node: n.baseURL, Reason: a.errorReason()}
 }
 
 // tokensForHeader returns the session's tokens in a form that fits a request header.
 func (w *watchIteration) tokensForHeader(ctx context.Context, n *node) ([]string, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, firstEventTimeout)
 	defer cancel()
-	seen, failed := w.store.mergeTokensAtNode(ctx, n, tokenMergeRequest(w.prefix), w.store.sessionOf(ctx).currentTokens(), maxHeaderTokenBytes)
+	tokens := w.store.sessionOf(ctx).currentTokens()
+	seen, failed := w.store.mergeTokensAtNode(ctx, n, tokenMergeRequest(w.scope.request.scope), tokens, maxHeaderTokenBytes)
 	if failed != nil {
 		return nil, failed.err
 	}
@@ -94,58 +97,77 @@ func (w *watchIteration) tokensForHeader(ctx context.Context, n *node) ([]string
 type watchEvent struct {
 	All, More bool
 	Entries   []Change
-	Token     string `json:"causal-metadata"`
-	Age       *int64 `json:"age-ms"` // nil if the node runs an older release
-	Elapsed   int64  `json:"elapsed-ms"`
+	Token     string   `json:"causal-metadata"`
+	Age       *int64   `json:"age-ms"` // nil if the node runs an older release
+	Elapsed   int64    `json:"elapsed-ms"`
+	NoQuorum  []string `json:"no-quorum"` // the watched shards of which the node sees no quorum
+
+	id   string
+	asOf time.Time // see eventFreshnessTime
 }
 
-// readEvents processes events until the stream ends. A large Step arrives as several events, all but the last with More
-// set, and is delivered only when it is complete.
-func (w *watchIteration) readEvents(ctx context.Context, in *eventStream) error {
-	lines := bufio.NewReader(in)
-	var step Step
-	for id := ""; !w.done; {
-		line, err := lines.ReadString('\n')
-		if err != nil {
-			return err
-		}
-		switch name, text, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ": "); name {
-		case "id":
-			id = text
-		case "data":
-			var e watchEvent
-			if err := json.Unmarshal([]byte(text), &e); err != nil {
-				return err
-			}
-			if isForeignToken(e.Token, w.store.identity.current()) {
-				return errForeignResponse
-			}
-			if e.All {
-				step = Step{All: true}
-			}
-			if step.Changes = append(step.Changes, e.Entries...); !e.More {
-				w.deliverStep(ctx, step, id, e.Token, in.eventFreshnessTime(&e))
-				step, id = Step{}, ""
-			}
-		case "":
-			if id != "" { // an id without data advances the position; nothing else has changed
-				w.deliverStep(ctx, step, id, "", time.Now())
-				step, id = Step{}, ""
-			}
-		}
-	}
-	return nil
-}
-
-// eventStream is the body of a watch response, with an idle timeout.
+// eventStream reads the events of a watch response, with an idle timeout.
 type eventStream struct {
-	body             io.Reader
-	idleTimer        *time.Timer // runs only during Read, not while the caller processes a step
+	node  *node
+	event watchEvent // the latest
+
+	identity         *clusterIdentity
+	ctx              context.Context // of the request
+	abort            context.CancelCauseFunc
+	body             io.ReadCloser
+	lines            *bufio.Reader
+	idleTimer        *time.Timer // does not run while the caller processes a step
 	idleTimeout      time.Duration
 	stopHealthChecks func() // called once heartbeats show whether the node is alive
 
 	began   time.Time     // when the stream started, on the local clock; zero before the first event
 	elapsed time.Duration // from the start to the last event, on the node's clock
+}
+
+func (s *eventStream) close() {
+	s.stopHealthChecks()
+	s.idleTimer.Stop()
+	s.body.Close()
+	s.abort(nil)
+}
+
+// advance replaces s.event with the next event.
+func (s *eventStream) advance() *Error {
+	s.event = watchEvent{}
+	switch err := s.readEvent(&s.event); {
+	case err == nil:
+		s.event.asOf = s.eventFreshnessTime(&s.event)
+		return nil
+	case strings.Contains(err.Error(), "exceeded max depth"): // every node would send the same event
+		return &Error{Code: Invalid, Node: s.node.baseURL, Reason: "a watched value is nested too deeply to decode", Cause: err}
+	default:
+		return noResponseError(s.ctx, s.node, "", err)
+	}
+}
+
+func (s *eventStream) readEvent(e *watchEvent) error {
+	for {
+		line, err := s.lines.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		switch name, text, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ": "); name {
+		case "id":
+			e.id = text
+		case "data":
+			if err := json.Unmarshal([]byte(text), e); err != nil {
+				return err
+			}
+			if isForeignToken(e.Token, s.identity.current()) {
+				return errForeignResponse
+			}
+			return nil
+		case "":
+			if e.id != "" { // an id without data advances the position; nothing else has changed
+				return nil
+			}
+		}
+	}
 }
 
 func (s *eventStream) Read(p []byte) (int, error) {

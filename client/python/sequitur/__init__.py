@@ -40,6 +40,8 @@ Reading order:
     _regions.py      which shards span several regions
     _http.py         a single HTTP request; the connection pool
     _watch.py        Watch: the event stream, and failover
+    _watch_scope.py  its prefix or keys, and their positions
+    _watch_stall.py  reporting its stalls
     _fork.py         state that a forked process must not share
     _entry.py        Entry, and decoding it from a response
     _escape.py       escaping keys for URLs

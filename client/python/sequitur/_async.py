@@ -26,6 +26,7 @@ from ._lease import Lease
 from ._nodes import MAX_CALLS
 from ._store import Store
 from ._watch import Step, Watch
+from ._watch_stall import OnStall
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -211,8 +212,13 @@ class AsyncStore:
         pages = self._store.pages(prefix, after=after, end=end, limit=limit, reverse=reverse, consistency=consistency)
         return self._iterate(pages)
 
-    def watch(self, prefix: str = "") -> AsyncWatch:
-        return AsyncWatch(self._store.watch(prefix))
+    def watch(
+        self, prefix: str = "", *, keys: Iterable[str] | None = None, position: str | None = None,
+        on_stall: OnStall | None = None,
+    ) -> AsyncWatch:
+        """on_stall runs on the event loop, and may be async."""
+        report = _on_loop(on_stall) if on_stall else None
+        return AsyncWatch(self._store.watch(prefix, keys=keys, position=position, on_stall=report))
 
     async def _iterate(self, items: Iterator[T]) -> AsyncIterator[T]:
         while (item := await _run(lambda: next(items, None), self._pool.get())) is not None:
@@ -258,6 +264,10 @@ class AsyncWatch:
     @property
     def age(self) -> float:
         return self._watch.age
+
+    @property
+    def position(self) -> str:
+        return self._watch.position
 
     def close(self) -> None:
         self._close()

@@ -15,7 +15,7 @@ from ._change import Change, Result, as_list, fields_of, positive, results_of, s
 from ._consistency import Consistency, Level, checked
 from ._entry import Entry, Page, key_of, page_of
 from ._errors import Invalid, Unavailable
-from ._escape import LIST_PATH, escape, path_of
+from ._escape import path_of
 from ._http import Transport
 from ._json import encode
 from ._lease import Lease
@@ -27,6 +27,8 @@ from ._request import Reply, Request
 from ._session import Session
 from ._transact import Decide, transact, update
 from ._watch import Watch
+from ._watch_scope import WatchScope
+from ._watch_stall import OnStall
 
 MAX_CHANGES = 128  # in a transaction
 
@@ -305,19 +307,30 @@ class Store:
         first = next(list_pages(store._call, prefix, values=True))
         if not (first.get("next") or first.get("torn")):
             return page_of(first).entries
-        with store._watch(prefix, self._timeout) as watch:  # its first step is a snapshot of any size
+        with store._watch(WatchScope(prefix), self._timeout) as watch:  # its first step is a snapshot of any size
             for step in watch:
                 entries = [entry for entry in step.changes.values() if entry]
                 return sorted(entries, key=lambda entry: entry.key.encode(errors="surrogateescape"))
         raise Unavailable("no node returned a consistent snapshot in time")
 
-    def watch(self, prefix: str = "") -> Watch:
-        """Watch a prefix: yield all of its keys first, then each change. Each step is added to the session."""
-        return self._watch(prefix, math.inf)
+    def watch(
+        self, prefix: str = "", *, keys: Iterable[str] | None = None, position: str | None = None,
+        on_stall: OnStall | None = None,
+    ) -> Watch:
+        """Watch a prefix, or up to 10,000 keys: yield all entries first, then each change.
 
-    def _watch(self, prefix: str, timeout: float) -> Watch:
-        path = f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1"
-        return Watch(self._nodes, self._session, path, prefix, timeout, self._consistency != "available")
+        Each step is added to the session. A watch of keys needs only their shards, and release 0.7.0 on all nodes.
+
+        position resumes an earlier watch of the same prefix or keys: the steps have only the later changes. If it is
+        too old, damaged or from another watch, the first step has all entries instead.
+
+        on_stall is called with the reason once the watch has not been up to date with a quorum for 5 s, and with None
+        when it has recovered. It runs in the iterating thread, and the watch continues.
+        """
+        return self._watch(WatchScope(prefix, as_list("keys", keys)), math.inf, position or "", on_stall)
+
+    def _watch(self, scope: WatchScope, timeout: float, position: str = "", on_stall: OnStall | None = None) -> Watch:
+        return Watch(self._nodes, self._session, scope, timeout, self._consistency != "available", position, on_stall)
 
     def _key_pages(
         self, prefix: str, after: str | None, end: str | None, limit: int | None, reverse: bool,

@@ -1,4 +1,4 @@
-"""Watching the keys of a prefix."""
+"""Watching a prefix or named keys."""
 
 from __future__ import annotations
 
@@ -6,14 +6,16 @@ import math
 import ssl
 import time
 from collections.abc import Generator, Iterator
+from contextlib import closing
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
+from itertools import chain
 
 from ._cancel import raise_if_canceled
 from ._compact import COMPACT_TIMEOUT, MAX_HEADER, compact, fold, merger
 from ._entry import PREFER_TAGS, Entry, entry_of, key_of
 from ._fork import ProcessLocal
-from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT, TICK
+from ._http import NETWORK_ERRORS, TICK
 from ._identity import FOREIGN_RESPONSE, is_foreign_token
 from ._json import decode
 from ._nodes import Node, Nodes
@@ -22,10 +24,16 @@ from ._request import Reply, read_reply
 from ._router import Router
 from ._session import Session
 from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
+from ._watch_scope import WatchScope
+from ._watch_stall import OnStall, StallMonitor
 
 FIRST_EVENT_TIMEOUT = 15.0  # seconds before the first event; a node may queue a new watcher
 HEARTBEAT_TIMEOUT = 2.5  # seconds between events, which arrive every second
 DRIFT = 0.001  # an upper bound on the relative difference between clock rates
+SEARCH_TIME = 1.0  # seconds for which a watch at a node without a quorum searches for a better one
+MIN_SEARCH_PAUSE = 2.0  # seconds before the next search; it doubles each time
+MAX_SEARCH_PAUSE = 60.0
+NEEDS_UPGRADE = "a watch of named keys needs release 0.7.0 on every node; complete the upgrade"
 
 
 @dataclass
@@ -36,6 +44,31 @@ class Step:
     """If true, discard the previous state: changes lists every existing key."""
     changes: dict[str, Entry | None] = field(default_factory=dict)
     """The new entry of each key, or None if the key was deleted or has expired."""
+    position: str = field(default="", compare=False, repr=False)
+    """Identifies the state after this step, for Store.watch. Save it together with that state."""
+
+
+@dataclass
+class _Event:
+    step: Step  # the changes since the last complete step
+    no_quorum: list[str]  # the watched shards of which the node sees no quorum
+    complete: bool = False  # if false, the next event continues the step, and the remaining fields are unset
+    id: str = ""
+    token: str = ""
+    as_of: float = 0
+
+
+class _Stream:
+    """The events from one node, of which the first has arrived. The last item is the reason why they ended."""
+
+    def __init__(self, node: Node, events: Generator[_Event | Reply, None, None]) -> None:
+        self.node = node
+        self.first = next(events)
+        self.items = chain([self.first], events)
+        self._events = events
+
+    def close(self) -> None:
+        self._events.close()
 
 
 class Watch:
@@ -45,14 +78,17 @@ class Watch:
     """
 
     def __init__(
-        self, nodes: Nodes, session: Session, path: str, prefix: str, timeout: float = math.inf,
-        prefer_quorum: bool = True,
+        self, nodes: Nodes, session: Session, scope: WatchScope, timeout: float = math.inf,
+        prefer_quorum: bool = True, position: str = "", on_stall: OnStall | None = None,
     ) -> None:
-        self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
+        self._nodes = nodes
+        self._session = session
+        self._scope = scope
+        self._stall = StallMonitor(on_stall)
         self._prefer_quorum = prefer_quorum
         self._closed = False
         self._deadline = time.monotonic() + timeout
-        self._last_event_id = ""  # the event id of the last complete step
+        self._last_event_id = scope.event_id(position)  # of the last step that the caller has finished
         self._as_of = -math.inf
         self._steps = ProcessLocal(self._run)
 
@@ -60,6 +96,14 @@ class Watch:
     def age(self) -> float:
         """How many seconds the steps so far may lag behind the cluster; normally below 2."""
         return time.monotonic() - self._as_of
+
+    @property
+    def position(self) -> str:
+        """The position after the last step from which the iteration has moved on, or "" if there is none yet.
+
+        Unlike that step's own position, it advances while the iteration waits, so it does not become too old.
+        """
+        return self._scope.position(self._last_event_id)
 
     def close(self) -> None:
         """End the iteration. Thread-safe."""
@@ -86,72 +130,147 @@ class Watch:
         return self._closed or time.monotonic() > self._deadline
 
     def _run(self) -> Generator[Step, None, None]:
-        self._last_event_id = ""
+        if self._as_of > -math.inf:  # in a forked process
+            self._last_event_id = ""
+        self._stall.start()
         route = Router(self._nodes)
         while True:
             untrusted = True
-            route.goal = "quorum" if self._prefer_quorum and not self._nodes.is_multi_region([""]) else "any"
+            route.goal = "quorum" if self._prefers_quorum() else "any"
             route.start_round()
             for node in iter(route.next, None):
                 if self._has_ended():
                     return
                 before = self._as_of
                 began = time.monotonic()
-                end = yield from self._listen(node)
+                end: _Stream | Reply = _Stream(node, self._listen(node))
+                while isinstance(end, _Stream):
+                    node = end.node
+                    with closing(end):
+                        end = yield from self._follow(end)
                 if end.cause and (self._as_of == before or not self._has_ended()):
                     route.record_failure(node, "unanswered", began)
                 if self._has_ended():
                     return
+                error = end.error("", node.base)
                 if end.code != "unavailable":
-                    raise end.error("", node.base)
+                    raise error
+                self._stall.record_failure(error, explained=bool(end.fields))
+                self._stall.check()
                 route.record_failure(node, "rejected", began)
                 untrusted &= isinstance(end.cause, ssl.SSLCertVerificationError)
                 if self._as_of != before:
                     route = Router(self._nodes)  # start over, with the shortest pause
                     break
             if untrusted:
-                raise end.error("", node.base)
+                raise error
             resume = time.monotonic() + route.backoff()
             while time.monotonic() < resume and not self._has_ended():
                 time.sleep(TICK)
 
-    def _listen(self, node: Node) -> Generator[Step, None, Reply]:
-        """Yield the steps from one node, and return the reason why the stream ended."""
-        before = self._as_of
+    def _prefers_quorum(self) -> bool:
+        return self._prefer_quorum and not self._nodes.is_multi_region([""])
+
+    def _follow(self, stream: _Stream) -> Generator[Step, None, _Stream | Reply]:
+        """Yield the steps of a stream. Return the stream with which to continue, or the reason why this one ended."""
+        pause, searched = 0.0, -math.inf
+        while isinstance(event := next(stream.items), _Event):
+            if not event.no_quorum:
+                pause = 0
+            elif time.monotonic() - searched >= pause and self._prefers_quorum():
+                # The event stays out of the session for now, because it may have writes that other nodes cannot get.
+                if better := self._find_quorum(stream.node):
+                    return better
+                searched = time.monotonic()
+                pause = min(max(MIN_SEARCH_PAUSE, 2 * pause), MAX_SEARCH_PAUSE)
+            if event.complete and not self._closed:
+                yield from self._deliver(stream.node, event)
+        return event
+
+    def _find_quorum(self, start: Node) -> _Stream | None:
+        """Return a stream from a node that has the quorum that start lacks, or None if none begins in time."""
+        began = time.monotonic()
+        search = Router(self._nodes)
+        search.goal = "fresher"
+        search.tried.append(start)
+        search.record_failure(start, "no-quorum", began)
+        if not search.peek():  # a new client may not know the other nodes yet
+            self._nodes.await_discovery(SEARCH_TIME / 2)
+        while (left := began + SEARCH_TIME - time.monotonic()) > 0 and (node := search.next()):
+            if node.indirect:
+                self._nodes.transport.close(node.base)  # idle connections may lead to the same node
+            stream = _Stream(node, self._listen(node, left))
+            if isinstance(stream.first, Reply):  # not held against node, which may wait for a write that only start has
+                continue
+            if not stream.first.no_quorum:
+                return stream
+            stream.close()
+            search.record_failure(node, "no-quorum", began)
+        return None
+
+    def _deliver(self, node: Node, event: _Event) -> Iterator[Step]:
+        """Yield the step that an event completes, unless it is only a heartbeat, and advance the position."""
+        has_changes = event.step.all or event.step.changes
+        if has_changes or self._as_of == -math.inf:  # the first event covers the state at a saved position
+            self._session.replace([], event.token)  # it need not cover the previous event's clock
+            self._nodes.cluster_prefix = event.token[:CLUSTER_PREFIX_LEN]
+            compact(self._nodes, node, self._session, self._scope.request.scope, MAX_HEADER, COMPACT_TIMEOUT)
+        self._as_of = event.as_of
+        self._stall.record_event(node.base, event.no_quorum, event.as_of)
+        self._nodes.discover_if_due()
+        if has_changes:
+            event.step.position = self._scope.position(event.id)
+            yield event.step
+        if not self._closed:
+            self._last_event_id = event.id
+
+    def _listen(self, node: Node, timeout: float = FIRST_EVENT_TIMEOUT) -> Generator[_Event | Reply, None, None]:
+        """Yield the events from one node, and then the reason why they ended. timeout is for the first event."""
+        try:
+            end = yield from self._request(node, timeout)
+        except NETWORK_ERRORS as error:
+            end = Reply("unavailable", str(error), cause=error.__cause__ or error)
+        except ValueError as error:
+            end = Reply("unavailable", f"the watch stream is not from a Sequitur node: {error}")
+        if self._as_of == -math.inf and self._scope.needs_upgrade(end):
+            end = Reply("invalid", NEEDS_UPGRADE)
+        yield end
+
+    def _request(self, node: Node, timeout: float) -> Generator[_Event, None, Reply]:
+        has_heartbeat = False
         supervise = self._nodes.supervise(Wait(node, time.monotonic()), math.inf)
 
         def wait_check(silent: float) -> None:
-            has_heartbeat = self._as_of != before
-            if self._has_ended() or silent > (HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT):
+            if self._has_ended() or silent > timeout:
                 raise TimeoutError("timed out")
+            self._stall.check()
             if not has_heartbeat:
                 supervise(silent)
 
-        headers = {"Accept": "text/event-stream", **PREFER_TAGS}
+        request = self._scope.request
+        seen = fold(self._session.texts(), MAX_HEADER, merger(self._nodes, node, request.scope, timeout))
+        if isinstance(seen, Reply):
+            return seen
+        headers = {"Accept": "text/event-stream", TOKEN_HEADER: ",".join(seen), **PREFER_TAGS}
         if self._last_event_id:
             headers["Last-Event-ID"] = self._last_event_id
-        else:
-            read = merger(self._nodes, node, self._prefix, FIRST_EVENT_TIMEOUT)
-            seen = fold(self._session.texts(), MAX_HEADER, read)
-            if isinstance(seen, Reply):
-                return seen
-            headers[TOKEN_HEADER] = ",".join(seen)
-        try:
-            with self._nodes.send(node, "GET", self._path, headers, None, CONNECT_TIMEOUT, wait_check) as response:
-                if response.status != 200:
-                    reply = read_reply(response, writes=False)
-                    if reply.code == "drop-metadata":
-                        self._nodes.confirm_cluster(node, FIRST_EVENT_TIMEOUT)
-                    return reply
-                yield from self._read(node, response)
-        except NETWORK_ERRORS as error:
-            return Reply("unavailable", str(error), cause=error.__cause__ or error)
-        except ValueError as error:
-            return Reply("unavailable", f"the watch stream is not from a Sequitur node: {error}")
+        if request.body:
+            headers["Content-Type"] = "application/json"
+        with self._nodes.send(node, request.method, request.path, headers, request.body, timeout, wait_check) as stream:
+            if stream.status != 200:
+                reply = read_reply(stream, writes=False)
+                if reply.code == "drop-metadata":
+                    self._nodes.confirm_cluster(node, timeout)
+                return reply
+            for event in self._read(stream):
+                has_heartbeat |= event.complete
+                timeout = HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT
+                yield event
         return Reply("unavailable", "the node closed the watch stream")
 
-    def _read(self, node: Node, response: HTTPResponse) -> Iterator[Step]:
-        step, event_id, began, elapsed = Step(), "", math.inf, 0.0
+    def _read(self, response: HTTPResponse) -> Iterator[_Event]:
+        step, event_id = Step(), ""
+        began, elapsed = math.inf, 0.0
         for line in response:
             if self._has_ended():
                 return
@@ -167,18 +286,14 @@ class Watch:
             for change in event["entries"]:
                 key = key_of(change["key"])
                 step.changes[key] = None if change.get("deleted") else entry_of(key, change)
+            no_quorum = event.get("no-quorum", [])
             if event.get("more"):
+                yield _Event(step, no_quorum)
                 continue
             # The earliest start time that any event implies shows how long later events were delayed.
             previous, elapsed = elapsed, event["elapsed-ms"] / 1000
             began = min(began + (elapsed - previous) * DRIFT, time.monotonic() - elapsed)
-            self._as_of = began + elapsed - event["age-ms"] / 1000
+            as_of = began + elapsed - event["age-ms"] / 1000
             token = event["causal-metadata"]
-            self._last_event_id, event_id = event_id or token, ""
-            self._nodes.discover_if_due()
-            if step.all or step.changes:
-                self._session.replace([], token)  # it need not cover the previous event's clock
-                self._nodes.cluster_prefix = token[:CLUSTER_PREFIX_LEN]
-                compact(self._nodes, node, self._session, self._prefix, MAX_HEADER, COMPACT_TIMEOUT)
-                yield step
-                step = Step()
+            yield _Event(step, no_quorum, complete=True, id=event_id or token, token=token, as_of=as_of)
+            step, event_id = Step(), ""

@@ -48,6 +48,8 @@
  *     regions.ts       which shards span regions
  *     time.ts          sleeping, timeouts and cancellation
  *     watch.ts         Watch: the event stream, and failover
+ *     watch_scope.ts   its prefix or keys, and their positions
+ *     watch_stall.ts   reporting its stalls
  *     entry.ts         Entry, and decoding it from a response
  *     escape.ts        escaping keys for URLs
  *
@@ -60,7 +62,7 @@ export type { Lease } from "./lease.js";
 export { requestSession, sessionFetch, sessionHandler, type MiddlewareOptions } from "./middleware.js";
 export type {
   AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
-  UpdateOptions, WriteOptions,
+  UpdateOptions, WatchOptions, WriteOptions,
 } from "./options.js";
 export { Store } from "./store.js";
-export type { Step, Watch } from "./watch.js";
+export type { Step, Watch, WatchStep } from "./watch.js";

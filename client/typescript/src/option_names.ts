@@ -1,7 +1,7 @@
 import { StoreError } from "./errors.js";
-import type { AddOptions, Config, LeaseOptions, ListOptions, PutOptions } from "./options.js";
+import type { AddOptions, Config, LeaseOptions, ListOptions, PutOptions, WatchOptions } from "./options.js";
 
-type Name = keyof (AddOptions & Config & LeaseOptions & ListOptions & PutOptions) | "waitMs";
+type Name = keyof (AddOptions & Config & LeaseOptions & ListOptions & PutOptions & WatchOptions) | "waitMs";
 
 const call = ["signal", "consistency"] as const;
 const write = [...call, "replicas", "id", "quorum"] as const;
@@ -12,6 +12,7 @@ export const OPTIONS = {
   call,
   write,
   list: [...call, "after", "end", "limit", "reverse"],
+  watch: [...call, "position", "onStall"],
   delete: [...write, "ifMatch", "ifAbsent"],
   put: [...write, "ifMatch", "ifAbsent", "ttl", "keepTtl"],
   add: [...write, "min", "max", "ttl", "refresh"],

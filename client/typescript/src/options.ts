@@ -1,4 +1,5 @@
 import type { Change } from "./change.js";
+import type { StoreError } from "./errors.js";
 
 /**
  * What a call guarantees, and what it needs.
@@ -46,6 +47,19 @@ export interface CallOptions {
   signal?: AbortSignal;
   /** Overrides the client's consistency. A watch is always causal. */
   consistency?: Consistency;
+}
+
+export interface WatchOptions extends CallOptions {
+  /**
+   * Resumes an earlier watch of the same prefix or keys: the steps have only the later changes. If the position is too
+   * old, damaged or from another watch, the first step has all entries instead.
+   */
+  position?: string;
+  /**
+   * Called with the reason once the watch has not been up to date with a quorum for 5 s, and with `undefined` when it
+   * has recovered. The watch continues meanwhile.
+   */
+  onStall?: (stall?: StoreError) => unknown;
 }
 
 export interface ListOptions extends CallOptions {

@@ -2,7 +2,7 @@ import { call } from "./call.js";
 import { fieldsOf, positive, resultOf, seconds, type Change, type Result } from "./change.js";
 import { keyOf, pageOf, type Entry, type Page } from "./entry.js";
 import { StoreError } from "./errors.js";
-import { escape, inByteOrder, KEYS_PATH, pathOf } from "./escape.js";
+import { inByteOrder, pathOf } from "./escape.js";
 import { encode } from "./json.js";
 import { Lease, type Write } from "./lease.js";
 import { LeaseWaiter } from "./lease_queue.js";
@@ -11,7 +11,7 @@ import { parseNodeUrl, Nodes } from "./nodes.js";
 import { checkWriteOptions, OPTIONS, warnOfUnknown } from "./option_names.js";
 import type {
   AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
-  UpdateOptions, WriteOptions,
+  UpdateOptions, WatchOptions, WriteOptions,
 } from "./options.js";
 import { releaseStreams } from "./release.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
@@ -20,6 +20,7 @@ import { Scope } from "./time.js";
 import { transact, type Decide } from "./transact.js";
 import { update } from "./update.js";
 import { Watch } from "./watch.js";
+import { WatchScope } from "./watch_scope.js";
 import { deleteRequest, header, putRequest, splitConditions, transactionRequest } from "./write.js";
 
 const DEFAULT_TIMEOUT = 30_000;
@@ -309,12 +310,15 @@ export class Store {
     }
   }
 
-  /** Watches a prefix: yields all of its keys first, then each change. Each step is added to the session. */
-  watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
-    warnOfUnknown(options, OPTIONS.call);
-    const path = `${KEYS_PATH}?prefix=${escape(prefix)}&pulse=1`;
-    const prefersQuorum = this.#consistency(options) !== "available";
-    return new Watch(this.#nodes, this.#session, path, prefix, options.signal, prefersQuorum);
+  /**
+   * Watches a prefix, or an array of up to 10,000 keys: yields all entries first, then each change. Each step is added
+   * to the session. A watch of keys needs only their shards, and release 0.7.0 on all nodes.
+   */
+  watch<T = unknown>(prefixOrKeys: string | readonly string[] = "", options: WatchOptions = {}): Watch<T> {
+    warnOfUnknown(options, OPTIONS.watch);
+    const { signal, position, onStall } = options;
+    const settings = { signal, position, onStall, consistency: this.#consistency(options) };
+    return new Watch(this.#nodes, this.#session, new WatchScope(prefixOrKeys), settings);
   }
 
   #pages(prefix: string, values: boolean, options: ListOptions): AsyncGenerator<Fields, void> {

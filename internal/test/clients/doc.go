@@ -24,6 +24,7 @@
 //	lost_writes_test.go   cases: lost responses to a fallback and to an acquisition
 //	transactions_test.go  cases: counters, sets, transactions, leases
 //	watch_test.go         cases: watches
+//	watch_options_test.go cases: watches of named keys, positions, isolated nodes and stalls
 //	values_test.go        cases: tags, comparison by value, expiry, large values
 //	snapshots_test.go     cases: torn pages, snapshots, read-modify-write transactions
 //	lease_queue_test.go   cases: waiting for a lease, and changes together with a lease

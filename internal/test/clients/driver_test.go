@@ -28,6 +28,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"earlier release": testEarlierRelease, "partition": testPartition, "require quorum": testRequireQuorum,
 	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testPartialStep,
+	"watch keys": testWatchKeys, "watch keys during upgrade": testWatchKeysDuringUpgrade, "watch from position": testWatchFromPosition,
+	"watch while idle": testIdlePosition, "watch leaves isolated node": testWatchLeavesIsolatedNode, "watch stalls": testWatchReportsStall,
 	"elements of Go": testElementsOfGo, "long lease": testLongLease,
 	"earlier node": testEarlierNode, "middleware": testMiddleware, "watch resumes by id": testWatchResumesByID,
 	"listed tags": testListedTags, "comparison by value": testComparisonByValue, "huge number": testHugeNumber,

@@ -145,10 +145,30 @@ func (s *goSession) runRead(ctx context.Context, command string, a arguments) (r
 	return nil, errUnknownCommand
 }
 
+// watchConfig converts the arguments of a watch, and starts a new log of stalls.
+func (s *goSession) watchConfig(a arguments) (config client.WatchConfig) {
+	if keys, ok := a[0].(list); ok {
+		config.Keys = append([]string{}, texts(keys)...)
+	} else {
+		config.Prefix = a.text(0)
+	}
+	config.Position, _ = a.option("position").(string)
+	stalls := new(callbackLog)
+	s.stalls = stalls
+	config.OnStall = func(stall *client.Error) {
+		if stall == nil {
+			stalls.add("recovered")
+		} else {
+			stalls.add(stall.Reason)
+		}
+	}
+	return config
+}
+
 func (s *goSession) runWatch(ctx context.Context, command string, a arguments) (result any, err error) {
 	switch command {
 	case "watch":
-		s.watcher = s.Watcher(a.text(0))
+		s.watcher = s.NewWatcher(s.watchConfig(a))
 		s.nextStep, s.unwatch = iter.Pull2(s.watcher.Steps(ctx))
 		s.driver.t.Cleanup(s.unwatch)
 	case "step":
@@ -162,6 +182,13 @@ func (s *goSession) runWatch(ctx context.Context, command string, a arguments) (
 		if ok {
 			return step(next.All, changes), err
 		}
+	case "step position":
+		next, err, _ := s.nextStep()
+		return next.Position, err
+	case "position":
+		result = s.watcher.Position()
+	case "stalls":
+		result = s.stalls.drain()
 	case "fresh":
 		result = s.watcher.Age() < 2*time.Second
 	case "close":

@@ -44,9 +44,10 @@ type goSession struct {
 	driver    *goDriver
 	ctx       context.Context
 	transport *goTransport
-	fallbacks *fallbackLog
+	fallbacks *callbackLog
 	lease     *client.Lease
 	watcher   *client.Watcher
+	stalls    *callbackLog
 	nextStep  func() (client.Step, error, bool)
 	unwatch   func()
 }
@@ -100,7 +101,7 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 	zone, _ := config["zone"].(string)
 	region, _ := config["region"].(string)
 	consistency, _ := config["consistency"].(string)
-	fallbacks := new(fallbackLog)
+	fallbacks := new(callbackLog)
 	g.t.Cleanup(transport.CloseIdleConnections)
 	store, err := client.New(client.Config{
 		Nodes: nodes, Secret: secret, Transport: transport.asHTTPTransport(), Patience: seconds(config["timeout"]), Zone: zone, Region: region,
@@ -114,20 +115,20 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 	return nil
 }
 
-// fallbackLog collects the keys of the writes that have fallen back to plain writes.
-type fallbackLog struct {
+// callbackLog collects the keys or reasons that a callback has received.
+type callbackLog struct {
 	mu   sync.Mutex
 	keys list
 }
 
-func (l *fallbackLog) add(key string) {
+func (l *callbackLog) add(key string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.keys = append(l.keys, key)
 }
 
 // drain returns the keys since its previous call.
-func (l *fallbackLog) drain() list {
+func (l *callbackLog) drain() list {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	keys := append(list{}, l.keys...)

@@ -143,16 +143,21 @@ const commands = {
   release: (n, changes) => leases[n].release({ changes }),
   keys: (n, prefix, options) => all(stores[n].keys(prefix, options)),
   entries: async (n, prefix, options) => (await all(stores[n].entries(prefix, options))).map(shown),
-  watch(n, prefix) {
+  watch(n, watched, options) {
     const end = new AbortController();
-    const watch = stores[n].watch(prefix, { signal: end.signal });
-    watches[n] = { end, watch, steps: watch[Symbol.asyncIterator]() };
+    const stalls = [];
+    const onStall = (stall) => stalls.push(stall?.message ?? "recovered");
+    const watch = stores[n].watch(watched, { ...options, signal: end.signal, onStall });
+    watches[n] = { end, watch, stalls, steps: watch[Symbol.asyncIterator]() };
   },
   async step(n) {
     const { value: told } = await watches[n].steps.next();
     const changes = [...(told?.changes ?? [])].map(([key, entry]) => [key, entry ? entry.value : "deleted"]);
     return told && { all: told.all, changes: Object.fromEntries(changes) };
   },
+  "step position": async (n) => (await watches[n].steps.next()).value.position,
+  position: (n) => watches[n].watch.position,
+  stalls: (n) => watches[n].stalls.splice(0),
   fresh: (n) => watches[n].watch.ageMs < 2000,
   close: (n) => stores[n].close(),
   unwatch: (n) => watches[n].end.abort(),

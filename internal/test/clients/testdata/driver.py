@@ -25,6 +25,7 @@ Object = dict[str, Any]
 stores: dict[str, sequitur.Store] = {}
 watches: dict[str, sequitur.Watch] = {}
 leases: dict[str, sequitur.Lease] = {}
+stalls: dict[str, list[str]] = {}
 fallbacks: list[str] = []
 
 
@@ -74,6 +75,14 @@ def burst(name: str, *commands: list[Any]) -> None:
 def tag(name: str, key: str) -> str | None:
     entry = stores[name].get_entry(key)
     return entry.tag if entry else None
+
+
+def watch(name: str, watched: str | list[str], options: Object = {}) -> None:
+    def on_stall(stall: sequitur.Error | None) -> None:
+        stalls.setdefault(name, []).append(stall.reason if stall else "recovered")
+
+    scope: Object = {"keys" if isinstance(watched, list) else "prefix": watched}
+    watches[name] = stores[name].watch(**scope, **options, on_stall=on_stall)
 
 
 def step(name: str) -> Object | None:
@@ -204,7 +213,10 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "release": lambda n, changes=[]: leases[n].release(changes_of(changes)),
     "keys": lambda n, prefix, options={}: list(stores[n].keys(prefix, **options)),
     "entries": lambda n, prefix, options={}: [shown(entry) for entry in stores[n].entries(prefix, **options)],
-    "watch": lambda n, prefix: watches.update({n: stores[n].watch(prefix)}),
+    "watch": watch,
+    "step position": lambda n: next(watches[n]).position,
+    "position": lambda n: watches[n].position,
+    "stalls": lambda n: stalls.pop(n, []),
     "step": step,
     "fresh": lambda n: watches[n].age < 2,
     "close": lambda n: stores[n].close(),
