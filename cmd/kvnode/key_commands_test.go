@@ -255,6 +255,31 @@ func TestWatchCommand(t *testing.T) {
 	}
 }
 
+func TestWatchFromPosition(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	position := ""
+	for _, key := range []string{"a", "b"} {
+		c.write(t, 0, "PUT", keysPath+key, `{"value":1}`)
+		ctx, stop := context.WithCancel(t.Context())
+		var lines []string
+		output := outputFunc(func(text string) {
+			lines = append(lines, text)
+			stop()
+		})
+		args := []string{"watch", "a", "b", "--json", "--position", position, "--no-session", "--endpoints", c.url(0)}
+		code := run(ctx, args, environment{getenv: func(string) string { return "" }, stdout: output, stderr: output})
+		stop()
+		want := fmt.Sprintf(`{"all":%t,"changes":[{"key":%q,"value":1}],"position":"`, position == "", key)
+		if code != exitOK || len(lines) != 2 || !strings.HasPrefix(lines[0], want) {
+			t.Fatalf("exit code %d\ngot  %q\nwant %q, and a last position", code, lines, want)
+		}
+		if _, err := fmt.Sscanf(lines[1], `{"all":false,"changes":[],"position":%q}`, &position); err != nil {
+			t.Fatalf("%q: %v", lines[1], err)
+		}
+	}
+}
+
 func TestWatchStartsOver(t *testing.T) {
 	put := func(key, value string) client.Change {
 		return client.Change{Entry: client.Entry{Key: key, Value: []byte(value)}}

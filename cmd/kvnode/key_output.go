@@ -55,10 +55,10 @@ func (p *keyPrinter) printResult(e client.Entry, text string) {
 	}
 }
 
-// printChanges prints one step of a watch. As JSON, it is one line, so that a reader can apply it as a whole.
-func (p *keyPrinter) printChanges(changes []client.Change) {
+// printStep prints one step of a watch. As JSON, it is one line, so that a reader can apply it as a whole.
+func (p *keyPrinter) printStep(step client.Step) {
 	var objects []string
-	for _, c := range changes {
+	for _, c := range step.Changes {
 		switch {
 		case p.asJSON && c.Deleted:
 			objects = append(objects, fmt.Sprintf(`{%s,"deleted":true}`, entryMembers(client.Entry{Key: c.Key})))
@@ -71,7 +71,9 @@ func (p *keyPrinter) printChanges(changes []client.Change) {
 			p.printEntry(c.Entry)
 		}
 	}
-	if len(objects) > 0 {
+	if step.Position != "" {
+		fmt.Fprintf(p.out, "{\"all\":%t,\"changes\":[%s],\"position\":%q}\n", step.All, strings.Join(objects, ","), step.Position)
+	} else if len(objects) > 0 {
 		fmt.Fprintf(p.out, "{\"changes\":[%s]}\n", strings.Join(objects, ","))
 	}
 }

@@ -3,11 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/url"
 	"slices"
-	"sync/atomic"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,90 +17,128 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-const (
-	watchCheckInterval = 250 * time.Millisecond
-	watchWarningAge    = 5 * time.Second // a healthy watch lags by at most about 2 s
-)
+// watchDiagnosisTimeout limits the request that finds out why a watch makes no progress.
+const watchDiagnosisTimeout = 5 * time.Second
+
+// watchCommand holds the flags of "kvnode watch".
+type watchCommand struct {
+	*keyClient
+	prefix, initial bool
+	resumable       bool // --position was given, even if it is empty
+	position        string
+}
 
 func newWatchCommand(env environment) *cobra.Command {
-	k := &keyClient{env: env}
-	var prefix, initial bool
-	command := k.newKeyCommand(&cobra.Command{
-		Use:   "watch KEY",
-		Short: "Print the changes of a key until interrupted",
+	w := &watchCommand{keyClient: &keyClient{env: env}}
+	command := w.newKeyCommand(&cobra.Command{
+		Use:   "watch KEY...",
+		Short: "Print the changes of keys until interrupted",
 		Long: `watch prints three lines for each change: PUT or DELETE, the key, and the value. It may skip a value that is
 overwritten quickly, and it continues at another node if its node fails. With --json, each line is a batch of changes
 that leads to a consistent state, and has all of a transaction's watched keys or none.
 
-A watch needs every shard to start, and fails if it cannot start within --timeout. Later it never gives up, but warns on
-standard error while it is not up to date. It is causally consistent with every --consistency.`,
-		Args: func(cmd *cobra.Command, args []string) error { return checkKeyArgument(cmd, args, prefix) },
-	}, func(ctx context.Context, args []string) (err error) {
-		ctx, stop := context.WithCancel(ctx)
-		watcher, monitored := k.store.Watcher(args[0]), make(chan error)
-		var started atomic.Bool
-		go func() {
-			err := k.monitorWatch(ctx, watcher, &started, args[0])
-			stop()
-			monitored <- err
-		}()
-		defer func() {
-			stop()
-			err = cmp.Or(<-monitored, err)
-		}()
-		known, show := watchedKeys{}, initial
-		for step, err := range watcher.Steps(ctx) {
-			if err != nil {
-				return err
-			}
-			started.Store(true)
-			step.Changes = slices.DeleteFunc(step.Changes, func(c client.Change) bool { return !prefix && c.Key != args[0] })
-			if changes := known.apply(step); show {
-				k.printChanges(changes)
-			}
-			if err := k.out.Flush(); err != nil {
-				return err
-			}
-			show = true
-		}
-		return nil
-	})
-	command.Flags().BoolVar(&prefix, "prefix", false, "watch all keys that begin with KEY")
-	command.Flags().BoolVar(&initial, "initial", false, "begin with a PUT for each existing key")
+With --json and --position, each line also has the position from which a later command can resume, and so has a last
+line after an interrupt. Begin with --position "". A line with "all":true lists all keys, and replaces the earlier ones.
+
+A watch needs the shards of its keys to start, or with --prefix every shard, and fails if it cannot start within
+--timeout. Later it never gives up, but warns on standard error while it is not up to date. It is causally consistent
+with every --consistency.`,
+		Args: w.checkArguments,
+	}, w.run)
+	command.Flags().BoolVar(&w.prefix, "prefix", false, "watch all keys that begin with KEY")
+	command.Flags().BoolVar(&w.initial, "initial", false, "begin with a PUT for each existing key")
+	command.Flags().StringVar(&w.position, "position", "", "resume from this position, and print positions; requires --json")
 	return command
 }
 
-// monitorWatch reports on standard error when a watch falls behind and when it recovers, until ctx ends. It returns an
-// error if the watch does not start in time.
-func (k *keyClient) monitorWatch(ctx context.Context, watcher *client.Watcher, started *atomic.Bool, prefix string) error {
-	for begin, warned := time.Now(), false; ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(watchCheckInterval):
-		}
-		switch age := min(watcher.Age(), time.Since(begin)); {
-		case age > k.timeout && !started.Load():
-			return fmt.Errorf("the watch did not start within %v: %s", k.timeout, k.diagnoseWatch(ctx, prefix))
-		case age > watchWarningAge && !warned:
-			warned = true
-			fmt.Fprintf(k.env.stderr, "warning: the watch is not up to date: %s\n", k.diagnoseWatch(ctx, prefix))
-		case age <= watchWarningAge && warned:
-			warned = false
-			fmt.Fprintln(k.env.stderr, "the watch is up to date again")
-		}
+func (w *watchCommand) checkArguments(cmd *cobra.Command, args []string) error {
+	w.resumable = cmd.Flags().Changed("position")
+	switch {
+	case w.resumable && !w.asJSON:
+		return usagef("--position requires --json")
+	case w.prefix || len(args) == 0:
+		return checkKeyArgument(cmd, args, w.prefix)
+	case slices.Contains(args, ""):
+		return usagef("the key must not be empty")
 	}
+	return nil
 }
 
-// diagnoseWatch returns the likely reason why a watch makes no progress. A listing needs the same shards, and its error
-// names the one that is down. The client would retry the listing, and might report the error of a dead node instead.
-func (k *keyClient) diagnoseWatch(ctx context.Context, prefix string) string {
-	ctx, cancel := context.WithTimeout(ctx, watchWarningAge)
+func (w *watchCommand) run(ctx context.Context, args []string) error {
+	if !w.prefix {
+		err := w.watch(ctx, client.WatchConfig{Keys: args}, args)
+		// Before release 0.7.0, a key can be watched only as a prefix.
+		if outdated := errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "needs release"); !outdated || len(args) > 1 {
+			return err
+		}
+	}
+	return w.watch(ctx, client.WatchConfig{Prefix: args[0]}, args)
+}
+
+// watch prints the changes until ctx ends. It returns an error if the watch does not start in time.
+func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, args []string) error {
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	config.Position = w.position
+	config.OnStall = func(stall *client.Error) {
+		text := "the watch is up to date again"
+		if stall != nil {
+			text = "warning: the watch is not up to date: " + cmp.Or(w.diagnose(running, config), stall.Reason)
+		}
+		if running.Err() == nil {
+			fmt.Fprintln(w.env.stderr, text)
+		}
+	}
+	watcher := w.store.NewWatcher(config)
+	startTimer := time.AfterFunc(w.timeout, func() {
+		if watcher.Age() == math.MaxInt64 { // a resumed watch may start without a step
+			stop()
+		}
+	})
+	defer startTimer.Stop()
+	known, show := watchedKeys{}, w.initial
+	for step, err := range watcher.Steps(running) {
+		if err != nil {
+			return err
+		}
+		startTimer.Stop()
+		if !w.prefix && config.Keys == nil {
+			step.Changes = slices.DeleteFunc(step.Changes, func(c client.Change) bool { return c.Key != args[0] })
+		}
+		if w.resumable {
+			w.printStep(step)
+		} else if changes := known.apply(step); show {
+			w.printStep(client.Step{Changes: changes})
+		}
+		if err := w.out.Flush(); err != nil {
+			return err
+		}
+		show = true
+	}
+	if ctx.Err() == nil {
+		const guess = "it may be waiting for a write of a node that is down; see kvnode status"
+		return fmt.Errorf("the watch did not start within %v: %s", w.timeout, cmp.Or(w.diagnose(ctx, config), guess))
+	}
+	if w.resumable {
+		w.printStep(client.Step{Position: watcher.Position()})
+	}
+	return w.out.Flush()
+}
+
+// diagnose returns the error of a read that needs the same shards as a watch, or "". It names the shard that is down.
+// The client would retry the read, and might report the error of a dead node instead.
+func (w *watchCommand) diagnose(ctx context.Context, config client.WatchConfig) string {
+	ctx, cancel := context.WithTimeout(ctx, watchDiagnosisTimeout)
 	defer cancel()
-	if _, err := getOnce(ctx, k.web, k.nodeURL, "/key-value-store-keys?limit=1&prefix="+url.QueryEscape(prefix)); err != nil {
+	query := url.Values{"limit": {"1"}, "prefix": {config.Prefix}}
+	if config.Keys != nil {
+		const most = 16 // so that they fit into a URL
+		query = url.Values{"key": config.Keys[:min(most, len(config.Keys))]}
+	}
+	if _, err := getOnce(ctx, w.web, w.nodeURL, "/key-value-store-keys?"+query.Encode()); err != nil {
 		return err.Error()
 	}
-	return "it may be waiting for a write of a node that is down; see kvnode status"
+	return ""
 }
 
 // watchedKeys holds the ETag of each existing key.
