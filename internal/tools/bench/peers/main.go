@@ -11,7 +11,7 @@ import (
 
 func main() {
 	suite.Main(&suite.Peers{
-		EtcdVersion: version.Version, ServeEtcd: serveEtcd, DialEtcd: dialEtcd,
+		EtcdVersion: version.Version, ServeEtcd: serveEtcd, DialEtcd: dialEtcd, WatchEtcd: watchEtcd,
 		NATSVersion: server.VERSION, ServeNATS: serveNATS, DialNATS: dialNATS,
 	})
 }

@@ -36,7 +36,7 @@ func TestBenchmarks(t *testing.T) {
 		slow          bool
 	}{
 		"ycsb":    {"ycsb -scale 0.0002 -picture curve.svg" + brief, `\| [ABCF] \| requests per second \|(` + figure + `){6}`, 4, false},
-		"table":   {table + " counter watch", "\\| `.*` \\|[^|]*\\|(" + figure + `){2}`, 2, false},
+		"table":   {table + " counter watch watch-clients watch-keys", "\\| `.*` \\|[^|]*\\|(" + figure + `){2}`, 4, false},
 		"rows":    {table + " get durable linearizable command conditional add", "\\| `.*` \\|[^|]*\\|(" + figure + `){2}`, 6, true},
 		"replace": {table + " replace", "\\| `replace` \\|[^|]*\\|(" + figure + `){2}`, 1, true},
 		"lease":   {"lease -for 1s", `etcd 3\..*: turns`, 1, true},

@@ -29,6 +29,8 @@
 //	counter_add.go           additions to one counter
 //	transactions.go          transactions that transfer an amount between two keys
 //	watch_latency.go         latency from a write to its watch event
+//	watched_keys.go          10,000 watched keys; watched_keys_targets.go has the systems
+//	watch_start.go           starting a watch beside many other keys
 //	shard_scaling.go         processor time per request with 1 to 8 shards
 //	simulator.go             simulator seeds per second; simulated_programs.go measures ordinary programs in it
 //	memory_per_key.go        memory overhead per key

@@ -159,7 +159,7 @@ func (o *options) addTableFlags(flags *flag.FlagSet) {
 	o.addBaseFlag(flags, lastRelease())
 	flags.IntVar(&o.keys, "keys", 200_000, "number of keys for the memory row; GET and PUT use at most 1,000")
 	flags.BoolVar(&o.rivals, "rivals", true, "also measure etcd and Redis")
-	flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer")
+	flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer and many watches")
 }
 
 func (o *options) addYCSBFlags(flags *flag.FlagSet) {

@@ -32,7 +32,7 @@ func (p *clusterComparison) compareWithWatchers(o options, w io.Writer) error {
 	}
 	defer watchers.close()
 	for i, c := range watchers.clients {
-		if _, err := c.conn.Write(rawRequest("GET", fmt.Sprintf("%s?prefix=%s", listingPath, watchedKey(i)), "Accept: text/event-stream\r\n", "")); err != nil {
+		if _, err := c.conn.Write(rawRequest("GET", fmt.Sprintf("%s?prefix=%s", listingPath, watchedKey(i)), acceptEvents, "")); err != nil {
 			return err
 		}
 	}

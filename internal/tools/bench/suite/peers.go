@@ -17,6 +17,7 @@ type Peers struct {
 	EtcdVersion string
 	ServeEtcd   func(EtcdMember) error
 	DialEtcd    func(addresses ...string) (EtcdClient, error) // does not wait for a connection
+	WatchEtcd   func(keys []string) KeyWatch
 
 	NATSVersion string
 	ServeNATS   func(NATSServer) error

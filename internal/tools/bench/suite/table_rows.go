@@ -62,6 +62,12 @@ func allBenchmarkRows() []benchmarkRow {
 		row("watch", with(colEtcd, colRedis), longRounds, setupWatchLatency,
 			cost("latency from a write to its watch event, median in ms"),
 			cost("99th percentile in ms")),
+		watchedKeysRow("watch-clients", "10,000 connections watch one key each", 1),
+		watchedKeysRow("watch-keys", "one connection watches 10,000 keys", watchedKeyCount),
+		row("watch-start", []systemColumn{colTree}, singleRound, setupWatchStart,
+			cost("starting a watch of one key beside 10,000 others, median in ms"),
+			cost("beside 1,000,000"), cost("ratio"),
+			cost("a node's first watch beside 10,000, in ms"), cost("beside 1,000,000")),
 		row("shards", []systemColumn{colTree}, singleRound, setupShardScaling,
 			cost(fmt.Sprintf("servers' µs per request of YCSB A at %d requests per second and shard, with 1 shard", ratePerShard)),
 			cost("with 2 shards"), cost("with 4 shards"), cost("with 8 shards"), cost("8 shards ÷ 1 shard"),
@@ -76,6 +82,15 @@ func allBenchmarkRows() []benchmarkRow {
 		row("memory", with(colRedis), singleRound, setupMemoryPerKey,
 			cost("bytes per key, in addition to the key and its value")),
 	}, stateTransferRows()...)
+}
+
+func watchedKeysRow(name, clients string, keysPerClient int) benchmarkRow {
+	return benchmarkRow{name, []systemColumn{colTree, colEtcd}, singleRound, watchedKeysBench{keysPerClient}.setup, []reportedMetric{
+		cost(clients + ": latency from a write to its event, median in ms"),
+		cost("99th percentile in ms"),
+		cost("growth of the server's resident memory, in MiB"),
+		cost("resuming all watches, in ms"),
+	}}
 }
 
 // stateTransferRows returns the benchmarks in which nodes copy or drop much data.

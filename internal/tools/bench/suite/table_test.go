@@ -32,7 +32,7 @@ func tiny(t *testing.T) options {
 func TestRows(t *testing.T) {
 	tier.Long(t)
 	o := tiny(t)
-	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "add", "add-no-id", "transfer", "watch", "memory"}
+	o.rows = []string{"get", "put", "forwarded", "durable", "conditional", "counter", "add", "add-no-id", "transfer", "watch", "watch-start", "memory"}
 	checkRows(t, o)
 }
 

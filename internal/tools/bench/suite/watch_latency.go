@@ -13,6 +13,7 @@ import (
 
 const (
 	watchedPrefix = "watched/"
+	acceptEvents  = "Accept: text/event-stream\r\n"
 
 	// meanPause is the mean time between receiving a watch event and sending the next write. Pauses are random, so that
 	// writes do not synchronize with a timer in the server.
@@ -123,7 +124,7 @@ func connectWriterAndWatcher(sys *systemUnderTest, writerAddress, watcherAddress
 		return writerAndWatcher{}, err
 	}
 	// The response has no Content-Length, so this reads only its header.
-	if err := watcher.roundTripWithTimeout(rawRequest(http.MethodGet, listingPath+"?prefix="+watchedPrefix, "Accept: text/event-stream\r\n", "")); err != nil {
+	if err := watcher.roundTripWithTimeout(rawRequest(http.MethodGet, listingPath+"?prefix="+watchedPrefix, acceptEvents, "")); err != nil {
 		return writerAndWatcher{}, err
 	}
 	stream := watcher.reader
