@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,6 +24,7 @@ type distantOwner struct {
 
 	free     time.Duration // when the link has sent everything
 	inFlight []delayedPart
+	ofFeed   []core.RequestID // the hub's queries, which are not parts of the scan
 
 	sent, mostBytes, mostParts int           // bytes in total; the maxima in flight
 	queue                      time.Duration // the longest wait for the link
@@ -34,6 +36,9 @@ type delayedPart struct {
 }
 
 func (d *distantOwner) Step(input core.Input, out *core.Output) {
+	if q, _ := wire.ReadListing(input.Request.Value); q.Shared {
+		d.ofFeed = append(d.ofFeed, input.Request.ID)
+	}
 	d.stateMachine.Step(input, out)
 	for _, r := range out.Replies {
 		r.Token = bytes.Clone(r.Token)
@@ -41,11 +46,14 @@ func (d *distantOwner) Step(input core.Input, out *core.Output) {
 		d.free = max(d.free, input.Mono) + time.Duration(len(r.Value))*d.perByte
 		d.inFlight = append(d.inFlight, delayedPart{d.free + d.roundTrip, r})
 	}
-	size := 0
+	size, parts := 0, 0
 	for i := range d.inFlight {
 		size += len(d.inFlight[i].Value)
+		if !slices.Contains(d.ofFeed, d.inFlight[i].ID) {
+			parts++
+		}
 	}
-	d.mostBytes, d.mostParts = max(d.mostBytes, size), max(d.mostParts, len(d.inFlight))
+	d.mostBytes, d.mostParts = max(d.mostBytes, size), max(d.mostParts, parts)
 	for out.Replies = out.Replies[:0]; len(d.inFlight) > 0 && d.inFlight[0].arrival <= input.Mono; d.inFlight = d.inFlight[1:] {
 		out.Replies = append(out.Replies, d.inFlight[0].Response)
 	}

@@ -253,7 +253,7 @@ type interruptedListing struct {
 
 func (m *interruptedListing) Step(input core.Input, out *core.Output) {
 	m.stateMachine.Step(input, out)
-	if input.Kind == core.InputRequest && input.Request.Op == wire.OpList {
+	if q, _ := wire.ReadListing(input.Request.Value); input.Kind == core.InputRequest && q.Prefix != "" { // feeds have a filter
 		if m.remaining--; m.remaining == 0 {
 			out.Replies[0].Status = wire.StatusMoved
 		}
