@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
@@ -110,6 +111,9 @@ func Rules() []invariants.Rule {
 	}
 	for _, r := range volume.Rules() {
 		all = append(all, invariants.Rule{Name: r.Name, Promise: "volume", Says: r.Description, Scenario: "volume-outage"})
+	}
+	for _, r := range bystander.Rules() {
+		all = append(all, invariants.Rule{Name: r.Name, Promise: "bystander", Says: r.Description, Scenario: "volume-outage"})
 	}
 	slices.SortStableFunc(all, func(a, b invariants.Rule) int { return strings.Compare(a.Promise, b.Promise) })
 	return all

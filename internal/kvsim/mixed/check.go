@@ -51,6 +51,9 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	if v == nil {
 		v = cmp.Or(r.checkLiveness(), r.checkIsolatedNodes())
 	}
+	if f := r.bystander.Failure(); f != nil && (v == nil || v.Undecided) {
+		return f
+	}
 	if v == nil {
 		return nil
 	}

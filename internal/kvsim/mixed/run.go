@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/disaster"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
@@ -24,10 +25,11 @@ const finalNumber = 1000
 type run struct {
 	Scenario
 	*harness.Run
-	planned   int             // number of operations of the case
+	planned   int             // number of operations of the case, without the bystander's
 	plan      []lab.Operation // those, followed by the final reads
 	log       workload.Log
 	operators []*harness.Operator
+	bystander *bystander.Client
 	faults    []netsim.FaultReport // set when the run is over
 
 	shape        workload.Shape
@@ -55,7 +57,8 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 
 // simulate runs a case.
 func (s Scenario) simulate(c *lab.Case, o lab.Options) (*run, lab.Result) {
-	r := &run{Scenario: s, planned: len(c.Operations), plan: s.withFinalReads(c), shape: s.workloadShape(netsim.Seed(c.Seed))}
+	own := slices.DeleteFunc(slices.Clone(c.Operations), bystander.Owns)
+	r := &run{Scenario: s, planned: len(own), plan: s.withFinalReads(own, c.Settled), shape: s.workloadShape(netsim.Seed(c.Seed))}
 	return r, lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.World = w },
@@ -73,32 +76,46 @@ func (s Scenario) simulate(c *lab.Case, o lab.Options) (*run, lab.Result) {
 func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	seed, names := netsim.Seed(c.Seed), r.Cast().Names
 	cluster := r.cluster(seed)
+	r.bystander = bystander.New(r, c.Operations)
+	operator := firstOperator
+	options := r.clientOptions(seed)
+	if r.bystander.IsFinished() { // even an idle node would change the run
+		names = slices.DeleteFunc(names, func(name string) bool { return name == bystander.Name })
+	} else {
+		operator++
+		options.IgnoresUpTo = bystander.LastKey
+		cluster.Core.Limits.DeletionBytes = 0 // the default, within which its watches must resume
+	}
 	if cluster.NeedsRepairs(c.Faults) && cluster.Administration.Clients == 0 {
 		names = append(names, "repairer")
 	}
 	cluster.Phases, cluster.Hosts = c.Phases, r.hosts(len(names))
 	r.Run = harness.NewRun(&cluster, r, append(harness.MergeRules(noderules.Rules(), writerules.Rules(), disaster.Rules()), &harness.Rule{
 		At: harness.AtHistory, Check: r.checkHistory, Updates: harness.StateUpdates{harness.AtStep: r.afterStep, harness.AtNewWrite: r.afterWrite},
-	}))
+	}, r.bystander.Observer()))
 	config := r.Reset(harness.Case{
 		OrdersCancels: true,
-		Seed:          seed, Branches: c.Branches, Schedule: c.Faults, Names: names, Operator: firstOperator, Keys: workload.Keys(),
+		Seed:          seed, Branches: c.Branches, Schedule: c.Faults, Names: names, Operator: operator, Keys: workload.Keys(),
 		Backups: drawBackups(&cluster, seed), Begins: workloadStart, NeedsFastDisks: true, DefersViolations: true, Service: r.serviceContract(c),
 	})
-	for client := firstOperator; r.Nodes+client < len(names); client++ {
+	r.bystander.Join(r.Run)
+	for client := operator; r.Nodes+client < len(names); client++ {
 		r.operators = append(r.operators, r.NewOperator(client, workload.ClientName(client), c.Operations))
 	}
 	r.log = workload.Log{
 		Nodes: r.Nodes, Window: netsim.Time(cluster.Core.RepeatWindow), BriefWindow: netsim.Time(cluster.Core.Limits.BriefWindow),
-		Phases: c.Phases, Options: r.clientOptions(seed), Cluster: r,
+		Phases: c.Phases, Options: options, Cluster: r,
 	}
 	return config
 }
 
 // Client implements harness.Workload.
 func (r *run) Client(index int) netsim.Node[shell.Packet] {
-	if index >= firstOperator {
-		return r.operators[index-firstOperator]
+	if index >= r.Operator {
+		return r.operators[index-r.Operator]
+	}
+	if index == bystanderIndex {
+		return r.bystander
 	}
 	return client{workload.NewClient(&r.log, r.plan, index), r, index}
 }
@@ -141,7 +158,7 @@ func (c client) Wake(now netsim.Clock, out *shell.Outbox) {
 	if c.IsFinished() {
 		c.run.finished |= netsim.Nodes(netsim.NodeID(c.index))
 	}
-	if c.run.finished.Len() == firstOperator && c.run.tier() != 0 { // nothing is left to check
+	if c.run.finished.Len() == firstOperator && c.run.bystander.IsFinished() && c.run.tier() != 0 { // nothing is left to check
 		c.run.World.Stop()
 	}
 }
@@ -162,7 +179,7 @@ func (s Scenario) validate(c *lab.Case) error {
 	}
 	written := make(map[[2]string]bool)
 	for _, o := range c.Operations {
-		if latest := c.Settled - workload.LongTimeout; o.At+o.Timeout > latest {
+		if latest := c.Settled - workload.LongTimeout; o.At+o.Timeout > latest && !bystander.Owns(o) {
 			return fmt.Errorf("%s-%d may run until %v, but operations must end by %v, before the cluster settles", workload.ClientName(o.Client), o.Number, o.At+o.Timeout, latest)
 		}
 		request, _ := o.Request.(workload.Request) // an admin request has no changes
@@ -181,34 +198,34 @@ func (s Scenario) validate(c *lab.Case) error {
 // session, one in a fresh session at each node, one of each key by a command, a strong one if the clients have
 // settings, and a snapshot. Last, a client waits for the lease, which has expired by then, so earlier waiters must not
 // block it.
-func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
-	plan := slices.Clone(c.Operations)
+func (s Scenario) withFinalReads(plan []lab.Operation, settled netsim.Time) []lab.Operation {
 	for i := range workload.Clients + s.Nodes {
 		plan = append(plan, lab.Operation{
-			Client: i % workload.Clients, Number: finalNumber + i/workload.Clients, At: c.Settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+			Client: i % workload.Clients, Number: finalNumber + i/workload.Clients, At: settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
 			Request: workload.Request{Kind: workload.List, Fresh: i >= workload.Clients},
 		})
 	}
 	for i, key := range workload.Keys() {
 		plan = append(plan, lab.Operation{
-			Client: workload.Clients, Number: finalNumber + i, At: c.Settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+			Client: workload.Clients, Number: finalNumber + i, At: settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
 			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
 		})
 	}
 	if s.Consistency != "" {
 		plan = append(plan, lab.Operation{
-			Client: 1, Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Read, Keys: workload.Keys(), Quorum: true},
+			Client: 1, Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Read, Keys: workload.Keys(), Quorum: true},
 		})
 	}
 	plan = append(plan, lab.Operation{
-		Client: workload.Clients, Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Snapshot},
+		Client: workload.Clients, Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Snapshot},
 	})
-	return append(plan, lab.Operation{Number: 2 * finalNumber, At: c.Settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Wait}})
+	return append(plan, lab.Operation{Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Wait}})
 }
 
 // failureTrace adds the calls to the trace of the harness, up to the failure.
 func (r *run) failureTrace(result *lab.Result) (trace []lab.TraceEntry) {
 	f := result.Failure
+	trace = append(trace, r.bystander.Trace()...)
 	for _, o := range r.operators {
 		trace = append(trace, o.Trace()...)
 	}

@@ -19,6 +19,7 @@
 //	tiers.go         the phases of each tier, and the contract of a service run
 //	quorum.go        the owners of a key, and whether a quorum of them was up
 //	liveness.go      the operations that must succeed
+//	bystander.go     the client of package bystander in a service run
 package mixed
 
 import (
@@ -27,6 +28,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -99,6 +101,10 @@ func (s Scenario) Cast() lab.Cast {
 	for i := range firstOperator + s.operators() {
 		c.Names, c.Clients = append(c.Names, fmt.Sprintf("c%d", i+1)), append(c.Clients, workload.ClientName(i))
 	}
+	if s.admitsBystander() {
+		c.Names = append(c.Names, bystander.Name)
+		c.Clients = append(c.Clients, bystander.Name)
+	}
 	return c
 }
 
@@ -110,6 +116,9 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 		operations = append(operations, o.LabOperation())
 	}
 	phases := cluster.ChoosePhases(netsim.Seed(seed))
+	if s.admitsBystander() {
+		operations = append(operations, s.drawBystander(netsim.Seed(seed), phases)...)
+	}
 	if !slices.Contains(s.Modifiers, "stalls") { // they are longer than that
 		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
 	}
@@ -172,6 +181,9 @@ func (s Scenario) drawFaults(seed netsim.Seed) (netsim.Schedule, netsim.NodeSet)
 func (s Scenario) ParseRequest(o *lab.Operation, request, flags []string) (lab.Request, error) {
 	if o.Client < firstOperator {
 		return workload.Parse(request, flags)
+	}
+	if s.admitsBystander() {
+		return bystander.Parse(request, flags)
 	}
 	return (&harness.Cluster{Servers: s.Nodes}).ParseOperatorRequest(request, flags)
 }

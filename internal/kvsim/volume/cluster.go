@@ -55,11 +55,12 @@ func (r *run) config() netsim.Config[shell.Packet] {
 	backups := r.backups(cluster)
 	r.harness = harness.NewRun(cluster, r, append(harness.MergeRules(noderules.Rules(), writerules.Rules()), &harness.Rule{
 		Updates: harness.StateUpdates{harness.AtOutput: func(_ *harness.Run, o *harness.Observation) { r.nodes[o.Server.Index].afterStep() }},
-	}))
+	}, r.bystander.Observer()))
 	config := r.harness.Reset(harness.Case{
 		Seed: netsim.Seed(r.Seed), Branches: r.Branches, Schedule: r.Faults, Names: r.names, Keys: r.keys.names, Backups: backups,
 		Begins: formed, DefersViolations: true,
 	})
+	r.bystander.Join(r.harness)
 	boot, afterEvent := config.Boot, config.Invariant
 	config.Boot = func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 		process := boot(b)
@@ -76,7 +77,12 @@ func (r *run) config() netsim.Config[shell.Packet] {
 }
 
 // Client implements harness.Workload.
-func (r *run) Client(index int) netsim.Node[shell.Packet] { return r.newClient(index) }
+func (r *run) Client(index int) netsim.Node[shell.Packet] {
+	if index == bystanderIndex {
+		return r.bystander
+	}
+	return r.newClient(index)
+}
 
 // RequestName implements harness.Workload.
 func (r *run) RequestName(id core.RequestID) string { return fmt.Sprint("request ", id) }
@@ -84,7 +90,7 @@ func (r *run) RequestName(id core.RequestID) string { return fmt.Sprint("request
 // backups returns the imports of each node, or nil if there are none, and sets c.RestoresSnapshot. Each
 // import counts as a write.
 func (r *run) backups(c *harness.Cluster) (backups [][]harness.Import) {
-	for _, o := range r.Operations {
+	for _, o := range r.operations {
 		request := o.Request.(request)
 		if request.kind != restore || backups != nil && backups[o.Node] != nil {
 			continue

@@ -13,6 +13,7 @@
 //	client.go       sending the requests of an operation
 //	run.go          running a case
 //	cluster.go      its cluster in package harness
+//	quorums.go      when the client of package bystander must be served
 //	report.go       its statistics
 //	node.go         observing a node
 //	disk.go         the keys on a node's disk

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -35,7 +37,12 @@ type run struct {
 	world *netsim.World[shell.Packet]
 	nodes []*node // the latest process of each
 
-	harness *harness.Run
+	harness    *harness.Run
+	operations []lab.Operation // those of the case, without the bystander's
+
+	bystander *bystander.Client
+	quorums   quorums
+	busyAt    netsim.Time // the last time at which the bystander had not finished
 
 	calls    []call
 	sessions int
@@ -66,6 +73,11 @@ func (s Scenario) newRun(c *lab.Case) *run {
 	r := &run{Scenario: s, Case: c, names: s.Cast().Names, nodes: make([]*node, s.Nodes), stopAt: c.Settled, writes: storedWrites{}}
 	r.scale = s.scale(netsim.Seed(c.Seed))
 	r.keys = newKeySpace(netsim.Seed(c.Seed), &r.scale)
+	r.operations = slices.DeleteFunc(slices.Clone(c.Operations), bystander.Owns)
+	r.bystander = bystander.New(&r.quorums, c.Operations)
+	if r.bystander.IsFinished() { // even an idle node would change the run
+		r.names = r.names[:s.Nodes+bystanderIndex]
+	}
 	return r
 }
 
@@ -80,7 +92,7 @@ func (r *run) simulate(o lab.Options) lab.Result {
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
 			r.harness.ReportTier(result)
 			if result.Details = r.stats(result); o.Tell {
-				result.Story = r.harness.Trace(result, r.trace)
+				result.Story = r.harness.Trace(result, slices.Concat(r.trace, r.bystander.Trace()))
 			}
 		},
 	}, o)
@@ -94,7 +106,7 @@ func (r *run) validate() error {
 	if slices.ContainsFunc(r.Faults, func(f netsim.Fault) bool { return f.Kind == netsim.Kill }) {
 		return errors.New("all nodes must be up at the end, so the fault kill is not allowed")
 	}
-	for _, o := range r.Operations {
+	for _, o := range r.operations {
 		switch request := o.Request.(request); {
 		case (request.kind == fill || request.kind == restore) && request.first+request.count > r.scale.keys:
 			return fmt.Errorf("%s needs %d keys, but the scenario has %d", request.kind, request.first+request.count, r.scale.keys)
@@ -154,7 +166,14 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) {
 	if w.Now() >= r.sampledAt+sampleInterval && r.configuration != nil && !slices.Contains(r.nodes, nil) {
 		r.sample()
 	}
-	if r.failure != nil || w.Now() >= r.stopAt+drainTime {
+	if w.Now() >= r.stopAt {
+		r.bystander.Stop()
+	}
+	if !r.bystander.IsFinished() {
+		r.busyAt = w.Now()
+	}
+	r.failure = cmp.Or(r.failure, r.bystander.Failure())
+	if r.failure != nil || w.Now() >= max(r.stopAt, r.busyAt)+drainTime {
 		w.Stop()
 	}
 }
@@ -164,6 +183,7 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) {
 func (r *run) sample() {
 	now, newest := r.world.Now(), r.newestVersions()
 	r.faults = r.world.UpdateFaults(r.faults)
+	r.quorums.update(r)
 	for _, f := range r.faults {
 		if f.Began != 0 && f.Ended == 0 {
 			r.disturbedAt = now

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -36,6 +37,7 @@ const (
 	loader = iota
 	writer
 	operator
+	bystanderIndex
 )
 
 const (
@@ -58,7 +60,7 @@ func (s Scenario) String() string {
 // Cast implements lab.System.
 func (s Scenario) Cast() lab.Cast {
 	c := lab.Cast{
-		Nodes: s.Nodes, Clients: []string{loader: "loader", writer: "writer", operator: "operator"},
+		Nodes: s.Nodes, Clients: []string{loader: "loader", writer: "writer", operator: "operator", bystanderIndex: bystander.Name},
 		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
 		Release: release.Current.String(),
 	}
@@ -70,7 +72,10 @@ func (s Scenario) Cast() lab.Cast {
 }
 
 // ParseRequest implements lab.System.
-func (Scenario) ParseRequest(_ *lab.Operation, request, flags []string) (lab.Request, error) {
+func (Scenario) ParseRequest(o *lab.Operation, request, flags []string) (lab.Request, error) {
+	if o.Client == bystanderIndex {
+		return bystander.Parse(request, flags)
+	}
 	return parseRequest(request, flags)
 }
 
@@ -140,6 +145,8 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	for node := range netsim.NodeID(s.Nodes) {
 		g.add(writer, node, loaded, g.Settled-loaded, request{kind: mix, count: rate})
 	}
+	period := bystander.Period{From: formed, To: g.Settled - bystander.Patience, Interval: second / 4}
+	g.Operations = append(g.Operations, bystander.Generate(netsim.Seed(seed), bystanderIndex, s.Nodes, period)...)
 	return g.Case
 }
 
@@ -165,10 +172,12 @@ func (g *generator) fill(at netsim.Time, nodes netsim.NodeSet, count, lifetime i
 	return at + duration
 }
 
+// disruptions take a node out of the cluster. A repeated kind is drawn more often.
+var disruptions = []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Stop, netsim.Isolate, netsim.Isolate}
+
 // disruption returns a fault that makes a node miss writes. It has no times yet.
 func (g *generator) disruption(node netsim.NodeID) netsim.Fault {
-	kinds := []netsim.FaultKind{netsim.Crash, netsim.Tear, netsim.Stop, netsim.Isolate, netsim.Isolate}
-	return netsim.Fault{Kind: kinds[g.Below(uint64(len(kinds)))], Nodes: netsim.Nodes(node)}
+	return netsim.Fault{Kind: disruptions[g.Below(uint64(len(disruptions)))], Nodes: netsim.Nodes(node)}
 }
 
 // interrupt adds faults to half of the runs, during the work that starts at begin. Most of them hit the sender or the

@@ -47,6 +47,8 @@ type Options struct {
 	OmitsGeneratedIDs bool
 	// Deadlines puts those writes on streams with an end; see deadlines.go.
 	Deadlines bool
+	// IgnoresUpTo, if not empty, is the last key of another workload, whose keys all precede those of Keys.
+	IgnoresUpTo string
 }
 
 // Authentication is how the nodes identify the clients.
@@ -200,6 +202,9 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	if t.Kind == Watch || t.Kind == Snapshot {
 		c.pending.Watch = c.watcher.Next(false)
 	}
+	if t.Kind == List {
+		c.pending.Query.After = max(c.pending.Query.After, c.log.Options.IgnoresUpTo)
+	}
 	attempt := Attempt{Operation: t.operation, Node: t.node, At: now.Mono, Request: c.pending}
 	if t.Kind == Reshard {
 		c.log.Reshards = append(c.log.Reshards, attempt)
@@ -306,6 +311,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	}
 	if (t.Kind == Watch || t.Kind == Snapshot) && response != nil {
 		response = c.watcher.Apply(response)
+		response.Entries = slices.DeleteFunc(response.Entries, func(e wire.Entry) bool { return string(e.Key) <= c.log.Options.IgnoresUpTo })
 	}
 	call := &c.log.Calls[c.call]
 	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response
