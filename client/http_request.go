@@ -34,6 +34,7 @@ type request struct {
 	scope      string     // a key or prefix that the request needs permission for
 	slot       int        // slot of the first key; -1 if there is no key
 	recordSlot shard.Slot // the slot of a write's smallest key, which keeps its idempotency record
+	homeSlot   shard.Slot // replaces recordSlot on a stream with an end: the slot of its smallest counter, if it has one
 
 	severalKeys bool // it is a transaction whose keys may be in different shards
 	longPoll    bool // it waits for a lease, and writes nothing

@@ -68,7 +68,12 @@ func (c *writeCall) takeStream() {
 	if c.request.acquires {
 		keep += abandonedLeaseTimeout
 	}
-	c.stream = c.store.streams.take(c.request.recordSlot, c.store.clock.now(), keep)
+	now := c.store.clock.now()
+	slot := c.request.recordSlot
+	if now != 0 { // the stream has an end
+		slot = c.request.homeSlot
+	}
+	c.stream = c.store.streams.take(slot, now, keep)
 	c.id = c.stream.nextKey()
 	c.needsStream = false
 }

@@ -189,6 +189,7 @@ func (w *writeBuilder) buildRequest() *request {
 	r.requireQuorum, r.bulk, r.committed, r.severalKeys = w.requireQuorum, w.bulk, w.committed, len(w.changes) > 1
 	r.acquires = w.changes[0].Holder != nil
 	r.recordSlot = shard.SlotOf(slices.MinFunc(w.changes, func(a, b keyChange) int { return strings.Compare(a.key, b.key) }).key)
+	r.homeSlot = shard.SlotOf(slices.MinFunc(w.changes, compareCountersFirst).key)
 	r.plainByOption = w.replicas == localReplicas || w.idSource == noIdempotencyKey && first.isUpdate()
 	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool {
 		return c.isConditional() || c.dependsOnExpiry() || len(w.changes) > 1 && !c.isPutOrDelete()
@@ -219,4 +220,15 @@ func (w *writeBuilder) buildRequest() *request {
 // newSingleKeyRequest returns an HTTP request with the given method for a single key.
 func newSingleKeyRequest(method, key string) *request {
 	return &request{method: method, path: keyPath + escapeKeyPath(key), key: key, scope: key, slot: int(shard.SlotOf(key))}
+}
+
+// compareCountersFirst orders additions before other changes, and otherwise by key.
+func compareCountersFirst(a, b keyChange) int {
+	switch {
+	case a.Add != nil && b.Add == nil:
+		return -1
+	case a.Add == nil && b.Add != nil:
+		return 1
+	}
+	return strings.Compare(a.key, b.key)
 }

@@ -20,6 +20,7 @@ type command struct {
 	responder *responder
 	contests  *contests
 	holds     *readHolds
+	window    *lockWindow
 	awaited   awaitedKeys
 	batch     shardlog.Batch
 	call      *call

@@ -38,6 +38,7 @@ type commandQueue struct {
 	recoverer *recoverer
 
 	holds     readHolds
+	window    lockWindow
 	awaited   awaitedKeys
 	unblocked bool // a waiting command may be able to run
 	deferred  bool // a command that needs no barrier is waiting until a batch is no longer early
@@ -53,6 +54,8 @@ type commandState struct {
 	locked    bool             // an intent blocked its last evaluation
 	lagging   bool             // a slot was missing a dependency at its last evaluation
 	wasLocked bool             // an intent has blocked it at some time
+	lockedAt  time.Duration    // when that first happened
+	shedAt    time.Duration    // when postpone rejects it, or zero
 	arrival   causal.Dot       // readPosition: the next write of the log at its first evaluation
 	lockedKey string           // readPosition: it waits for no key before this one
 
@@ -185,6 +188,8 @@ func (q *commandQueue) fill(batch shardlog.Batch) {
 	q.unblocked, q.deferred = false, false
 	clear(q.awaited)
 	isEarly := batch.IsEarly()
+	q.window.expire(q.mono - q.config.HeartbeatInterval)
+	isFull := false
 	for _, c := range q.inTurn() {
 		if !c.awaitsLeader() || c.barrier > batch.Confirmed() {
 			continue
@@ -193,10 +198,15 @@ func (q *commandQueue) fill(batch shardlog.Batch) {
 			q.deferred = true
 			continue
 		}
-		if q.evaluate(batch, c); batch.Full() {
-			q.unblock()
-			return
+		if isFull || q.exceedsWindow(c) {
+			q.postpone(c)
+			continue
 		}
+		q.evaluate(batch, c)
+		isFull = batch.Full()
+	}
+	if isFull {
+		q.unblock()
 	}
 }
 
@@ -207,7 +217,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		return
 	}
 	cmd := command{
-		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, awaited: q.awaited,
+		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, window: &q.window, awaited: q.awaited,
 		responder: q.responder, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
 	}
 	cmd.now, cmd.start = q.evaluator.expiry.commandTimes(c)
@@ -230,6 +240,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		if c.locked = true; !c.wasLocked {
 			q.probe(ProbeKeyLocked)
 			c.wasLocked = true
+			c.lockedAt = q.mono
 		}
 	case verdictMissing:
 		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)
@@ -306,18 +317,6 @@ func (q *commandQueue) giveUp(c *call) {
 // hasUncommittedWrites reports whether a command that this node has logged is waiting for its commit.
 func (q *commandQueue) hasUncommittedWrites() bool {
 	return slices.ContainsFunc(q.queued.calls, func(c *call) bool { return c != nil && c.made() && c.contest == nil })
-}
-
-// inTurn returns the waiting commands in the order of their evaluation: that of their arrival, except that transactions
-// which have already waited in vain come first. They would otherwise lose their place with each attempt.
-func (q *commandQueue) inTurn() []*call {
-	isSenior := func(c *call) bool { return c.takesLocks() && c.step.Senior }
-	calls := q.queued.all()
-	if !slices.ContainsFunc(calls, isSenior) {
-		return calls
-	}
-	seniors := slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return !isSenior(c) })
-	return append(seniors, slices.DeleteFunc(calls, isSenior)...)
 }
 
 // submitCommand makes a command wait for the log, or rejects it if the log cannot commit.

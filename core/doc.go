@@ -104,6 +104,7 @@
 //
 //	shard_log_replica.go        the store, disk and peers under the shard logs
 //	command_queue.go            the wait of commands at the leader; driving the logs
+//	command_order.go            which of them go first, and which are rejected under overload
 //	command_obstacles.go        why a shard's commands cannot commit
 //	counter_reset.go            plain resets that run as commands while there is a quorum
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
@@ -125,6 +126,7 @@
 //	command_expiry.go           the expiry times that a command sets and observes
 //	transaction_log.go          locks, decisions and resolutions as commands
 //	key_locks.go                which commands those locks block
+//	lock_window.go              the limit on the locks of a shard
 //	transaction_commit.go       the command that evaluates the home shard and decides
 //	transaction_participant.go  decisions and resolutions without a quorum
 //	intents.go                  finding the intents and decisions that a call depends on

@@ -1,12 +1,14 @@
 package core
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -20,23 +22,58 @@ func (cmd *command) isLocked(change *wire.Change) bool {
 	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() && len(cmd.holds.all) == 0 {
 		return false
 	}
-	c, key, slot := cmd.call, change.Key, shard.SlotOf(change.Key)
+	c, key := cmd.call, change.Key
 	writes, takesLock := change.Action != wire.Check, c.takesLocks()
-	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
 	conflicts := func(v store.Version) bool {
-		return isOnKey(&v) && (writes || cmd.blocksReaders(&v) || takesLock && hidden.IntentOf(&v).Nonce == c.step.Attempt.Nonce) && cmd.waitsFor(v)
+		isOwn := takesLock && hidden.IntentOf(&v).Nonce == c.step.Attempt.Nonce
+		excludes := writes && !cmd.mayRenewBeside(&v, change)
+		return (excludes || isOwn || cmd.blocksReaders(&v)) && cmd.waitsFor(v)
 	}
 	yields := !writes && takesLock && cmd.awaited[key]
-	locked := yields || writes && cmd.holds.delays(key) || slices.ContainsFunc(cmd.table(slot).Open, conflicts) ||
-		slices.ContainsFunc(cmd.store.OpenTransactionsInSlot(slot), func(v *store.Version) bool { return isOnKey(v) && hidden.IntentOf(v).Arbiter == 0 })
+	locked := yields || writes && cmd.holds.delays(key) || slices.ContainsFunc(cmd.locksOn(key), conflicts)
+	for v := range cmd.store.IntentsOn(key) {
+		locked = locked || hidden.IntentOf(v).Arbiter == 0 // a lock of release 0.4.0
+	}
+	// A Commit has locks in another shard, for which the holder may be waiting.
+	mustGiveWay := c.commitsAtHome() && (!c.step.Waits || cmd.hasWaitedBriefly())
 	switch {
 	case !locked:
-	case takesLock && !c.step.Waits, c.commitsAtHome():
+	case takesLock && !c.step.Waits, mustGiveWay:
 		cmd.reject(c.rejection(wire.StatusBusy, keyLocked))
 	default:
 		cmd.verdict = verdictLocked
 	}
 	return locked
+}
+
+// hasWaitedBriefly reports whether the command has been blocked for longer than a lock usually lasts.
+func (cmd *command) hasWaitedBriefly() bool {
+	return cmd.call.wasLocked && cmd.mono-cmd.call.lockedAt >= cmd.config.HeartbeatInterval/4
+}
+
+// mayRenewBeside reports whether a change renews a lease, and has waited enough for the intent v on it. If that is a
+// check, it holds after the renewal as it did before, so the renewal needs to wait only as a reader does.
+func (cmd *command) mayRenewBeside(v *store.Version, change *wire.Change) bool {
+	if change.TTL == 0 || change.KeepTTL || cmd.call.takesLocks() {
+		return false
+	}
+	if !cmd.hasWaitedBriefly() && cmd.seesQuorumOf(cmd.homeOf(v)) {
+		return false
+	}
+	current := cmd.call.hold.addCommitted(change.Key, cmd.lookup(change.Key))
+	if current == nil || !wire.IsLeaseValue(current.Value) {
+		return false
+	}
+	keepsValue := change.Action == wire.Touch || change.Action == wire.Put && bytes.Equal(change.Value, current.Value)
+	extends := cmd.now < current.Expires() && current.Expires() < cmd.expiryAfter(change.TTL)
+	// Since the check, a log can have written only renewals, but a plain write may have changed the value.
+	wasChecked := cmd.configuration.Log(current.Dot.Replica) != nil || hidden.Within(cmd.configuration, new(v.Context.Unpack()), current.Dot)
+	return keepsValue && extends && wasChecked
+}
+
+// homeOf returns the shard that decides the transaction of an intent.
+func (cmd *command) homeOf(intent *store.Version) *view.Shard {
+	return cmd.configuration.Shard(cmd.configuration.Layout.Owner(shard.SlotOf(hidden.IntentOf(intent).Decision)))
 }
 
 // waitsFor records that the command waits for an intent, and returns true.
@@ -51,11 +88,11 @@ func (cmd *command) strandedLockReason() string {
 	if cmd.blocker == nil || cmd.call.takesLocks() || cmd.configuration.MinRelease < release.V060 {
 		return ""
 	}
-	home := cmd.configuration.Layout.Owner(shard.SlotOf(hidden.IntentOf(cmd.blocker).Decision))
-	if cmd.seesQuorumOf(cmd.configuration.Shard(home)) {
+	home := cmd.homeOf(cmd.blocker)
+	if cmd.seesQuorumOf(home) {
 		return ""
 	}
-	return keyLocked + ", and its outcome needs a quorum of shard " + home.String()
+	return keyLocked + ", and its outcome needs a quorum of shard " + home.ID.String()
 }
 
 // blocksReaders reports whether a command that only reads a key must wait for the intent v in the table of its slot.

@@ -23,6 +23,7 @@ type Limits struct {
 	Uncommitted   int // entries that the leader of a shard's log has in flight; 2
 	GroupCommands int // waiting commands from which that leader delays its next barrier, so that more share it; 24
 	CommandBytes  int // size of the versions that a transaction writes to one shard, which must fit into a message; 56 MiB
+	Intents       int // recent intents of a shard at which its leader delays new transactions; 1,536
 	Recoveries    int // intents and decisions that an owner recovers concurrently; 64
 
 	// ReadOnlyCounters is how many request numbers a read-only node reserves on disk at a time, in place of Counters.
@@ -100,6 +101,7 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Uncommitted, 2)
 	setDefault(&l.GroupCommands, 24)
 	setDefault(&l.CommandBytes, 56<<20)
+	setDefault(&l.Intents, 1536)
 	setDefault(&l.Recoveries, 64)
 	setDefault(&l.ReadOnlyCounters, 1<<20)
 	setDefault(&l.Confirming, 100)

@@ -169,9 +169,7 @@ func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
 	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() {
 		return false, false
 	}
-	slot := shard.SlotOf(key)
-	isOnKey := func(v *store.Version) bool { of, ok := hidden.KeyOf(v.Key); return ok && of == key }
-	locked = slices.ContainsFunc(cmd.table(slot).Open, func(v store.Version) bool { return isOnKey(&v) && cmd.blocksReaders(&v) && cmd.waitsFor(v) })
+	locked = slices.ContainsFunc(cmd.locksOn(key), func(v store.Version) bool { return cmd.blocksReaders(&v) && cmd.waitsFor(v) })
 	for v := range cmd.store.IntentsOn(key) {
 		if hidden.IntentOf(v).Arbiter != hidden.ByLog {
 			locked, unsettled = locked || locksForWrite(v), true

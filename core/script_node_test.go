@@ -53,6 +53,7 @@ func (d directive) limits() func(*core.Config) {
 		c.Limits.AdminRequests = d.number("max-administrative")
 		c.Limits.Changes = d.number("changes-looked")
 		c.Limits.Tombstones = d.number("tombstones-looked")
+		c.Limits.Intents = d.number("intents")
 		c.Limits.Contended = d.number("contended")
 		c.Limits.TermWrites = d.number("term-writes")
 		c.Limits.FullMesh = d.number("full-mesh")

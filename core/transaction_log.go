@@ -15,8 +15,8 @@ import (
 )
 
 // The phases of a transaction that go through shard logs (§24). A transaction within one shard takes one command.
-// Otherwise each shard locks its keys with intents, the log of the smallest key records the decision, and each shard
-// resolves its intents. The shard of the smallest key may skip its locks, and evaluate its changes with the decision.
+// Otherwise each shard locks its keys with intents, the log of the home key records the decision, and each shard
+// resolves its intents. The shard of the home key may skip its locks, and evaluate its changes with the decision.
 // Intents and open decisions are kept in the table of their slot.
 
 // runTransactionStep runs a step on several keys, or on a decision.
@@ -49,25 +49,43 @@ func (cmd *command) runTransactionStep() {
 	}
 }
 
-// table returns the transaction table of a slot. Changes to it are discarded unless it is from changeTable.
+// table returns the transaction table of a slot. The caller must not modify it; see changeTable.
 func (cmd *command) table(slot shard.Slot) *store.TransactionTable {
-	if t := cmd.tables[slot]; t != nil {
-		return t
+	t := cmd.tables[slot]
+	if t == nil {
+		t = new(store.TransactionTableOf(cmd.lookup(store.TransactionTableKey(slot))))
 	}
-	t := store.TransactionTableOf(cmd.lookup(store.TransactionTableKey(slot)))
-	return &t
+	return t
 }
 
 // changeTable returns the transaction table of the slot of key, and makes the command write it.
 func (cmd *command) changeTable(key string) *store.TransactionTable {
 	slot := shard.SlotOf(key)
+	return cmd.writeTable(slot, cmd.table(slot))
+}
+
+// writeTable makes the command write t, which table has returned for the slot, and returns it.
+func (cmd *command) writeTable(slot shard.Slot, t *store.TransactionTable) *store.TransactionTable {
 	if cmd.tables == nil {
 		cmd.tables = make(map[shard.Slot]*store.TransactionTable)
 	}
 	if cmd.tables[slot] == nil {
-		cmd.tables[slot], cmd.changedSlots = cmd.table(slot), append(cmd.changedSlots, slot)
+		cmd.tables[slot] = t
+		cmd.changedSlots = append(cmd.changedSlots, slot)
 	}
-	return cmd.tables[slot]
+	return t
+}
+
+// locksOn returns the intents that the log had on key before this command.
+func (cmd *command) locksOn(key string) []store.Version {
+	table := cmd.lookup(store.TransactionTableKey(shard.SlotOf(key)))
+	if table == nil || !bytes.Contains(table.Value, []byte(key)) { // much cheaper than decoding the intents on other keys
+		return nil
+	}
+	return slices.DeleteFunc(store.TransactionTableOf(table).Open, func(v store.Version) bool {
+		of, isIntent := hidden.KeyOf(v.Key)
+		return !isIntent || of != key
+	})
 }
 
 // findDecision returns the decision with the given key, and the version that holds it. Both are zero if there is none.
@@ -178,6 +196,7 @@ func (cmd *command) lock() {
 			t.Open = append(t.Open, store.Version{Key: hidden.IntentKey(key, step.Attempt.Nonce), Dot: r.dot, Context: r.context, Value: intent.Encode()})
 			slots.Add(shard.SlotOf(key))
 		}
+		cmd.window.add(&step.Attempt, len(next), cmd.mono)
 		r.have = causal.AppendVector(nil, cmd.store.Applied().MinVector(&slots))
 	}
 	cmd.appendWrites()
@@ -263,7 +282,7 @@ func (cmd *command) recordVerdict(d *hidden.Decision) {
 	d.Keys = slices.DeleteFunc(slices.Clone(d.Keys), func(key string) bool {
 		isHere := cmd.batch.Slots().Has(shard.SlotOf(key))
 		if isHere {
-			cmd.resolveIntent(key, d.Attempt.Nonce, cmd.time)
+			cmd.resolveIntent(key, &d.Attempt, cmd.time)
 		}
 		return isHere
 	})
@@ -342,9 +361,11 @@ func (cmd *command) submitDecision(d *hidden.Decision) {
 
 // resolveIntent removes the intent of an attempt on key, if it is still there. If the attempt committed, at is the
 // time of the commit, and the key is written with that timestamp.
-func (cmd *command) resolveIntent(key string, nonce uint64, at hlc.Time) {
-	intentKey := hidden.IntentKey(key, nonce)
-	v := cmd.table(shard.SlotOf(key)).Find(intentKey)
+func (cmd *command) resolveIntent(key string, a *hidden.Attempt, at hlc.Time) {
+	intentKey := hidden.IntentKey(key, a.Nonce)
+	slot := shard.SlotOf(key)
+	table := cmd.table(slot)
+	v := table.Find(intentKey)
 	if v == nil {
 		return
 	}
@@ -352,7 +373,8 @@ func (cmd *command) resolveIntent(key string, nonce uint64, at hlc.Time) {
 		intent.Next.Value, intent.Next.Notes = bytes.Clone(intent.Next.Value), bytes.Clone(intent.Next.Notes)
 		cmd.writes = append(cmd.writes, commandWrite{Version: intent.Next, at: at})
 	}
-	cmd.changeTable(key).Remove(intentKey)
+	cmd.writeTable(slot, table).Remove(intentKey)
+	cmd.window.remove(a)
 	cmd.unlocked = true
 }
 
@@ -361,7 +383,7 @@ func (cmd *command) resolveIntent(key string, nonce uint64, at hlc.Time) {
 func (cmd *command) resolve() {
 	step := cmd.call.step
 	for _, key := range step.Keys {
-		cmd.resolveIntent(key, step.Attempt.Nonce, step.At)
+		cmd.resolveIntent(key, &step.Attempt, step.At)
 	}
 	cmd.appendWrites()
 	last := cmd.firstDot() // an empty entry still uses one dot

@@ -37,7 +37,7 @@ type Decision struct {
 	Keys    []string       // the keys that may still have intents
 }
 
-// DecisionKey returns the system key of a decision. It is in the slot of home, the transaction's smallest key.
+// DecisionKey returns the system key of a decision. It is in the slot of the transaction's home key.
 func DecisionKey(home string, id ID) string {
 	return shard.SystemKey(shard.SlotOf(home), append([]byte{store.KindDecision}, id[:]...))
 }

@@ -58,7 +58,7 @@ type Step struct {
 	Releases []wire.StreamRelease // Release
 
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
-	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy
+	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy. Commit: wait briefly
 	Senior  bool     // Lock, with Waits: go ahead of other commands; needs the minimum release 0.6.0
 	At      hlc.Time // Settle, Resolve: the commit timestamp; zero if the attempt aborted
 	Here    bool     // used only by release 0.4.0

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -134,9 +135,14 @@ func LeaseValue(number uint64, holder []byte) []byte {
 	return append(append(leaseValuePrefix(number), holder...), '}')
 }
 
+const leaseValueStart = `{"number":`
+
+// IsLeaseValue reports whether value begins like the value of a lease.
+func IsLeaseValue(value []byte) bool { return bytes.HasPrefix(value, []byte(leaseValueStart)) }
+
 // leaseValuePrefix returns the start of the JSON value of a lease with the given fencing token, up to the holder.
 func leaseValuePrefix(number uint64) []byte {
-	return append(strconv.AppendUint([]byte(`{"number":`), number, 10), `,"holder":`...)
+	return append(strconv.AppendUint([]byte(leaseValueStart), number, 10), `,"holder":`...)
 }
 
 // ConditionsHold reports whether the conditions of the change hold for a key in the given state. It does not check

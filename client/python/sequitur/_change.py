@@ -79,6 +79,7 @@ def transaction(
     (key, *other_keys), fields = [change.key for change in changes], [fields_of(change) for change in changes]
     return Request(
         "POST", LIST_PATH, key, encode(key, {"changes": fields}), {}, replicas, id, _needs_quorum(fields), quorum,
+        counters=tuple(change.key for change in changes if change.add is not None),
         other_keys=tuple(other_keys), merges=any(change.keys() & {"add", "insert", "remove"} for change in fields),
     )
 

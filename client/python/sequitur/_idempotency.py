@@ -103,8 +103,10 @@ class RetryState:
         return f"{self._request.path}?{urlencode(query)}", headers
 
     def _take_stream(self) -> None:
-        slot = slot_of(min(key.encode(errors="surrogateescape") for key in self._request.keys))
-        self._stream = self._nodes.streams.take(slot, self._nodes.clock.now(), self._keep)
+        now = self._nodes.clock.now()
+        counters = self._request.counters if now else ()  # on a stream with an end, the smallest has the record
+        slot = slot_of(min(key.encode(errors="surrogateescape") for key in counters or self._request.keys))
+        self._stream = self._nodes.streams.take(slot, now, self._keep)
         self._id = self._stream.next_key()
 
     def _handle_late_attempt(self, reply: Reply) -> None:

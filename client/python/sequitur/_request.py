@@ -29,6 +29,7 @@ class Request:
     long_poll: bool = False  # it waits for a lease, and writes nothing
     as_get: Request | None = None  # it is a read, and this is its equivalent for release 0.5.0
     other_keys: tuple[str, ...] = ()  # the keys of a transaction after the first
+    counters: tuple[str, ...] = ()  # the keys that a transaction adds to
     merges: bool = False  # it changes a counter or a set
     cleanup_time: float = 0  # for how long after its call it may be repeated to learn its outcome
     consistency: Level = "default"

@@ -46,9 +46,10 @@ export class RetryState {
 
   /** Generates the idempotency key, for a call that ends in `timeout` ms. */
   #takeStream(timeout: number): void {
-    const { key, smallestKey = key, onUnknown } = this.request;
+    const { key, smallestKey = key, smallestCounter = smallestKey, onUnknown } = this.request;
+    const { time } = this.nodes.clock;
     const keep = recordLifetime(timeout + (onUnknown ? CLEANUP_TIMEOUT : 0));
-    this.#stream = this.nodes.streams.take(slotOf(smallestKey), this.nodes.clock.time, keep);
+    this.#stream = this.nodes.streams.take(slotOf(time === 0 ? smallestKey : smallestCounter), time, keep);
     this.#id = this.#stream.nextKey();
   }
 

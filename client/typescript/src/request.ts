@@ -12,6 +12,7 @@ export interface Request {
   key: string; // "" if there is none; the first key if there are several
   severalKeys?: boolean;
   smallestKey?: string; // of a transaction; its slot keeps the idempotency record
+  smallestCounter?: string; // takes the place of smallestKey on a stream with an end
   scope?: string; // if there is no key: a key or prefix that the request needs permission for
   body?: string;
   headers?: Record<string, string>;

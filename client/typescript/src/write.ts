@@ -28,6 +28,7 @@ export function transactionRequest(
   const request: Request = {
     method: "POST", path: KEYS_PATH, key, severalKeys: changes.length > 1, body: encode(key, { changes: fields }),
     needsQuorum: needsQuorum(fields), since060: changes.some((change) => change.touch || change.keepTtl),
+    smallestCounter: inByteOrder(changes.filter((change) => typeof change.add === "number"))[0]?.key,
     smallestKey: inByteOrder(changes)[0]?.key, ...common(key, options, consistency),
   };
   if (request.needsQuorum || request.quorum) return request;

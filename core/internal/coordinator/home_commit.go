@@ -6,17 +6,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // The home shard makes the decision, so it need not lock its own keys if it comes last. The other shard locks its keys,
 // and one command, hidden.Commit, then evaluates the changes of the home shard and commits (§24).
 
-// canCommitAtHome reports whether the current attempt may take no locks in the home shard. Only the first one does,
-// since it waits for no lock and so may take the shards in any order. The transaction must not need the fallback to an
-// arbiter, and one failed node must not leave the outcome unknown, or the other shard would stay locked.
+// canCommitAtHome reports whether the current attempt may take no locks in the home shard. Usually only the first one
+// does, since it waits for no lock and so may take the shards in any order. The transaction must not need the fallback to
+// an arbiter, and one failed node must not leave the outcome unknown, or the other shard would stay locked.
 func (t *transaction) canCommitAtHome() bool {
-	return len(t.groups) == 2 && t.tries == 1 && !t.locksHome && t.NeedsQuorum() && t.in.HomeHasSpareVoter && t.in.isAtLeast(release.V060)
+	mayTry := !t.locksHome && (t.tries == 1 || t.addsOnlyAtHome())
+	return len(t.groups) == 2 && mayTry && t.NeedsQuorum() && t.in.HomeHasSpareVoter && t.in.isAtLeast(release.V060)
+}
+
+// addsOnlyAtHome reports whether the transaction has counters, and all are in the home shard. It then waits for locks
+// rather than lock these: each lock on a shared counter would make other transactions lock it too, without end.
+func (t *transaction) addsOnlyAtHome() bool {
+	if !t.in.isAtLeast(release.V070) {
+		return false
+	}
+	c := t.in.Configuration
+	addsElsewhere := func(change wire.Change) bool {
+		return isAddition(change) && c.Layout.Owner(shard.SlotOf(change.Key)) != c.Layout.Owner(t.home)
+	}
+	return slices.ContainsFunc(t.Changes, isAddition) && !slices.ContainsFunc(t.Changes, addsElsewhere)
 }
 
 // lockOtherShard begins an attempt that commits in the shard of homeKey.
@@ -25,7 +40,7 @@ func (t *transaction) lockOtherShard(homeKey string) {
 	if slices.ContainsFunc(other.indexes, func(i int) bool { return t.Changes[i].Key == homeKey }) {
 		home, other = other, home
 	}
-	t.prepare(other, false, func() {
+	t.prepare(other, t.tries > 1, func() {
 		part, _ := wire.ReadOutcome(other.result.Value)
 		switch {
 		case other.result.isWrite() && len(part.Effects) == len(other.indexes) && !t.gone:
@@ -38,7 +53,7 @@ func (t *transaction) lockOtherShard(homeKey string) {
 	})
 }
 
-// commitAtHome sends the attempt's only Commit. locked is the outcome of the other shard's changes.
+// commitAtHome sends the transaction's only Commit. locked is the outcome of the other shard's changes.
 func (t *transaction) commitAtHome(homeKey string, home, other *keyGroup, locked wire.Outcome) {
 	part := hidden.Step{Changes: t.changesOf(other)}
 	proposal := NewDecision(t.try, &part, locked)
@@ -48,6 +63,8 @@ func (t *transaction) commitAtHome(homeKey string, home, other *keyGroup, locked
 	for _, i := range indexesByKey(part.Changes) {
 		step.Proposal.Keys = append(step.Proposal.Keys, part.Changes[i].Key)
 	}
+	step.Waits = t.addsOnlyAtHome()
+	t.locksHome = true
 	t.send(Request{Key: homeKey, Step: &step, Context: t.seen, Command: true}, func(r Result) {
 		switch {
 		case r.Status.Succeeded():
@@ -56,7 +73,7 @@ func (t *transaction) commitAtHome(homeKey string, home, other *keyGroup, locked
 			t.abortUnlessCommitted()
 		case r.Status == wire.StatusUnsatisfied: // a shard lacks a dependency, for which only an attempt with all locks can wait
 			t.undo()
-			t.tries, t.locksHome = 0, true
+			t.tries = 0
 			t.attempt()
 		default:
 			home.result = r

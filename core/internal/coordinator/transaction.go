@@ -26,7 +26,7 @@ type transaction struct {
 	whole  hidden.Step    // the transaction as one request, without its attempt
 	groups []keyGroup     // its changes, in the order in which their locks are taken
 
-	locksHome bool // even its first attempt locks the home shard
+	locksHome bool // it has sent its Commit, so any further attempt locks the home shard
 }
 
 // keyGroup is the part of a transaction that one request prepares: the keys of one shard or, without a quorum, one key.
@@ -74,7 +74,7 @@ func (t *transaction) attempt() {
 		Time: max(t.attemptTime(), t.try.Time+1), Nonce: t.config.Random.Uint64() | 1, Life: t.in.Life,
 		Arbiter: hidden.ByLog,
 	}
-	home := slices.MinFunc(t.Changes, compareKeys).Key
+	home := t.homeKey()
 	t.whole = hidden.Step{Kind: hidden.Transact, Changes: t.Changes}
 	t.identify(&t.whole, home)
 	if !t.admitAttempt(&t.whole) {

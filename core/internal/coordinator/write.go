@@ -38,13 +38,27 @@ func NewWrite(config *Config, now time.Duration, request wire.Write, seen causal
 	w := &write{Write: request, follows: seen.Clone(), copies: copies}
 	w.Task = Task{config: config, begin: w.start, seen: seen.Clone(), until: now + 2*config.ForwardTimeout}
 	if w.isTransaction = len(w.Changes) > 1; w.isTransaction {
-		w.home = shard.SlotOf(slices.MinFunc(w.Changes, compareKeys).Key)
+		w.home = shard.SlotOf(w.homeKey())
 	}
 	if w.ID != "" {
 		w.print, w.digest = fingerprintOf(w.Changes)
 	}
 	return &w.Task
 }
+
+// homeKey returns the key whose slot keeps the decision and the idempotency record. The home shard usually takes no
+// locks, so that is the smallest counter, which many transactions may share. A retry must find the record whatever
+// release coordinates it, so an idempotency key that earlier releases accept still belongs to the smallest key.
+func (w *write) homeKey() string {
+	candidates := w.Changes
+	mayChoose := w.ID == "" || hidden.StreamCallOf(w.ID).End != 0
+	if mayChoose && slices.ContainsFunc(candidates, isAddition) {
+		candidates = slices.DeleteFunc(slices.Clone(candidates), func(c wire.Change) bool { return !isAddition(c) })
+	}
+	return slices.MinFunc(candidates, compareKeys).Key
+}
+
+func isAddition(c wire.Change) bool { return c.Action == wire.Add }
 
 // start sends the first request of the write.
 func (w *write) start() {
@@ -80,7 +94,7 @@ func (w *write) sendSingleKeyWrite() {
 	w.send(Request{Key: change.Key, Step: step, Context: w.follows, Command: w.decided, Copies: w.copies, IsWhole: true}, w.handleSingleKeyResult)
 }
 
-// identify sets the fields of step that the write's record needs. home is the write's smallest key. It sets only
+// identify sets the fields of step that the write's record needs. home is the write's home key. It sets only
 // those that the cluster's minimum release knows.
 func (w *write) identify(step *hidden.Step, home string) {
 	c, client := w.in.Configuration, ""

@@ -244,6 +244,7 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.Compared, 2, 32},
 		{&l.GroupCommands, 1, 3},
 		{&l.DeletionBytes, 1, 1000},
+		{&l.Intents, 1, 8},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -207,7 +208,7 @@ func (r *run) isUnlogged(i int) bool {
 	case call.Status != oracle.Rejected:
 		return false
 	}
-	home, until := shard.SlotOf(slices.Min(call.AllKeys())), call.Returned
+	home, until := workload.HomeSlot(call.ID, call.Changes), call.Returned
 	for j := range r.log.Calls {
 		if other := &r.log.Calls[j]; len(call.Changes) > 1 && other.ID == call.ID {
 			until = max(until, other.Returned)

@@ -45,6 +45,7 @@ func (s Scenario) settings(seed netsim.Seed) core.Config {
 		c.Limits.PartBytes, c.Limits.Scanned, c.Limits.WindowBytes, c.Limits.Pulls = count(200, 2000), count(4, 16), count(400, 4000), count(1, 8)
 		c.Limits.GroupCommands = count(1, 3)
 		c.Limits.DeletionBytes = count(1, 1000)
+		c.Limits.Intents = count(1, 8)
 	}
 	return c
 }

@@ -23,6 +23,7 @@ type transactions struct {
 
 	intents   map[string][]store.Version // the open ones, by the key of their table
 	floors    map[string]hlc.Time        // likewise
+	latest    map[string]*store.Version  // by client's key: the last logged version
 	attempts  map[uint64]*attempt        // by nonce: those with a committed intent or verdict
 	hasCommit map[string]bool            // by the key of the decision
 	// dots has the dots of all intents that a node has written, committed or not, by the key of their decision.
@@ -153,11 +154,26 @@ func (t *transactions) checkWrite(v *store.Version, e *wire.LogEntry) error {
 		return t.replaceTable(v, e)
 	}
 	for _, open := range t.intents[store.TransactionTableKey(shard.SlotOf(v.Key))] {
-		if key, _ := hidden.KeyOf(open.Key); key == v.Key && hidden.IntentOf(&open).Nonce != v.Metadata().Joint {
-			return fmt.Errorf("a command writes %q, which a transaction has locked", key)
+		intent := hidden.IntentOf(&open)
+		isForeign := intent.Next.Key == v.Key && intent.Nonce != v.Metadata().Joint
+		if isForeign && (intent.Writes || !t.renewsLease(v)) {
+			return fmt.Errorf("a command writes %q, which a transaction has locked", v.Key)
 		}
 	}
+	if !shard.IsSystemKey(v.Key) {
+		setEntry(&t.latest, v.Key, v)
+	}
 	return nil
+}
+
+// renewsLease reports whether v keeps the value of a lease, and does not shorten it. The logs have no earlier version of
+// a lease that was restored from a backup.
+func (t *transactions) renewsLease(v *store.Version) bool {
+	if !wire.IsLeaseValue(v.Value) || v.TTL == 0 {
+		return false
+	}
+	before := t.latest[v.Key]
+	return before == nil || bytes.Equal(before.Value, v.Value) && before.Expires() <= v.Expires()
 }
 
 // replaceTable checks the intents that a new version of a table adds and removes. e is its entry.

@@ -71,8 +71,20 @@ func TestAtomicCommit(t *testing.T) {
 			return all.checkRequest(1, &wire.Forward{Op: wire.OpGet, Key: attempt.Decision, Context: context}, nil)
 		}
 	}
+	lease := func(number uint64, ttl uint32) store.Version {
+		return store.Version{Key: "k", Value: wire.LeaseValue(number, []byte("1")), TTL: ttl, Context: causal.Pack(committed)}
+	}
+	checked := tableWith(1)
+	table := store.TransactionTableOf(&checked)
+	table.Open[0].Value = (&hidden.Intent{Attempt: attempt}).Encode()
+	checked.Value = table.Encode()
 	steps := map[string]func(*transactions) error{
 		"lock":            apply(tableWith(1)),
+		"check":           apply(checked),
+		"acquire":         apply(lease(1, 5)),
+		"renew":           apply(lease(1, 6)),
+		"shorten":         apply(lease(1, 4)),
+		"take-over":       apply(lease(2, 6)),
 		"lock-again":      apply(tableWith(1, 2)),
 		"commit":          apply(commit(store.KindDecision, committed, "k")),
 		"commit-unaware":  apply(commit(store.KindDecision, causal.Context{Clock: commitTime}, "k")),
@@ -102,6 +114,11 @@ func TestAtomicCommit(t *testing.T) {
 		"lock commit release":                                 "removed without a write",
 		"lock release commit":                                 "although its intent",
 		"lock lock-again":                                     "two attempts",
+		"acquire check renew":                                 "",
+		"acquire lock renew":                                  "which a transaction has locked",
+		"acquire check shorten":                               "which a transaction has locked",
+		"acquire check take-over":                             "which a transaction has locked",
+		"check command":                                       "which a transaction has locked",
 		"lock command":                                        "which a transaction has locked",
 		"commit":                                              "without an intent",
 		"lock commit-unaware":                                 "does not depend on its intent",

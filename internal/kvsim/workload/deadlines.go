@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -62,7 +64,22 @@ func (c *Client) beginDeadlines(t *task, now netsim.Time, out *shell.Outbox) {
 	p.busy = true
 	t.Stream = true
 	t.id = fmt.Sprintf("%s%s%025d-%d.%d", wire.StreamIDPrefix, ClientName(o.Client), p.number, p.end, p.calls)
-	p.noteCall(t.id, shard.SlotOf(slices.Min(t.allKeys())))
+	p.noteCall(t.id, HomeSlot(t.id, t.Changes))
+}
+
+// HomeSlot returns the slot that records the outcome of a write with the given idempotency key (SPEC §24).
+func HomeSlot(id string, changes []oracle.Change) shard.Slot {
+	var keys, counters []string
+	for _, c := range changes {
+		keys = append(keys, c.Key)
+		if c.Action == oracle.Add {
+			counters = append(counters, c.Key)
+		}
+	}
+	if len(counters) > 0 && (id == "" || hidden.StreamCallOf(id).End != 0) {
+		keys = counters
+	}
+	return shard.SlotOf(slices.Min(keys))
 }
 
 // noteCall adds the latest call to the release of the record in its slot.

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// testStreamsBySlot checks that consecutive writes share a stream exactly if their smallest keys share a slot. That
+// testStreamsBySlot checks that consecutive writes share a stream exactly if their home keys share a slot. That
 // also compares the client's hash function with the cluster's.
 func testStreamsBySlot(t *testing.T, d *driver) {
 	f := newFaultProxy(t, storetest.Start(t, 1, 1).Nodes[0])
@@ -25,16 +25,16 @@ func testStreamsBySlot(t *testing.T, d *driver) {
 		id := ids[len(ids)-1]
 		return id[:strings.LastIndex(id, ".")]
 	}
-	check := func(smallest string, command ...any) {
+	check := func(home string, command ...any) {
 		t.Helper()
 		c.do(command...).succeeds()
-		stream, slot := lastStream(), shard.SlotOf(smallest)
+		stream, slot := lastStream(), shard.SlotOf(home)
 		if other, used := slots[stream]; used && other != slot {
-			t.Fatalf("the write of %q in slot %d is on a stream of slot %d", smallest, slot, other)
+			t.Fatalf("the write of %q in slot %d is on a stream of slot %d", home, slot, other)
 		}
 		slots[stream] = slot
 		if c.do("put", shortKeys[slot], 1).succeeds(); lastStream() != stream {
-			t.Fatalf("%q and %q are both in slot %d, but on different streams", smallest, shortKeys[slot], slot)
+			t.Fatalf("%q and %q are both in slot %d, but on different streams", home, shortKeys[slot], slot)
 		}
 	}
 	text := strings.Repeat("abcdefghijklmnopqrstuvwxyz0123456789_", 30)
@@ -46,6 +46,7 @@ func testStreamsBySlot(t *testing.T, d *driver) {
 	}
 	// UTF-16 orders these keys the other way.
 	check("\uff21", "write", list{object{"key": "😀", "value": 1}, object{"key": "\uff21", "value": 1}})
+	check("m", "write", list{object{"key": "z", "add": 1}, object{"key": "b", "value": 1}, object{"key": "m", "add": 1}})
 	if !d.isGo() { // its driver cannot decode lone surrogates, which stand for bytes that are not UTF-8
 		for _, size := range []int{1, 4, 8, 47} {
 			check(strings.Repeat("\xff", size), "put", json.RawMessage(`"`+strings.Repeat(`\udcff`, size)+`"`), 1)
