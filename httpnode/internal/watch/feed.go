@@ -44,6 +44,7 @@ type feed struct {
 	shard         *view.Shard
 	stop          context.CancelFunc
 	state         feedState // the last one published; belongs to the feed's goroutine
+	encoded       []byte    // the last query; likewise
 
 	mu      sync.Mutex
 	endWait context.CancelFunc // see refresh
@@ -184,7 +185,8 @@ type feedChanges struct {
 // fetchParts adds all parts of the response to q to changes.
 func (f *feed) fetchParts(ctx, patient context.Context, q *wire.Listing, changes *feedChanges) fetchResult {
 	for changes.size <= bufferBytes {
-		request := core.Request{Op: wire.OpList, Shard: f.shard.ID, Value: wire.AppendListing(nil, q)}
+		f.encoded = wire.AppendListing(f.encoded[:0], q)
+		request := core.Request{Op: wire.OpList, Shard: f.shard.ID, Value: slices.Clone(f.encoded)}
 		var r core.Response
 		if q.Since != nil && q.Since.Wait {
 			r = f.hub.node.Submit(patient, request, pollInterval)

@@ -81,7 +81,10 @@ func (all *subscriptions) add(s *subscription) (widened bool) {
 			all.topics[selector] = &topic{subscriptions: make(map[*subscription]struct{})}
 		}
 		all.topics[selector].subscriptions[s] = struct{}{}
-		widened = widened || !all.filter.Includes(selector)
+		if !widened && !all.filter.Includes(selector) {
+			widened = true
+			all.filter = slices.Clone(all.filter) // the feeds may be reading it
+		}
 		all.filter = widenFilter(all.filter, selector)
 	}
 	if widened {

@@ -86,7 +86,7 @@ func (w *Watcher) Close() {
 	}
 }
 
-// Run sends events to client, from the calling goroutine, until ctx ends, a send fails, or the node can no longer
+// Run sends events to client, one at a time, until ctx ends, a send fails, or the node can no longer
 // follow the cluster's writes. It returns ErrNoMemory or ErrEnded, and may be called only once.
 func (w *Watcher) Run(ctx context.Context, client Client) error {
 	c := w.hub.node.Configuration()
@@ -98,13 +98,20 @@ func (w *Watcher) Run(ctx context.Context, client Client) error {
 	w.resume(c)
 	w.heartbeat = time.NewTimer(rand.N(w.query.Heartbeat)) // jitter, since thousands of watchers may start together
 	defer w.heartbeat.Stop()
-	for base := w.catchUp(ctx); base != nil && w.follow(ctx, base); {
-		base = w.catchUp(ctx)
+	for base := w.catchUpOnNewStack(ctx); base != nil && w.follow(ctx, base); {
+		base = w.catchUpOnNewStack(ctx)
 	}
 	if w.lacking > 0 {
 		return ErrNoMemory
 	}
 	return ErrEnded
+}
+
+// catchUpOnNewStack calls catchUp in another goroutine. It needs a large stack, which an idle watcher would keep.
+func (w *Watcher) catchUpOnNewStack(ctx context.Context) *progress {
+	result := make(chan *progress, 1)
+	go func() { result <- w.catchUp(ctx) }()
+	return <-result
 }
 
 // resume starts the watcher after the client's last event. It ignores an ID from another cluster instead of failing,
