@@ -66,6 +66,8 @@ func (s *watchScope) eventID(position string) string {
 
 // needsUpgrade reports whether a response rejects the scope because a node runs a release before 0.7.0.
 func (s *watchScope) needsUpgrade(a *nodeResponse) bool {
-	unknown := strings.HasPrefix(a.Reason, "Path does not exist") || strings.HasPrefix(a.Reason, `"key" is not`)
+	unknown := slices.ContainsFunc([]string{"Path does not exist", `"key" is not`, "key is given"}, func(text string) bool {
+		return strings.HasPrefix(a.Reason, text)
+	})
 	return s.named && (unknown || a.Needs == needsRelease)
 }

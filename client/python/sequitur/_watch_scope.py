@@ -40,7 +40,7 @@ class WatchScope:
 
     def needs_upgrade(self, reply: Reply) -> bool:
         """Report whether a reply rejects the scope because a node runs a release before 0.7.0."""
-        unknown = reply.reason.startswith(("Path does not exist", '"key" is not'))
+        unknown = reply.reason.startswith(("Path does not exist", '"key" is not', "key is given"))
         return self._named and (unknown or reply.needs == "release")
 
 

@@ -40,7 +40,8 @@ export class WatchScope {
 
   /** Reports whether a reply rejects the scope because a node runs a release before 0.7.0. */
   needsUpgrade({ reason = "", fields }: Reply): boolean {
-    return this.#named && (/^(Path does not exist|"key" is not)/.test(reason) || fields?.needs === "release");
+    const unknown = /^(Path does not exist|"key" is not|key is given)/.test(reason);
+    return this.#named && (unknown || fields?.needs === "release");
   }
 }
 

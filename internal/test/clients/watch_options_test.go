@@ -49,13 +49,15 @@ func testWatchKeysDuringUpgrade(t *testing.T, d *driver) {
 		status, reason := http.StatusBadRequest, `"key" is not a parameter of a watch stream`
 		if r.Method == http.MethodPost {
 			status, reason = http.StatusNotFound, "Path does not exist"
+		} else if len(r.URL.Query()["key"]) > 1 {
+			reason = "key is given 2 times"
 		}
 		w.WriteHeader(status)
 		fmt.Fprintf(w, `{"message":"Error","code":"invalid","error":%q}`, reason)
 	})
 	for _, url := range []string{old, fakeNode(t, rejection(http.StatusServiceUnavailable, "unavailable", "release"))} {
 		c := d.openPinned("a", 20, url)
-		for _, keys := range []list{{"a"}, keysBeyondURL()} {
+		for _, keys := range []list{{"a"}, {"a", "b"}, keysBeyondURL()} {
 			c.do("watch", keys).succeeds()
 			c.do("step").fails("invalid").wantMessage("needs release 0.7.0")
 		}
