@@ -9,7 +9,7 @@ import (
 )
 
 // Every open intent makes the entries for its slot larger, so a leader ends transactions before it begins others, and
-// limits how many are open. It rejects those that it cannot begin in time (§24).
+// limits how many are open. It rejects new transactions that wait for too long (§24).
 
 // priority orders the waiting commands. Lower ones are evaluated first.
 type priority uint8

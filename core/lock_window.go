@@ -10,7 +10,7 @@ import (
 )
 
 // lockWindow is the flow control of transactions across shards. It counts the intents that this leader has recently
-// logged and not yet removed. No guarantee depends on it, so a new leader starts from what it happens to have.
+// logged and not yet removed. No guarantee depends on it, so it need not survive a change of leader.
 type lockWindow struct {
 	attempts []lockedAttempt // sorted by time
 	intents  int             // of all attempts
