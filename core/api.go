@@ -44,7 +44,7 @@ type Config struct {
 	MaxSetBytes     int           // size of a set's JSON text above which inserts are rejected; 128 KiB
 	MaxWaiting      int           // limit on requests waiting for dependencies, and separately for other nodes; 10,000
 	MaxWaitingBytes int           // the same limit for the keys and values of these requests, which a single one may exceed; 64 MiB
-	MaxReplyBytes   int           // limit on the values of one quorum read, and on those copied into unsent replies to members; none
+	MaxReplyBytes   int           // limit on the values copied into unsent replies to members, which a single one may exceed; none
 	MaxBuffered     int           // out-of-order writes buffered per replication stream; 1,024
 	MaxBufferedSize int           // bytes of these writes, which one batch may exceed; 16 MiB
 	ChunkBytes      int           // size of the smallest part of a state transfer, and of a part of a listing; 16 KiB

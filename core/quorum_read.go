@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -85,7 +84,7 @@ func (cmd *command) readKeys() {
 	if slices.ContainsFunc(keys, cmd.awaitsDependencies) {
 		return
 	}
-	fits := size <= min(q.Bytes, cmp.Or(cmd.config.MaxReplyBytes, q.Bytes))
+	fits := size <= q.Bytes
 	if !fits {
 		entries = nil
 	} else if !cmd.responder.hasRoomForReply(cmd.call, size) {

@@ -6,7 +6,8 @@ import "github.com/sequitur-kv/sequitur/core/wire"
 // its own clients. Config.MaxReplyBytes limits the results for other members until they have been sent (§20).
 
 // hasRoomForReply reports whether the read c may have a result with size bytes of copied values. A small result always
-// may, so that large reads cannot lock out others. So may a single one of any size.
+// may, so that large reads cannot lock out others. Any other needs at most half of the budget to be free, so
+// that a stream of small ones cannot lock it out either.
 func (rp *responder) hasRoomForReply(c *call, size int) bool {
 	if rp.config.MaxReplyBytes == 0 || !c.isForwardedByMember() || size <= 2*rp.config.ChunkBytes {
 		return true
@@ -20,7 +21,7 @@ func (rp *responder) hasRoomForReply(c *call, size int) bool {
 			used += len(other.result.value)
 		}
 	}
-	return used == 0 || used+size <= rp.config.MaxReplyBytes
+	return used+min(size, rp.config.MaxReplyBytes/2) <= rp.config.MaxReplyBytes
 }
 
 func noRoomForReply() callResult {

@@ -29,12 +29,12 @@ func (c *cluster) startQuorumRead(node string, limit int, keys ...string) core.R
 	return c.do(node, core.Request{Op: wire.OpList, Quorum: true, Value: wire.AppendListing(nil, &query)})
 }
 
-// The limit of the request applies to all shards together, and each leader applies its own.
+// The limit of the request applies to all shards together. The budget of a leader does not limit a single read.
 func TestQuorumReadThatIsTooLarge(t *testing.T) {
 	for _, test := range []struct {
 		shards, keys, limit int
 		fits                bool
-	}{{1, 3, 1 << 20, true}, {1, 4, 1 << 20, false}, {3, 3, 3003, true}, {3, 3, 3002, false}} {
+	}{{1, 3, 1 << 20, true}, {1, 4, 1 << 20, true}, {1, 4, 4003, false}, {3, 3, 3003, true}, {3, 3, 3002, false}} {
 		c := newReplyBudgetCluster(t, 2*test.shards, test.shards)
 		id := c.startQuorumRead("n2", test.limit, strings.Split("0123"[:test.keys], "")...)
 		c.advance(time.Second)
@@ -62,6 +62,20 @@ func TestBurstOfForwardedReadsStaysInBudget(t *testing.T) {
 	// The leader's own ten reads do not count, and the others share at most two barriers.
 	if n := counts[wire.StatusAnswered]; n < 13 || n > 16 || counts[wire.StatusOverloaded] != len(ids)-n {
 		t.Errorf("the statuses are %v, want 13 to 16 answered, and the others overloaded", counts)
+	}
+}
+
+func TestSmallRepliesDoNotLockOutLargeRead(t *testing.T) {
+	c := newReplyBudgetCluster(t, 3, 1)
+	for _, n := range c.nodes {
+		n.unsent = 100
+	}
+	for _, name := range c.names {
+		id := c.startQuorumRead(name, 1<<20, "0", "1", "2", "3", "4")
+		c.advance(time.Second)
+		if r := c.replies[id]; r.Status != wire.StatusAnswered || len(r.Value) < 5000 {
+			t.Errorf("%s: status %v with %d bytes", name, r.Status, len(r.Value))
+		}
 	}
 }
 

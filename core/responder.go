@@ -156,6 +156,7 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 		r.after = max(r.after, c.dedupRecordAt)
 	case c.op.Writes():
 		r.after = max(r.after, rp.dedup.persistAccepted(c.forwarder, c.counter))
+	case c.step != nil: // a quorum read was admitted before its values were copied
 	case r.status == wire.StatusAnswered && !rp.hasRoomForReply(c, len(r.value)):
 		r = noRoomForReply()
 	}

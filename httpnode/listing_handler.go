@@ -154,6 +154,7 @@ func (q *pageQuery) prepareKeys() (problem string) {
 	slices.Sort(q.Keys)
 	q.Keys = slices.Compact(q.Keys)
 	q.Limit = len(q.Keys)
+	q.Bytes = maxSnapshotBytes
 	q.Values = true
 	return ""
 }
@@ -230,8 +231,6 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 			return
 		}
 		defer leave()
-	} else {
-		q.Bytes = h.maxReadBytes(q.quorum)
 	}
 	begin := time.Now()
 	b := &pageBuilder{engine: h.engine, query: q, tokens: texts, deadline: begin.Add(pageTimeout), memory: h.responses.NewReservation()}

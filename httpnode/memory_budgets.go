@@ -2,7 +2,6 @@ package httpnode
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 	"net/http"
 	"time"
@@ -25,9 +24,6 @@ type memoryBudgets struct {
 	events budget.Budget
 	// firstReads is for quorum reads whose size is not known yet. Most are small, so they take nothing from responses.
 	firstReads budget.Budget
-
-	maxQuorumReadBytes int // limits the keys and values of one read of several keys
-	maxPlainReadBytes  int // likewise; such a read arrives in parts, so it takes less memory
 }
 
 const (
@@ -43,12 +39,10 @@ func (b *memoryBudgets) setLimits(c *Config) {
 	b.responses.Limit = max(c.capToFractionOfMaxMemory(math.MaxInt64), least)
 	b.decoded.Limit, b.events.Limit = b.responses.Limit, b.responses.Limit
 	b.firstReads.Limit = b.responses.Limit
-	b.maxQuorumReadBytes = min(cmp.Or(c.Machine.MaxReplyBytes, maxSnapshotBytes), maxSnapshotBytes)
-	b.maxPlainReadBytes = max(b.maxQuorumReadBytes, int(min(c.MaxMemory/4, maxSnapshotBytes)))
 }
 
-// replyBudget returns core.Config.MaxReplyBytes for a node with a memory limit. A reply is copied on both sides, in
-// allocations so large that the garbage collector cannot make room for them in time. A small node has none to spare.
+// replyBudget returns core.Config.MaxReplyBytes for a node with a memory limit. Replies can be so large that the
+// garbage collector cannot make room for them in time. A small node has none to spare.
 func replyBudget(c *Config) int {
 	const smallNode = 96 << 20
 	share := (max(c.MaxMemory, smallNode) - smallNode) / 5
@@ -60,14 +54,6 @@ func (b *memoryBudgets) prioritize(isOperator func(*http.Request) bool) {
 	b.bodies.HasPriority = isOperator
 	b.decoded.HasPriority = isOperator
 	b.responses.HasPriority = isOperator
-}
-
-// maxReadBytes returns the limit on the keys and values of one read of several keys.
-func (b *memoryBudgets) maxReadBytes(quorum bool) int {
-	if quorum {
-		return b.maxQuorumReadBytes
-	}
-	return b.maxPlainReadBytes
 }
 
 // A parsed request header takes about headerFieldBytes bytes of memory for each field name. A request with at most

@@ -132,34 +132,41 @@ func TestResponseBudget(t *testing.T) {
 	}
 }
 
-// TestReadLimits checks the largest reads of several keys, also while other quorum reads are in progress.
-func TestReadLimits(t *testing.T) {
-	n := realNode(t, Config{Machine: core.Config{MaxReplyBytes: 250_000}})
-	target := listingPath + "?"
-	for i := 1; i <= 5; i++ {
-		key := strconv.Itoa(i)
-		do(n.Handler(), "PUT", keyPathPrefix+key, `{"value":`+strings.Repeat("1", 100_000)+`}`)
-		target += "key=" + key + "&"
-		for _, others := range []int64{0, n.clients.firstReads.Limit} {
-			var held int64
-			n.clients.firstReads.TryAcquire(&held, others)
-			for quorum, most := range map[string]int{"quorum=true": 2, "quorum=false": 3} {
-				want := http.StatusOK
-				if i > most {
-					want = http.StatusRequestEntityTooLarge
-				}
-				if w := do(n.Handler(), "GET", target+quorum, ""); w.Code != want {
-					t.Errorf("%d keys with %s: status %d, want %d", i, quorum, w.Code, want)
-				}
-			}
-			n.clients.firstReads.ReleaseReserved(&held)
+// A read of several keys may exceed every budget, also while other quorum reads are in progress. One that does not fit
+// beside the data can be retried.
+func TestLargeReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := realNode(t, Config{Machine: core.Config{MaxReplyBytes: 250_000}})
+		target := listingPath + "?"
+		for i := range 5 {
+			key := strconv.Itoa(i)
+			do(n.Handler(), "PUT", keyPathPrefix+key, `{"value":`+strings.Repeat("1", 500_000)+`}`)
+			target += "key=" + key + "&"
 		}
-	}
-	wantNothingReserved(t, n)
+		synctest.Wait()
+		n.engine.memory.limit = 32 << 20
+		n.engine.memory.collect = func() {}
+		for _, test := range []struct {
+			quorum string
+			live   uint64
+			want   int
+		}{{"false", 4 << 20, 200}, {"true", 4 << 20, 503}, {"true", 3 << 20, 200}} {
+			n.engine.memory.gauge = func() (uint64, uint64) { return test.live, 1 }
+			for _, others := range []int64{0, n.clients.firstReads.Limit} {
+				var held int64
+				n.clients.firstReads.TryAcquire(&held, others)
+				if w := do(n.Handler(), "GET", target+"quorum="+test.quorum, ""); w.Code != test.want {
+					t.Errorf("%+v: status %d", test, w.Code)
+				}
+				n.clients.firstReads.ReleaseReserved(&held)
+			}
+		}
+		wantNothingReserved(t, n)
+	})
 }
 
 func TestRoomForRead(t *testing.T) {
-	for _, test := range []struct{ limit, live, want uint64 }{{0, 900, 32}, {512, 300, 32}, {256, 60, 32}, {256, 112, 20}, {256, 200, 16}} {
+	for _, test := range []struct{ limit, live, want uint64 }{{0, 900, 32}, {512, 300, 32}, {256, 139, 32}, {128, 60, 22}, {128, 120, 8}} {
 		m := newMemoryMonitor(test.limit << 20)
 		m.collect = func() {}
 		m.gauge = func() (uint64, uint64) { return test.live << 20, 1 }

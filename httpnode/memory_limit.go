@@ -139,14 +139,14 @@ func (m *memoryMonitor) nextState(before core.MemoryPressure, now time.Time) cor
 // roomForRead returns how much of a quorum read of size bytes fits beside the node's data. A sixteenth of the memory
 // always does. For more, it collects garbage, so the caller must not hold the engine's mutex.
 func (m *memoryMonitor) roomForRead(size int) int {
-	least := max(m.limit/16, 8*DefaultMaxValueSize)
+	least := m.limit / 16
 	if m.limit == 0 || uint64(size) <= least {
 		return size
 	}
 	m.collect()
 	live, _ := m.gauge()
-	const copies = 4 // two are in use at once, and those of the previous read may be garbage still
-	usable := m.limit / 4 * 3
+	const copies = 2 // the results of the shards, and the merged one
+	usable := m.limit - min(m.limit, memoryBase)
 	return int(min(uint64(size), max(least, (usable-min(live, usable))/copies)))
 }
 

@@ -37,6 +37,8 @@ func (b *pageBuilder) readWithQuorum(ctx context.Context, limit int) (c *machine
 	return c, part
 }
 
+const noMemoryForRead = "This node has too little free memory for these values; request fewer keys at a time, or try again later"
+
 // buildWithQuorum is like build, for a query with quorum=true.
 func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *machineCall) {
 	// The values arrive all at once, so their memory must be reserved first.
@@ -46,15 +48,17 @@ func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *m
 	}
 	defer b.firstRead.Release()
 	c, part := b.readWithQuorum(ctx, limit)
-	for c.response.Status == wire.StatusAnswered && !part.Last && limit < b.query.Bytes {
-		limit = min(4*limit, b.query.Bytes)
-		if !b.memory.TryGrow(budget.BytesToReserve(limit)) {
+	isShort := false // the limit is all that fits into memory
+	for c.response.Status == wire.StatusAnswered && !part.Last && limit < maxSnapshotBytes {
+		if isShort {
+			return noMemoryForRead, c
+		}
+		wanted := min(4*limit, maxSnapshotBytes)
+		if !b.memory.TryGrow(budget.BytesToReserve(wanted)) {
 			return errorTextForClient(errBodyBusy), c
 		}
-		if room := b.engine.memory.roomForRead(limit); room < limit {
-			limit = room
-			b.query.Bytes = room // this is the last attempt
-		}
+		limit = b.engine.memory.roomForRead(wanted)
+		isShort = limit < wanted
 		c.release()
 		c, part = b.readWithQuorum(ctx, limit)
 	}

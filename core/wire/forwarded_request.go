@@ -217,15 +217,24 @@ type Reply struct {
 
 func (*Reply) kind() kind { return kindReply }
 
-func (b *Reply) append(buf []byte) []byte {
-	return codec.AppendUint(codec.AppendBytes(b.appendOriginalFields(buf), b.Have), uint64(b.Expires))
+func (b *Reply) append(buf []byte) []byte { return b.appendAddedFields(b.appendOriginalFields(buf)) }
+
+func (b *Reply) appendAddedFields(buf []byte) []byte {
+	return codec.AppendUint(codec.AppendBytes(buf, b.Have), uint64(b.Expires))
 }
 
 // appendOriginalFields encodes the fields of a Reply that all releases understand, without those added later.
 func (b *Reply) appendOriginalFields(buf []byte) []byte {
+	return b.appendAfterValue(append(b.appendBeforeValue(buf), b.Value...))
+}
+
+func (b *Reply) appendBeforeValue(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Counter)
 	buf = append(buf, byte(b.Status))
-	buf = codec.AppendBytes(buf, b.Value)
+	return codec.AppendUint(buf, uint64(len(b.Value)))
+}
+
+func (b *Reply) appendAfterValue(buf []byte) []byte {
 	buf = causal.AppendPacked(buf, b.Context)
 	buf = codec.AppendUint(buf, uint64(b.Clock))
 	buf = appendDot(buf, b.Dot)
@@ -234,14 +243,21 @@ func (b *Reply) appendOriginalFields(buf []byte) []byte {
 }
 
 func (b *Reply) read(r *codec.Reader) {
+	b.readShared(r)
+	b.Value = bytes.Clone(b.Value)
+}
+
+// readShared is like read, but Value points into the input.
+func (b *Reply) readShared(r *codec.Reader) {
 	b.readOriginalFields(r)
 	b.Have, b.Expires = bytes.Clone(r.Bytes()), hlc.Time(r.Uint())
 }
 
+// readOriginalFields leaves Value pointing into the input.
 func (b *Reply) readOriginalFields(r *codec.Reader) {
 	b.Counter = r.Uint()
 	b.Status = Status(r.Byte())
-	b.Value = bytes.Clone(r.Bytes())
+	b.Value = r.Bytes()
 	b.Context = causal.ReadPacked(r)
 	b.Clock, b.Dot, b.Count, b.Reason = hlc.Time(r.Uint()), readDot(r), r.Uint(), r.String()
 	if b.Status == 0 || b.Status == StatusUnconfirmed || b.Status == StatusUnfit || b.Status == StatusTooOld || b.Status >= statusEnd {

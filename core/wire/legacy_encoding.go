@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 
@@ -119,7 +120,9 @@ func readLegacyForward(r *codec.Reader) *Forward {
 // The status distinguishes them: only requests without a key end with StatusAnswered.
 func readLegacyReply(r *codec.Reader) *Reply {
 	b := new(Reply)
-	if b.readOriginalFields(r); b.Status != StatusAnswered {
+	b.readOriginalFields(r)
+	b.Value = bytes.Clone(b.Value)
+	if b.Status != StatusAnswered {
 		b.Expires = hlc.Time(b.Count) // Count keeps the value too, because programs written against 0.3.0 read it there
 	} else if b.Reason != "" {
 		b.Reason, b.Have = "", []byte(b.Reason)

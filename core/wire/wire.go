@@ -198,6 +198,16 @@ func newNumberedBody(k kind) Body {
 // Append appends the encoding of m.
 func Append(buf []byte, m *Message) []byte { return m.Body.append(appendHeader(buf, m)) }
 
+// AppendShared is like Append, but does not copy the value of a Reply. The output of Append is the concatenation of the
+// results.
+func AppendShared(buf []byte, m *Message) (head, value, tail []byte) {
+	b, ok := m.Body.(*Reply)
+	if !ok {
+		return Append(buf, m), nil, nil
+	}
+	return b.appendBeforeValue(appendHeader(buf, m)), b.Value, b.appendAddedFields(b.appendAfterValue(nil))
+}
+
 // AppendFor is equivalent to Append.
 //
 // Deprecated: all supported releases decode the same encoding. Use Append.
@@ -256,6 +266,22 @@ func Decode(data []byte) (*Message, error) {
 	}
 	m.Body, err = readBody(new(codec.Reader), kind, encoded)
 	if err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// DecodeShared is like Decode, but the value of a Reply may point into data.
+func DecodeShared(data []byte) (*Message, error) {
+	reply := new(Reply)
+	m := &Message{Body: reply}
+	kind, encoded, err := m.readHeader(data, nil)
+	if err != nil || kind != kindReply {
+		return Decode(data)
+	}
+	r := codec.NewReader(encoded)
+	reply.readShared(&r)
+	if err := r.Close(); err != nil {
 		return nil, err
 	}
 	return m, nil

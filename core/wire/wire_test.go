@@ -264,6 +264,20 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
+func TestSharedEncoding(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		m := drawMessage(t)
+		data := wire.Append(nil, m)
+		head, value, tail := wire.AppendShared(nil, m)
+		if got := bytes.Join([][]byte{head, value, tail}, nil); !bytes.Equal(got, data) {
+			t.Fatalf("%T is written as %x, want %x", m.Body, got, data)
+		}
+		if got, err := wire.DecodeShared(data); err != nil || !bytes.Equal(wire.Append(nil, got), data) {
+			t.Fatalf("%T is read as %+v, %v", m.Body, got, err)
+		}
+	})
+}
+
 // The caches of Encoder and Decoder must not change their results, and a repeated body must be decoded only once.
 func TestRepeated(t *testing.T) {
 	sets := cmp.Comparer(func(a, b shard.Set) bool { return a == b })

@@ -107,23 +107,19 @@ func (l *peerLink) allowedPending() int {
 	return maxPendingRequests - 1
 }
 
-// sendBody sends body, which holds the given number of encoded messages, as one HTTP chunk. prepareToSend must be
+// sendBody sends the parts of a body with the given number of messages as one HTTP chunk. prepareToSend must be
 // called first. sendBody never replaces an existing connection, so the caller can encode the messages for the software
 // version that the peer has reported on that connection. It returns the same errors as prepareToSend.
-func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) error {
+func (l *peerLink) sendBody(messages int, timeout time.Duration, parts ...[]byte) error {
 	err := l.ensureConnected()
 	if err != nil {
 		l.lost.add(trafficCount{messages, 1})
 		return err
 	}
-	if len(body) <= maxCopiedBytes {
-		err = l.write(timeout, l.encodeChunk(body, messages))
+	if len(parts) == 1 && len(parts[0]) <= maxCopiedBytes {
+		err = l.write(timeout, l.encodeChunk(parts[0], messages))
 	} else {
-		for _, part := range [][]byte{l.beginChunk(len(body), messages), body, []byte(endOfChunk)} {
-			if err == nil {
-				err = l.write(timeout, part)
-			}
-		}
+		err = l.writeChunk(messages, timeout, parts)
 	}
 	if err != nil {
 		l.close()
@@ -132,6 +128,23 @@ func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) er
 		l.buf = nil
 	}
 	return err
+}
+
+// writeChunk writes parts as one chunk, without copying them.
+func (l *peerLink) writeChunk(messages int, timeout time.Duration, parts [][]byte) error {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	if err := l.write(timeout, l.beginChunk(size, messages)); err != nil {
+		return err
+	}
+	for _, part := range parts {
+		if err := l.write(timeout, part); err != nil {
+			return err
+		}
+	}
+	return l.write(timeout, []byte(endOfChunk))
 }
 
 // encodeChunk begins a chunk, and returns all of it. It returns a single slice because with TLS each write becomes a

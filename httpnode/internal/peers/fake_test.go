@@ -68,5 +68,5 @@ func (l *peerLink) send(body []byte, messages int, timeout time.Duration) error 
 	if err := l.prepareToSend(timeout); err != nil {
 		return err
 	}
-	return l.sendBody(body, messages, timeout)
+	return l.sendBody(messages, timeout, body)
 }

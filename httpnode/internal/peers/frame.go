@@ -42,6 +42,18 @@ func AppendFrame(buf []byte, message *wire.Message) (_ []byte, ok bool) {
 	return buf, true
 }
 
+// isLargeReply reports whether q is sent as a body of its own, without copying its value.
+func (q queuedMessage) isLargeReply() bool {
+	return q.message.CopiedBytes() > maxBodyBytes && q.size < maxFrame-maxBodyBytes // the size is an estimate
+}
+
+// frameInParts returns the frame of a large reply, in parts that share memory with it.
+func frameInParts(message *wire.Message) [][]byte {
+	head, value, tail := wire.AppendShared(make([]byte, frameHeader), message)
+	binary.BigEndian.PutUint32(head, uint32(len(head)+len(value)+len(tail)-frameHeader))
+	return [][]byte{head, value, tail}
+}
+
 // frameReader reads the frames of a request body.
 type frameReader struct {
 	reader *bufio.Reader
@@ -117,6 +129,15 @@ func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 		return nil, incompleteFrameError(err)
 	}
 	return f.large.Bytes(), nil
+}
+
+// decode decodes the frame that readFrame has returned. If its buffer is too large to reuse, the message may keep it.
+func (f *frameReader) decode(frame []byte) (*wire.Message, error) {
+	if len(frame) <= maxPooledFrame {
+		return wire.Decode(frame)
+	}
+	f.large = nil
+	return wire.DecodeShared(frame)
 }
 
 // incompleteFrameError returns the error that readFrame reports when the reader fails in the middle of a frame.

@@ -118,7 +118,7 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 		}
 		var message *wire.Message
 		if err == nil {
-			message, err = wire.Decode(frame)
+			message, err = in.decode(frame)
 		}
 		if errors.Is(err, wire.ErrUnknownKind) {
 			rc.Unknown.Add(1)

@@ -291,9 +291,14 @@ func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 		if err = p.link.prepareToSend(deliverTimeout); err != nil {
 			break
 		}
+		if rest[0].isLargeReply() {
+			err = p.link.sendBody(1, deliverTimeout, frameInParts(rest[0].message)...)
+			rest = rest[1:]
+			continue
+		}
 		n := t.encodeBody(p, rest)
 		if len(p.body) > 0 {
-			err = p.link.sendBody(p.body, n, deliverTimeout)
+			err = p.link.sendBody(n, deliverTimeout, p.body)
 		} else { // an empty chunk would end the request
 			unsent += n
 		}
@@ -303,10 +308,10 @@ func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 }
 
 // encodeBody encodes as many messages as fit into one HTTP chunk, stores the result in p.body, and returns their
-// number.
+// number. It stops before a large reply.
 func (t *Transport) encodeBody(p *peer, messages []queuedMessage) (n int) {
 	p.body = p.body[:0]
-	for n < len(messages) && len(p.body) < maxBodyBytes {
+	for n < len(messages) && len(p.body) < maxBodyBytes && !messages[n].isLargeReply() {
 		message, joined := p.merger.merge(messages[n:])
 		p.body = slices.Grow(p.body, min(messages[n].size, maxFrame)) // append would copy a large message many times
 		var ok bool

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -91,6 +92,46 @@ func TestTransportDelivers(t *testing.T) {
 		if host, _, err := net.SplitHostPort(remote); err != nil || host != "127.3.2.1" {
 			t.Errorf("dialled from %s, want the node's own address", remote)
 		}
+	}
+}
+
+// Large replies arrive intact between small ones, although they share memory with their frames.
+func TestLargeRepliesAreNotCopied(t *testing.T) {
+	var values, received [][]byte
+	for i, size := range []int{10, maxPooledFrame, maxPooledFrame, 10, 2 * maxCopiedBytes} {
+		values = append(values, bytes.Repeat([]byte{byte(i)}, size))
+	}
+	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
+	receiver := NewReceiver(tr, func(messages []*wire.Message) error {
+		for _, m := range messages {
+			received = append(received, m.Body.(*wire.Reply).Value)
+		}
+		return nil
+	})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := receiver.readMessages(&frameReader{reader: bufio.NewReader(r.Body)}, "", 0); err != nil {
+			t.Error(err)
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	for _, value := range values {
+		tr.Queue(server.Listener.Addr().String(), &wire.Message{From: 1, To: 2, Body: &wire.Reply{Status: wire.StatusAnswered, Value: value}})
+	}
+	tr.Flush()
+	tr.Close(time.Minute)
+	server.Close()
+	if !slices.EqualFunc(received, values, bytes.Equal) {
+		t.Errorf("%d of %d replies have arrived, or one has changed", len(received), len(values))
+	}
+
+	parts := frameInParts(&wire.Message{From: 1, To: 2, Body: &wire.Reply{Status: wire.StatusAnswered, Value: values[1]}})
+	if &parts[1][0] != &values[1][0] {
+		t.Error("the sender has copied the value")
+	}
+	frame := slices.Concat(parts...)
+	m, err := new(frameReader).decode(frame[frameHeader:])
+	if err != nil || &m.Body.(*wire.Reply).Value[0] != &frame[len(parts[0])] {
+		t.Errorf("the receiver has copied the value, or failed: %v", err)
 	}
 }
 
