@@ -47,7 +47,7 @@ func (c *call) takesLocks() bool { return c.step != nil && c.step.Kind == hidden
 // blocksOthers reports whether c is a part of a transaction or read that may keep other keys locked or held while it
 // waits.
 func (c *call) blocksOthers() bool {
-	return c.step != nil && (c.step.Kind == hidden.Lock || c.step.Query.Hold != 0)
+	return c.step != nil && (c.step.Kind == hidden.Lock || c.commitsAtHome() || c.step.Query.Hold != 0)
 }
 
 // commitsAtHome reports whether c is the command that evaluates the home shard's part of a transaction, and decides it.

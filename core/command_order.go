@@ -17,17 +17,17 @@ type priority uint8
 const (
 	priorityRelease priority = iota // it removes intents or a decision
 	priorityCommit                  // its transaction has locks elsewhere, and takes none here
-	prioritySenior                  // its transaction has waited in vain before, and would lose its place with each attempt
+	prioritySenior                  // its transaction has timed out before, and would lose its place with each attempt
 	priorityOrdinary
 )
 
 func (c *call) priority() priority {
 	switch step := c.step; {
-	case step == nil:
-		return priorityOrdinary
-	case step.Kind == hidden.Decide, step.Kind == hidden.Resolve, step.Kind == hidden.Finish:
+	case step != nil && (step.Kind == hidden.Decide || step.Kind == hidden.Resolve || step.Kind == hidden.Finish):
 		return priorityRelease
 	case c.commitsAtHome():
+		return priorityCommit
+	case c.postponedAt != 0 && !c.beginsTransaction(): // or a stream of Commits would starve it
 		return priorityCommit
 	case c.takesLocks() && step.Senior:
 		return prioritySenior
@@ -65,12 +65,24 @@ func (q *commandQueue) exceedsWindow(c *call) bool {
 // postpone is called for a command that is ready, but for which the entry or the window has no room. It rejects a new
 // transaction that has found none for two thirds of its timeout. Rejecting it sooner would only add retries to the load.
 func (q *commandQueue) postpone(c *call) {
+	c.postponedAt = q.mono
 	switch {
 	case !c.beginsTransaction() || c.wasLocked || c.lagging:
 	case c.shedAt == 0:
 		c.shedAt = q.mono + (c.deadline-q.mono)*2/3
 	case q.mono >= c.shedAt:
-		q.probe(ProbeOverloaded)
-		q.responder.respond(c, c.rejection(wire.StatusOverloaded, "The shard has too many transactions; try again later"))
+		q.rejectForOverload(c)
 	}
+}
+
+// isDelayedByLoad reports whether c is waiting only for other commands. If it were rejected for lack of a quorum, its
+// client might fall back to a plain request.
+func (q *commandQueue) isDelayedByLoad(c *call) bool {
+	wasJustPostponed := c.postponedAt != 0 && q.mono-c.postponedAt < q.config.RetryInterval
+	return wasJustPostponed && q.obstacles.obstacle(c) == ""
+}
+
+func (q *commandQueue) rejectForOverload(c *call) {
+	q.probe(ProbeOverloaded)
+	q.responder.respond(c, c.rejection(wire.StatusOverloaded, "The shard is overloaded; try again later"))
 }

@@ -47,17 +47,18 @@ type commandQueue struct {
 
 // commandState is the state of a call that is a command.
 type commandState struct {
-	barrier   uint64           // the first barrier that began after its arrival; zero if it needs none
-	decided   bool             // it has been evaluated; see call.result
-	log       causal.ReplicaID // the log in which it was evaluated
-	entry     uint64           // the result is valid once this sequence number of the log is committed; zero if it is already
-	locked    bool             // an intent blocked its last evaluation
-	lagging   bool             // a slot was missing a dependency at its last evaluation
-	wasLocked bool             // an intent has blocked it at some time
-	lockedAt  time.Duration    // when that first happened
-	shedAt    time.Duration    // when postpone rejects it, or zero
-	arrival   causal.Dot       // readPosition: the next write of the log at its first evaluation
-	lockedKey string           // readPosition: it waits for no key before this one
+	barrier     uint64           // the first barrier that began after its arrival; zero if it needs none
+	decided     bool             // it has been evaluated; see call.result
+	log         causal.ReplicaID // the log in which it was evaluated
+	entry       uint64           // the result is valid once this sequence number of the log is committed; zero if it is already
+	locked      bool             // an intent blocked its last evaluation
+	lagging     bool             // a slot was missing a dependency at its last evaluation
+	wasLocked   bool             // an intent has blocked it at some time
+	lockedAt    time.Duration    // when that first happened
+	shedAt      time.Duration    // when postpone rejects it, or zero
+	postponedAt time.Duration    // when it was last postponed, or zero
+	arrival     causal.Dot       // readPosition: the next write of the log at its first evaluation
+	lockedKey   string           // readPosition: it waits for no key before this one
 
 	contest     *contest      // the contention queue that it is in, or nil
 	queuedUntil time.Duration // when it leaves that queue at the latest
@@ -309,6 +310,8 @@ func (q *commandQueue) giveUp(c *call) {
 		q.responder.respond(c, c.rejection(wire.StatusBusy, keyLocked))
 	case c.lagging && q.configuration.MinRelease >= release.V060: // an earlier coordinator would not retry
 		q.responder.respond(c, callResult{status: wire.StatusUnsatisfied})
+	case q.isDelayedByLoad(c):
+		q.rejectForOverload(c)
 	default:
 		q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.describeDelay(c)))
 	}

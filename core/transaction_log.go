@@ -196,7 +196,9 @@ func (cmd *command) lock() {
 			t.Open = append(t.Open, store.Version{Key: hidden.IntentKey(key, step.Attempt.Nonce), Dot: r.dot, Context: r.context, Value: intent.Encode()})
 			slots.Add(shard.SlotOf(key))
 		}
-		cmd.window.add(&step.Attempt, len(next), cmd.mono)
+		if !step.Waits { // later attempts bypass the window, so they could keep it full
+			cmd.window.add(&step.Attempt, len(next), cmd.mono)
+		}
 		r.have = causal.AppendVector(nil, cmd.store.Applied().MinVector(&slots))
 	}
 	cmd.appendWrites()

@@ -207,7 +207,7 @@ func (t *transaction) judge() {
 			if part.Failed = g.indexes[part.Failed]; part.Failed < failure.Failed {
 				failure = part
 			}
-		case refusal.Status == 0:
+		case refusal.Status == 0, g.result.Status == wire.StatusOverloaded: // another attempt would add to the load
 			refusal = g.result
 		}
 	}

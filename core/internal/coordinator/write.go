@@ -48,7 +48,7 @@ func NewWrite(config *Config, now time.Duration, request wire.Write, seen causal
 
 // homeKey returns the key whose slot keeps the decision and the idempotency record. The home shard usually takes no
 // locks, so that is the smallest counter, which many transactions may share. A retry must find the record whatever
-// release coordinates it, so an idempotency key that earlier releases accept still belongs to the smallest key.
+// release coordinates it, so an idempotency key allows this only on a stream with an end, which needs the upgrade.
 func (w *write) homeKey() string {
 	candidates := w.Changes
 	mayChoose := w.ID == "" || hidden.StreamCallOf(w.ID).End != 0

@@ -173,7 +173,12 @@ func (t *transactions) renewsLease(v *store.Version) bool {
 		return false
 	}
 	before := t.latest[v.Key]
-	return before == nil || bytes.Equal(before.Value, v.Value) && before.Expires() <= v.Expires()
+	if before == nil {
+		acquired := wire.Change{Lease: uint64(v.Clock()) / 64} // the fencing token of an acquisition (SPEC §25)
+		return !acquired.ConditionsHold(true, v.Value)
+	}
+	hasExpired := before.Expires() <= v.Context.Unpack().ReachedTime()
+	return !hasExpired && bytes.Equal(before.Value, v.Value) && before.Expires() <= v.Expires()
 }
 
 // replaceTable checks the intents that a new version of a table adds and removes. e is its entry.

@@ -72,8 +72,10 @@ func TestAtomicCommit(t *testing.T) {
 		}
 	}
 	lease := func(number uint64, ttl uint32) store.Version {
-		return store.Version{Key: "k", Value: wire.LeaseValue(number, []byte("1")), TTL: ttl, Context: causal.Pack(committed)}
+		return store.Version{Key: "k", Value: wire.LeaseValue(number, []byte("1")), TTL: ttl, Context: causal.Pack(contextAt(64, 1))}
 	}
+	revived := lease(1, 6)
+	revived.Context = causal.Pack(causal.Context{Clock: hlc.At(7000), Reached: 6000})
 	checked := tableWith(1)
 	table := store.TransactionTableOf(&checked)
 	table.Open[0].Value = (&hidden.Intent{Attempt: attempt}).Encode()
@@ -83,6 +85,7 @@ func TestAtomicCommit(t *testing.T) {
 		"check":           apply(checked),
 		"acquire":         apply(lease(1, 5)),
 		"renew":           apply(lease(1, 6)),
+		"revive":          apply(revived),
 		"shorten":         apply(lease(1, 4)),
 		"take-over":       apply(lease(2, 6)),
 		"lock-again":      apply(tableWith(1, 2)),
@@ -118,6 +121,8 @@ func TestAtomicCommit(t *testing.T) {
 		"acquire lock renew":                                  "which a transaction has locked",
 		"acquire check shorten":                               "which a transaction has locked",
 		"acquire check take-over":                             "which a transaction has locked",
+		"check acquire":                                       "which a transaction has locked",
+		"acquire check revive":                                "which a transaction has locked",
 		"check command":                                       "which a transaction has locked",
 		"lock command":                                        "which a transaction has locked",
 		"commit":                                              "without an intent",
