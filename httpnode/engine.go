@@ -165,6 +165,7 @@ func (e *engine) close() {
 // receiveMessages passes a peer's messages to the state machine in order. The caller must flush the transport
 // afterwards, so that the resulting messages are sent together. It returns an error if the engine is not running.
 func (e *engine) receiveMessages(messages []*wire.Message) error {
+	e.memory.makeRoomForReplies(messages)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, message := range messages {

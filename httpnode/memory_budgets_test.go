@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 )
@@ -163,6 +164,20 @@ func TestLargeReads(t *testing.T) {
 		}
 		wantNothingReserved(t, n)
 	})
+}
+
+func TestRoomForReplies(t *testing.T) {
+	for _, test := range []struct{ limit, read, collections int }{{0, 32, 0}, {512, 32, 0}, {128, 4, 0}, {128, 16, 1}} {
+		m := newMemoryMonitor(uint64(test.limit) << 20)
+		got := 0
+		m.collect = func() { got++ }
+		step := hidden.Step{Kind: hidden.Read, Keys: []string{"x"}, Query: hidden.Query{Epoch: 1, Bytes: test.read << 20}}
+		read := &wire.Message{Body: &wire.Forward{Op: wire.OpGet, Value: step.Encode()}}
+		m.makeRoomForReplies([]*wire.Message{{Body: new(wire.Reply)}, read, read})
+		if got != test.collections {
+			t.Errorf("%+v, in MiB: got %d collections", test, got)
+		}
+	}
 }
 
 func TestRoomForRead(t *testing.T) {

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A node keeps all keys and values in memory. Once the live heap exceeds a share of the memory limit, the node
@@ -148,6 +150,26 @@ func (m *memoryMonitor) roomForRead(size int) int {
 	const copies = 2 // the results of the shards, and the merged one
 	usable := m.limit - min(m.limit, memoryBase)
 	return int(min(uint64(size), max(least, (usable-min(live, usable))/copies)))
+}
+
+// makeRoomForReplies collects garbage if one of messages asks for a quorum read of an eighth of the memory or more. Its
+// result is one allocation, for which the garbage collector leaves too little headroom. The caller must not hold the
+// engine's mutex.
+func (m *memoryMonitor) makeRoomForReplies(messages []*wire.Message) {
+	large := m.limit / 8
+	if large == 0 || large > maxSnapshotBytes {
+		return
+	}
+	for _, message := range messages {
+		f, ok := message.Body.(*wire.Forward)
+		if !ok || f.Op != wire.OpGet || len(f.Value) == 0 {
+			continue
+		}
+		if step, err := hidden.ReadStep(f.Value); err == nil && step.Query.Bytes >= int(large) {
+			m.collect()
+			return
+		}
+	}
 }
 
 // isMemoryFull reports whether the node is rejecting values for lack of memory.
