@@ -18,6 +18,7 @@ import (
 type command struct {
 	*changeEvaluator
 	responder *responder
+	lister    *keyLister
 	contests  *contests
 	holds     *readHolds
 	window    *lockWindow

@@ -36,6 +36,7 @@ type commandQueue struct {
 	evaluator *changeEvaluator
 	transfers *transferManager
 	recoverer *recoverer
+	lister    *keyLister
 
 	holds     readHolds
 	window    lockWindow
@@ -218,7 +219,7 @@ func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
 		return
 	}
 	cmd := command{
-		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, window: &q.window, awaited: q.awaited,
+		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, window: &q.window, awaited: q.awaited, lister: q.lister,
 		responder: q.responder, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
 	}
 	cmd.now, cmd.start = q.evaluator.expiry.commandTimes(c)

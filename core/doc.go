@@ -110,6 +110,7 @@
 //	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
 //	quorum_read.go              evaluating a linearizable read
 //	quorum_read_coordinator.go  reading the keys of several shards at one moment
+//	listing_position.go         the writes that a strong page waits for
 //	read_holds.go               delaying the commands that would keep such a read from finishing
 //	contention_queue.go         fairness for the clients of a contended key
 //	contention_turns.go         giving these clients their turns

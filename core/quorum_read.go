@@ -159,6 +159,7 @@ func (cmd *command) readPosition() {
 			applied.Vector = applied.Vector.RaiseAll(group.Vector)
 		}
 	}
+	applied.Vector = cmd.lister.narrowToPrefix(applied.Vector, cmd.batch.Slots(), c.step.Query.Prefix)
 	cmd.submit(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(nil, "", true), context: causal.Pack(applied), joined: true})
 }
 

@@ -93,6 +93,7 @@ func (m *Machine) connectCalls() {
 		clocks: &m.clocks, contests: &m.contests, leases: &m.leases, dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers,
 		recoverer: &m.recoverer, reroute: m.router.routeCall, onCommit: m.replication.resumeAfterCommit, queued: &m.waiting.deciding,
 		holds: readHolds{nodeEnv: env}, awaited: awaitedKeys{},
+		lister: &m.lister,
 	}
 	m.changer = writeCoordinator{taskDriver: &m.driver, responder: &m.responder, running: make(map[RequestID]*drivenTask)}
 	m.recoverer = recoverer{replicaState: state, driver: &m.driver, open: make(map[string]openRecord), running: make(map[string]bool)}

@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// Patience is the time in which an operation must succeed while the cluster has its quorums.
-	Patience = 4 * netsim.Second
+	// TimeLimit is the time in which an operation must succeed while the cluster has its quorums.
+	TimeLimit = 4 * netsim.Second
 
-	attemptTimeout = Patience / 2
+	attemptTimeout = TimeLimit / 2
 	briefTimeout   = netsim.Second / 2 // of an attempt at a broken node
 	backoff        = 100 * netsim.Millisecond
 
-	// firstID is above the request IDs of the other clients, and below those of the operators.
+	// firstID is between the request IDs of the other clients and of the operators.
 	firstID core.RequestID = 1 << 30
 )
 
-// Contract tells the bystander what it may expect of the cluster at present.
+// Contract describes the current obligations of the cluster.
 type Contract interface {
 	// MayStayBroken reports whether a node need not serve.
 	MayStayBroken(node int) bool
@@ -207,7 +207,7 @@ func (c *Client) send(now netsim.Clock, out *shell.Outbox) {
 		if !c.isDue() {
 			t.dueSince = now.Mono
 		}
-		deadline = min(now.Mono+attemptTimeout, max(now.Mono, t.dueSince+Patience))
+		deadline = min(now.Mono+attemptTimeout, max(now.Mono, t.dueSince+TimeLimit))
 	}
 	r := c.session.encode(t.request)
 	r.ID = firstID + c.sent
@@ -238,8 +238,8 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	switch {
 	case t.kind == disturb, response != nil && c.handleResponse(response):
 		c.task = nil
-	case c.isDue() && now >= t.dueSince+Patience:
-		c.fail(progressRule, fmt.Errorf("did not succeed within %v, although each shard had a quorum", Patience))
+	case c.isDue() && now >= t.dueSince+TimeLimit:
+		c.fail(progressRule, fmt.Errorf("did not succeed within %v, although each shard had a quorum", TimeLimit))
 	default:
 		t.node = c.healthyNodeFrom(t.node + 1)
 	}

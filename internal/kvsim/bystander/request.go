@@ -14,7 +14,7 @@ import (
 const (
 	// Name is the name of the client in capsules and traces.
 	Name = "bystander"
-	// LastKey is the greatest of its keys. Those of the other workloads follow it.
+	// LastKey is the greatest of its keys. The other workloads use greater keys.
 	LastKey = prefix + "3"
 
 	prefix = "b/"

@@ -16,7 +16,7 @@ var (
 	}
 	resumeRule = Rule{
 		Name: "bystander.watch_resumes",
-		Description: "A watch resumes after a pause without starting over, whatever was deleted or has expired, unless a node has " +
+		Description: "A watch resumes after a pause without starting over, despite deletions and expiries, unless a node has " +
 			"started or the owners have changed.",
 	}
 	costRule = Rule{

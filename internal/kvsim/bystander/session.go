@@ -44,7 +44,7 @@ func stateIn(r request, response *shell.Response) state {
 	return shown
 }
 
-// session is what the bystander has written and seen. Each write depends on the previous one, so the only causally
+// session holds the bystander's writes and tokens. Each write depends on the previous one, so the only causally
 // complete states are those after each write.
 type session struct {
 	states     []state // by the number of writes

@@ -145,7 +145,7 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	for node := range netsim.NodeID(s.Nodes) {
 		g.add(writer, node, loaded, g.Settled-loaded, request{kind: mix, count: rate})
 	}
-	period := bystander.Period{From: formed, To: g.Settled - bystander.Patience, Interval: second / 4}
+	period := bystander.Period{From: formed, To: g.Settled - bystander.TimeLimit, Interval: second / 4}
 	g.Operations = append(g.Operations, bystander.Generate(netsim.Seed(seed), bystanderIndex, s.Nodes, period)...)
 	return g.Case
 }
