@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -133,6 +134,10 @@ func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, me
 	wasClosed := cs.gate.isClosed()
 	cs.gate.update(c, enter.Instead, &cs.config, cs.mono)
 	if cs.gate.isClosed() {
+		if cs.mayStandIn(c) {
+			request := &wire.StandIn{Address: enter.Address, After: c.LatestAt(enter.Address)}
+			cs.sendWithClusterHeader(c, address, member, cs.incarnationSavedAt, request)
+		}
 		return
 	}
 	for i := range c.Members {
@@ -141,6 +146,13 @@ func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, me
 		}
 	}
 	cs.sendWithClusterHeader(c, address, member, cs.incarnationSavedAt, enter)
+}
+
+// mayStandIn reports whether this node should stand in for the member at its address. It first waits for its second round
+// of Hello messages, since the other responses to the first one usually open the gate.
+func (cs *clusterSeeker) mayStandIn(c *view.Configuration) bool {
+	hasWaited := cs.mono-cs.gate.since >= cs.config.HeartbeatInterval/2
+	return hasWaited && c.MinRelease >= release.V070 && !c.AwaitsRestore() && !cs.imports.inProgress
 }
 
 // sendHellos sends Hello to the other initial members, and to the other nodes that may know its cluster.

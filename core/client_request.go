@@ -76,7 +76,7 @@ func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 	case wire.OpProgress:
 		response.Progress = m.transfers.reshardStatus()
 	case wire.OpNodeShard:
-		if response.Shard = members[m.self].Shard; response.Shard == 0 {
+		if response.Shard = members[m.configuration.MemberAt(m.identity.Address)].Shard; response.Shard == 0 {
 			response.Status = wire.StatusNoShard
 		}
 	case wire.OpShardMembers, wire.OpKeyCount:

@@ -26,20 +26,20 @@ func (c *clockTracker) checkUpperBound(since time.Duration) boundStatus {
 		return boundConfirmed
 	}
 	awaitsReading := false
-	for _, i := range c.others {
+	for _, i := range c.otherHosts {
 		if !c.hasReadingSince(i, since) {
 			awaitsReading = awaitsReading || c.detector.Up(i)
 		} else if c.detector.Up(i) && c.readingOf(i).latest+clockSlack >= c.bounds.latest {
 			return boundConfirmed
 		}
 	}
-	_, hasMajority := c.readClocks().majority(len(c.others) + 1)
+	_, hasMajority := c.readClocks().majority(len(c.otherHosts) + 1)
 	switch {
 	case awaitsReading, hasMajority: // the next comparison moves the bound into the range of that majority
 		return boundPending
 	case c.bounds.width() <= clockSlack: // a majority has agreed on this time, and outvotes the remaining clocks
 		return boundConfirmed
-	case len(c.others) == 1: // one wrong clock is no minority
+	case len(c.otherHosts) == 1: // one wrong clock is no minority
 		return boundConfirmed
 	}
 	return boundUnconfirmed

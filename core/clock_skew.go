@@ -99,10 +99,10 @@ func (c *clockTracker) noteResumed() {
 // compareClocks moves the bounds into those that the members' clocks give. A quorum of one shard is not enough, since it
 // may be a minority of the members.
 func (c *clockTracker) compareClocks() {
-	agreed, ok := c.readClocks().majority(len(c.others) + 1)
+	agreed, ok := c.readClocks().majority(len(c.otherHosts) + 1)
 	if !c.settled {
 		agree := ok && !clocksDisagree(agreed.earliest, agreed.latest)
-		c.settled = agree || !slices.ContainsFunc(c.others, c.isClockUnknown) || c.mono-c.waitingAt >= c.config.SuspectAfter
+		c.settled = agree || !slices.ContainsFunc(c.otherHosts, c.isClockUnknown) || c.mono-c.waitingAt >= c.config.SuspectAfter
 	}
 	if ok {
 		c.moveBoundsInto(agreed)
@@ -130,7 +130,7 @@ func (c *clockTracker) isSoleOwner() bool {
 func (c *clockTracker) readClocks() *clockReadings {
 	c.readings.reset()
 	c.readings.add(exactly(c.local))
-	for _, i := range c.others {
+	for _, i := range c.otherHosts {
 		if !c.isClockUnknown(i) && (!c.bounds.isBounded() || c.detector.Up(i)) {
 			c.readings.add(c.readingOf(i))
 		}
@@ -235,7 +235,7 @@ func (c *clockTracker) latestMillis() int64 {
 // isTimeUnknown reports whether a minority of wrong clocks could make latestMillis too early. Of two members, one is no
 // minority. Before the upgrade to 0.7.0, every clock is trusted.
 func (c *clockTracker) isTimeUnknown() bool {
-	return !c.bounds.isBounded() && len(c.others) > 1 && !c.expiresByTimestamps()
+	return !c.bounds.isBounded() && len(c.otherHosts) > 1 && !c.expiresByTimestamps()
 }
 
 // dispute returns how far the clocks of a majority are apart if that is at least maxUncertainty, and otherwise zero.

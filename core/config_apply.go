@@ -96,6 +96,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	}
 	m.imports.updateRestoreWait()
 	m.router.rerouteWaitingCalls()
+	m.failures.markDisplacedMembersDown(old)
 	m.transfers.fetchMissingData()
 }
 
@@ -150,6 +151,7 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 			if old != nil && !isTransferStillValid(old, a) {
 				stale = stale.Union(&a.Slots)
 			}
+		case view.Interim:
 		case view.Closed:
 			continue
 		}

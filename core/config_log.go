@@ -54,6 +54,7 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 		Affinity:          l.affinity,
 		Repeats:           repeatsReport,
 		AdmitsForwarded:   l.admitsForwarded,
+		MayVote:           l.mayVote,
 	}
 	for _, f := range initial {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))

@@ -126,7 +126,7 @@ func (l *configLog) reportRestore() {
 // incarnation at the same address has been given up, however old the message is, so the Raft log need not wait for that
 // incarnation's vote.
 func (l *configLog) receiveJoinRequest(joiner view.IncarnationID, epoch uint64, e *wire.Enter) {
-	if l.configuration.MemberOf(joiner) < 0 {
+	if member := l.configuration.MemberOf(joiner); member < 0 || l.configuration.IsStandIn(member) {
 		if at := l.configuration.MemberAt(e.Address); at >= 0 && l.incarnationOf(at) == e.Instead {
 			l.MarkDead(consensus.ID(e.Instead))
 		}

@@ -148,7 +148,7 @@ func (d *peerDiscovery) sendHelloToSilentMembers() {
 	hello := d.newHello()
 	alone := !d.reached
 	for i := range d.configuration.Members {
-		if i == d.self {
+		if d.addressOf(i) == d.identity.Address {
 			continue
 		}
 		if d.detector.Up(i) {

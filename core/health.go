@@ -34,7 +34,11 @@ func (pl *placement) routeTo(member int) *wire.Route {
 	if pl.monitor == nil {
 		return nil
 	}
-	return pl.monitor.Route(member)
+	route := pl.monitor.Route(member)
+	if route != nil && pl.repeatsAddress(route, member) {
+		return nil
+	}
+	return route
 }
 
 // impairmentOf returns how badly a member, which may be this node, would serve requests; see health.Margin.

@@ -68,6 +68,7 @@ func (m *Machine) sendHeartbeats() {
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
 	m.raft.requestReleases()
 	m.raft.reportLocation()
+	m.raft.resolveStandIn()
 	m.raft.reportRestore()
 	m.administration.removeLeavingMembersBlockedByDownPeers()
 	m.administration.abortStalledReshard()

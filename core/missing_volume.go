@@ -103,36 +103,78 @@ func (g *replacementGate) hasResponded(m *view.Member) bool {
 
 func (g *replacementGate) isClosed() bool { return g.obstacle.Kind != "" }
 
+// survey returns the knowledge of a node that is at the address of the incarnation former.
+func (g *replacementGate) survey(c *view.Configuration, former view.IncarnationID) volumeSurvey {
+	return volumeSurvey{c, func(member int) volumeState {
+		m := &c.Members[member]
+		_, isRunning := g.responders[m.Address]
+		switch {
+		case g.hasResponded(m):
+			return volumePresent
+		case m.Life != 0 && (isRunning || m.Life == former):
+			return volumeMissing
+		default:
+			return volumeUnknown
+		}
+	}}
+}
+
 // update decides whether the incarnation former of c may be replaced.
 func (g *replacementGate) update(c *view.Configuration, former view.IncarnationID, config *Config, now time.Duration) {
-	log := logNeeding(c, former, func(id view.IncarnationID) bool { return g.hasResponded(&c.Members[c.MemberOf(id)]) })
-	if log == nil || config.acceptsLossOf(former) {
-		g.obstacle = Problem{}
-		return
-	}
 	if !g.isClosed() {
 		g.since = now
 	}
-	g.obstacle = Problem{Kind: ProblemVolumeMissing, Shard: log.Shard, Text: g.describe(c, log, former)}
+	g.obstacle, _ = g.survey(c, former).obstacle(former, config)
+}
+
+type volumeState uint8
+
+const (
+	volumeUnknown volumeState = iota
+	volumePresent             // the member is running
+	volumeMissing             // another incarnation is running at its address
+)
+
+// volumeSurvey is a node's knowledge of the volumes of the members.
+type volumeSurvey struct {
+	*view.Configuration
+	stateOf func(member int) volumeState
+}
+
+// obstacle returns the reason why the incarnation former may not be replaced, if there is one.
+func (s volumeSurvey) obstacle(former view.IncarnationID, config *Config) (p Problem, ok bool) {
+	log := logNeeding(s.Configuration, former, func(id view.IncarnationID) bool { return s.stateOf(s.MemberOf(id)) == volumePresent })
+	if log == nil || config.acceptsLossOf(former) {
+		return Problem{}, false
+	}
+	return Problem{Kind: ProblemVolumeMissing, Shard: log.Shard, Text: s.describe(log)}, true
+}
+
+// lacksMostVoters reports whether so many volumes are known to be missing that the configuration log cannot continue.
+func (s volumeSurvey) lacksMostVoters() bool {
+	var members, missing int
+	for i := range s.Members {
+		if s.IsStandIn(i) {
+			continue
+		}
+		members++
+		if s.stateOf(i) == volumeMissing {
+			missing++
+		}
+	}
+	return members <= consensus.MaxVoters && 2*missing > members
 }
 
 // describe returns the cause and the remedy of the wait for the voters of log.
-func (g *replacementGate) describe(c *view.Configuration, log *view.ShardLog, former view.IncarnationID) string {
+func (s volumeSurvey) describe(log *view.ShardLog) string {
 	var empty, silent, ids []string
-	emptyMembers := 0
-	for i := range c.Members {
-		m := &c.Members[i]
-		_, isRunning := g.responders[m.Address]
-		isEmpty := m.Life == former || isRunning && m.Life != 0 && !g.hasResponded(m)
-		if isEmpty {
-			emptyMembers++
-		}
-		switch {
-		case !slices.Contains(log.Voters, m.Life) || g.hasResponded(m):
-		case isEmpty:
+	for i := range s.Members {
+		switch m := &s.Members[i]; {
+		case !slices.Contains(log.Voters, m.Life):
+		case s.stateOf(i) == volumeMissing:
 			empty = append(empty, m.Address)
 			ids = append(ids, fmt.Sprintf("%016x", uint64(m.Life)))
-		default:
+		case s.stateOf(i) == volumeUnknown:
 			silent = append(silent, m.Address)
 		}
 	}
@@ -141,7 +183,7 @@ func (g *replacementGate) describe(c *view.Configuration, log *view.ShardLog, fo
 		text += ", unless it hears from " + strings.Join(silent, ", ")
 	}
 	text += ". Start each node with its volume. "
-	if len(c.Members) <= consensus.MaxVoters && 2*emptyMembers > len(c.Members) { // the configuration log could not continue
+	if s.lacksMostVoters() {
 		return text + "Otherwise too many have lost their data: stop all nodes and run kvnode recover"
 	}
 	return text + "To give up the writes that only the missing volumes hold, restart their nodes with ACCEPT_DATA_LOSS=" + strings.Join(ids, ",")

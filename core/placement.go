@@ -28,6 +28,7 @@ type placement struct {
 	recipients    []siblingReplica   // members that receive this node's writes
 	sources       []siblingReplica   // other members that hold some of this node's slots
 	others        []int              // other members that have an incarnation
+	otherHosts    []int              // others, with one member for each address except that of this node
 	peers         []peerState        // by member index
 	detector      *view.Detector
 	monitor       *health.Monitor // nil until all members run release 0.6.0
@@ -41,7 +42,7 @@ func (pl *placement) incarnationOf(member int) view.IncarnationID {
 	return pl.configuration.Members[member].Life
 }
 
-// servesSlot reports whether this node is an owner of slot.
+// servesSlot reports whether this node is an owner of slot, or serves it as a stand-in.
 func (pl *placement) servesSlot(slot shard.Slot) bool {
 	return pl.serving != nil && pl.serving.Slots.Has(slot)
 }
@@ -61,7 +62,7 @@ func (pl *placement) updateOwnAssignments() {
 	pl.own = pl.configuration.AssignmentsOf(pl.identity.Life)
 	pl.serving, pl.servedShard, pl.replica = nil, nil, 0
 	for _, a := range pl.own {
-		if a.Stage == view.Serving {
+		if a.Stage == view.Serving || a.Stage == view.Interim {
 			pl.serving, pl.servedShard, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
 		}
 	}
@@ -81,12 +82,20 @@ func (pl *placement) unsealedLogSlots() (slots shard.Set) {
 // updateReplicationPeers recomputes which other members are replicas of some of this node's slots.
 func (pl *placement) updateReplicationPeers(held shard.Set) {
 	pl.others, pl.recipients, pl.sources = pl.others[:0], pl.recipients[:0], pl.sources[:0]
+	pl.otherHosts = pl.otherHosts[:0]
 	for i := range pl.configuration.Members {
 		life := pl.incarnationOf(i)
 		if i == pl.self || life == 0 {
 			continue
 		}
 		pl.others = append(pl.others, i)
+		if pl.addressOf(i) == pl.identity.Address {
+			continue
+		}
+		isStandIn := pl.configuration.IsStandIn(i)
+		if !isStandIn {
+			pl.otherHosts = append(pl.otherHosts, i)
+		}
 		source, listener := siblingReplica{member: i}, siblingReplica{member: i}
 		for k := range pl.configuration.Assignments {
 			a := &pl.configuration.Assignments[k]
@@ -103,10 +112,11 @@ func (pl *placement) updateReplicationPeers(held shard.Set) {
 				listener.slots = listener.slots.Union(&common)
 			}
 		}
-		if !source.slots.IsEmpty() {
+		// A stand-in gets writes only from other stand-ins, since it lacks the earlier writes of the owners.
+		if !source.slots.IsEmpty() && (isStandIn || !pl.isStandIn()) {
 			pl.sources = append(pl.sources, source)
 		}
-		if !listener.slots.IsEmpty() {
+		if !listener.slots.IsEmpty() && (!isStandIn || pl.isStandIn()) {
 			pl.recipients = append(pl.recipients, listener)
 		}
 	}
@@ -151,6 +161,9 @@ func (pl *placement) broadcast(body wire.Body) {
 
 func (pl *placement) fillAndSendMessage(m *wire.Message, member int, route *wire.Route, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
+	if to.Address == pl.identity.Address && member != pl.self {
+		return // a member and its stand-in never run at the same time
+	}
 	m.Cluster, m.Epoch, m.From, m.To, m.Body, m.Route = pl.configuration.Cluster, pl.configuration.Epoch, pl.identity.Life, to.Life, body, route
 	if route != nil {
 		to = &pl.configuration.Members[pl.configuration.MemberOf(route.Via[0])]
@@ -165,7 +178,7 @@ func (pl *placement) upAddresses() (addresses []string) {
 			addresses = append(addresses, pl.addressOf(i))
 		}
 	}
-	return addresses
+	return slices.Compact(addresses)
 }
 
 // downIncarnations returns the sorted incarnation ids of the members that are down. It returns ids rather than
@@ -274,5 +287,5 @@ func memberAddresses(c *view.Configuration) []string {
 	for i := range c.Members {
 		addresses[i] = c.Members[i].Address
 	}
-	return addresses
+	return slices.Compact(addresses)
 }

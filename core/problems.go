@@ -184,6 +184,9 @@ func describeRoute(c *view.Configuration, route *wire.Route) string {
 }
 
 func (t *problemTracker) findProblemsOfShards() {
+	if p, ok := t.awaitedVolume(); ok {
+		t.add(problemSubject{what: "the volumes of shard ", shard: p.Shard}, p.Kind, 0, func() string { return p.Text })
+	}
 	if l := t.logs.Open(); l != nil && !t.logs.IsQuorumAvailable(l.ShardLog) {
 		id, unavailable := l.Shard, t.unavailableVoters(l.ShardLog)
 		t.add(problemSubject{what: "the quorum of shard ", shard: id}, ProblemNoQuorum, t.config.HeartbeatInterval, func() string {

@@ -37,6 +37,8 @@ func (m *Machine) NotReadyReason() string {
 	switch {
 	case m.imports.restoreWait != "":
 		return m.imports.restoreWait
+	case m.isStandIn():
+		return "This node is running without its volume; kvnode status shows the remedy"
 	case m.isCopyingOwnShard():
 		return "This node is copying its shard from other nodes"
 	case m.diskHangs, m.readOnly && m.catchUp.catchingUp: // it cannot catch up until it can write

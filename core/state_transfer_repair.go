@@ -16,7 +16,7 @@ import (
 // picks such a replica, the write's author, or any replica, in that order. Only one repair runs at a time; callers that
 // still lack a write afterwards call startRepair again.
 func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
-	if tm.readOnly || !tm.complete.Has(slot) || !tm.active.Has(slot) {
+	if tm.readOnly || !tm.complete.Has(slot) && !tm.servesSlot(slot) || !tm.active.Has(slot) {
 		return // a new slot gets a full transfer, and a slot being given up gets nothing
 	}
 	blocking := transfer.Repair
@@ -79,6 +79,7 @@ func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, so
 // which new slots need.
 func (tm *transferManager) repairableSlots() shard.Set {
 	slots, backlog := tm.complete.Intersect(&tm.active), tm.receiver.Pending(transfer.Backlog)
+	slots = slots.Union(new(tm.interimSlots()))
 	return slots.Minus(&backlog)
 }
 

@@ -49,6 +49,10 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		writeUnavailable(w, r, "This node has no data, and belongs to no cluster; kvnode status shows why")
 		return
 	}
+	if c := b.node.engine.currentConfiguration(); c != nil && c.IsStandIn(c.MemberOf(b.node.engine.snapshotStats().life)) {
+		writeUnavailable(w, r, "This node is running without its volume; kvnode status shows the remedy")
+		return
+	}
 	release, ok := b.busy.tryAcquire(r)
 	if !ok {
 		writeUnavailable(w, r, "Another backup of this node is in progress; try again later")

@@ -33,7 +33,7 @@ func (n *Node) hasCluster() (has bool) {
 func (n *Node) isMemberDown(address string) (down bool) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if c := m.Configuration(); c != nil {
-			i := c.MemberAt(address)
+			i := runningMemberAt(m, address)
 			down = i >= 0 && !m.Up(i)
 		}
 	})
@@ -43,11 +43,21 @@ func (n *Node) isMemberDown(address string) (down bool) {
 func (n *Node) needsReversal(address string) (needed bool) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if c := m.Configuration(); c != nil {
-			i := c.MemberAt(address)
+			i := runningMemberAt(m, address)
 			needed = i >= 0 && (!m.Up(i) || n.engine.contact.awaitsDirectMessage(m, i))
 		}
 	})
 	return needed
+}
+
+// runningMemberAt returns the index of the member at address, or of its stand-in if that is up, or -1.
+func runningMemberAt(m stateMachine, address string) int {
+	c := m.Configuration()
+	i := c.MemberAt(address)
+	if c.HasStandIn(i) && m.Up(i+1) {
+		return i + 1
+	}
+	return i
 }
 
 // appendReversedLinks appends the one-way links that the state machine no longer sees, because the transport works

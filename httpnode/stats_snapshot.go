@@ -82,6 +82,9 @@ func (e *engine) snapshotStats() statsSnapshot {
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
 		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied(), configuration)
 		for i, member := range configuration.Members {
+			if configuration.IsStandIn(i) { // its member is listed, as down
+				continue
+			}
 			s.members = append(s.members, memberStats{
 				Member: member, state: memberStateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
 				votes: slices.Contains(m.LogStatus().Voters, consensus.ID(member.Life)),

@@ -31,7 +31,7 @@ func (n watchNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Du
 		}
 		var all []time.Duration
 		for i := range c.Members {
-			if c.Members[i].Life != 0 { // skip members that are only invited
+			if c.Members[i].Life != 0 && !c.HasStandIn(i) { // one for each address that has joined
 				all = append(all, m.Silent(i))
 			}
 		}

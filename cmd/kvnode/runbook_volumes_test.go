@@ -74,6 +74,23 @@ func drillVolumeMissing(t *testing.T, d *drill) {
 		d.wantNoticed(t, "ACCEPT_DATA_LOSS=", "SequiturVolumeMissing")
 	}
 	startEmpty()
+	var missing int
+	for i := range 30 {
+		key := fmt.Sprint(keysPath, i)
+		if isOK(d.request(t, 0, "GET", key, "")) {
+			continue
+		}
+		missing++
+		d.until(t, other, key, func(r api.Response) bool { return r.Status == http.StatusNotFound })
+		d.write(t, other, "PUT", key, `{"value":2}`)
+		d.until(t, sibling, key, isOK)
+		if r := d.request(t, other, "GET", key+"?quorum=true", ""); r.Status != http.StatusServiceUnavailable {
+			t.Fatalf("a quorum read without the volumes got %d, want 503", r.Status)
+		}
+	}
+	if missing == 0 || missing == 30 {
+		t.Fatalf("%d of 30 keys are missing, want those of one shard", missing)
+	}
 	command(t, exitFailed, "backup", d.Addresses[0], filepath.Join(d.dir, "node.backup"))
 	command(t, exitFailed, "backup", "--cluster", d.Addresses[other], filepath.Join(d.dir, "all.backup"))
 	d.remount(t, 0, sibling)

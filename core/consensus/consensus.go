@@ -69,6 +69,9 @@ type Config struct {
 
 	// AdmitsForwarded, if not nil, reports whether a leader may append a proposal that a follower has forwarded.
 	AdmitsForwarded func(proposal []byte) bool
+
+	// MayVote, if not nil, reports whether a learner may be promoted.
+	MayVote func(ID) bool
 }
 
 // Limits bounds the storage and the messages of a Log. A zero field selects the default.

@@ -180,11 +180,16 @@ func (l *Log) learnerToPromote(desired []ID) ID {
 	}
 	live, compare := l.liveLearners(desired), l.config.byAffinityTo(l.status.Voters)
 	for _, id := range desired {
-		if l.hasCaughtUp(id) && !slices.ContainsFunc(live, func(other ID) bool { return compare(other, id) < 0 }) {
+		if l.isCandidate(id) && l.hasCaughtUp(id) && !slices.ContainsFunc(live, func(other ID) bool { return compare(other, id) < 0 }) {
 			return id
 		}
 	}
 	return 0
+}
+
+// isCandidate reports whether id is a learner that may be promoted.
+func (l *Log) isCandidate(id ID) bool {
+	return slices.Contains(l.status.Learners, id) && (l.config.MayVote == nil || l.config.MayVote(id))
 }
 
 // hasCaughtUp reports whether a learner has acknowledged all committed entries. Promoting a lagging learner could make

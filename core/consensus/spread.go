@@ -36,9 +36,9 @@ func (c *Config) initialMembers() members {
 	return m
 }
 
-// liveLearners returns the desired learners that are alive, in order of priority.
+// liveLearners returns the desired learners that are alive and may be promoted, in order of priority.
 func (l *Log) liveLearners(desired []ID) []ID {
-	return slices.DeleteFunc(slices.Clone(desired), func(id ID) bool { return !slices.Contains(l.status.Learners, id) || !l.isAlive(id) })
+	return slices.DeleteFunc(slices.Clone(desired), func(id ID) bool { return !l.isCandidate(id) || !l.isAlive(id) })
 }
 
 // successor returns a learner that should become a voter beyond MaxVoters, or zero. It will replace a live voter that

@@ -201,7 +201,7 @@ func (c *pendingConfig) closeAssignment(a *Assignment) {
 	if a.Stage == Closed {
 		return
 	}
-	a.Fixed = a.Stage != Serving
+	a.Fixed = a.Stage < Serving
 	a.Stage, a.Target, a.Round = Closed, false, c.nextEpoch
 	c.startEpoch()
 }

@@ -14,6 +14,7 @@ const (
 	Prepared                        // has all its data for a layout that has not taken effect yet
 	Serving                         // an owner of its slots in the current layout
 	Closed                          // makes no more writes
+	Interim                         // a stand-in that serves plain requests without the data of its slots; Closed follows
 )
 
 // Assignment makes one incarnation of a node a replica of a shard. All writes that the node accepts for that shard

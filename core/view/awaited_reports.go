@@ -25,7 +25,7 @@ func (c *Configuration) ReportsAwaitedFrom(incarnation IncarnationID, have causa
 		switch {
 		case a.Dead && !a.Fixed:
 			w.Report = w.Report || r.Epoch < a.Round && c.mustReportOnDeadReplica(incarnation, a)
-		case a.Life != incarnation:
+		case a.Life != incarnation, a.Stage == Interim:
 		case a.Stage == Closed:
 			if !a.Fixed {
 				w.Seal = append(w.Seal, a.Replica)

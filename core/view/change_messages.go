@@ -18,6 +18,10 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		}
 		switch {
 		case m.Life == was:
+		case next.IsStandIn(i):
+			if old.MemberOf(m.Life) < 0 {
+				addf("%s is running without its volume", m.Address)
+			}
 		case was == 0:
 			addf("%s joined the cluster", m.Address)
 		case m.Life == 0:
@@ -27,7 +31,7 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		}
 	}
 	for i := range old.Members {
-		if m := &old.Members[i]; next.MemberAt(m.Address) < 0 && !next.WasEvicted(m.Life) {
+		if m := &old.Members[i]; next.MemberAt(m.Address) < 0 && !next.WasEvicted(m.Life) && !old.IsStandIn(i) {
 			addf("%s was deleted from the view", m.Address)
 		}
 	}

@@ -18,6 +18,7 @@
 //	apply_entry.go             the conditions and effects of invite, remove and add-member
 //	entry_outcome.go           the results of entries
 //	join_leave.go              incarnations that join, leave (C5) or are expelled
+//	stand_in.go                incarnations that run while the volumes of members are missing (C3b)
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
 //	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
 //	location.go                zones and regions, and spreading each shard over them
@@ -61,7 +62,7 @@ type Member struct {
 	LastRequest uint64        // number of this incarnation's last administrative request
 	LastOutcome Outcome       // outcome of that request
 
-	Replica causal.ReplicaID // its replica id in Shard
+	Replica causal.ReplicaID // its replica id in Shard, or that of its Interim assignment
 	Shard   shard.ID         // zero if unassigned
 }
 
@@ -79,7 +80,7 @@ type Configuration struct {
 	Secret      token.Secret
 	Index       uint64          // index of the last entry that changed anything; bootstrap is entry 1
 	Epoch       uint64          // incremented by each entry that changes members or assignments
-	Members     []Member        // sorted by address
+	Members     []Member        // sorted by address; see IsStandIn
 	Ended       []IncarnationID // sorted incarnations of former members, which never return
 	Layout      *shard.Layout
 	Target      *shard.Layout // the target layout while a reshard is Copying; otherwise nil
@@ -116,6 +117,7 @@ type Shard struct {
 	Slots    shard.Set
 	Members  []int              // its owners and learners, as ascending indexes into Configuration.Members
 	Serving  []int              // the owners among Members
+	StandIns []int              // the members with an Interim assignment, which are not among Members
 	Replicas []causal.ReplicaID // every unretired replica id of a node that was assigned any of its slots
 }
 
@@ -136,6 +138,11 @@ func (c *Configuration) computeDerivedFields() {
 	for i := range c.Members {
 		m := &c.Members[i]
 		m.Replica, m.Shard = 0, 0
+		if a := c.interimAssignment(m.Life); a != nil {
+			m.Replica = a.Replica
+			s := &c.Shards[a.Shard-1]
+			s.StandIns = append(s.StandIns, i)
+		}
 		a := c.currentAssignment(m.Life)
 		if a == nil {
 			continue
@@ -168,7 +175,7 @@ func (c *Configuration) buildReplicaTable() {
 // giving it up.
 func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment {
 	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && !a.Target {
+		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage <= Serving && !a.Target {
 			return a
 		}
 	}
@@ -179,7 +186,7 @@ func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment
 // over.
 func (c *Configuration) AllReplicasServing() bool { return c.settled }
 
-// MemberAt returns the index of the member with the given address, or -1.
+// MemberAt returns the index of the member with the given address, or -1. It never returns a stand-in.
 func (c *Configuration) MemberAt(address string) int {
 	i, ok := c.searchMember(address)
 	if !ok {

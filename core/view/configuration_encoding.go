@@ -181,7 +181,7 @@ func (c *Configuration) isConsistent() bool {
 		}
 	}
 	return isStrictlyAscending(c.Logs, func(a, b *ShardLog) bool { return a.Replica < b.Replica }) &&
-		isStrictlyAscending(c.Members, func(a, b *Member) bool { return a.Address < b.Address }) &&
+		c.areMembersOrdered() &&
 		isStrictlyAscending(c.Assignments, func(a, b *Assignment) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Retirements, func(a, b *Retirement) bool { return a.Replica < b.Replica }) &&
 		isStrictlyAscending(c.Reports, func(a, b *ReportedProgress) bool { return a.Life < b.Life }) &&
@@ -273,7 +273,7 @@ func readAssignment(r *codec.Reader) Assignment {
 		a.Finals = append(a.Finals, e)
 	}
 	ready := a.Stage == Learning || a.Stage == Prepared
-	if a.Stage > Closed || a.Stage == Prepared && !a.Target || a.Target && !ready || (a.Dead || a.Fixed) && a.Stage != Closed || len(a.Finals) > 0 && !a.Fixed {
+	if a.Stage > Interim || a.Stage == Prepared && !a.Target || a.Target && !ready || (a.Dead || a.Fixed) && a.Stage != Closed || len(a.Finals) > 0 && !a.Fixed {
 		r.Fail()
 	}
 	return a

@@ -12,6 +12,8 @@ import (
 func (e Enter) apply(c *pendingConfig) Outcome {
 	i, known := c.MemberAt(e.Address), c.MemberOf(e.Life)
 	switch {
+	case c.HasStandIn(i) && known == i+1 && e.Instead == c.Members[i].Life:
+		c.promoteStandInOf(i)
 	case e.Life == 0 || c.HasEnded(e.Life) || known >= 0 && known != i:
 		return Outcome{Result: Refused}
 	case known >= 0:
@@ -24,6 +26,7 @@ func (e Enter) apply(c *pendingConfig) Outcome {
 		c.Members[i].Life = e.Life
 		c.startEpoch()
 	default:
+		c.expelStandInOf(i)
 		c.replaceIncarnation(&c.Members[i], e.Life)
 	}
 	return Outcome{Result: Done}
@@ -76,8 +79,9 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 }
 
 // expelMember removes the member at index i without waiting for it to hand over its data. Its incarnation can never
-// rejoin.
+// rejoin. Its stand-in is removed with it.
 func (c *pendingConfig) expelMember(i int) {
+	c.expelStandInOf(i)
 	if incarnation := c.Members[i].Life; incarnation != 0 {
 		c.endIncarnation(incarnation)
 	}
@@ -96,11 +100,11 @@ func (e VoterRemoved) apply(c *pendingConfig) Outcome {
 	return Outcome{}
 }
 
-// apply removes a leaving member without waiting for it to hand over its data. A delayed Expel entry has no effect if
-// the node that it names is gone or is not leaving.
+// apply removes a leaving member or a stand-in without waiting for it to hand over its data. A delayed Expel entry has no
+// effect if the node that it names is neither any more.
 func (e Expel) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
-		if m := &c.Members[i]; m.Life == e.Life && m.Leaving {
+		if m := &c.Members[i]; m.Life == e.Life && (m.Leaving || c.IsStandIn(i)) {
 			c.expelMember(i)
 			return Outcome{Result: Done}
 		}

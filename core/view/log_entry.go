@@ -9,7 +9,7 @@ import (
 )
 
 // Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate,
-// Restored, PartReport, AcceptRestore, Evict or Substitute. An entry only records a request or an observation.
+// Restored, PartReport, AcceptRestore, Evict, Substitute or StandIn. An entry only records a request or an observation.
 // Configuration.Apply computes the changes that follow.
 type Entry interface {
 	kind() byte
@@ -81,7 +81,7 @@ type Report struct {
 type VoterRemoved struct{ Life IncarnationID }
 
 // Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for
-// too long. Writes that only it holds are lost.
+// too long, or a stand-in whose member has returned. Writes that only it holds are lost.
 type Expel struct{ Life IncarnationID }
 
 const (
@@ -105,6 +105,8 @@ const (
 	kindAcceptRestore = 15
 	kindEvict         = 16
 	kindSubstitute    = 17
+
+	kindStandIn = 18
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -123,6 +125,7 @@ func (e Locate) kind() byte       { return kindLocate }
 func (e Restored) kind() byte     { return kindRestored }
 func (e Evict) kind() byte        { return kindEvict }
 func (e Substitute) kind() byte   { return kindSubstitute }
+func (e StandIn) kind() byte      { return kindStandIn }
 
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
@@ -137,6 +140,8 @@ func ReadEntry(r *codec.Reader) Entry {
 	switch kind := r.Byte(); kind {
 	case kindEnter:
 		e = Enter{Address: r.String(), Life: IncarnationID(r.Fixed64()), Instead: IncarnationID(r.Fixed64())}
+	case kindStandIn:
+		e = StandIn{Address: r.String(), Life: IncarnationID(r.Fixed64()), After: IncarnationID(r.Fixed64())}
 	case kindUnseat:
 		e = VoterRemoved{Life: IncarnationID(r.Fixed64())}
 	case kindExpel:
@@ -218,6 +223,10 @@ func (e Enter) append(buf []byte) []byte {
 	buf = codec.AppendString(buf, e.Address)
 	buf = codec.AppendFixed64(buf, uint64(e.Life))
 	return codec.AppendFixed64(buf, uint64(e.Instead))
+}
+
+func (e StandIn) append(buf []byte) []byte {
+	return Enter{Address: e.Address, Life: e.Life, Instead: e.After}.append(buf)
 }
 
 func (e VoterRemoved) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }

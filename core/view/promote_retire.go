@@ -15,6 +15,7 @@ func (c *pendingConfig) applyConsequences() {
 		changed = c.promoteLearners() || changed
 		changed = c.switchToTargetLayout() || changed
 		changed = c.replaceShardLogs() || changed
+		changed = c.updateInterimAssignments() || changed
 		changed = c.retireClosedReplicas() || changed
 		changed = c.removeLeavingMembers() || changed
 	}

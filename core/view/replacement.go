@@ -167,10 +167,10 @@ func (c *Configuration) PlanSubstitute(place Vacancy, down []IncarnationID) Entr
 	return Substitute{Spare: best.Life, For: place.Life, Epoch: c.Epoch}
 }
 
-// isSpare reports whether an incarnation is a member that has no shard and is not leaving.
+// isSpare reports whether an incarnation is a member that has no shard, and is neither leaving nor a stand-in.
 func (c *Configuration) isSpare(incarnation IncarnationID) bool {
 	i := c.MemberOf(incarnation)
-	return i >= 0 && c.Members[i].Shard == 0 && !c.Members[i].Leaving
+	return i >= 0 && c.Members[i].Shard == 0 && !c.Members[i].Leaving && !c.IsStandIn(i)
 }
 
 func (e Evict) apply(c *pendingConfig) Outcome {
@@ -186,8 +186,11 @@ func (e Evict) apply(c *pendingConfig) Outcome {
 		c.Vacancies = append(slices.Clip(c.Vacancies), place)
 	}
 	if !c.Members[i].Leaving {
-		at, _ := slices.BinarySearch(c.Evicted, e.Life)
-		c.Evicted = slices.Insert(slices.Clone(c.Evicted), at, e.Life)
+		c.Evicted = append(slices.Clone(c.Evicted), e.Life)
+		if c.HasStandIn(i) {
+			c.Evicted = append(c.Evicted, c.Members[i+1].Life)
+		}
+		slices.Sort(c.Evicted)
 	}
 	c.expelMember(i)
 	return Outcome{Result: Done}

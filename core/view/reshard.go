@@ -73,14 +73,14 @@ type reshardCandidate struct {
 func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshardCandidate) {
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.Life == 0 || m.Leaving {
+		if m.Life == 0 || m.Leaving || c.IsStandIn(i) {
 			continue
 		}
 		s := reshardCandidate{incarnation: m.Life}
 		if a := c.currentAssignment(m.Life); a != nil {
 			s.home, s.stage = a.Shard, a.Stage
 		}
-		if slices.Contains(reachable, m.Address) {
+		if slices.Contains(reachable, m.Address) && !c.HasStandIn(i) {
 			up = append(up, s)
 		} else {
 			down = append(down, s)

@@ -120,6 +120,23 @@ func (b *Enter) read(r *codec.Reader) {
 	b.Address, b.Instead = r.String(), view.IncarnationID(r.Fixed64())
 }
 
+// StandIn is like Enter, for a node that may not replace the member at its address; see view.StandIn.
+type StandIn struct {
+	Address string
+	After   view.IncarnationID
+}
+
+func (*StandIn) kind() kind { return kindStandIn }
+
+func (b *StandIn) append(buf []byte) []byte {
+	return codec.AppendFixed64(codec.AppendString(buf, b.Address), uint64(b.After))
+}
+
+func (b *StandIn) read(r *codec.Reader) {
+	b.Address = r.String()
+	b.After = view.IncarnationID(r.Fixed64())
+}
+
 // Configuration sends a configuration to a member that has an older one.
 type Configuration struct {
 	Encoded []byte // as view.AppendConfiguration writes it

@@ -108,7 +108,9 @@ const (
 
 	kindTimed kind = 39 // since 0.7.0: the header and any Route are followed by Times, and then by the type of the body
 
-	kindEnd kind = 40
+	kindStandIn kind = 40 // since 0.7.0
+
+	kindEnd kind = 41
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -134,6 +136,8 @@ func newBody(k kind) Body {
 		return new(Forward)
 	case kindReply:
 		return new(Reply)
+	case kindStandIn:
+		return new(StandIn)
 	case kindEnter:
 		return new(Enter)
 	case kindConfiguration:

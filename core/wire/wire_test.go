@@ -182,6 +182,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 				Answer: rapid.Bool().Draw(t, "answer"), Before: hlc.Time(number(t)), Have: drawCoverage(t),
 			}
 		},
+		func(t *rapid.T) wire.Body { return &wire.StandIn{Address: "c:1", After: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Enter{Address: "c:1", Instead: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Configuration{Encoded: drawBytes(t)} },
 		func(t *rapid.T) wire.Body { return &wire.Raft{Payload: drawBytes(t)} },
@@ -349,10 +350,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 39, 40, 255} {
+	for _, kind := range []byte{0, 10, 39, 40, 41, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 40) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 41) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}

@@ -25,6 +25,10 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-strong", Nodes: 6, Shards: 2, Consistency: workload.Strong}, 150, "the same as mixed, with only strong calls, whose whole history must be strictly serializable"},
 	{mixed.Scenario{ID: "mixed-settings", Nodes: 6, Shards: 2, Consistency: workload.AllSettings}, 100, "the same as mixed, with strong, default and available clients"},
 	{mixed.Scenario{ID: "mixed-regions", Nodes: 9, Shards: 3, Regions: 3}, 60, "the same on three shards that span three distant regions, one of which fails"},
+	{
+		mixed.Scenario{ID: "mixed-stand-ins", Nodes: 6, Shards: 3, StandIns: true, Modifiers: []string{mixed.MissingVolumes}},
+		60, "the same on three shards of two nodes, with plain requests while volumes are missing",
+	},
 	{mixed.Scenario{ID: "mixed-large", Nodes: 18, Shards: 6}, 10, "the same on six shards of three nodes, too many for heartbeats between all of them"},
 }
 

@@ -66,6 +66,9 @@ func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member 
 	var against []string
 	with, reached, reason := 0, false, ""
 	for i := range c.Members {
+		if c.HasStandIn(i) { // each address counts once
+			continue
+		}
 		p := t.peers[c.Members[i].Address]
 		if refusal := p.lastRejectReason(); refusal != "" {
 			against, reached, reason = append(against, p.address), reached || p.contacted, refusal

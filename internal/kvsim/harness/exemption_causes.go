@@ -62,6 +62,9 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 		if r.Known.Newest.MemberAt(m.Address) < 0 {
 			r.Impact.Removed |= netsim.Nodes(server)
 		}
+		if before.IsStandIn(before.MemberOf(m.Life)) {
+			r.Impact.volumes.endedStandIns++
+		}
 		r.observeReplacedVolume(m.Life)
 		requested := r.removalRequestedAt(m.Address)
 		if r.Known.Newest.WasEvicted(m.Life) {

@@ -18,6 +18,8 @@ type missingVolumes struct {
 	nodes netsim.NodeSet       // the servers that have had one
 	away  map[int]*Server      // by server: the last process on its volume, while others run without it
 	lives []view.IncarnationID // the incarnations on these volumes, and on the temporary disks
+
+	endedStandIns int
 }
 
 // admitUnmount reports whether nodes may start without their volumes. A node that rejoins loses its temporary disk when
@@ -39,11 +41,20 @@ func (r *Run) admitUnmount(nodes netsim.NodeSet) bool {
 }
 
 // areMajoritiesOfShards reports whether the cluster is settled and has all its disks, and each of nodes is in a shard of
-// which they are a majority.
+// which they are a majority. A single node counts together with those that are without their volumes already.
 func (r *Run) areMajoritiesOfShards(nodes netsim.NodeSet) bool {
 	c, intact := r.Known.Newest, loss{run: r}
-	if !c.AllReplicasServing() || slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Life != 0 && !intact.spares(m.Life) }) {
+	if !c.AllReplicasServing() {
 		return false
+	}
+	isSingle := nodes.Len() == 1
+	for m := range PointersTo(c.Members) {
+		node := r.ServerAt(m.Address)
+		if own := r.Impact.volumes.away[int(node)]; isSingle && own != nil && own.Life == m.Life {
+			nodes |= netsim.Nodes(node)
+		} else if m.Life != 0 && !intact.spares(m.Life) {
+			return false
+		}
 	}
 	for sh := range PointersTo(c.Shards) {
 		var owners netsim.NodeSet
@@ -55,6 +66,26 @@ func (r *Run) areMajoritiesOfShards(nodes netsim.NodeSet) bool {
 		}
 	}
 	return nodes == 0
+}
+
+// admitReshard reports whether a reshard may begin. It could form a shard of nodes whose temporary disks will be lost.
+func (r *Run) admitReshard() bool {
+	temporary := 0
+	for i, s := range r.Servers {
+		if r.Impact.volumes.away[i] != nil && !s.IsStandIn() {
+			temporary++
+		}
+	}
+	if temporary < 2 {
+		return true
+	}
+	r.recordSkipped("the reshard at "+FormatSeconds(r.World.Now()), "it could put most of a shard on temporary disks")
+	return false
+}
+
+// CountEndedMembers returns the number of ended incarnations, without stand-ins, which never confirm a write.
+func (r *Run) CountEndedMembers() int {
+	return len(r.Known.Newest.Ended) - r.Impact.volumes.endedStandIns
 }
 
 // recordUnmount records the beginning of an Unmount fault.
@@ -121,10 +152,15 @@ func (r *Run) diskHolders() []*Server {
 	return holders
 }
 
+// IsStandIn reports whether the process knows that it stands in for a member whose volume is missing.
+func (s *Server) IsStandIn() bool {
+	return s.Adopted != nil && s.Adopted.IsStandIn(s.Adopted.MemberOf(s.Life))
+}
+
 // acceptRealLosses applies the manual's remedy to a node that waits for a volume which cannot return. After a false sync,
 // the members may disagree on the incarnation at its address, so all are accepted.
 func (r *Run) acceptRealLosses(s *Server) {
-	if s.Adopted != nil && !r.Impact.DiskLied {
+	if s.Adopted != nil && !s.IsStandIn() && !r.Impact.DiskLied {
 		return
 	}
 	for _, known := range r.Known.incarnations {

@@ -203,7 +203,7 @@ func (r *Run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 	for a := range PointersTo(now.Assignments) {
 		was := before.Assignment(a.Replica)
 		if was == nil {
-			was = &view.Assignment{Stage: view.Closed + 1}
+			was = &view.Assignment{Stage: view.Interim + 1}
 		}
 		learns = learns || a.Stage == view.Learning && was.Stage != view.Learning
 		serves = serves || a.Stage == view.Serving && was.Stage != view.Serving

@@ -20,6 +20,10 @@ func (s *Server) receiveRequest(now netsim.Clock, from netsim.NodeID, request *s
 		s.send(&shell.Response{Response: core.Response{ID: request.ID, Status: wire.StatusRefused, Reason: "the deadline has passed"}}, out)
 		return
 	}
+	if request.Op == wire.OpReshard && !s.Run.admitReshard() {
+		s.send(&shell.Response{Response: core.Response{ID: request.ID, Status: wire.StatusRefused, Reason: "volumes are missing"}}, out)
+		return
+	}
 	s.Run.CheckRules(AtRequest, s.observationOf(c))
 	waiting := s.Machine.WaitingRequestCount()
 	if request.Op == wire.OpList {

@@ -50,7 +50,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		v = r.consultOracle()
 	}
 	if v == nil {
-		v = cmp.Or(r.checkLiveness(), r.checkIsolatedNodes())
+		v = cmp.Or(r.checkLiveness(), r.checkIsolatedNodes(), r.checkServiceWithoutVolumes())
 	}
 	if f := r.bystander.Failure(); f != nil && (v == nil || v.Undecided) {
 		return f

@@ -33,7 +33,9 @@ var (
 )
 
 // Rules returns the correctness rules that are checked in every simulated run.
-func Rules() []oracle.Rule { return append(oracle.Rules(), liveness, minorityResponds, usesQuorum) }
+func Rules() []oracle.Rule {
+	return append(oracle.Rules(), liveness, minorityResponds, servesWithoutVolumes, usesQuorum)
+}
 
 // callsByOperation returns the indexes of the calls of each operation in r.plan.
 func (r *run) callsByOperation() [][]int {

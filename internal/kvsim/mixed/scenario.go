@@ -50,6 +50,8 @@ type Scenario struct {
 	CutsLinks bool
 	// Securing gives the nodes different settings for authentication; see workload.Securing.
 	Securing bool
+	// StandIns makes some requests plain while the modifier MissingVolumes is in effect.
+	StandIns bool
 	// Consistency gives the clients consistency settings.
 	Consistency workload.Consistency
 	// Modifiers names the modifiers of package harness that apply.
@@ -122,7 +124,8 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 	if !slices.Contains(s.Modifiers, "stalls") { // they are longer than that
 		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
 	}
-	return s.withWritesAroundRollback(lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations})
+	c := lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations}
+	return s.withWritesAroundRollback(s.withPlainRequestsWithoutVolumes(c))
 }
 
 // workloadShape describes the run of a seed to the workload.

@@ -19,6 +19,9 @@ var _ = define(harness.AdminRules, harness.Rule{
 		remove, _ := request.Operation.(view.Remove)
 		evict, _ := o.Entry.(view.Evict)
 		for m := range harness.PointersTo(o.Before.Members) {
+			if o.Before.IsStandIn(o.Before.MemberOf(m.Life)) {
+				continue // its address is judged with its member
+			}
 			if !m.Leaving && m.Address != remove.Address && (m.Life == 0 || m.Life != evict.Life) && !IsStaying(o.After, m.Address) {
 				return fmt.Errorf("log entry %d removes %s without a request", o.After.Index, m.Address)
 			}
@@ -67,7 +70,10 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 		}
 	case view.StartReshard:
 		started := after.Reshard.Started == d.Index && after.Reshard.Count == op.Count
-		up := slices.DeleteFunc(slices.Clone(op.Up), func(a string) bool { return !IsStaying(before, a) || before.Members[before.MemberAt(a)].Life == 0 })
+		up := slices.DeleteFunc(slices.Clone(op.Up), func(a string) bool {
+			at := before.MemberAt(a)
+			return !IsStaying(before, a) || before.Members[at].Life == 0 || before.HasStandIn(at)
+		})
 		allowed = map[view.Result]bool{view.Busy: copying, view.TooFew: !copying && (op.Count < 1 || op.Count > len(up)/2), view.Done: !copying && started}
 	}
 	return allowed[d.Result] && (d.Result == view.Done || after.Epoch == before.Epoch)

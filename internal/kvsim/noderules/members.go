@@ -216,7 +216,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 			switch {
 			case !a.Dead || !a.Fixed || was == nil || was.Fixed && was.Dead == a.Dead && was.Round == a.Round:
 				continue // the entry did not change the last sequence numbers of a dead replica id
-			case len(a.Finals) == 0 && (was.Fixed && len(was.Finals) == 0 || was.Stage != view.Serving && was.Stage != view.Closed):
+			case len(a.Finals) == 0 && (was.Fixed && len(was.Finals) == 0 || was.Stage < view.Serving):
 				continue // the replica id made no writes
 			}
 			if err := checkHoldersHaveReported(o, a); err != nil {

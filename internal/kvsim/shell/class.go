@@ -95,7 +95,7 @@ func classOfBody(body wire.Body) string {
 			return "log.vote"
 		}
 		return "log.candidacy"
-	case *wire.Hello, *wire.Welcome, *wire.BootstrapVote, *wire.Enter:
+	case *wire.Hello, *wire.Welcome, *wire.BootstrapVote, *wire.Enter, *wire.StandIn:
 		return "join"
 	case *wire.Raft:
 		return "raft"

@@ -15,14 +15,14 @@ import (
 
 var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "dot.is_an_owners", Spec: 8, At: harness.AtNewWrite | harness.AtImport, Severity: harness.SeverityGuard,
-	Description: "A node writes only to slots that it owns in the configuration before or after the step.",
+	Description: "A node writes only to slots that it owns, or serves as a stand-in, in the configuration before or after the step.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		dot := o.Accepted.Dot
 		for _, c := range []*view.Configuration{o.Server.Machine.Configuration(), o.Server.Former} {
 			if c == nil {
 				continue
 			}
-			if a := c.Assignment(dot.Replica); a != nil && a.Stage == view.Serving && a.Slots.Has(o.NewWrite.Slot) &&
+			if a := c.Assignment(dot.Replica); a != nil && (a.Stage == view.Serving || a.Stage == view.Interim) && a.Slots.Has(o.NewWrite.Slot) &&
 				harness.HoldsSlotAtStage(c, o.Server.Life, o.NewWrite.Slot, view.Serving) {
 				return nil
 			}
@@ -54,6 +54,9 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 			}
 			if r.Known.Log(dot.Replica) != nil && a.Stage != view.Serving {
 				continue // it gets the entry in a state transfer
+			}
+			if a.Stage == view.Interim && !s.IsStandIn() {
+				continue // a stand-in replicates only other stand-ins
 			}
 			if r.Known.Log(dot.Replica) == nil && s.IsDeferredBy(a.Life, o.NewWrite.Slot) {
 				continue

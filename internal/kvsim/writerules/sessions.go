@@ -124,7 +124,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		losses := r.Impact.Wipes + r.World.Killed().Len()
 		if r.Known.Newest != nil {
-			losses = max(losses, len(r.Known.Newest.Ended))
+			losses = max(losses, r.CountEndedMembers())
 		}
 		for dot, w := range r.Known.AllWrites {
 			if copies := w.Confirmations; copies > losses && r.Known.IsDeclaredLost(dot, w) {

@@ -37,7 +37,9 @@ func checkMessageWaitsForSync(s *harness.Server, r *harness.Run, after core.Posi
 	if err := checkWaitsForRecords(l, after, "its incarnation", func(p *harness.UnsyncedRecord) bool { return p.Key[0] == harness.RecordIncarnation }); err != nil {
 		return err
 	}
-	if _, outside := m.Body.(*wire.Enter); !outside && m.Cluster != 0 {
+	_, joins := m.Body.(*wire.Enter)
+	_, standsIn := m.Body.(*wire.StandIn)
+	if !joins && !standsIn && m.Cluster != 0 {
 		if err := checkWaitsForConfiguration(s, after, m.Epoch); err != nil {
 			return err
 		}
