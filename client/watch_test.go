@@ -140,6 +140,27 @@ func TestWatchWhileOtherShardIsDown(t *testing.T) {
 	}
 }
 
+// A watch of named keys stays up to date without the other shard, although that has half of the members.
+func TestWatchOfKeysIgnoresOtherShard(t *testing.T) {
+	t.Parallel()
+	nodes := storetest.Start(t, 4, 2).Nodes
+	slices.SortFunc(nodes, func(a, b *storetest.Node) int { return a.Shard() - b.Shard() })
+	watcher := nodes[0].Client().NewWatcher(client.WatchConfig{Keys: []string{keyInShard(nodes[0].Shard(), 2)}})
+	nodes[2].Kill()
+	nodes[3].Kill()
+	killed := time.Now()
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		for _, err := range watcher.Steps(t.Context()) {
+			if err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	poll.Until(t, "the watch to be newer than the failure", func() bool { return watcher.Age() < time.Since(killed)-500*time.Millisecond })
+}
+
 // keyInShard returns a key that belongs to the given shard of a new cluster with count shards.
 func keyInShard(number, count int) string {
 	for i := 0; ; i++ {

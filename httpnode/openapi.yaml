@@ -1391,7 +1391,7 @@ components:
         entries: {type: array, items: {$ref: "#/components/schemas/Change"}}
         all: {type: boolean, description: Discard the local copy. This event starts a full state.}
         more: {type: boolean, description: The next event continues this one. Discard this one if the stream ends first.}
-        age-ms: {type: integer, description: The time since the node last heard from every watched shard and a majority of the members.}
+        age-ms: {type: integer, description: The time since the node last heard from every watched shard and a majority of its replicas or of the members.}
         elapsed-ms: {type: integer, description: The time since the stream began at the node.}
         no-quorum:
           type: array

@@ -141,6 +141,8 @@ func (h *listHandler) streamEvents(w http.ResponseWriter, r *http.Request, q *wa
 			reason = errorTextForClient(errBodyBusy)
 		} else if lacking := h.quorums.shardsWithoutQuorum(q.Keys); len(lacking) > 0 {
 			reason += ". This node sees no quorum of shard " + lacking[0].String()
+		} else if q.Tokens != "" || q.LastEventID != "" {
+			reason += ". The watch or its session may depend on a write that only an unreachable node has"
 		}
 		stream.reject(r, cmp.Or(h.notServingReason(), reason))
 	}

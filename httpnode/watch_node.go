@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -29,14 +30,7 @@ func (n watchNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Du
 		if c == nil || m.NotServingReason() != "" {
 			return
 		}
-		var all []time.Duration
-		for i := range c.Members {
-			if c.Members[i].Life != 0 && !c.HasStandIn(i) { // one for each address that has joined
-				all = append(all, m.Silent(i))
-			}
-		}
-		slices.Sort(all)
-		majoritySilence = all[len(all)/2]
+		majoritySilence = silenceOfMajority(m, joinedMembers(c))
 		for i := range c.Shards {
 			if owners := c.Shards[i].Serving; len(owners) > 0 {
 				nearest := slices.MinFunc(owners, func(a, b int) int { return cmp.Compare(m.Silent(a), m.Silent(b)) })
@@ -45,4 +39,38 @@ func (n watchNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Du
 		}
 	})
 	return majoritySilence, shardSilence
+}
+
+func (n watchNode) TimeSinceQuorumContact(id shard.ID) (silence time.Duration) {
+	n.engine.inspectMachine(func(m stateMachine) {
+		c := m.Configuration()
+		if c == nil || m.NotServingReason() != "" {
+			return
+		}
+		silence = silenceOfMajority(m, joinedMembers(c))
+		if s := c.Shard(id); s != nil && len(s.Serving) > 0 {
+			silence = min(silence, silenceOfMajority(m, s.Serving))
+		}
+	})
+	return silence
+}
+
+// joinedMembers returns one member for each address that has joined.
+func joinedMembers(c *view.Configuration) (members []int) {
+	for i := range c.Members {
+		if c.Members[i].Life != 0 && !c.HasStandIn(i) {
+			members = append(members, i)
+		}
+	}
+	return members
+}
+
+// silenceOfMajority returns the time within which the node has heard from more than half of the given members.
+func silenceOfMajority(m stateMachine, members []int) time.Duration {
+	silences := make([]time.Duration, len(members))
+	for i, member := range members {
+		silences[i] = m.Silent(member)
+	}
+	slices.Sort(silences)
+	return silences[len(silences)/2]
 }

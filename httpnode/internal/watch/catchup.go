@@ -107,7 +107,12 @@ func (w *Watcher) fetchAndSend(ctx context.Context, c *view.Configuration) fetch
 	}
 	w.moveToPage(c, p)
 	if !f.skipped {
-		w.asOf = completeAsOf(w.hub.node, f.began)
+		w.asOf = f.began
+		for i := range w.fetched {
+			if w.fetched[i].Slots != nil {
+				w.asOf = completeAsOf(w.hub.node, &c.Shards[i], w.asOf)
+			}
+		}
 	}
 	entries := w.takeEntries(p)
 	w.repeats.keepOnly(w.position.Open)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
@@ -168,6 +169,8 @@ func (n *machineNode) NotServingReason() string {
 }
 
 func (*machineNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Duration) { return 0, 0 }
+
+func (*machineNode) TimeSinceQuorumContact(shard.ID) time.Duration { return 0 }
 
 func (n *machineNode) PauseTombstoneCollection() func() {
 	n.pauses.Add(1)

@@ -141,7 +141,7 @@ func (f *feed) advance(ctx, patient context.Context, wait bool) fetchResult {
 	if q.Since != nil {
 		changes.filterVersion = version
 	}
-	changes.asOf = completeAsOf(f.hub.node, began)
+	changes.asOf = completeAsOf(f.hub.node, f.shard, began)
 	isRepeat := wait && slices.Equal(changes.Vector, f.state.Vector) // the same query could return at once again
 	f.state = changes.feedState
 	woken := f.hub.publish(f, f.state, changes.entries)

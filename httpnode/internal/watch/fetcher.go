@@ -79,12 +79,12 @@ func (f *fetcher) fetchWrites(
 	}
 }
 
-// completeAsOf returns the time before which a query that began at the given time has seen all writes. That is no later
-// than the last contact with a majority, because the node and the owner may be partitioned from the rest of the cluster.
-func completeAsOf(node Node, began time.Time) time.Time {
-	majoritySilence, _ := node.TimeSincePeerContact()
+// completeAsOf returns the time before which a query of s that began at the given time has seen all writes. That is no
+// later than the last contact with a majority, because the node and the owner may be partitioned from the others.
+func completeAsOf(node Node, s *view.Shard, began time.Time) time.Time {
+	silence := node.TimeSinceQuorumContact(s.ID)
 	now := time.Now()
-	return now.Add(-max(now.Sub(began), majoritySilence))
+	return now.Add(-max(now.Sub(began), silence))
 }
 
 // fetchRound adds the next parts to their page, and returns the worst result.

@@ -10,8 +10,8 @@ import (
 // maxSelectors limits the filter that each query of a feed carries.
 const maxSelectors = 128
 
-// widenFilter returns a filter that includes f and s, and reuses the memory of f. To stay within maxSelectors, it replaces
-// the most similar selectors with their common prefix.
+// widenFilter returns a filter that includes f and s, and reuses the memory of f. To stay within maxSelectors, it
+// replaces the most similar selectors with their common prefix.
 func widenFilter(f wire.Filter, s wire.Selector) wire.Filter {
 	if f.Includes(s) {
 		return f

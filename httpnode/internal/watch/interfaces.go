@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -21,6 +22,10 @@ type Node interface {
 	// time since it last heard from a majority of the members, counting itself. shardSilence is the time since it last
 	// heard from any replica of a shard, for the shard where that is longest.
 	TimeSincePeerContact() (majoritySilence, shardSilence time.Duration)
+
+	// TimeSinceQuorumContact returns the time since the node last heard from a majority of the members or of the owners
+	// of a shard, whichever is shorter. Until then, it was not cut off from that shard's writes.
+	TimeSinceQuorumContact(shard.ID) time.Duration
 
 	// Submit returns the state machine's response to a request, once everything that it reveals is durable. The status
 	// is zero if there is no response in time.
