@@ -34,7 +34,8 @@ type Step struct {
 	All     bool // discard the previous state: Changes lists every existing key
 	Changes []Change
 
-	// Position identifies the state after this step, for [WatchConfig]. Save it together with that state.
+	// Position identifies the state after this step, for [WatchConfig]. Save it together with that state. Only a
+	// watcher from [Store.NewWatcher] sets it.
 	Position string
 }
 
@@ -56,8 +57,8 @@ func (s Step) entriesAfterChanges() []Entry {
 // The iteration ends when ctx ends, or after it yields an error that retrying cannot fix. The watch starts from a
 // state that includes everything the session in ctx has seen, and each step is added to that session.
 //
-// A watch resumes only at a node that has the writes that it and its session have seen. Until there is such a node, it
-// waits. Use [Store.NewWatcher] to learn of such a stall, to watch named keys, or to resume from a saved position.
+// A watch resumes only at a node that has the writes that it has shown. Until there is such a node, it waits.
+// Use [Store.NewWatcher] to learn of such a stall, to watch named keys, or to resume from a saved position.
 func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error] {
 	return s.Watcher(prefix).Steps(ctx)
 }
@@ -93,6 +94,7 @@ type watchSettings struct {
 	scope        watchScope
 	firstEventID string // each iteration resumes after it
 	onStall      func(*Error)
+	plainSteps   bool // steps have no Position, so that programs can compare them
 }
 
 // NewWatcher returns a [Watcher]. It contacts no node until [Watcher.Steps] is iterated, which also reports an invalid
@@ -107,8 +109,12 @@ func (s *Store) NewWatcher(config WatchConfig) *Watcher {
 	}}
 }
 
-// Watcher is short for [Store.NewWatcher] with only a prefix.
-func (s *Store) Watcher(prefix string) *Watcher { return s.NewWatcher(WatchConfig{Prefix: prefix}) }
+// Watcher is like [Store.NewWatcher] with only a prefix, but its steps have no position.
+func (s *Store) Watcher(prefix string) *Watcher {
+	w := s.NewWatcher(WatchConfig{Prefix: prefix})
+	w.plainSteps = true
+	return w
+}
 
 // Steps returns an iterator over the batches of changes to the watched keys, as [Store.Watch] does.
 func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {

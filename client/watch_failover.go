@@ -195,7 +195,9 @@ func (w *watchIteration) deliverStep(ctx context.Context, step Step, last *watch
 		w.store.compactSession(ctx, sess, w.scope.request.scope, maxHeaderTokenBytes)
 	}
 	if hasChanges {
-		step.Position = w.scope.position(id)
+		if !w.plainSteps {
+			step.Position = w.scope.position(id)
+		}
 		w.done = !w.yield(step, nil)
 	}
 	if !w.done {

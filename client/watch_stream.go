@@ -20,7 +20,21 @@ const (
 )
 
 // openStream returns a stream from n that has its first event. It gives up if limit ends before that.
+//
+// A running watch resumes without its session, which may depend on unreachable writes of other keys. It needs the
+// session only if it has to start over.
 func (w *watchIteration) openStream(ctx, limit context.Context, n *node) (*eventStream, *Error) {
+	if w.applied > 0 {
+		s, err := w.openInSession(WithSession(ctx), limit, n)
+		if err != nil || !s.event.All {
+			return s, err
+		}
+		s.close()
+	}
+	return w.openInSession(ctx, limit, n)
+}
+
+func (w *watchIteration) openInSession(ctx, limit context.Context, n *node) (*eventStream, *Error) {
 	path := w.scope.request.path
 	s, err := w.openPath(ctx, limit, n, appendQuery(path, "pulse=1"), firstEventTimeout)
 	if err != nil && err.Code == Invalid && !w.scope.named { // older releases reject the heartbeat parameter

@@ -17,8 +17,11 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// watchDiagnosisTimeout limits the request that finds out why a watch makes no progress.
-const watchDiagnosisTimeout = 5 * time.Second
+// Timeouts of the request that finds out why a watch does not start, or has stalled.
+const (
+	watchDiagnosisTimeout = 5 * time.Second
+	stallDiagnosisTimeout = 2 * time.Second
+)
 
 // watchCommand holds the flags of "kvnode watch".
 type watchCommand struct {
@@ -83,7 +86,7 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 	config.OnStall = func(stall *client.Error) {
 		text := "the watch is up to date again"
 		if stall != nil {
-			text = "warning: the watch is not up to date: " + cmp.Or(w.diagnose(running, config), stall.Reason)
+			text = "warning: the watch is not up to date: " + w.explainStall(running, config, stall)
 		}
 		if running.Err() == nil {
 			fmt.Fprintln(w.env.stderr, text)
@@ -123,6 +126,17 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 		w.printStep(client.Step{Position: watcher.Position()})
 	}
 	return w.out.Flush()
+}
+
+// explainStall returns the reason for a stall. It prefers a diagnosis, unless the node that is asked for it is down.
+func (w *watchCommand) explainStall(ctx context.Context, config client.WatchConfig, stall *client.Error) string {
+	ctx, cancel := context.WithTimeout(ctx, stallDiagnosisTimeout)
+	defer cancel()
+	diagnosis := w.diagnose(ctx, config)
+	if diagnosis == "" || strings.HasPrefix(diagnosis, w.nodeURL) {
+		return stall.Reason
+	}
+	return diagnosis
 }
 
 // diagnose returns the error of a read that needs the same shards as a watch, or "". It names the shard that is down.

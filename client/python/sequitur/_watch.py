@@ -143,7 +143,7 @@ class Watch:
                     return
                 before = self._as_of
                 began = time.monotonic()
-                end: _Stream | Reply = _Stream(node, self._listen(node))
+                end: _Stream | Reply = self._open(node, FIRST_EVENT_TIMEOUT)
                 while isinstance(end, _Stream):
                     node = end.node
                     with closing(end):
@@ -199,7 +199,7 @@ class Watch:
         while (left := began + SEARCH_TIME - time.monotonic()) > 0 and (node := search.next()):
             if node.indirect:
                 self._nodes.transport.close(node.base)  # idle connections may lead to the same node
-            stream = _Stream(node, self._listen(node, left))
+            stream = self._open(node, left)
             if isinstance(stream.first, Reply):  # not held against node, which may wait for a write that only start has
                 continue
             if not stream.first.no_quorum:
@@ -224,10 +224,20 @@ class Watch:
         if not self._closed:
             self._last_event_id = event.id
 
-    def _listen(self, node: Node, timeout: float = FIRST_EVENT_TIMEOUT) -> Generator[_Event | Reply, None, None]:
+    def _open(self, node: Node, timeout: float) -> _Stream:
+        # A running watch resumes without its session, which may depend on unreachable writes of other keys. It needs
+        # the session only if it has to start over.
+        if self._last_event_id and self._as_of > -math.inf:
+            stream = _Stream(node, self._listen(node, [], timeout))
+            if isinstance(stream.first, Reply) or not stream.first.step.all:
+                return stream
+            stream.close()
+        return _Stream(node, self._listen(node, self._session.texts(), timeout))
+
+    def _listen(self, node: Node, tokens: list[str], timeout: float) -> Generator[_Event | Reply, None, None]:
         """Yield the events from one node, and then the reason why they ended. timeout is for the first event."""
         try:
-            end = yield from self._request(node, timeout)
+            end = yield from self._request(node, tokens, timeout)
         except NETWORK_ERRORS as error:
             end = Reply("unavailable", str(error), cause=error.__cause__ or error)
         except ValueError as error:
@@ -236,7 +246,7 @@ class Watch:
             end = Reply("invalid", NEEDS_UPGRADE)
         yield end
 
-    def _request(self, node: Node, timeout: float) -> Generator[_Event, None, Reply]:
+    def _request(self, node: Node, tokens: list[str], timeout: float) -> Generator[_Event, None, Reply]:
         has_heartbeat = False
         supervise = self._nodes.supervise(Wait(node, time.monotonic()), math.inf)
 
@@ -248,7 +258,7 @@ class Watch:
                 supervise(silent)
 
         request = self._scope.request
-        seen = fold(self._session.texts(), MAX_HEADER, merger(self._nodes, node, request.scope, timeout))
+        seen = fold(tokens, MAX_HEADER, merger(self._nodes, node, request.scope, timeout))
         if isinstance(seen, Reply):
             return seen
         headers = {"Accept": "text/event-stream", TOKEN_HEADER: ",".join(seen), **PREFER_TAGS}

@@ -16,6 +16,8 @@ WATCH_PATH = "/key-value-store-watch"
 class WatchScope:
     def __init__(self, prefix: str, keys: list[str] | None = None) -> None:
         self._named = keys is not None
+        if not all(isinstance(text, str) for text in [prefix, *(keys or [])]):
+            raise Invalid("the prefix and each key must be a string; pass a list of keys as keys=")
         if keys is None:
             self.request = Request("GET", f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", scope=prefix)
             self._checksum = zlib.crc32(b"prefix:" + _bytes_of(prefix))
@@ -35,6 +37,8 @@ class WatchScope:
 
     def event_id(self, position: str) -> str:
         """Return the event id in a position, or "" if the position is damaged or belongs to another scope."""
+        if not isinstance(position, str):
+            raise Invalid(f"position must be a string, got {type(position).__name__}")
         event_id = position.partition(".")[2]
         return event_id if self.position(event_id) == position else ""
 

@@ -45,6 +45,7 @@ interface EventData {
 }
 
 interface Event<T> {
+  all: boolean; // its step has all keys
   noQuorum?: string[]; // the watched shards of which the node sees no quorum
   completes?: Completed<T>; // absent if the next event continues the step
 }
@@ -201,18 +202,30 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
     this.#asOf = asOf;
     this.#lastEventId = id;
     this.nodes.discoverIfDue();
-    if (hasChanges) yield { ...step, position: this.watched.position(id) };
+    // The position is not enumerable, so that programs can compare steps.
+    if (hasChanges) yield Object.defineProperty(step, "position", { value: this.watched.position(id) }) as WatchStep<T>;
     this.#consumedId = id;
   }
 
   /** Returns a stream once it has its first event or has ended. It waits for at most `timeout` ms of silence. */
   async #open(node: Node, timeout: number): Promise<Stream<T>> {
+    // A running watch resumes without its session, which may depend on unreachable writes of other keys. It needs the
+    // session only if it has to start over.
+    if (this.#asOf > -Infinity) {
+      const stream = await this.#openWith(node, [], timeout);
+      if (stream.first.done || !stream.first.value.all) return stream;
+      stream.scope.end();
+    }
+    return this.#openWith(node, this.session.texts(), timeout);
+  }
+
+  async #openWith(node: Node, tokens: string[], timeout: number): Promise<Stream<T>> {
     const scope = new Scope(this.signal, timeout);
-    const rest = this.#listen(node, scope, timeout);
+    const rest = this.#listen(node, tokens, scope, timeout);
     return { node, scope, first: await rest.next(), rest };
   }
 
-  async *#listen(node: Node, scope: Scope, timeout: number): AsyncGenerator<Event<T>, Reply> {
+  async *#listen(node: Node, tokens: string[], scope: Scope, timeout: number): AsyncGenerator<Event<T>, Reply> {
     const { method, path, body, scope: readable = "" } = this.watched.request;
     const headers: Record<string, string> = { Accept: "text/event-stream", ...PREFER_TAGS };
     if (this.#lastEventId) headers["Last-Event-ID"] = this.#lastEventId;
@@ -221,7 +234,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
     let idleTimeout = timeout;
     void this.nodes.supervise({ at: node, since: now(), patience: Infinity }, scope, () => !hasHeartbeat);
     try {
-      const seen = await fold(this.session.texts(), MAX_HEADER, merger(this.nodes, node, readable, scope.signal));
+      const seen = await fold(tokens, MAX_HEADER, merger(this.nodes, node, readable, scope.signal));
       if (!Array.isArray(seen)) return seen;
       headers[TOKEN_HEADER] = seen.join(",");
       const response = await this.nodes.send(node, path, { method, headers, body, signal: scope.signal });
@@ -259,7 +272,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       }
       const noQuorum = event["no-quorum"];
       if (event.more) {
-        yield { noQuorum };
+        yield { all: step.all, noQuorum };
         continue;
       }
       // The earliest start time that any event implies shows how long later events were delayed.
@@ -267,7 +280,8 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       elapsed = event["elapsed-ms"];
       const token = event["causal-metadata"];
       if (typeof token !== "string") throw new Error("the watch stream is not from a Sequitur node");
-      yield { noQuorum, completes: { step, id: id || token, token, asOf: began + elapsed - event["age-ms"] } };
+      const completes = { step, id: id || token, token, asOf: began + elapsed - event["age-ms"] };
+      yield { all: step.all, noQuorum, completes };
       step = { all: false, changes: new Map() };
       id = "";
     }

@@ -12,6 +12,7 @@ export class WatchScope {
   readonly #checksum: number;
 
   constructor(watched: string | readonly string[]) {
+    if (watched instanceof Set) throw new StoreError("invalid", "the keys of a watch must be an array, got a Set");
     this.#named = Array.isArray(watched);
     if (!Array.isArray(watched)) {
       const prefix = watched as string;
@@ -34,6 +35,7 @@ export class WatchScope {
 
   /** Returns the event id in a position, or "" if the position is damaged or belongs to another scope. */
   eventId(position: string): string {
+    if (typeof position !== "string") throw new StoreError("invalid", "position must be a string");
     const id = position.slice(position.indexOf(".") + 1);
     return this.position(id) === position ? id : "";
   }

@@ -117,6 +117,19 @@ func testIdlePosition(t *testing.T, d *driver) {
 	}
 }
 
+// testWatchNeedsSession checks that a watch waits for its session when it starts or starts over, but not to reconnect.
+func testWatchNeedsSession(t *testing.T, d *driver) {
+	c := d.openPinned("a", 20, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
+		const data = `data: {"all":%t,"entries":[{"key":"sent","value":%q}],"age-ms":0,"elapsed-ms":0,"causal-metadata":%q}`
+		last := r.Header.Get("Last-Event-ID")
+		fmt.Fprintf(w, "id: %sx\n"+data+"\n\n", last, last != "x", r.Header.Get(tokenHeader), opaque)
+	})).session("a", opaque)
+	c.do("watch", "").succeeds()
+	c.do("step").returns(step(true, object{"sent": opaque}))
+	c.do("step").returns(step(false, object{"sent": ""}))
+	c.do("step").returns(step(true, object{"sent": opaque}))
+}
+
 // testWatchLeavesIsolatedNode has a plain write at an isolated node, which would tie a watch to that node.
 func testWatchLeavesIsolatedNode(t *testing.T, d *driver) {
 	cluster := startNearCluster(t, 0)
