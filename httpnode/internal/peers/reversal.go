@@ -22,7 +22,8 @@ import (
 // connection of its own as soon as it can open one.
 //
 // A node without its data knows no members, and makes its offers to the peers that it tries to join. It would
-// replace the member whose address it claims, so they accept only if that member is gone.
+// replace the member whose address it claims, so they accept only if that member is down, and they cannot connect to
+// its address. A partition looks the same; the table of timeouts in SPEC.md explains why no command is lost then.
 
 const (
 	queryReverse  = "reverse"        // the value of QueryHeader in an offer; releases before 0.6.0 respond with 204
@@ -151,7 +152,7 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 	t.mu.Lock()
 	p := t.peers[r.Header.Get(FromHeader)]
 	t.mu.Unlock()
-	if p == nil || query == queryRejoin && !t.isMemberGone(p.address) {
+	if p == nil || query == queryRejoin && !t.isMemberUnreachable(p.address) {
 		return false
 	}
 	conn, _, err := http.NewResponseController(w).Hijack() // the peer sends nothing until it has a request
@@ -177,15 +178,25 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// isMemberGone reports whether address is that of a member that is down, and leads to no running node.
-func (t *Transport) isMemberGone(address string) bool {
-	r := t.reversal.Load()
-	return r != nil && r.IsDown(address) && !t.reachesDirectly(address, dialTimeout)
+// isMemberUnreachable reports whether address is that of a member that is down, and accepts no connection. It sends no
+// request, since the kernel accepts connections even for a process that is paused.
+func (t *Transport) isMemberUnreachable(address string) bool {
+	if r := t.reversal.Load(); r == nil || !r.IsDown(address) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(t.ctx, dialTimeout)
+	defer cancel()
+	conn, err := t.dialerFor(address).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return true
+	}
+	conn.Close()
+	return false
 }
 
 // reachesDirectly reports whether a node responds in time on a new connection to address.
-func (t *Transport) reachesDirectly(address string, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(t.ctx, timeout)
+func (t *Transport) reachesDirectly(address string) bool {
+	ctx, cancel := context.WithTimeout(t.ctx, deliverTimeout)
 	defer cancel()
 	response, _, err := t.query(ctx, address, queryProcess)
 	return err == nil && response.StatusCode == http.StatusNoContent
@@ -200,7 +211,7 @@ func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
 		}
 	}()
 	for begin := time.Now(); p.link.offered.Load() != offer || time.Since(begin) < offerLifetime; {
-		if t.reachesDirectly(p.address, deliverTimeout) {
+		if t.reachesDirectly(p.address) {
 			offer.obsolete.Store(true)
 			return
 		}

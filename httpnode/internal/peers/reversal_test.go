@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -24,7 +25,7 @@ type mutePair struct {
 	mute, peer       *Transport
 	offers, received atomic.Int64 // connections and messages that the peer has served
 	open             atomic.Int64 // connections that it is serving
-	canDial          atomic.Bool  // the mute side reaches some node at the address of the peer
+	response         atomic.Value // if set, the mute side reaches a process at the peer's address that sends this string
 }
 
 // newMutePair starts the offers. The arguments are the cluster secrets of both sides.
@@ -65,12 +66,13 @@ func (m *mutePair) send() {
 }
 
 func (m *mutePair) DialContext(_ context.Context, _, address string) (net.Conn, error) {
-	if address != muteAddress && m.canDial.Load() {
+	if response, ok := m.response.Load().(string); ok && address != muteAddress {
 		near, far := net.Pipe()
 		go func() {
 			defer far.Close()
 			if _, err := http.ReadRequest(bufio.NewReader(far)); err == nil {
-				_, _ = far.Write([]byte("HTTP/1.1 204 No Content\r\n\r\n"))
+				_, _ = io.WriteString(far, response)
+				_, _ = io.Copy(io.Discard, far)
 			}
 		}()
 		return near, nil
@@ -139,14 +141,21 @@ func TestUnusedOfferExpires(t *testing.T) {
 
 // TestEmptyNodeDisplacesNoRunningMember checks the offers of a node without a cluster, whose address may be a mistake.
 func TestEmptyNodeDisplacesNoRunningMember(t *testing.T) {
-	for _, test := range []struct{ isDown, responds, accepted bool }{
+	for _, test := range []struct {
+		isDown, listens, accepted bool
+		response                  string
+	}{
 		{isDown: true, accepted: true},
-		{isDown: true, responds: true},
+		{isDown: true, listens: true, response: "HTTP/1.1 204 No Content\r\n\r\n"},
+		{isDown: true, listens: true, response: "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n"},
+		{isDown: true, listens: true}, // paused
 		{isDown: false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMutePair(t, "", "")
-			m.canDial.Store(test.responds)
+			if test.listens {
+				m.response.Store(test.response)
+			}
 			m.mute.EnableReversal(Reversal{IsDown: func(string) bool { return test.isDown }})
 			m.peer.EnableReversal(Reversal{HasCluster: func() bool { return false }})
 			if accepted := m.peer.offerConn(muteAddress) != nil; accepted != test.accepted {
