@@ -45,6 +45,30 @@ func (c *clockTracker) checkUpperBound(since time.Duration) boundStatus {
 	return boundUnconfirmed
 }
 
+// notePendingConfirmation records that a command waits for readings.
+func (c *clockTracker) notePendingConfirmation() {
+	if c.pendingSince == 0 {
+		c.pendingSince = c.mono
+	}
+}
+
+// confirmationWait returns how long a command waits before it is rejected.
+func (c *clockTracker) confirmationWait() time.Duration { return c.config.ForwardTimeout * 3 / 5 }
+
+// endPendingConfirmation clears pendingSince once the readings arrive fast enough for a command.
+func (c *clockTracker) endPendingConfirmation() {
+	if c.pendingSince != 0 && c.checkUpperBound(max(c.pendingSince, c.mono-c.confirmationWait())) == boundConfirmed {
+		c.pendingSince = 0
+	}
+}
+
+// lacksConfirmation reports whether commands with a time to live fail, because the members that could confirm the upper
+// bound are down or too slow.
+func (c *clockTracker) lacksConfirmation() bool {
+	isOverdue := c.pendingSince != 0 && c.mono-c.pendingSince >= c.confirmationWait()
+	return isOverdue && c.isBoundAhead() || c.checkUpperBound(0) == boundUnconfirmed
+}
+
 func (c *clockTracker) hasReadingSince(member int, since time.Duration) bool {
 	return !c.isClockUnknown(member) && c.peers[member].clockReadAt.Milliseconds() >= since.Milliseconds()
 }

@@ -35,6 +35,9 @@ type clockTracker struct {
 	inUse     int64         // offset for timestamps: local, unless that is wrong
 
 	adoptedFrom view.IncarnationID // the member that the upper bound comes from, or zero
+	adopted     timeBounds         // the range of that member's upper bound, given the delay of its notices
+
+	pendingSince time.Duration // since when commands have waited in vain for a confirmation of the upper bound, or zero
 
 	settled   bool          // the wait for the members' clocks has ended; this proves nothing about the time
 	waitingAt time.Duration // when that wait began, or a pause during it ended
@@ -107,6 +110,7 @@ func (c *clockTracker) compareClocks() {
 	if ok {
 		c.moveBoundsInto(agreed)
 	}
+	c.endPendingConfirmation()
 	c.chooseWallTime()
 }
 
@@ -199,15 +203,25 @@ func (c *clockTracker) upperMillis() int64 {
 
 // adoptUpperBound takes over the result of a member's upperMillis, from at most age milliseconds ago, if this node has no
 // upper bound. A shard that is cut off from most members thus keeps the time while its nodes restart one by one. A
-// later local time is kept, since the member may have been suspended. A faster notice of that member tightens the bound.
+// later local time is kept, since the member may have been suspended. A faster notice of that member tightens the bound,
+// unless it contradicts the earlier ones: the member may have been suspended in between.
 func (c *clockTracker) adoptUpperBound(from view.IncarnationID, millis, age int64) {
 	hasOtherBound := c.bounds.isBounded() && c.adoptedFrom != from
 	if millis == 0 || hasOtherBound || c.expiresByTimestamps() {
 		return
 	}
-	c.adoptedFrom = from
-	c.bounds.latest = c.bounds.clamp(max(c.local, millis+age-c.mono.Milliseconds()))
-	c.movedAt = c.mono
+	offset := millis - c.mono.Milliseconds()
+	reading := timeBounds{offset, offset + age}
+	isConsistent := reading.latest+clockSlack >= c.adopted.earliest
+	switch {
+	case !c.bounds.isBounded():
+		c.adoptedFrom = from
+		c.adopted = reading
+		c.movedAt = c.mono
+	case isConsistent && age < c.adopted.width():
+		c.adopted = reading.within(c.adopted)
+	}
+	c.bounds.latest = c.bounds.clamp(max(c.local, c.adopted.latest))
 	c.chooseWallTime()
 }
 

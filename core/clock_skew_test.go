@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -231,19 +232,111 @@ func TestMissedClockCorrection(t *testing.T) {
 	}
 }
 
+// newClusterWithFastClock returns a cluster that has restarted without n3, and with one clock 5 s ahead.
+func newClusterWithFastClock(t *testing.T, fast string) *cluster {
+	t.Helper()
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	c.restartAlone([]string{fast}, 5*time.Second)
+	c.restart(map[string]string{"n1": "n2", "n2": "n1"}[fast])
+	c.advance(5 * time.Second)
+	c.wantLock("n1", "first", 3, wire.StatusCreated) // clocks that still disagree do not hold it up
+	return c
+}
+
 func TestLeaseAfterHiddenClockCorrection(t *testing.T) {
 	for _, fast := range []string{"n1", "n2"} { // one of them is the follower
-		c := newCluster(t, 3, 1, nil)
-		c.advance(3 * time.Second)
-		c.restartAlone([]string{fast}, 5*time.Second)
-		c.restart(map[string]string{"n1": "n2", "n2": "n1"}[fast])
-		c.advance(5 * time.Second)
-		c.wantLock("n1", "first", 3, wire.StatusCreated) // clocks that still disagree do not hold it up
+		c := newClusterWithFastClock(t, fast)
 		c.cut["*->* notice"] = true
 		c.nodes[fast].skew = 0
 		c.advance(6 * time.Second)
 		clear(c.cut)
 		c.wantLeaseOnTime("n1")
+	}
+}
+
+// advanceWithSlowNotices is like advance, but delays each notice to the node by at least delay.
+func (c *cluster) advanceWithSlowNotices(d time.Duration, node string, delay time.Duration) {
+	const tick = 100 * time.Millisecond
+	c.held["*->"+node+" notice"] = true
+	due := map[time.Duration][]envelope{}
+	for end := c.now + d; c.now < end; {
+		c.advance(tick)
+		due[c.now+delay] = c.inflight
+		c.inflight = nil
+		for _, e := range due[c.now] {
+			c.deliver(e)
+		}
+	}
+	clear(c.held)
+}
+
+func TestSlowMemberConfirmsUpperBound(t *testing.T) {
+	for _, test := range []struct {
+		delay time.Duration
+		want  core.Status
+	}{
+		{1500 * time.Millisecond, wire.StatusCreated},
+		{4 * time.Second, wire.StatusNoMajority}, // too slow for the command
+		{time.Minute, wire.StatusNoMajority},     // too slow for a reading
+	} {
+		t.Run(test.delay.String(), func(t *testing.T) {
+			c, leader := newClusterWithFastClock(t, "n2"), "n1"
+			if c.nodes[leader].machine.ShardLeader() != leader { // the follower must have the fast clock
+				c, leader = newClusterWithFastClock(t, "n1"), "n2"
+			}
+			m := c.nodes[leader].machine
+			c.advanceWithSlowNotices(time.Second, leader, test.delay)
+			c.held["*->"+leader+" notice"] = true
+			id := c.do(leader, core.Request{Op: wire.OpPut, Key: "lock", Value: []byte("1"), TTL: 3, If: core.Condition{Asked: true, Not: true}})
+			c.advanceWithSlowNotices(6*time.Second, leader, test.delay)
+			if r := c.replies[id]; r.Status != test.want {
+				t.Errorf("got %v %s, want %v", r.Status, r.Reason, test.want)
+			}
+			if got, want := m.Stats().TimeUnknown, test.want == wire.StatusNoMajority; got != want {
+				t.Errorf("TimeUnknown is %v, want %v", got, want)
+			}
+			c.advance(time.Second)
+			if m.Stats().TimeUnknown {
+				t.Error("the time is still unknown after the delay has ended")
+			}
+		})
+	}
+}
+
+func TestAdoptedBoundOutlastsSuspendedMember(t *testing.T) {
+	for _, delay := range []time.Duration{0, 800 * time.Millisecond} { // of the notice that the bound is adopted from
+		c := newCluster(t, 5, 1, nil)
+		c.advance(3 * time.Second)
+		c.restartAlone([]string{"n3"}, -30*time.Second) // this leaves the lower bound of n1 far behind
+		c.restart("n1")
+		c.restart("n4")
+		c.advance(3 * time.Second)
+		c.crash("n3")
+		c.crash("n4")
+		c.advance(3 * time.Second)
+		c.nodes["n2"].skew = -time.Hour
+		c.restart("n2")
+		c.advanceWithSlowNotices(3*time.Second, "n2", delay)
+
+		suspended := c.nodes["n1"]
+		suspended.paused = true
+		c.advance(20 * time.Second)
+		suspended.paused = false
+		suspended.stoodStill = 20 * time.Second
+		suspended.skew = -suspended.stoodStill
+		c.advance(3 * time.Second)
+
+		early := int64(math.MaxInt64)
+		c.hooks.delivered = func(e envelope, m *wire.Message, _ bool) {
+			if e.from == "n2" && e.kind == "notice" {
+				early = epochMillis + c.now.Milliseconds() - m.Times.Latest
+			}
+		}
+		c.advance(time.Second)
+		if early > 0 {
+			t.Errorf("delay %v: the upper bound is %d ms early", delay, early)
+		}
 	}
 }
 

@@ -85,6 +85,7 @@ func (cmd *command) confirmUpperBound() boundStatus {
 	}
 	status := cmd.expiry.clocks.checkUpperBound(c.clocksWantedAt)
 	if status == boundPending {
+		cmd.expiry.clocks.notePendingConfirmation()
 		cmd.expiry.notices.requestClocks(c.clocksWantedAt)
 	}
 	return status

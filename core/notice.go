@@ -115,12 +115,14 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 		nx.sendNotice(from, n.Stamp, true)
 	}
 	roundTrip := nx.currentClockStamp().Since(n.Sent)
+	isDuplicate := n.Stamp == p.clockNoticeStamp
+	needsSlowReading := !p.clockKnown || nx.clocks.isBoundAhead() && !isDuplicate
 	switch {
 	case overtaken || n.Sent == 0:
 		return
 	case !nx.wasInFlightTooLong(n.Sent):
 		p.updateClockOffsets(n, nx.mono, roundTrip)
-	case !p.clockKnown && nx.isEchoedTimeAtOrAfter(n.Sent, max(0, nx.mono-maxClockSkew/2)):
+	case needsSlowReading && nx.isEchoedTimeAtOrAfter(n.Sent, max(0, nx.mono-maxClockSkew/2)):
 		p.updateWallOffset(n, nx.mono, roundTrip) // too slow for the send times of writes, but precise enough to detect a wrong clock
 	default:
 		return

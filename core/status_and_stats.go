@@ -181,7 +181,7 @@ func (m *Machine) Stats() Stats {
 		m.addLogStats(&f)
 		f.LeadsShard, f.Lag, f.Transfer = m.commands.isLeading(), m.lag.lag, TransferProgress(m.transfers.Progress())
 		if f.LeadsShard && m.clocks.settled {
-			f.TimeUnknown = m.clocks.isTimeUnknown() || m.clocks.checkUpperBound(0) == boundUnconfirmed
+			f.TimeUnknown = m.clocks.isTimeUnknown() || m.clocks.lacksConfirmation()
 		}
 		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}

@@ -72,7 +72,8 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 	}
 	if s.TimeUnknown {
 		text := fmt.Sprintf("%s reaches too few of the members' clocks to know the time, so its shard refuses commands with a time to live, "+
-			"and after a restart also idempotency keys without a deadline and transactions across shards; start the missing nodes", address)
+			"and after a restart also idempotency keys without a deadline and transactions across shards; "+
+			"start the missing nodes, or synchronize the clocks if all are up", address)
 		problems = append(problems, ProblemStatus{Kind: problemWrongClock, Text: text})
 	}
 	if s.ClockLead >= maxClockLead {
