@@ -124,7 +124,9 @@ func (l *keyLister) planWithoutIndex(q *wire.Listing, unseen int) scanPhase {
 	if _, indexed := l.store.CountPrefix("", 0); indexed {
 		return l.planScan(q)
 	}
-	if 2*uint64(unseen) < l.store.Len() || !l.sorting {
+	limits := &l.config.Limits
+	needsFewerParts := uint64(unseen)*uint64(limits.Sorted) < l.store.Len()*uint64(limits.Changes)
+	if needsFewerParts || !l.sorting {
 		return scanArrivals
 	}
 	return scanUnplanned
