@@ -44,8 +44,13 @@ func (s *Store) releaseAbandoned(w *writeBuilder, ttl time.Duration) {
 // write that always fails. That write is invalid if w has used the key, and otherwise keeps w from being applied later.
 func (s *Store) reachedCluster(ctx context.Context, w *writeBuilder) bool {
 	parts := []Part{IdempotencyKey(w.unresolvedID)}
-	for i := range w.changes { // the keys determine where the record is kept
-		parts = append(parts, Delete(w.changes[i].key, IfMatch(etagOf(nil))))
+	never := IfMatch(etagOf(nil))
+	for i := range w.changes { // the keys, and which of them are counters, determine where the record is kept
+		if change := &w.changes[i]; change.Add != nil {
+			parts = append(parts, Add(change.key, 1, never))
+		} else {
+			parts = append(parts, Delete(change.key, never))
+		}
 	}
 	_, err := s.sendUntilDefinite(ctx, newWrite(parts))
 	return errors.Is(err, Invalid)

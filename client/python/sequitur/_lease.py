@@ -147,8 +147,15 @@ def _release_if_acquired(store: Store, changes: list[Change], id: str) -> None:
         # The repetition must not be what applies the caller's changes. So first use the idempotency key for a write
         # that always fails: it is Invalid if the acquisition has used the key, and otherwise raises NotMet.
         with suppress(Invalid):
-            store.write([Change(change.key, delete=True, if_match=NO_TAG) for change in changes], id=id)
+            store.write([_failing(change) for change in changes], id=id)
     _release(store, changes[0].key, store.write(changes, id=id)[0].value["number"])
+
+
+def _failing(change: Change) -> Change:
+    """Return a change of the same key that fails. A counter stays one, since that decides where the record is kept."""
+    if change.add is None:
+        return Change(change.key, delete=True, if_match=NO_TAG)
+    return Change(change.key, add=1, if_match=NO_TAG)
 
 
 def _release(store: Store, key: str, number: int, *changes: Change) -> None:

@@ -132,11 +132,16 @@ async function replay(write: Write, acquisition: Change[], id: string, ttl: numb
   if (acquisition.length > 1) {
     // The repetition must not be what applies the caller's changes. So first use the idempotency key for a write that
     // always fails: it is "invalid" if the acquisition has used the key, and otherwise "not-met".
-    await send(acquisition.map(({ key }) => ({ key, delete: true, ifMatch: NO_TAG }))).catch((error: unknown) => {
+    await send(acquisition.map(failing)).catch((error: unknown) => {
       if (!hasCode(error, "invalid")) throw error;
     });
   }
   return send(acquisition);
+}
+
+/** Returns a change of the same key that fails. A counter stays one, since that decides where the record is kept. */
+function failing({ key, add }: Change): Change {
+  return typeof add === "number" ? { key, add: 1, ifMatch: NO_TAG } : { key, delete: true, ifMatch: NO_TAG };
 }
 
 /** Releases a lease that nobody will use, in the background. If that fails, the lease expires by itself. */
