@@ -96,7 +96,7 @@ func (f *frameReader) hasBufferedFrame() bool {
 func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 	header, err := f.reader.Peek(frameHeader)
 	switch {
-	case err == io.EOF && len(header) == 0:
+	case errors.Is(err, io.EOF) && len(header) == 0:
 		return nil, io.EOF
 	case err != nil:
 		return nil, incompleteFrameError(err)
