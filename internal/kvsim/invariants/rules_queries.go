@@ -70,9 +70,12 @@ func expectedQueryResponse(c *view.Configuration, self view.IncarnationID, query
 	want, shards := core.Response{Status: wire.StatusAnswered}, len(c.Layout.Shards())
 	shardOf, closed := map[view.IncarnationID]shard.ID{}, false
 	for a := range harness.PointersTo(c.Assignments) {
-		if closed = closed || a.Stage == view.Closed; a.Stage != view.Closed && !a.Target {
+		if closed = closed || a.Stage == view.Closed; a.Stage != view.Closed && a.Stage != view.Interim && !a.Target {
 			shardOf[a.Life] = a.Shard
 		}
+	}
+	if i := c.MemberOf(self); i >= 0 && c.IsStandIn(i) {
+		self = c.Members[i-1].Life // a stand-in reports the shard of its member
 	}
 	switch op := query.Op; {
 	case op == wire.OpNodeShard && shardOf[self] == 0, isShardQuery(op) && (query.Shard == 0 || int(query.Shard) > shards):
