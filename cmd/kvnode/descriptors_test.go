@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
@@ -36,17 +37,18 @@ func TestFewFileDescriptors(t *testing.T) {
 	}
 	var response *http.Response
 	poll.UntilNil(t, "a response to one more connection", func() (err error) {
-		response, err = client.Get(c.url(0) + "/healthz") // the node may respond and close before the request is sent
+		response, err = client.Get(c.url(0) + keysPath + "x") // the node may respond and close before the request is sent
 		return err
 	})
 	response.Body.Close()
 	if response.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("one more gets status %d", response.StatusCode)
 	}
+	c.until(t, 0, "/healthz", isOK) // probes get a spare connection
 	for _, conn := range open {
 		conn.Close()
 	}
-	c.until(t, 0, "/healthz", isOK)
+	c.until(t, 0, keysPath+"x", func(r api.Response) bool { return r.Status == http.StatusNotFound })
 	if a := c.request(t, 0, "PUT", keysPath+"x", `{"value":1}`); a.Status != 201 {
 		t.Errorf("PUT afterwards: %v", a)
 	}

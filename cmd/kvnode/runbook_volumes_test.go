@@ -77,7 +77,12 @@ func drillVolumeMissing(t *testing.T, d *drill) {
 	var missing int
 	for i := range 30 {
 		key := fmt.Sprint(keysPath, i)
-		if isOK(d.request(t, 0, "GET", key, "")) {
+		var exists bool
+		d.until(t, 0, key, func(r api.Response) bool { // the node reports its problem before it joins as a stand-in
+			exists = isOK(r)
+			return exists || r.Status == http.StatusNotFound
+		})
+		if exists {
 			continue
 		}
 		missing++
