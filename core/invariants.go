@@ -161,6 +161,8 @@ func (rs *replicaState) checkPlacement() error {
 		return errors.New("cached encoding of the configuration is stale")
 	case rs.self != again.self || !slices.Equal(rs.others, again.others) || len(rs.peers) != len(rs.configuration.Members):
 		return fmt.Errorf("cached membership is stale: this node has index %d among %d members, want index %d among %d", rs.self, len(rs.peers), again.self, len(rs.configuration.Members))
+	case !slices.Equal(rs.otherHosts, again.otherHosts):
+		return fmt.Errorf("the cached members at other addresses are %v, want %v", rs.otherHosts, again.otherHosts)
 	case !slices.Equal(rs.own, again.own) || rs.serving != again.serving || rs.servedShard != again.servedShard || rs.replica != again.replica:
 		return fmt.Errorf("this node's cached shard assignments differ from the configuration: its replica id is %d, want %d", rs.replica, again.replica)
 	case has != held:

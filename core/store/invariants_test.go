@@ -41,3 +41,21 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 		})
 	}
 }
+
+func TestOpenTransactionsAreChecked(t *testing.T) {
+	for field, corrupt := range map[string]func(*Store){
+		"intentKeys": func(s *Store) { s.intentKeys = []string{"key"} },
+		"open":       func(s *Store) { s.tables.at(0).open = &openTransactions{versions: []*Version{{}}} },
+	} {
+		s := New()
+		s.AddSlots(new(shard.All()))
+		s.tables.getOrCreate(0)
+		if err := s.Check(nil); err != nil {
+			t.Fatal(err)
+		}
+		corrupt(s)
+		if s.Check(nil) == nil {
+			t.Errorf("nothing notices when %s is wrong", field)
+		}
+	}
+}

@@ -113,6 +113,11 @@ func (s *Store) FreeKeyIndexes() {
 // tables.
 func (s *Store) checkIndex() (err error) {
 	x := s.index
+	for slot, st := range s.tables.all {
+		if st.index != nil && st.index != x {
+			return fmt.Errorf("slot %d is attached to a key index that the store has freed", slot)
+		}
+	}
 	if x == nil {
 		return nil
 	}

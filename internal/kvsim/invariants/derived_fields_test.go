@@ -17,9 +17,13 @@ var primaryFields = map[string][]string{
 	"waitingCalls":      nil,
 	"advertisedVector":  nil,
 	"replicationStream": nil,
-	"Store":             {"next", "expected", "listing", "limits", "traces", "intentChanges"},
+	"Store":             {"next", "expected", "changed", "limits", "traces", "intentChanges"},
 	"slotTable":         {"floor", "gone"},
 }
+
+// transactionFields lists the derived fields that stay empty in this workload. TestOpenTransactionsAreChecked in package
+// store corrupts them.
+var transactionFields = []string{"Store.intentKeys", "slotTable.open"}
 
 // disturb slightly changes v, or each of its parts in turn, and reports whether notices detects a change. It restores
 // v before returning.
@@ -115,7 +119,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 		}
 	}
 	for name, unnoticed := range open {
-		if unnoticed {
+		if unnoticed && !slices.Contains(transactionFields, name) {
 			t.Errorf("nothing notices when %s is wrong", name)
 		}
 	}
