@@ -51,9 +51,13 @@ func replyBudget(c *Config) int {
 
 // prioritize lets the requests for which isOperator returns true proceed although clients have exhausted the budgets.
 func (b *memoryBudgets) prioritize(isOperator func(*http.Request) bool) {
-	b.bodies.HasPriority = isOperator
-	b.decoded.HasPriority = isOperator
-	b.responses.HasPriority = isOperator
+	hasPriority := func(request any) bool {
+		r, _ := request.(*http.Request)
+		return r != nil && isOperator(r)
+	}
+	b.bodies.HasPriority = hasPriority
+	b.decoded.HasPriority = hasPriority
+	b.responses.HasPriority = hasPriority
 }
 
 // A parsed request header takes about headerFieldBytes bytes of memory for each field name. A request with at most

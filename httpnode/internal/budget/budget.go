@@ -3,7 +3,6 @@ package budget
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,7 +15,7 @@ type Budget struct {
 	Limit int64
 	// HasPriority, if not nil, selects the requests that must not wait for slow ones. One of them at a time may exceed
 	// the limit. It is called only if the budget is short.
-	HasPriority func(*http.Request) bool
+	HasPriority func(request any) bool
 
 	overdrawn atomic.Bool // such a request is in progress
 
@@ -145,7 +144,7 @@ func (b *Budget) HasWaiters() bool {
 // A reservation counts as at most three quarters of the limit. So a request that needs more than the whole budget still
 // succeeds, but never at the same time as another such request, and it leaves room for smaller ones.
 type Reservation struct {
-	Request *http.Request // for Budget.HasPriority; may be nil
+	Request any // for Budget.HasPriority; may be nil
 
 	budget    *Budget
 	held      int64
