@@ -161,6 +161,8 @@ func (f *feed) query(filter wire.Filter, wait bool) wire.Listing {
 	q := wire.Listing{Epoch: f.configuration.Epoch}
 	if f.state.Slots == nil {
 		q.Keys = []string{""} // a listing of no key, for the owner's position
+		q.Limit = 1
+		q.Values = true
 		return q
 	}
 	q.Limit = feedPartScale
