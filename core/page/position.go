@@ -132,9 +132,16 @@ func (p *Page) WatchPosition() WatchPosition {
 // whose union is a valid position.
 const positionSeparator = ",,"
 
+// unsettledPrefix precedes a position that is not settled. An id thus keeps its meaning if a client trims settledSuffix.
+const unsettledPrefix = ","
+
 // ResumeID returns the text from which a watcher with Query.OwnKeys resumes at k. token encodes its session.
 func (k *WatchPosition) ResumeID(c *view.Configuration, token string) string {
-	id, _ := c.Tokens.Append([]byte(token+positionSeparator), nil, causal.Context{Epoch: k.Epoch, Clock: k.Expired, Vector: k.Vector})
+	id := []byte(token + positionSeparator)
+	if !k.IsSettled("") {
+		id = append(id, unsettledPrefix...)
+	}
+	id, _ = c.Tokens.Append(id, nil, causal.Context{Epoch: k.Epoch, Clock: k.Expired, Vector: k.Vector})
 	return k.EventID(string(id), "")
 }
 
@@ -152,8 +159,9 @@ const expiryOverlap = 60_000 // ms
 // ParseWatchPosition returns the position of a watcher from the id or the token of its last event, or from the token of
 // the first page of a listing. It returns an error if the token does not belong to this cluster.
 func ParseWatchPosition(c *view.Configuration, token string) (*WatchPosition, error) {
-	k := &WatchPosition{OpenKnown: strings.HasSuffix(token, settledSuffix)}
 	session, position, _ := strings.Cut(token, positionSeparator)
+	isSettled := position != "" && !strings.HasPrefix(position, unsettledPrefix)
+	k := &WatchPosition{OpenKnown: isSettled || strings.HasSuffix(token, settledSuffix)}
 	if _, _, err := c.Tokens.Merge(&k.Context, position, nil, nil); err != nil {
 		return nil, err
 	}
