@@ -1,8 +1,11 @@
 package generated
 
 import (
+	"bufio"
+	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
@@ -28,11 +31,36 @@ func TestCases(t *testing.T) {
 
 	t.Logf("%d requests went through the generated client, and %d that it cannot express were sent directly", transport.generated, transport.direct)
 	for _, o := range transport.operations {
-		if o.succeeded == 0 && !slices.Contains(o.Tags, "node") && !slices.Contains(withoutSuccessfulCase, o.ID) {
+		if o.ID == "watchKeys" {
+			checkWatchKeys(t, urls[0])
+		} else if o.succeeded == 0 && !slices.Contains(o.Tags, "node") && !slices.Contains(withoutSuccessfulCase, o.ID) {
 			t.Errorf("no %s %s succeeded through the generated client", o.method, o.path)
 		}
 	}
 	http.DefaultClient.CloseIdleConnections()
+}
+
+// checkWatchKeys reads the first event of a stream, which has no typed result because it never ends.
+func checkWatchKeys(t *testing.T, url string) {
+	client, err := NewClient(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var body WatchKeysJSONRequestBody
+	if err := json.Unmarshal([]byte(`{"keys":["watched"]}`), &body); err != nil {
+		t.Fatal(err)
+	}
+	response, err := client.WatchKeys(t.Context(), &WatchKeysParams{}, body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	lines := bufio.NewScanner(response.Body)
+	for lines.Scan() && !strings.HasPrefix(lines.Text(), "data:") {
+	}
+	if !strings.Contains(lines.Text(), `"all":true`) {
+		t.Errorf("watchKeys returned status %d and the event %q, want a snapshot", response.StatusCode, lines.Text())
+	}
 }
 
 // withoutSuccessfulCase lists the operations for which package api has only errors or HEAD requests.
