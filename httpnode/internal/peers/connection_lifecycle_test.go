@@ -448,7 +448,8 @@ func TestTransportTooLarge(t *testing.T) {
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, maxFrame)}}
 	for i := range uint64(3) {
-		tr.senders.Wait() // on a slow machine, an open request would time out during the encoding
+		// On a slow machine, an open request would time out during the encoding.
+		tr.senders.Wait()
 		for tr.send(to, large); tr.Stats()[0].Queued > 0; { // wait until the sender has taken it on its own
 			time.Sleep(time.Millisecond)
 		}
