@@ -102,7 +102,9 @@ func TestLargeRepliesAreNotCopied(t *testing.T) {
 		values = append(values, bytes.Repeat([]byte{byte(i)}, size))
 	}
 	tr := newTransport("a:1", slog.New(slog.DiscardHandler))
-	receiver := NewReceiver(tr, func(messages []*wire.Message) error {
+	remote := newTransport("b:1", slog.New(slog.DiscardHandler))
+	defer remote.Close(time.Minute)
+	receiver := NewReceiver(remote, func(messages []*wire.Message) error {
 		for _, m := range messages {
 			received = append(received, m.Body.(*wire.Reply).Value)
 		}
