@@ -22,6 +22,8 @@ type Config struct {
 
 	// Location is the node's zone and region. Shards and voters are spread over the locations of the members.
 	Location view.Location
+	// PhysicalHost names the machine that runs the node, or is "". Shards and voters are also spread over the hosts of a zone.
+	PhysicalHost string
 	// LeaderRegion is the region whose nodes should lead the shard logs, or "". It should be the same on all nodes.
 	LeaderRegion string
 

@@ -42,6 +42,7 @@ func (cs *clusterSeeker) startSeekingCluster(earlierVote view.BootstrapProposal)
 	cs.startedAt = cs.mono
 	self := cs.identity
 	self.Location, self.Restoring = cs.config.Location, cs.imports.inProgress && cs.imports.snapshot
+	self.Host = cs.config.hostIn(cs.config.MaxRelease)
 	cs.stage, cs.bootstrapper = stageSeeking, forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
 }
 

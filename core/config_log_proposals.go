@@ -98,10 +98,10 @@ func (l *configLog) owesLeavingReport(member int) bool {
 	return m.Leaving && !m.Unseated && c.LastReportEpoch(m.Life) < c.Epoch
 }
 
-// reportLocation proposes this node's zone and region to the configuration log, if the configuration has others.
+// reportLocation proposes this node's region, zone and host to the configuration log, if the configuration has others.
 func (l *configLog) reportLocation() {
-	if l.configuration.HasShardLogs() && l.configuration.Members[l.self].Location != l.config.Location {
-		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location})
+	if l.configuration.HasShardLogs() && !l.isLocationReported() {
+		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: l.config.hostIn(l.configuration.MinRelease)})
 	}
 }
 

@@ -43,7 +43,8 @@ func (cs *clusterSeeker) validateRestoredState() error {
 		addresses := make([]string, len(cs.restoredVote.Founders))
 		for i, f := range cs.restoredVote.Founders {
 			if addresses[i] = f.Address; f.Life == own.Life {
-				own.Location, own.Restoring = f.Location, f.Restoring // its vote fixes both until the bootstrap
+				own.Location, own.Restoring = f.Location, f.Restoring // its vote fixes these until the bootstrap
+				own.Host = f.Host
 			}
 		}
 		count := cs.restoredVote.ShardCount

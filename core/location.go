@@ -2,21 +2,38 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// affinity returns the affinity between the locations of two members of the configuration log.
+// hostIn returns this node's host, or "" if the formats of the given release have no hosts.
+func (c *Config) hostIn(formats release.Number) string {
+	if formats < release.V070 {
+		return ""
+	}
+	return c.PhysicalHost
+}
+
+// isLocationReported reports whether the configuration has this node's current region, zone and host.
+func (pl *placement) isLocationReported() bool {
+	self := &pl.configuration.Members[pl.self]
+	return self.Location == pl.config.Location && self.Host == pl.config.hostIn(pl.configuration.MinRelease)
+}
+
+// affinity returns the affinity between two members of the configuration log.
 func (pl *placement) affinity(a, b consensus.ID) int {
-	if !pl.configuration.HasLocations() { // as long as members may run 0.4.0, which rejects an extra voter
+	c := pl.configuration
+	if !c.HasLocations() && !c.HasHosts() { // as long as members may run 0.4.0, which rejects an extra voter
 		return 0
 	}
-	locationOf := func(id consensus.ID) view.Location {
-		if i := pl.configuration.MemberOf(view.IncarnationID(id)); i >= 0 {
-			return pl.configuration.Members[i].Location
+	var unknown view.Member
+	memberOf := func(id consensus.ID) *view.Member {
+		if i := c.MemberOf(view.IncarnationID(id)); i >= 0 {
+			return &c.Members[i]
 		}
-		return view.Location{}
+		return &unknown
 	}
-	return locationOf(a).Affinity(locationOf(b))
+	return memberOf(a).Affinity(memberOf(b))
 }
 
 // affinityTo returns the affinity between the locations of this node and a member.

@@ -194,7 +194,7 @@ func (r *memberReplacer) awaited() []int {
 // replacements. Neither does one whose location is not in the configuration yet, since it may be the chosen spare.
 func (r *memberReplacer) receiveAbsences(from int, epoch uint64, message *wire.Absences) {
 	switch sender := r.incarnationOf(from); {
-	case r.config.ReplaceAfter <= 0 || epoch != r.configuration.Epoch || r.configuration.Members[r.self].Location != r.config.Location:
+	case r.config.ReplaceAfter <= 0 || epoch != r.configuration.Epoch || !r.isLocationReported():
 	case message.Asked:
 		r.sendToMember(from, 0, &wire.Absences{Poll: message.Poll, Overdue: r.evictable()})
 	case message.Poll == r.poll.serial && r.isPollOpen() && !slices.Contains(r.poll.responded, sender):

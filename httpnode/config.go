@@ -138,6 +138,9 @@ func (c Config) Check() error {
 		return fmt.Errorf("httpnode: the time after which a member is replaced must be at least one second, or 0 for never, got %v", c.Machine.ReplaceAfter)
 	case !isLocationName(c.Machine.Location.Zone) || !isLocationName(c.Machine.Location.Region):
 		return fmt.Errorf("httpnode: the zone and the region must each have at most %d bytes of printable text, got %.300q", maxLocationName, c.Machine.Location)
+	case !isLocationName(c.Machine.PhysicalHost):
+		return fmt.Errorf("httpnode: the physical host must have at most %d bytes of printable text, got %.300q",
+			maxLocationName, c.Machine.PhysicalHost)
 	case shards < 0:
 		return fmt.Errorf("httpnode: the shard count must be at least 1, got %d", shards)
 	case shards > 1 && len(nodes) < 2*shards:

@@ -11,6 +11,9 @@
 // an entirely different name is not accepted as an initial member, because a name that resolves to different nodes
 // over time could let two clusters form. The mismatch is reported instead. An existing cluster may be found under any
 // name.
+//
+// Release 0.6.0 cannot decode hosts, and the nodes do not know each other's releases yet. Since its challenges are odd,
+// a node with a host requests those of its peers with an even one. A vote has hosts only if all members have sent theirs.
 package forming
 
 import (
@@ -64,6 +67,7 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 		}
 		if p.Life == self.Life { // votes with two locations could form two clusters
 			self.Location, self.Restoring = p.Location, p.Restoring
+			self.Host = p.Host
 		}
 	}
 	f.peers[f.self] = peer{member: self, known: true, view: addresses, shardCount: shardCount, vote: voted}
@@ -78,12 +82,18 @@ func (f *Bootstrapper) Peers() []string { return f.view }
 func (f *Bootstrapper) ExtendWelcome(w *wire.Welcome) {
 	if self := &f.peers[f.self].member; f.JoinStatusMessage() == "" {
 		w.Location, w.Restoring = self.Location, self.Restoring
+		if w.Challenge%2 == 0 {
+			w.Host = self.Host
+		}
 	}
 }
 
 // NewHello returns the Hello message that asks the peer at index to identify itself. challenge is a new, nonzero nonce
-// that the response must echo. Responses to earlier challenges no longer count.
+// that the response must echo. Responses to earlier challenges no longer count. A node with a host makes it even.
 func (f *Bootstrapper) NewHello(index int, challenge uint64) *wire.Hello {
+	if f.peers[f.self].member.Host != "" {
+		challenge = max(challenge&^1, 2)
+	}
 	p := &f.peers[index]
 	p.challenge, p.hellos, p.unanswered = challenge, p.hellos+1, p.unanswered+1
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
@@ -114,7 +124,7 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 		return !w.Formed
 	}
 	p.challenge, p.unanswered = 0, 0
-	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring}
+	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring, Host: w.Host}
 	p.known, p.mismatched = true, view.InitialMember{}
 	p.view, p.viewDiffers, p.shardCount = w.View, !SameView(w.View, f.view), w.ShardCount
 	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing
@@ -173,6 +183,12 @@ func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapPr
 	}
 	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
+	if proposal.MinRelease < release.V070 || slices.ContainsFunc(f.peers, func(p peer) bool { return p.member.Host == "" }) {
+		own.member.Host = "" // so this node never returns to a vote with hosts, and its next Welcome makes the others follow
+		for i := range proposal.Founders {
+			proposal.Founders[i].Host = ""
+		}
+	}
 	replaced = len(own.vote.Founders) > 0
 	fresh = !own.vote.Equal(proposal)
 	own.vote = proposal

@@ -32,7 +32,8 @@ type InitialMember struct {
 	Life      IncarnationID
 	Key       SecretShare
 	Location  Location
-	Restoring bool // see Member.Restoring
+	Restoring bool   // see Member.Restoring
+	Host      string // a proposal has the hosts of all members, or of none
 }
 
 // BootstrapProposal holds the bootstrap parameters, which determine the first configuration. All initial members must
@@ -58,6 +59,10 @@ func (f BootstrapProposal) hasRestores() bool {
 	return slices.ContainsFunc(f.Founders, func(m InitialMember) bool { return m.Restoring })
 }
 
+func (f BootstrapProposal) hasHosts() bool {
+	return slices.ContainsFunc(f.Founders, func(m InitialMember) bool { return m.Host != "" })
+}
+
 // AppendBootstrapProposal appends the canonical encoding of f.
 func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 	if f.MinRelease != 0 { // the zero is an invalid shard count, so release 0.4.0 rejects the proposal
@@ -70,7 +75,8 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 		buf = codec.AppendFixed64(buf, uint64(m.Life))
 		buf = append(buf, m.Key[:]...)
 	}
-	restores := f.hasRestores()
+	hosts := f.hasHosts() // each optional list needs those before it
+	restores := hosts || f.hasRestores()
 	if restores || f.hasLocations() {
 		for _, m := range f.Founders {
 			buf = AppendLocation(buf, m.Location)
@@ -78,6 +84,9 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 	}
 	for i := 0; restores && i < len(f.Founders); i++ {
 		buf = codec.AppendBool(buf, f.Founders[i].Restoring)
+	}
+	for i := 0; hosts && i < len(f.Founders); i++ {
+		buf = codec.AppendString(buf, f.Founders[i].Host)
 	}
 	return buf
 }
@@ -101,23 +110,38 @@ func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 		}
 		f.Founders = append(f.Founders, m)
 	}
-	located := f.MinRelease != 0 && r.Remaining() > 0
-	for i := 0; located && i < len(f.Founders); i++ {
-		f.Founders[i].Location = ReadLocation(r)
+	if f.MinRelease != 0 {
+		f.readOptionalLists(r)
 	}
-	restores := located && r.Remaining() > 0
-	for i := 0; restores && i < len(f.Founders); i++ {
-		f.Founders[i].Restoring = r.Bool()
-	}
-	if f.ShardCount == 0 || len(f.Founders) == 0 || restores != f.hasRestores() || located != (restores || f.hasLocations()) {
+	if f.ShardCount == 0 || len(f.Founders) == 0 {
 		r.Fail()
 	}
 	return f
 }
 
+// readOptionalLists decodes the fields that later releases have added to the initial members.
+func (f BootstrapProposal) readOptionalLists(r *codec.Reader) {
+	located := r.Remaining() > 0
+	for i := 0; located && i < len(f.Founders); i++ {
+		f.Founders[i].Location = ReadLocation(r)
+	}
+	restores := r.Remaining() > 0
+	for i := 0; restores && i < len(f.Founders); i++ {
+		f.Founders[i].Restoring = r.Bool()
+	}
+	hosts := f.MinRelease >= release.V070 && r.Remaining() > 0
+	for i := 0; hosts && i < len(f.Founders); i++ {
+		f.Founders[i].Host = r.String()
+	}
+	isCanonical := hosts == f.hasHosts() && restores == (hosts || f.hasRestores()) && located == (restores || f.hasLocations())
+	if !isCanonical {
+		r.Fail()
+	}
+}
+
 // InitialConfiguration returns the first configuration of a cluster, with index and epoch 1. The initial members get
 // replica ids from 1 in address order, and fill the shards in groups whose sizes differ by at most one. The groups are
-// contiguous, unless they have to be spread over zones or regions.
+// contiguous, unless they have to be spread over regions, zones or hosts.
 func InitialConfiguration(f BootstrapProposal) *Configuration {
 	raw := AppendBootstrapProposal(nil, f)
 	id := sha256.Sum256(append([]byte("sequitur cluster id\x00"), raw...))
@@ -134,14 +158,14 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 		NextReplica: causal.ReplicaID(len(f.Founders) + 1),
 		MinRelease:  f.MinRelease,
 	}
-	locations, homes := make([]Location, len(f.Founders)), make([]shard.ID, len(f.Founders))
+	homes := make([]shard.ID, len(f.Founders))
 	for i, m := range f.Founders {
-		locations[i], homes[i] = m.Location, shard.ID(i*f.ShardCount/len(f.Founders)+1)
+		c.Members[i] = Member{Address: m.Address, Location: m.Location, Host: m.Host, Life: m.Life, Joined: 1, Restoring: m.Restoring}
+		homes[i] = shard.ID(i*f.ShardCount/len(f.Founders) + 1)
 	}
-	spreadShards(locations, homes, len(homes), f.ShardCount)
+	spreadShards(c.Members, homes, len(homes), f.ShardCount)
 	for i, m := range f.Founders {
 		home := homes[i]
-		c.Members[i] = Member{Address: m.Address, Location: m.Location, Life: m.Life, Joined: 1, Restoring: m.Restoring}
 		c.Assignments[i] = Assignment{
 			Replica: causal.ReplicaID(i + 1), Life: m.Life, Shard: home, Slots: c.Layout.SlotsOf(home),
 			Born: 1, Since: 1, Stage: Serving,

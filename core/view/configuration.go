@@ -22,6 +22,7 @@
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
 //	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
 //	location.go                zones and regions, and spreading each shard over them
+//	host.go                    the same for the hosts of a zone
 //	promote_retire.go          after every entry: learners become owners (C2), replica ids retire (C4)
 //	shard_log.go               the log of each shard: its voters, its seal, and the upgrade that creates it
 //	restore.go                 the parts of backups that members import, and whether they are complete
@@ -53,6 +54,7 @@ import (
 type Member struct {
 	Address     string
 	Location    Location
+	Host        string        // its physical machine, or "" if unknown
 	Life        IncarnationID // its incarnation; zero if it is invited but has not joined
 	Joined      uint64        // index of the log entry that made it a member
 	Leaving     bool          // it will be removed once it has handed over its data and has no vote

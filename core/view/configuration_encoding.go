@@ -15,10 +15,13 @@ const (
 	locationsVersion     = 3 // adds the locations of the members; used only if there are any
 	restoringVersion     = 4 // adds Member.Restoring; used only while it is set
 	partsVersion         = 5 // adds the parts of backups, and evictions and substitutions; used only if there are any
+	hostsVersion         = 6 // adds the hosts of the members; used only if there are any
 )
 
 func (c *Configuration) encodingVersion() byte {
 	switch {
+	case c.HasHosts():
+		return hostsVersion
 	case len(c.restores) > 0 || c.hasReplacements():
 		return partsVersion
 	case c.RestoringMember() != "":
@@ -84,13 +87,16 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	if version >= partsVersion {
 		buf = appendReplacements(appendRestores(buf, c), c)
 	}
+	for i := 0; version >= hostsVersion && i < len(c.Members); i++ {
+		buf = codec.AppendString(buf, c.Members[i].Host)
+	}
 	return buf
 }
 
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if version := r.Byte(); version < configurationVersion || version > partsVersion {
+	if version := r.Byte(); version < configurationVersion || version > hostsVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -146,6 +152,9 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	if version >= partsVersion {
 		c.readRestores(r)
 		c.readReplacements(r)
+	}
+	for i := 0; version >= hostsVersion && i < len(c.Members); i++ {
+		c.Members[i].Host = r.String()
 	}
 	if r.Err() == nil && (!c.isConsistent() || version != c.encodingVersion()) {
 		r.Fail()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
@@ -23,6 +24,9 @@ func (l Location) String() string {
 
 // sameRegion is the affinity of two zones of one region. It is so high that no number of shared zones outweighs it.
 const sameRegion = 1 << 10
+
+// zoneWeight is the number of shared hosts that would outweigh one shared zone.
+const zoneWeight = 1 << 8
 
 // Affinity measures how close two locations are: zero for different regions, and highest for the same zone. A group of
 // nodes is best spread if the sum of its affinities is lowest.
@@ -50,26 +54,40 @@ func (c *Configuration) HasLocations() bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.Location != Location{} })
 }
 
-// Locate is the log entry in which a member reports its location. It moves no data.
+// Locate is the log entry in which a member reports its location and host. It moves no data.
 type Locate struct {
 	Life     IncarnationID
 	Location Location
+	Host     string
 }
 
 func (e Locate) apply(c *pendingConfig) Outcome {
 	i := c.MemberOf(e.Life)
-	if i < 0 || c.Members[i].Location == e.Location || !c.HasShardLogs() { // release 0.4.0 cannot decode locations
+	isNew := i >= 0 && (c.Members[i].Location != e.Location || c.Members[i].Host != e.Host)
+	canAllDecode := c.HasShardLogs() && (e.Host == "" || c.MinRelease >= release.V070)
+	if !isNew || !canAllDecode {
 		return Outcome{}
 	}
 	c.Members[i].Location = e.Location
+	c.Members[i].Host = e.Host
 	c.startEpoch()
 	return Outcome{Result: Done}
 }
 
-// spreadShards changes the shards that were chosen for members, unless each zone and each region is already divided
-// evenly among the count shards. locations and homes are parallel, and start with the up members that are reachable.
+// spreadShards changes the shards that were chosen for members, unless each region, zone and host is already divided
+// evenly among the count shards. members and homes are parallel, and start with the up members that are reachable.
 // The numbers of these per shard still differ by at most one.
-func spreadShards(locations []Location, homes []shard.ID, up, count int) {
+func spreadShards(members []Member, homes []shard.ID, up, count int) {
+	locations := make([]Location, len(members))
+	for i := range members {
+		locations[i] = members[i].Location
+	}
+	spreadOverZones(locations, homes, up, count)
+	spreadOverHosts(members, homes, up)
+}
+
+// spreadOverZones is the part of spreadShards that divides the zones and regions.
+func spreadOverZones(locations []Location, homes []shard.ID, up, count int) {
 	isUneven := func(l Location) bool {
 		zones, regions := countByShard(locations, homes, l, count)
 		return slices.Max(zones) > slices.Min(zones)+1 || slices.Max(regions) > slices.Min(regions)+1

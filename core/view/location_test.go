@@ -12,12 +12,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// wantEven checks that the members, each region and each zone are divided evenly among the shards of the newest layout.
+// wantEven checks that the members, and each region, zone and host, are divided evenly among the shards of the newest layout.
 func wantEven(t *rapid.T, c *view.Configuration, shards int) {
 	sizes := make(map[string][]int)
 	for _, a := range c.Assignments {
-		l := c.Members[c.MemberOf(a.Life)].Location
-		for _, group := range []string{"the cluster", "region " + l.Region, "zone " + l.String()} {
+		m := c.Members[c.MemberOf(a.Life)]
+		groups := []string{"the cluster", "region " + m.Location.Region, "zone " + m.Location.String()}
+		if m.Host != "" {
+			groups = append(groups, "host "+m.Location.String()+"/"+m.Host)
+		}
+		for _, group := range groups {
 			if sizes[group] == nil {
 				sizes[group] = make([]int, shards)
 			}

@@ -107,6 +107,8 @@ const (
 	kindSubstitute    = 17
 
 	kindStandIn = 18
+
+	kindLocateOnHost = 22
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -121,11 +123,17 @@ func (e VoterRemoved) kind() byte { return kindUnseat }
 func (e Expel) kind() byte        { return kindExpel }
 func (e Seal) kind() byte         { return kindSeal }
 func (e Upgrade) kind() byte      { return kindUpgrade }
-func (e Locate) kind() byte       { return kindLocate }
 func (e Restored) kind() byte     { return kindRestored }
 func (e Evict) kind() byte        { return kindEvict }
 func (e Substitute) kind() byte   { return kindSubstitute }
 func (e StandIn) kind() byte      { return kindStandIn }
+
+func (e Locate) kind() byte {
+	if e.Host != "" {
+		return kindLocateOnHost
+	}
+	return kindLocate
+}
 
 // AppendEntry appends the canonical encoding of e.
 func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
@@ -156,8 +164,8 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = PartReport{Life: IncarnationID(r.Fixed64()), Part: ReadBackupPart(r), Imported: r.Bool()}
 	case kindAcceptRestore:
 		e = AcceptRestore{Backup: r.Fixed64()}
-	case kindLocate:
-		e = Locate{Life: IncarnationID(r.Fixed64()), Location: ReadLocation(r)}
+	case kindLocate, kindLocateOnHost:
+		e = readLocate(r, kind)
 	case kindEvict:
 		e = Evict{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Down: readIncarnations(r)}
 	case kindSubstitute:
@@ -244,7 +252,22 @@ func (e Upgrade) append(buf []byte) []byte {
 func (e Restored) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
 
 func (e Locate) append(buf []byte) []byte {
-	return AppendLocation(codec.AppendFixed64(buf, uint64(e.Life)), e.Location)
+	buf = AppendLocation(codec.AppendFixed64(buf, uint64(e.Life)), e.Location)
+	if e.Host != "" {
+		buf = codec.AppendString(buf, e.Host)
+	}
+	return buf
+}
+
+func readLocate(r *codec.Reader, kind byte) Locate {
+	e := Locate{Life: IncarnationID(r.Fixed64()), Location: ReadLocation(r)}
+	if kind == kindLocateOnHost {
+		e.Host = r.String()
+	}
+	if e.kind() != kind {
+		r.Fail()
+	}
+	return e
 }
 
 func (e Evict) append(buf []byte) []byte {

@@ -31,6 +31,7 @@ func entries() []view.Entry {
 		view.PartReport{Life: 9, Part: view.BackupPart{Backup: view.Backup{ID: 1 << 63, Source: 5, Time: "noon"}, Index: 2, Count: 1024}, Imported: true},
 		view.StandIn{Address: "a:1", Life: 9, After: 3},
 		view.Evict{Life: 9, Epoch: 4, Down: []view.IncarnationID{3, 9}}, view.Substitute{Spare: 1 << 63, For: 9, Epoch: 5},
+		view.Locate{Life: 9, Host: "h"},
 		view.Locate{Life: 9, Location: view.Location{Region: "eu", Zone: "a"}},
 		view.Report{Life: 9, Epoch: 4},
 		view.Report{

@@ -46,11 +46,11 @@ func (o StartReshard) execute(c *pendingConfig) Outcome {
 		Moves: shard.CountMovedSlots(c.Layout, c.Target),
 	}
 	homes := chooseShards(up, down, o.Count)
-	var locations []Location
+	var members []Member
 	for _, s := range slices.Concat(up, down) {
-		locations = append(locations, c.Members[c.MemberOf(s.incarnation)].Location)
+		members = append(members, c.Members[c.MemberOf(s.incarnation)])
 	}
-	spreadShards(locations, homes, len(up), o.Count)
+	spreadShards(members, homes, len(up), o.Count)
 	for i, s := range append(up, down...) {
 		replica := c.assignShard(s.incarnation, homes[i], c.Target)
 		if i < len(up) {

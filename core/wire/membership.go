@@ -44,6 +44,7 @@ type Welcome struct {
 
 	Location  view.Location // of a sender that may bootstrap a cluster; release 0.4.0 can decode only the zero value
 	Restoring bool          // likewise; see view.Member.Restoring
+	Host      string        // likewise, but only in response to an even challenge, which releases before 0.7.0 never send
 }
 
 func (*Welcome) kind() kind { return kindWelcome }
@@ -54,12 +55,16 @@ func (b *Welcome) append(buf []byte) []byte {
 	buf = append(buf, b.Key[:]...)
 	buf = appendViewAndShardCount(buf, b.View, b.ShardCount)
 	buf = codec.AppendBool(buf, b.Formed)
-	if b.Formed {
+	switch {
+	case b.Formed:
 		buf = codec.AppendBool(codec.AppendBytes(buf, b.Store), b.Decides)
 		buf = codec.AppendString(buf, b.Missing)
-	} else if b.Restoring {
+	case b.Host != "":
+		buf = codec.AppendBool(view.AppendLocation(buf, b.Location), b.Restoring)
+		buf = codec.AppendString(buf, b.Host)
+	case b.Restoring:
 		buf = codec.AppendBool(view.AppendLocation(buf, b.Location), true)
-	} else if b.Location != (view.Location{}) {
+	case b.Location != view.Location{}:
 		buf = view.AppendLocation(buf, b.Location)
 	}
 	return buf
@@ -73,8 +78,17 @@ func (b *Welcome) read(r *codec.Reader) {
 	if b.Formed = r.Bool(); b.Formed {
 		b.Store, b.Decides, b.Missing = bytes.Clone(r.Bytes()), r.Bool(), r.String()
 	} else if r.Remaining() > 0 {
-		b.Location, b.Restoring = view.ReadLocation(r), r.Remaining() > 0
-		if b.Restoring && !r.Bool() || !b.Restoring && b.Location == (view.Location{}) {
+		b.Location = view.ReadLocation(r)
+		isLastFieldSet := b.Location != view.Location{}
+		if r.Remaining() > 0 {
+			b.Restoring = r.Bool()
+			isLastFieldSet = b.Restoring
+		}
+		if r.Remaining() > 0 {
+			b.Host = r.String()
+			isLastFieldSet = b.Host != ""
+		}
+		if !isLastFieldSet {
 			r.Fail()
 		}
 	}

@@ -429,3 +429,20 @@ func TestNames(t *testing.T) {
 		t.Errorf("the last operation is called %q", got)
 	}
 }
+
+func TestOptionalFieldsOfWelcome(t *testing.T) {
+	zone := view.Location{Zone: "z"}
+	for _, want := range []wire.Welcome{{Location: zone}, {Restoring: true}, {Host: "h"}, {Location: zone, Restoring: true, Host: "h"}} {
+		encoded := wire.Append(nil, &wire.Message{From: 1, Body: &want})
+		m, err := wire.Decode(encoded)
+		if err != nil {
+			t.Fatalf("%+v: %v", want, err)
+		}
+		if got := m.Body.(*wire.Welcome); got.Location != want.Location || got.Restoring != want.Restoring || got.Host != want.Host {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+		if _, err := wire.Decode(append(encoded, 0)); err == nil {
+			t.Errorf("%+v is accepted with an empty field at its end", want)
+		}
+	}
+}
