@@ -19,6 +19,8 @@ type adminHandler struct {
 	raft      *configLog
 	transfers *transferManager
 	counters  *requestNumberAllocator
+	replacer  *memberReplacer
+	collector *tombstoneCollector
 
 	requests     []*adminRequest
 	lastProgress reshardProgress
@@ -41,12 +43,19 @@ type adminRequest struct {
 	phase         view.Phase // phase of its reshard in the last configuration that mentioned it
 	served        bool       // the replica that it created has begun to serve
 	skipped       bool       // that replica may have served in a configuration that this node skipped
+
+	// The following fields are for requests that the planner judges; see planned_change.go.
+	change view.Change
+	roll   *rollCall
+	seen   view.Observations // the result of roll
+	plan   *view.Plan        // as of the proposal
 }
 
 // handleRequest accepts an administrative request and queues it, since a node proposes one request at a time. The log
 // entry lists the members that this node considers up or down. Its effect is decided when the entry is applied.
 func (ad *adminHandler) handleRequest(r *Request) {
-	req := &adminRequest{request: r.ID, op: r.Op, deadline: ad.mono + ad.config.AdministrationWait}
+	change, isValid := changeIn(r)
+	req := &adminRequest{request: r.ID, op: r.Op, change: change, deadline: ad.mono + ad.config.AdministrationWait}
 	switch r.Op {
 	case wire.OpInvite:
 		req.operation = view.Invite{Address: r.Member}
@@ -59,7 +68,14 @@ func (ad *adminHandler) handleRequest(r *Request) {
 	default:
 	}
 	switch up, missing := ad.raft.majorityStatus(); {
-	case ad.readOnly:
+	case !isValid:
+		ad.respond(req, Response{Status: wire.StatusInvalid, Reason: "The request has no valid change"})
+		return
+	case r.Op == wire.OpReconfigure && ad.obstacleToReconfiguration(change) != "":
+		reason := ad.obstacleToReconfiguration(change)
+		ad.respond(req, Response{Status: wire.StatusDeclined, Outcome: view.Outcome{Result: view.Unsafe}, Reason: reason})
+		return
+	case ad.readOnly && r.Op != wire.OpPreview:
 		ad.probe(ProbeFullRefused)
 		ad.respond(req, Response{Status: wire.StatusFull, Reason: ad.describeOutOfSpace(ad.self) + "; nothing was changed. Ask another node, or make room"})
 		return
@@ -67,7 +83,7 @@ func (ad *adminHandler) handleRequest(r *Request) {
 		ad.probe(ProbeOverloaded)
 		ad.respond(req, Response{Status: wire.StatusOverloaded})
 		return
-	case !up:
+	case !up && r.Op != wire.OpPreview:
 		ad.rejectWithoutMajority(req, missing)
 		return
 	}
@@ -80,6 +96,9 @@ func (ad *adminHandler) handleRequest(r *Request) {
 func (ad *adminHandler) advanceRequests() {
 	undecided := false
 	ad.requests = slices.DeleteFunc(ad.requests, func(req *adminRequest) bool {
+		if req.op == wire.OpPreview {
+			return ad.respondToPreview(req)
+		}
 		if !req.decided && !undecided {
 			undecided = !ad.proposeUntilDecided(req)
 		}
@@ -90,18 +109,19 @@ func (ad *adminHandler) advanceRequests() {
 // proposalTimer is due at the next proposal. Only the first undecided request is proposed.
 func (ad *adminHandler) proposalTimer() timer {
 	for _, req := range ad.requests {
-		if !req.decided {
+		if !req.decided && req.op != wire.OpPreview {
 			return timer(req.due)
 		}
 	}
 	return never
 }
 
-// deadlineTimer is due at the first deadline. A reshard outlasts its deadline, and is then polled.
+// deadlineTimer is due at the first deadline, or when a preview continues. A reshard outlasts its deadline, and is
+// then polled.
 func (ad *adminHandler) deadlineTimer() timer {
 	next := timer(never)
 	for _, req := range ad.requests {
-		next = min(next, timer(max(req.deadline, ad.mono+ad.config.HeartbeatInterval/4)))
+		next = min(next, timer(max(req.deadline, ad.mono+ad.config.HeartbeatInterval/4)), timerIf(req.op == wire.OpPreview, req.due))
 	}
 	return next
 }
@@ -118,7 +138,7 @@ func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	if ad.mono < req.due || ad.readOnly {
 		return false
 	}
-	if req.number == 0 && ad.isWaitingForInvitedNode(req) {
+	if req.number == 0 && (ad.isWaitingForInvitedNode(req) || !ad.prepareOperation(req)) {
 		req.due = ad.mono + ad.config.HeartbeatInterval/4
 		return false
 	}
@@ -159,6 +179,9 @@ func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
 		}
 		if response.Status == wire.StatusRolledBack {
 			response.Reason = ad.describeMembersOutOfSpace()
+			if req.op == wire.OpRemove {
+				response.Reason = "The member was added again, which canceled its removal"
+			}
 		}
 		if response.Status == wire.StatusUnknown {
 			ad.probe(ProbeAdministrationUnknown)
@@ -171,6 +194,7 @@ func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
 	default:
 		response.Status = wire.StatusDeclined
 	}
+	ad.explainOutcome(req, &response)
 	ad.respond(req, response)
 	return true
 }
@@ -178,10 +202,10 @@ func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
 // operationStatus reports whether the membership change or reshard that req started is over. status is nonzero if it
 // did not end in success.
 func (ad *adminHandler) operationStatus(req *adminRequest) (over bool, status Status) {
-	switch operation := req.operation.(type) {
-	case view.Remove:
-		at := ad.configuration.MemberAt(operation.Address)
-		return at < 0 || !ad.configuration.Members[at].Leaving, 0
+	if req.op == wire.OpRemove {
+		return ad.removalStatus(req)
+	}
+	switch req.operation.(type) {
 	case view.AddMember:
 		a := ad.configuration.Assignment(req.outcome.Replica)
 		switch closed := a == nil || a.Stage == view.Closed; {
@@ -299,8 +323,7 @@ func (ad *adminHandler) respond(req *adminRequest, response Response) {
 func (ad *adminHandler) respondAllAfterLeaving() {
 	for _, req := range ad.requests {
 		response := Response{Status: wire.StatusUnknown, Reason: ad.refusal}
-		removal, _ := req.operation.(view.Remove)
-		if req.decided && req.outcome.Result == view.Done && removal.Address == ad.identity.Address {
+		if req.decided && req.outcome.Result == view.Done && req.removedAddress() == ad.identity.Address {
 			response = Response{Status: wire.StatusAnswered, Outcome: req.outcome}
 		}
 		ad.respond(req, response)

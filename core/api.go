@@ -20,6 +20,10 @@ type Config struct {
 	View       []string // addresses of the initial members; Address is added if absent
 	ShardCount int      // initial number of shards; 0 means unspecified
 
+	// ReplicaCount, if positive, becomes the number of replicas that the cluster keeps of each shard, unless it already
+	// has such a number. Only wire.OpReconfigure changes that.
+	ReplicaCount int
+
 	// Location is the node's zone and region. Shards and voters are spread over the locations of the members.
 	Location view.Location
 	// PhysicalHost names the machine that runs the node, or is "". Shards and voters are also spread over the hosts of a zone.
@@ -57,7 +61,8 @@ type Config struct {
 	KeepTombstones bool
 	// ReplaceAfter, if positive, is how long a member may be down before the cluster removes it, and gives its place to
 	// a member without a shard. The writes that only it had are lost. All members that are up need this setting, and the
-	// highest value applies.
+	// highest value applies. With a replica count, the member is removed only once a spare has taken over, or if an owner
+	// is short of space.
 	ReplaceAfter time.Duration
 	// HoldImports keeps the machine from importing a backup until it gets InputStartImports.
 	HoldImports bool
@@ -185,6 +190,7 @@ type Response struct {
 
 	Outcome  view.Outcome    // for an administrative request with StatusAnswered or StatusDeclined
 	Progress ReshardProgress // OpProgress
+	Plan     *view.Plan      // OpPreview, OpReconfigure: with StatusAnswered
 
 	// NoQuorum reports for a plain read that this node sees no quorum of the shard, so that the result may be old.
 	NoQuorum bool

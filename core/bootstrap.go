@@ -28,6 +28,7 @@ type clusterSeeker struct {
 	unexpected             token.ClusterID        // the last cluster that has responded instead of Config.ExpectedCluster
 	startedAt              time.Duration          // when the search began
 	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
+	mayBeRemoved           bool                   // this process has restored a configuration, and no leader has confirmed its membership since
 	helloRounds            int                    // calls of sendHellos
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
 	incarnationSavedAt     Position               // position of the incarnation's record
@@ -61,9 +62,30 @@ func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
 	}
 	cs.probe(ProbeExcluded)
 	cs.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", cs.identity.Address)
+	if c.ReplicaCount > 0 {
+		cs.refusal = cs.identity.Address + " was deleted from the view of the store; it rejoins as a spare after a restart, or with kvnode member add"
+	}
 	cs.log("%s", cs.refusal)
 	cs.loggedNotServingReason = cs.refusal
 	return true
+}
+
+// confirmMembership records that this process has been a member, once it knows a leader of the configuration log. Other
+// messages prove nothing, since their senders may have been removed too.
+func (cs *clusterSeeker) confirmMembership() {
+	cs.mayBeRemoved = cs.mayBeRemoved && cs.raft.Status().Leader == 0
+}
+
+// expectsRemoval reports whether this member is leaving, or was draining and may have been removed while it was down.
+func (cs *clusterSeeker) expectsRemoval() bool {
+	self := &cs.configuration.Members[cs.self]
+	return self.Leaving || self.Draining && cs.mayBeRemoved && cs.raft.Status().Leader == 0
+}
+
+// returnsAsSpare reports whether this node, which is no member of c, has restarted since its removal from a cluster with a
+// replica count. c must come from a member: until one knows of the removal, this node may have the only record of it.
+func (cs *clusterSeeker) returnsAsSpare(c *view.Configuration) bool {
+	return cs.mayBeRemoved && c.ReplicaCount > 0 && c != cs.restored && !cs.imports.inProgress
 }
 
 // awaitInvitation makes a deleted node look for its cluster again.

@@ -18,7 +18,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 		return
 	}
 	c.slot = shard.SlotOf(c.key)
-	if r.Op.IsAdministrative() {
+	if r.Op.IsAdministrative() || r.Op == wire.OpPreview {
 		m.administration.handleRequest(r)
 		return
 	}
@@ -34,7 +34,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 		m.responder.respond(c, callResult{status: wire.StatusForming, reason: m.imports.restoreWait})
 		return
 	}
-	if r.Op.Writes() && m.configuration.Members[m.self].Leaving {
+	if r.Op.Writes() && m.seeker.expectsRemoval() {
 		m.responder.respond(c, callResult{status: wire.StatusForming, reason: reasonLeaving})
 		return
 	}

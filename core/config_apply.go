@@ -16,7 +16,7 @@ import (
 // component ever acts on an older configuration.
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old, isMember := m.configuration, next.MemberOf(m.identity.Life) >= 0
-	if !isMember && m.mayRejoin(next) {
+	if !isMember && (m.mayRejoin(next) || m.seeker.returnsAsSpare(next)) {
 		m.restartAsNewIncarnation(next)
 		return
 	}

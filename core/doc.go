@@ -189,9 +189,11 @@
 //	upgrade.go               raising the minimum release
 //	upgrade_leftovers.go     what release 0.4.0 leaves behind
 //	admin_request.go         membership and reshard requests; rollback of a stalled reshard
+//	planned_change.go        previews, and the requests that the planner judges
+//	roll_call.go             which members are running when such a request arrives
 //	member_removal.go        expelling a leaving member
 //	evicted_voters.go        taking the vote from a member before its eviction
-//	member_replacement.go    evicting a member that stays down, and filling its place (--replace-after)
+//	member_replacement.go    observing members, and proposing the steps of the planner in package view
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
 // internal/shardlog (the shard logs), internal/coordinator (retries and transactions), internal/transfer (state

@@ -68,6 +68,8 @@ func (m *Machine) sendHeartbeats() {
 	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
 	m.raft.requestReleases()
 	m.raft.reportLocation()
+	m.raft.declareReplicaCount()
+	m.seeker.confirmMembership()
 	m.raft.resolveStandIn()
 	m.raft.reportRestore()
 	m.administration.removeLeavingMembersBlockedByDownPeers()

@@ -85,6 +85,7 @@ func (cs *clusterSeeker) restoreVote(r *codec.Reader) {
 
 func (cs *clusterSeeker) restoreConfiguration(r *codec.Reader) {
 	cs.restored, cs.adoptedAt = view.ReadConfiguration(r), cs.position
+	cs.mayBeRemoved = true
 }
 
 // forgetRestored drops the configuration of the earlier boot, once this boot has adopted one.

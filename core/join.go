@@ -19,6 +19,8 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 			// Send it the newer configuration, since all other nodes that knew of the deletion may have lost their
 			// disks.
 			m.sendWithClusterHeader(c, welcome.Address, message.From, m.latestPosition(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
+		} else if m.stage == stageDeleted && message.Epoch >= c.Epoch && m.seeker.returnsAsSpare(c) {
+			m.restartAsNewIncarnation(c)
 		}
 		return
 	}

@@ -10,13 +10,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // Errors returned by New.
 var (
-	ErrAddress    = errors.New("core: Config.Address must not be empty")
-	ErrShardCount = errors.New("core: every shard needs at least two nodes, except that a single node may form one shard")
-	ErrRecords    = errors.New("core: cannot use the stored records")
+	ErrAddress      = errors.New("core: Config.Address must not be empty")
+	ErrShardCount   = errors.New("core: every shard needs at least two nodes, except that a single node may form one shard")
+	ErrReplicaCount = fmt.Errorf("core: the replica count must be from 1 to %d, or 0 for none", view.MaxReplicaCount)
+	ErrRecords      = errors.New("core: cannot use the stored records")
 	// ErrDamaged wraps ErrRecords. It means that the records are corrupt: no machine wrote them, and every node of
 	// any cluster would reject them.
 	ErrDamaged = fmt.Errorf("%w: they are damaged", ErrRecords)
@@ -88,7 +90,7 @@ type Machine struct {
 // records, New starts a new incarnation. It clears each record after reading it, so that its memory can be freed
 // early.
 //
-// Errors wrap ErrAddress, ErrShardCount, ErrRecords or its special case ErrDamaged.
+// Errors wrap ErrAddress, ErrShardCount, ErrReplicaCount, ErrRecords or its special case ErrDamaged.
 func New(config Config, records []Record, position Position) (*Machine, error) {
 	if config.Address == "" {
 		return nil, ErrAddress
@@ -96,6 +98,9 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	config.addToView([]string{config.Address})
 	if n := config.ShardCount; n < 0 || n > shard.MaxShards || n > 0 && 2*n > len(config.View) && (n > 1 || len(config.View) > 1) {
 		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, formatCount(n, "shard"), formatCount(len(config.View), "node"))
+	}
+	if config.ReplicaCount < 0 || config.ReplicaCount > view.MaxReplicaCount {
+		return nil, fmt.Errorf("%w: got %d", ErrReplicaCount, config.ReplicaCount)
 	}
 	config = config.WithDefaults()
 	m := new(Machine)

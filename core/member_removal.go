@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // A leaving member is removed once all owners of its slots have its writes. An owner that is down does not delay the
@@ -13,6 +14,30 @@ import (
 // reasonLeaving is the message with which a member that is being removed rejects writes. It does not forward them,
 // because the reply might arrive after it has been removed.
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
+
+// removedAddress returns the address of the member that a wire.OpRemove names, or "" for any other request.
+func (req *adminRequest) removedAddress() string {
+	if req.op != wire.OpRemove {
+		return ""
+	}
+	return req.change.Addresses[0]
+}
+
+// removalStatus is operationStatus for wire.OpRemove.
+func (ad *adminHandler) removalStatus(req *adminRequest) (over bool, status Status) {
+	at := ad.configuration.MemberAt(req.removedAddress())
+	if at < 0 {
+		return true, 0
+	}
+	switch m := &ad.configuration.Members[at]; {
+	case m.Leaving || m.Draining:
+		return false, 0
+	case ad.configuration.ReplicaCount > 0 && m.Joined < req.outcome.Index:
+		return true, wire.StatusRolledBack
+	default: // it has left, and joined again
+		return true, 0
+	}
+}
 
 // downMembersBlockingRemoval returns the members that must confirm that they have the data of leaver before it can be
 // removed, if all of them have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the
@@ -56,10 +81,12 @@ func (ad *adminHandler) removeLeavingMembersBlockedByDownPeers() {
 // describeRemovalDelay explains which down members a committed request to remove a member is waiting for. It returns ""
 // if the cause of the delay is unknown.
 func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
-	removal, _ := req.operation.(view.Remove)
-	at := ad.configuration.MemberAt(removal.Address)
+	at := ad.configuration.MemberAt(req.removedAddress())
 	if at < 0 {
 		return ""
+	}
+	if ad.configuration.Members[at].Draining {
+		return "the member is still draining; kvnode member remove shows the progress"
 	}
 	leaver := ad.incarnationOf(at)
 	down, addresses := ad.downMembersBlockingRemoval(leaver)
@@ -84,7 +111,7 @@ func (ad *adminHandler) expelSilentLeavingMembers() {
 	isUp := func(id view.IncarnationID) bool { return ad.detector.Up(ad.configuration.MemberOf(id)) }
 	for _, req := range ad.requests {
 		removal, ok := req.operation.(view.Remove)
-		if !ok || !req.decided || ad.mono < req.due {
+		if !ok || !req.decided || ad.mono < req.due || ad.configuration.ReplicaCount > 0 { // the planner does this then
 			continue
 		}
 		at := ad.configuration.MemberAt(removal.Address)

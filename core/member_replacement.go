@@ -1,17 +1,17 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// memberReplacer evicts the members that have been down for Config.ReplaceAfter, and fills their places with spares
-// (§12). Every node measures absences, and the leader of the configuration log acts on them. One node's view proves
-// little, so the leader polls all members that are up. They must be a majority, and must all agree.
+// memberReplacer gives the planner of package view its observations, and proposes its steps (§12). Every node measures
+// absences, and the leader of the configuration log acts on them. One node's view proves little, so the leader first polls
+// all members that are up. To evict a member, they must be a majority, and must all agree.
 type memberReplacer struct {
 	*placement
 	raft *configLog
@@ -122,50 +122,50 @@ func (r *memberReplacer) wasImporting(life view.IncarnationID) bool {
 	return r.peers[r.configuration.MemberOf(life)].restoring
 }
 
-// unavailable returns the sorted members that cannot take part in a quorum.
-func (r *memberReplacer) unavailable() (members []view.IncarnationID) {
-	for _, i := range r.others {
-		if !r.canPeerAcceptWrites(i) {
-			members = append(members, r.incarnationOf(i))
-		}
+// observe returns the input of the planner, in which the given members are overdue.
+func (r *memberReplacer) observe(overdue []view.IncarnationID) view.Observations {
+	voters := r.raft.Status().Voters
+	isDown := func(i int) bool { return !r.detector.Up(i) }
+	isOverdue := func(i int) bool { return slices.Contains(overdue, r.incarnationOf(i)) }
+	return view.Observations{
+		Unavailable: r.incarnationsWhere(func(i int) bool { return !r.isVoterAvailable(i) }),
+		Silent:      r.incarnationsWhere(func(i int) bool { return isDown(i) && r.timeSinceHeardFrom(i) >= r.config.ForwardTimeout }),
+		Overdue:     r.incarnationsWhere(isOverdue),
+		Full:        r.incarnationsWhere(r.isShortOfSpace),
+		Importing:   r.incarnationsWhere(func(i int) bool { return r.peers[i].restoring }),
+		NonVoters:   r.incarnationsWhere(func(i int) bool { return len(voters) > 0 && !slices.Contains(voters, consensus.ID(r.incarnationOf(i))) }),
+		Essential:   r.incarnationsWhere(func(i int) bool { return isOverdue(i) && !r.raft.canLoseVoter(r.incarnationOf(i)) }),
+
+		ReplaceAfter: max(0, r.config.ReplaceAfter),
 	}
-	slices.Sort(members)
-	return members
 }
 
-// isInCharge reports whether this node decides on replacements.
+// isShortOfSpace reports whether a member is up, and rejects values for lack of memory or disk space.
+func (r *memberReplacer) isShortOfSpace(member int) bool {
+	if member == r.self {
+		return r.memory != MemoryFree
+	}
+	return r.detector.Up(member) && (r.peers[member].diskFull || r.hasLowDisk(member) || r.monitor != nil && r.monitor.IsShortOfMemory(member))
+}
+
+// isEnabled reports whether this node lets the cluster change its members by itself.
+func (r *memberReplacer) isEnabled() bool {
+	return r.config.ReplaceAfter > 0 || r.configuration.ReplicaCount > 0
+}
+
+// isInCharge reports whether this node proposes the planner's steps.
 func (r *memberReplacer) isInCharge() bool {
-	return r.config.ReplaceAfter > 0 && r.raft.Log != nil && r.raft.IsLeader() && !r.readOnly && !r.stopRequested
+	return r.isEnabled() && r.raft.Log != nil && r.raft.IsLeader() && !r.readOnly && !r.stopRequested
 }
 
-// planEviction returns the next entry toward the eviction of a member, or the reason why there is none.
-func (r *memberReplacer) planEviction(life view.IncarnationID) (next view.Entry, obstacle string) {
-	next, obstacle = r.configuration.PlanEviction(life, r.unavailable())
-	if _, evicts := next.(view.Evict); evicts && !r.raft.canLoseVoter(life) {
-		return nil, "the cluster would have too few voters to survive the loss of a disk; start a spare, or delete the member from the view"
-	}
-	return next, obstacle
-}
-
-// nextEntry returns the entry that advances the eviction of one of the given members, or else one that fills a vacancy,
-// or nil.
-func (r *memberReplacer) nextEntry(overdue []view.IncarnationID) view.Entry {
-	for _, life := range overdue {
-		if entry, _ := r.planEviction(life); entry != nil {
-			return entry
-		}
-	}
-	for _, place := range r.configuration.Vacancies {
-		if entry := r.configuration.PlanSubstitute(place, r.unavailable()); entry != nil {
-			return entry
-		}
-	}
-	return nil
+// plan returns the planner's decision if the given members are overdue.
+func (r *memberReplacer) plan(overdue []view.IncarnationID) view.Decision {
+	return r.configuration.PlanNext(r.observe(overdue))
 }
 
 // pollIfNeeded starts or repeats a poll if this node would propose an entry by its own observations.
 func (r *memberReplacer) pollIfNeeded() {
-	if !r.isInCharge() || r.nextEntry(r.evictable()) == nil {
+	if !r.isInCharge() || r.plan(r.evictable()).Entry == nil {
 		return
 	}
 	if !r.isPollOpen() {
@@ -176,6 +176,9 @@ func (r *memberReplacer) pollIfNeeded() {
 	}
 	for _, member := range r.awaited() {
 		r.sendToMember(member, 0, &wire.Absences{Poll: r.poll.serial, Asked: true})
+	}
+	if r.configuration.ReplicaCount > 0 && len(r.poll.responded) == 1 { // no other member may be available
+		r.proposeIfAgreed()
 	}
 }
 
@@ -190,11 +193,11 @@ func (r *memberReplacer) awaited() []int {
 	})
 }
 
-// receiveAbsences handles a poll or a response. A node without the setting does not respond, and so prevents all
+// receiveAbsences handles a poll or a response. A node that is not enabled does not respond, and so prevents all
 // replacements. Neither does one whose location is not in the configuration yet, since it may be the chosen spare.
 func (r *memberReplacer) receiveAbsences(from int, epoch uint64, message *wire.Absences) {
 	switch sender := r.incarnationOf(from); {
-	case r.config.ReplaceAfter <= 0 || epoch != r.configuration.Epoch || !r.isLocationReported():
+	case !r.isEnabled() || epoch != r.configuration.Epoch || !r.isLocationReported():
 	case message.Asked:
 		r.sendToMember(from, 0, &wire.Absences{Poll: message.Poll, Overdue: r.evictable()})
 	case message.Poll == r.poll.serial && r.isPollOpen() && !slices.Contains(r.poll.responded, sender):
@@ -208,51 +211,39 @@ func (r *memberReplacer) narrowPoll(overdue []view.IncarnationID) {
 	r.poll.overdue = slices.DeleteFunc(r.poll.overdue, func(life view.IncarnationID) bool { return !slices.Contains(overdue, life) })
 }
 
-// proposeIfAgreed ends the poll once it is complete, and proposes the entry that its result allows.
+// proposeIfAgreed ends the poll once it is complete, and proposes the entry that its result allows. With a replica count,
+// steps that treat no member as overdue need only the responses of the available members.
 func (r *memberReplacer) proposeIfAgreed() {
-	if !r.isInCharge() || len(r.awaited()) > 0 || !r.isMajority(len(r.poll.responded)) {
-		return
+	switch awaited := r.awaited(); {
+	case !r.isInCharge():
+	case len(awaited) == 0 && r.isMajority(len(r.poll.responded)):
+		r.poll.until = r.mono
+		r.narrowPoll(r.evictable()) // a member may have returned meanwhile
+		r.propose(r.plan(r.poll.overdue))
+	case r.configuration.ReplicaCount > 0 && !slices.ContainsFunc(awaited, r.canPeerAcceptWrites):
+		if next := r.plan(nil); next.Entry != nil {
+			r.poll.until = r.mono
+			r.propose(next)
+		}
 	}
-	r.poll.until = r.mono
-	r.narrowPoll(r.evictable()) // a member may have returned meanwhile
-	entry := r.nextEntry(r.poll.overdue)
+}
+
+func (r *memberReplacer) propose(next view.Decision) {
+	entry := next.Entry
 	if e, evicts := entry.(view.Evict); evicts && r.raft.hasLiveVote(e.Life) {
 		r.raft.unseat(e.Life) // the next poll decides on the eviction
 		return
 	}
-	if entry == nil || !r.raft.proposeEntry(entry) {
+	if entry == nil || !r.raft.proposeEntry(entry) || next.Step.Kind == view.StepEvict || r.loggedIn == r.configuration.Epoch {
 		return
 	}
-	if s, ok := entry.(view.Substitute); ok && r.loggedIn != s.Epoch {
-		r.loggedIn = s.Epoch
-		r.log("assigning the spare %s to the shard of a member that has been down for too long", r.addressOf(r.configuration.MemberOf(s.Spare)))
-	}
-}
-
-// describeDelay explains why an overdue member has not been evicted.
-func (r *memberReplacer) describeDelay(life view.IncarnationID) string {
-	entry, obstacle := r.planEviction(life)
-	switch {
-	case entry == nil:
-	case r.wasImporting(life):
-		obstacle = "it has yet to import a backup"
+	r.loggedIn = r.configuration.Epoch
+	switch step := next.Step; {
+	case r.configuration.ReplicaCount == 0:
+		r.log("assigning the spare %s to the shard of a member that has been down for too long", step.Member)
+	case step.Kind == view.StepLeave && !r.isMemberUpAt(step.Member):
+		r.warn("removing %s without handover because it is down; writes that only it had are lost", step.Member)
 	default:
-		obstacle = "not all members that are up agree: one of them still hears it, has started recently, is behind its shard, or has another --replace-after"
+		r.log("next step: %s", step)
 	}
-	return fmt.Sprintf("%s has been down for more than %v, but cannot be removed: %s", r.addressOf(r.configuration.MemberOf(life)), r.config.ReplaceAfter, obstacle)
-}
-
-// describeVacancy explains why a vacancy has not been filled.
-func (r *memberReplacer) describeVacancy(place view.Vacancy) string {
-	text := fmt.Sprintf("shard %s has lost a member", place.Shard)
-	if place.Location != (view.Location{}) {
-		text += " in " + place.Location.String()
-	}
-	switch {
-	case r.configuration.Reshard.Phase == view.Copying:
-		return text + ", and a reshard is in progress"
-	case r.configuration.PlanSubstitute(place, r.unavailable()) != nil:
-		return text + ", and a spare can take its place only once all members that are up have --replace-after"
-	}
-	return text + ", and no suitable spare is up; start a node without a shard, or reshard to accept the smaller cluster"
 }

@@ -48,7 +48,7 @@ func (c *cluster) replacementProblems() (text string) {
 	for _, name := range c.names {
 		if m := c.nodes[name].machine; m != nil {
 			for _, p := range m.Problems() {
-				if p.Kind == core.ProblemReplacementBlocked || p.Kind == core.ProblemMissingReplica {
+				if p.Kind == core.ProblemReplacementBlocked || p.Kind == core.ProblemMissingReplica || p.Kind == core.ProblemRemovalBlocked {
 					text += fmt.Sprintf("%s: %s\n", p.Kind, p.Text)
 				}
 			}

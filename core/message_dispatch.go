@@ -160,6 +160,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	if !m.notices.checkBootNumber(from, report.Serial) || epoch != m.configuration.Epoch {
 		return // a report is meaningful only within its epoch
 	}
+	m.administration.markPresent(from, report.InReplyTo)
 	m.peers[from].applyDurabilityReport(report, m.catchUp.wasMadeAfterReturn(report))
 	if m.losses.detectDataLoss(report.Have) || m.losses.detectLostPromise(report.Watermark) {
 		return

@@ -183,9 +183,14 @@ func (pl *placement) upAddresses() (addresses []string) {
 
 // downIncarnations returns the sorted incarnation ids of the members that are down. It returns ids rather than
 // addresses, so that a later incarnation at the same address does not count as down.
-func (pl *placement) downIncarnations() (incarnations []view.IncarnationID) {
+func (pl *placement) downIncarnations() []view.IncarnationID {
+	return pl.incarnationsWhere(func(i int) bool { return !pl.detector.Up(i) })
+}
+
+// incarnationsWhere returns the sorted incarnations of the members that have joined, and for which matches returns true.
+func (pl *placement) incarnationsWhere(matches func(member int) bool) (incarnations []view.IncarnationID) {
 	for i := range pl.configuration.Members {
-		if life := pl.incarnationOf(i); life != 0 && !pl.detector.Up(i) {
+		if life := pl.incarnationOf(i); life != 0 && matches(i) {
 			incarnations = append(incarnations, life)
 		}
 	}

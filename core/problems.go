@@ -36,7 +36,8 @@ const (
 
 	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing, or two backups conflict
 	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
-	ProblemMissingReplica     ProblemKind = "missing-replica"     // no spare has taken the place of an evicted member
+	ProblemMissingReplica     ProblemKind = "missing-replica"     // a shard has a vacancy, or fewer members than the replica count
+	ProblemRemovalBlocked     ProblemKind = "removal-blocked"     // the removal of a member was accepted, but cannot finish
 
 	ProblemVolumeMissing  ProblemKind = "volume-missing"  // this node has no data, and may neither replace a member nor bootstrap a cluster
 	ProblemVolumeOutdated ProblemKind = "volume-outdated" // its disk has lost writes, and no sibling is known to have more
@@ -232,21 +233,26 @@ const (
 		"directory. To do without them, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
 )
 
-// findProblemsOfReplacements adds the replacements that the leader of the configuration log cannot complete.
+// findProblemsOfReplacements adds the planner's obstacles, at the leader of the configuration log.
 func (t *problemTracker) findProblemsOfReplacements() {
 	r, patience := t.replacer, t.config.SuspectAfter+t.config.HeartbeatInterval // longer than a poll
 	if !r.isInCharge() {
 		return
 	}
-	for _, life := range r.overdue() {
-		subject, text := problemSubject{what: "the replacement of ", member: t.addressOf(t.configuration.MemberOf(life))}, r.describeDelay(life)
-		t.add(subject, ProblemReplacementBlocked, patience, func() string { return text })
-	}
-	for i, place := range t.configuration.Vacancies {
-		if !slices.ContainsFunc(t.configuration.Vacancies[:i], func(v view.Vacancy) bool { return v.Shard == place.Shard }) {
-			text := r.describeVacancy(place)
-			t.add(problemSubject{what: "the missing replica of shard ", shard: place.Shard}, ProblemMissingReplica, patience, func() string { return text })
+	for _, o := range r.plan(r.overdue()).Obstacles {
+		subject := problemSubject{member: o.Member, shard: o.Shard}
+		switch o.Kind {
+		case view.ShortShard:
+			subject.what = "the missing replica of shard "
+		case view.BlockedEviction:
+			subject.what = "the replacement of "
+		case view.BlockedRemoval:
+			subject.what = "the removal of "
+			if t.configuration.Members[t.configuration.MemberAt(o.Member)].Draining {
+				o.Text += ". To cancel the removal, use kvnode member add"
+			}
 		}
+		t.add(subject, ProblemKind(o.Kind), patience, func() string { return o.Text })
 	}
 }
 

@@ -56,7 +56,10 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	m.configs = configExchange{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, discovery: &m.discovery, announcer: &m.announcer}
 	m.counters = requestNumberAllocator{journal: journal}
 	m.dedup = forwardDeduplicator{journal: journal}
-	m.administration = adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters}
+	m.administration = adminHandler{
+		nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters,
+		replacer: &m.replacer, collector: &m.collector,
+	}
 	m.obstacles = commandObstacles{placement: placement, logs: m.logs, raft: &m.raft}
 	m.notices = noticeExchange{
 		placement: placement, passes: passes, raft: &m.raft, clocks: &m.clocks, counters: &m.counters, dedup: &m.dedup, waiting: &m.waiting,

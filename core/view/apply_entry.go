@@ -31,6 +31,11 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	if index <= c.Index {
 		return c, Outcome{}
 	}
+	return c.derive(index, e.apply)
+}
+
+// derive returns the configuration that results from an edit at the given log index, and from its consequences.
+func (c *Configuration) derive(index uint64, edit func(*pendingConfig) Outcome) (*Configuration, Outcome) {
 	draft := &pendingConfig{Configuration: *c, index: index, nextEpoch: c.Epoch + 1}
 	draft.Members = slices.Clone(c.Members)
 	draft.Assignments = slices.Clone(c.Assignments)
@@ -38,7 +43,7 @@ func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
 	draft.Reports = slices.Clone(c.Reports)
 	draft.restores = cloneRestores(c.restores)
 	draft.Ended, draft.Retirements = slices.Clip(c.Ended), slices.Clip(c.Retirements) // these only grow
-	outcome := e.apply(draft)
+	outcome := edit(draft)
 	if !draft.changed {
 		return c, outcome
 	}
@@ -80,11 +85,17 @@ func (e Request) apply(c *pendingConfig) Outcome {
 }
 
 // execute applies an Invite: it adds a member that has not joined yet, unless the address already belongs to a member.
+// It cancels the removal of a draining member.
 func (o Invite) execute(c *pendingConfig) Outcome {
-	if c.MemberAt(o.Address) >= 0 {
+	switch i := c.MemberAt(o.Address); {
+	case i < 0:
+		c.insertMember(Member{Address: o.Address, Joined: c.index})
+	case c.Members[i].Draining:
+		c.Members[i].Draining = false
+		c.startEpoch()
+	default:
 		return Outcome{Result: Exists}
 	}
-	c.insertMember(Member{Address: o.Address, Joined: c.index})
 	return Outcome{Result: Done}
 }
 
@@ -95,15 +106,24 @@ func (c *pendingConfig) insertMember(m Member) {
 	c.startEpoch()
 }
 
-// execute applies a Remove operation: it deletes the member at once if it is down, and otherwise marks it as leaving,
-// so that it hands over its data first.
+// execute applies a Remove operation. Its proposer may not have known that the cluster has a replica count.
 func (o Remove) execute(c *pendingConfig) Outcome {
 	i := c.MemberAt(o.Address)
 	if i < 0 {
 		return Outcome{Result: NotFound}
 	}
+	if c.ReplicaCount > 0 {
+		change := Change{Kind: RemoveMembers, Addresses: []string{o.Address}}
+		return Reconfigure{Change: change, Seen: Observations{Unavailable: o.Down, Silent: o.Down}}.execute(c)
+	}
+	return c.removeMember(i, o.Down)
+}
+
+// removeMember deletes the member at index i at once if it is unreachable, and otherwise marks it as leaving, so that it
+// hands over its data first.
+func (c *pendingConfig) removeMember(i int, unreachable []IncarnationID) Outcome {
 	m := &c.Members[i]
-	down, others := slices.Contains(o.Down, m.Life), o.Down
+	down, others := slices.Contains(unreachable, m.Life), unreachable
 	if down {
 		others = nil // the member is down itself, so another owner that is down is enough to keep the data
 	}
@@ -115,16 +135,23 @@ func (o Remove) execute(c *pendingConfig) Outcome {
 	case m.Leaving: // nothing more to do
 	case c.Reshard.Phase == Copying && c.hasAssignments(m.Life):
 		return Outcome{Result: Busy}
-	default: // removed once its replica ids have retired and it has no vote; see removeLeavingMembers
-		m.Leaving = true
-		for k := range c.Assignments {
-			if a := &c.Assignments[k]; a.Life == m.Life {
-				c.closeAssignment(a)
-			}
-		}
-		c.startEpoch()
+	default:
+		c.beginLeaving(m)
 	}
 	return Outcome{Result: Done}
+}
+
+// beginLeaving closes the assignments of m. It is removed once its replica ids have retired and it has no vote; see
+// removeLeavingMembers.
+func (c *pendingConfig) beginLeaving(m *Member) {
+	m.Leaving = true
+	m.Draining = false
+	for k := range c.Assignments {
+		if a := &c.Assignments[k]; a.Life == m.Life {
+			c.closeAssignment(a)
+		}
+	}
+	c.startEpoch()
 }
 
 // isLastHolderOfShard reports whether removing a node would leave its shard without any member, or only with serving
@@ -148,7 +175,7 @@ func (c *pendingConfig) isLastHolderOfShard(incarnation IncarnationID, down []In
 }
 
 // hasAssignments reports whether a node is still assigned to any shard, including one that it is handing over.
-func (c *pendingConfig) hasAssignments(incarnation IncarnationID) bool {
+func (c *Configuration) hasAssignments(incarnation IncarnationID) bool {
 	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == incarnation })
 }
 
@@ -162,7 +189,7 @@ func (o AddMember) execute(c *pendingConfig) Outcome {
 		return Outcome{Result: NotFound}
 	case c.Members[i].Life == 0:
 		return Outcome{Result: NotSeen}
-	case c.Members[i].Leaving:
+	case c.Members[i].Leaving, c.Members[i].Draining:
 		return Outcome{Result: Leaving}
 	}
 	incarnation := c.Members[i].Life

@@ -35,7 +35,25 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 			addf("%s was deleted from the view", m.Address)
 		}
 	}
-	return append(lines, describeReshard(old, next)...)
+	return slices.Concat(lines, describeGoals(old, next), describeReshard(old, next))
+}
+
+// describeGoals returns log messages about the replica count, and about removals that have begun or were canceled.
+func describeGoals(old, next *Configuration) (lines []string) {
+	if old.ReplicaCount != next.ReplicaCount {
+		lines = append(lines, fmt.Sprintf("the cluster keeps %s of each shard", counted(next.ReplicaCount, "replica")))
+	}
+	for i := range next.Members {
+		m := &next.Members[i]
+		switch at := old.MemberOf(m.Life); {
+		case at < 0 || old.Members[at].Draining == m.Draining || m.Leaving:
+		case m.Draining:
+			lines = append(lines, m.Address+" is draining")
+		default:
+			lines = append(lines, "the removal of "+m.Address+" was canceled")
+		}
+	}
+	return lines
 }
 
 // describeReshard returns log messages about the progress of a reshard between the configurations old and next.

@@ -30,7 +30,15 @@
 //	restore_encoding.go        the binary encoding of parts
 //	awaited_reports.go         the reports that the configuration is waiting for
 //	handover.go                when a leaving member may be removed
-//	replacement.go             evicting a dead member, and giving its place to a spare
+//	replacement.go             the entries that evict a dead member, and give its place to a spare
+//	observations.go            a node's knowledge of the members, on which the planner acts
+//	planner.go                 the next safe step, or the reasons why there is none
+//	planner_replicas.go        its rules for shards with too few or too many members
+//	planner_removals.go        its rules for draining members
+//	planner_evictions.go       its rules for overdue members and vacancies
+//	change.go                  the changes that operators request
+//	preview.go                 running the planner to its end, and refusing unsafe changes
+//	preview_progress.go        the progress that a preview assumes
 //	failure_detector.go        when a silent member counts as down
 //	configuration_encoding.go  the binary encoding of a configuration
 //	change_messages.go         log messages about configuration changes
@@ -58,6 +66,7 @@ type Member struct {
 	Life        IncarnationID // its incarnation; zero if it is invited but has not joined
 	Joined      uint64        // index of the log entry that made it a member
 	Leaving     bool          // it will be removed once it has handed over its data and has no vote
+	Draining    bool          // it will be Leaving once other members have taken over its replica
 	Restoring   bool          // the cluster was created from a snapshot, which this member has yet to import
 	Unseated    bool          // it is Leaving, and no longer votes in the log
 	Substituted bool          // a spare has joined its shard to take its place
@@ -97,6 +106,8 @@ type Configuration struct {
 	Logs        []ShardLog         // unretired shard logs, sorted by replica id
 	Evicted     []IncarnationID    // the sorted incarnations of Ended whose nodes rejoin without an invitation
 	Vacancies   []Vacancy          // oldest first
+
+	ReplicaCount int // the number of owners that the planner keeps for each shard; zero if there is none
 
 	restores      []restore // in the order of their first reports
 	awaitsRestore bool      // the cluster serves no keys until all restores are complete or accepted

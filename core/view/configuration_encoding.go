@@ -16,10 +16,13 @@ const (
 	restoringVersion     = 4 // adds Member.Restoring; used only while it is set
 	partsVersion         = 5 // adds the parts of backups, and evictions and substitutions; used only if there are any
 	hostsVersion         = 6 // adds the hosts of the members; used only if there are any
+	replicaCountVersion  = 7 // adds ReplicaCount and Member.Draining; used only if there is a count
 )
 
 func (c *Configuration) encodingVersion() byte {
 	switch {
+	case c.ReplicaCount > 0:
+		return replicaCountVersion
 	case c.HasHosts():
 		return hostsVersion
 	case len(c.restores) > 0 || c.hasReplacements():
@@ -90,13 +93,31 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	for i := 0; version >= hostsVersion && i < len(c.Members); i++ {
 		buf = codec.AppendString(buf, c.Members[i].Host)
 	}
+	if version >= replicaCountVersion {
+		buf = appendReplicaCount(buf, c)
+	}
 	return buf
+}
+
+func appendReplicaCount(buf []byte, c *Configuration) []byte {
+	buf = codec.AppendUint(buf, uint64(c.ReplicaCount))
+	for i := range c.Members {
+		buf = codec.AppendBool(buf, c.Members[i].Draining)
+	}
+	return buf
+}
+
+func (c *Configuration) readReplicaCount(r *codec.Reader) {
+	c.ReplicaCount = int(r.UintMax(MaxReplicaCount))
+	for i := range c.Members {
+		c.Members[i].Draining = r.Bool()
+	}
 }
 
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if version := r.Byte(); version < configurationVersion || version > hostsVersion {
+	if version := r.Byte(); version < configurationVersion || version > replicaCountVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -155,6 +176,9 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	for i := 0; version >= hostsVersion && i < len(c.Members); i++ {
 		c.Members[i].Host = r.String()
+	}
+	if version >= replicaCountVersion {
+		c.readReplicaCount(r)
 	}
 	if r.Err() == nil && (!c.isConsistent() || version != c.encodingVersion()) {
 		r.Fail()

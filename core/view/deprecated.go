@@ -168,3 +168,17 @@ type Unseat = VoterRemoved
 //
 // Deprecated: use AssignmentStage.
 type Stage = AssignmentStage
+
+// PlanEviction returns the next entry toward the eviction of a member, or the reason why there is none.
+//
+// Deprecated: use PlanNext.
+func (c *Configuration) PlanEviction(incarnation IncarnationID, down []IncarnationID) (next Entry, obstacle string) {
+	return c.planEviction(incarnation, down)
+}
+
+// PlanSubstitute returns the entry that fills a vacancy with a spare, or nil.
+//
+// Deprecated: use PlanNext.
+func (c *Configuration) PlanSubstitute(place Vacancy, down []IncarnationID) Entry {
+	return c.planSubstitute(place, down)
+}

@@ -22,9 +22,10 @@ const (
 	Elsewhere                // AddMember: in another shard
 	Leaving                  // AddMember: the member is leaving
 	Busy                     // Remove, AddMember, StartReshard: a reshard is Copying
-	TooFew                   // StartReshard: a shard would have fewer than two nodes
+	TooFew                   // StartReshard: a shard would have fewer than two nodes, or than the replica count
 	Over                     // Abort: that reshard is no longer Copying
 	Refused                  // Enter: the incarnation has ended, or is a member at another address
+	Unsafe                   // the planner refuses the change; Configuration.Preview gives the reason
 	resultCount
 )
 
@@ -59,6 +60,8 @@ func (r Result) String() string {
 		return "The reshard is over"
 	case Refused:
 		return "This incarnation of the node has ended; the node can rejoin without its data"
+	case Unsafe:
+		return "The change would cost a quorum or a copy; kvnode status shows the state of the cluster"
 	case Ignored, resultCount:
 	}
 	return "The request was overtaken by a later one"

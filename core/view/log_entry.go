@@ -9,15 +9,15 @@ import (
 )
 
 // Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate,
-// Restored, PartReport, AcceptRestore, Evict, Substitute or StandIn. An entry only records a request or an observation.
-// Configuration.Apply computes the changes that follow.
+// Restored, PartReport, AcceptRestore, Evict, Substitute, StandIn, Declare or Advance. An entry only records a request or
+// an observation. Configuration.Apply computes the changes that follow.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
 	apply(c *pendingConfig) Outcome
 }
 
-// Operation is the operation of a Request: Invite, Remove, AddMember, StartReshard or Abort.
+// Operation is the operation of a Request: Invite, Remove, AddMember, StartReshard, Abort or Reconfigure.
 type Operation interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -106,8 +106,10 @@ const (
 	kindEvict         = 16
 	kindSubstitute    = 17
 
-	kindStandIn = 18
-
+	kindStandIn      = 18
+	kindReconfigure  = 19
+	kindAdvance      = 20
+	kindDeclare      = 21
 	kindLocateOnHost = 22
 )
 
@@ -127,6 +129,9 @@ func (e Restored) kind() byte     { return kindRestored }
 func (e Evict) kind() byte        { return kindEvict }
 func (e Substitute) kind() byte   { return kindSubstitute }
 func (e StandIn) kind() byte      { return kindStandIn }
+func (o Reconfigure) kind() byte  { return kindReconfigure }
+func (e Advance) kind() byte      { return kindAdvance }
+func (e Declare) kind() byte      { return kindDeclare }
 
 func (e Locate) kind() byte {
 	if e.Host != "" {
@@ -170,6 +175,10 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = Evict{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Down: readIncarnations(r)}
 	case kindSubstitute:
 		e = Substitute{Spare: IncarnationID(r.Fixed64()), For: IncarnationID(r.Fixed64()), Epoch: r.Uint()}
+	case kindAdvance:
+		e = Advance{Epoch: r.Uint(), Step: readStep(r), Seen: readObservations(r)}
+	case kindDeclare:
+		e = Declare{ReplicaCount: int(r.UintMax(MaxReplicaCount))}
 	case kindReport:
 		e = readReport(r)
 	default:
@@ -195,6 +204,8 @@ func readOperation(r *codec.Reader, kind byte) Operation {
 			r.Fail()
 		}
 		return o
+	case kindReconfigure:
+		return Reconfigure{Change: ReadChange(r), Seen: readObservations(r)}
 	case kindAbort:
 		return Abort{Started: r.Uint()}
 	default:
@@ -276,6 +287,24 @@ func (e Evict) append(buf []byte) []byte {
 
 func (e Substitute) append(buf []byte) []byte {
 	return codec.AppendUint(codec.AppendFixed64(codec.AppendFixed64(buf, uint64(e.Spare)), uint64(e.For)), e.Epoch)
+}
+
+func (o Reconfigure) append(buf []byte) []byte {
+	return appendObservations(AppendChange(buf, o.Change), o.Seen)
+}
+
+func (e Declare) append(buf []byte) []byte { return codec.AppendUint(buf, uint64(e.ReplicaCount)) }
+
+func (e Advance) append(buf []byte) []byte {
+	buf = codec.AppendUint(buf, e.Epoch)
+	buf = codec.AppendString(buf, string(e.Step.Kind))
+	buf = codec.AppendString(buf, e.Step.Member)
+	buf = codec.AppendUint(buf, uint64(e.Step.Shard))
+	return appendObservations(buf, e.Seen)
+}
+
+func readStep(r *codec.Reader) Step {
+	return Step{Kind: StepKind(r.String()), Member: r.String(), Shard: shard.ID(r.UintMax(shard.MaxShards))}
 }
 
 func (e Report) append(buf []byte) []byte {

@@ -29,7 +29,7 @@ type Substitute struct {
 }
 
 // Vacancy is the place in a shard that an evicted member has left. It lasts until the shard gains a member, or a
-// reshard switches to its new layout.
+// reshard switches to its new layout. A cluster with a replica count has none.
 type Vacancy struct {
 	Life     IncarnationID
 	Shard    shard.ID
@@ -45,22 +45,22 @@ func (c *Configuration) WasEvicted(incarnation IncarnationID) bool {
 	return evicted
 }
 
-// PlanEviction returns the next entry toward the eviction of a member, while the members in down are unavailable. If
+// planEviction returns the next entry toward the eviction of a member, while the members in down are unavailable. If
 // there is none, it returns the reason.
-func (c *Configuration) PlanEviction(incarnation IncarnationID, down []IncarnationID) (next Entry, obstacle string) {
+func (c *Configuration) planEviction(incarnation IncarnationID, down []IncarnationID) (next Entry, obstacle string) {
 	isAvailable := func(other IncarnationID) bool { return other != incarnation && !slices.Contains(down, other) }
-	switch stage := c.PartStage(incarnation); {
+	switch {
 	case c.MinRelease < release.V060:
 		return nil, "the cluster has not been upgraded to release 0.6.0"
 	case c.Reshard.Phase == Copying:
 		return nil, "a reshard is in progress"
-	case c.Members[c.MemberOf(incarnation)].Restoring || stage == PartHeld || stage == PartImporting:
+	case c.hasPartToImport(incarnation):
 		return nil, "it has yet to import its part of a backup"
 	case c.AwaitsRestore():
 		return nil, "the cluster has not finished its restore"
 	}
 	if l := c.logThatNeeds(incarnation, isAvailable); l != nil {
-		return nil, fmt.Sprintf("shard %s has no quorum without it, so it may have the last copy of a committed write", l.Shard)
+		return nil, describeNeededVoter(l)
 	}
 	s := c.shardThatNeeds(incarnation, isAvailable)
 	if s == nil {
@@ -70,11 +70,20 @@ func (c *Configuration) PlanEviction(incarnation IncarnationID, down []Incarnati
 		return !slices.Contains(s.Serving, member) && isAvailable(c.Members[member].Life)
 	}
 	if place, ok := c.placeOf(incarnation); ok && place.Shard == s.ID && !slices.ContainsFunc(s.Members, isCopying) {
-		if next := c.PlanSubstitute(place, down); next != nil {
+		if next := c.planSubstitute(place, down); next != nil {
 			return next, ""
 		}
 	}
 	return nil, fmt.Sprintf("shard %s would have fewer than %d replicas that are up, until a spare has copied it", s.ID, minOwners)
+}
+
+func (c *Configuration) hasPartToImport(member IncarnationID) bool {
+	stage := c.PartStage(member)
+	return c.Members[c.MemberOf(member)].Restoring || stage == PartHeld || stage == PartImporting
+}
+
+func describeNeededVoter(l *ShardLog) string {
+	return fmt.Sprintf("shard %s has no quorum without it, so it may have the last copy of a committed write", l.Shard)
 }
 
 // logThatNeeds returns a shard log whose available voters would be no quorum if the given voter ended, or nil.
@@ -110,7 +119,7 @@ func (c *Configuration) shardThatNeeds(holder IncarnationID, isAvailable func(In
 func (c *Configuration) placeOf(incarnation IncarnationID) (place Vacancy, ok bool) {
 	if i := c.MemberOf(incarnation); i >= 0 {
 		m := &c.Members[i]
-		return Vacancy{Life: m.Life, Shard: m.Shard, Location: m.Location}, m.Shard != 0 && !c.hasSubstitute(m)
+		return Vacancy{Life: m.Life, Shard: m.Shard, Location: m.Location}, c.ReplicaCount == 0 && m.Shard != 0 && !c.hasSubstitute(m)
 	}
 	if i := slices.IndexFunc(c.Vacancies, func(v Vacancy) bool { return v.Life == incarnation }); i >= 0 {
 		return c.Vacancies[i], true
@@ -130,27 +139,22 @@ func (c *Configuration) hasSubstitute(m *Member) bool {
 	return m.Substituted && remaining >= minOwners
 }
 
-// PlanSubstitute returns the entry that fills a vacancy with the best spare that is not in down, or nil if none suits
+// planSubstitute returns the entry that fills a vacancy with the best spare that is not in down, or nil if none suits
 // it. A spare must leave the shard as well spread over zones and regions as it was, and must not extend it to a second
 // region, which would change the consistency of its clients' writes. One in the vacancy's region is preferred.
-func (c *Configuration) PlanSubstitute(place Vacancy, down []IncarnationID) Entry {
-	var others []Location
-	for _, i := range c.Shard(place.Shard).Members {
-		if c.Members[i].Life != place.Life {
-			others = append(others, c.Members[i].Location)
-		}
-	}
-	crowding := func(l Location) (sum int) {
+func (c *Configuration) planSubstitute(place Vacancy, down []IncarnationID) Entry {
+	others := c.membersWhere(c.Shard(place.Shard).Members, func(m *Member) bool { return m.Life != place.Life })
+	sharing := func(l Location) (sum int) {
 		for _, other := range others {
-			sum += l.Affinity(other)
+			sum += l.Affinity(other.Location)
 		}
 		return sum
 	}
-	spansRegions := slices.ContainsFunc(others, func(l Location) bool { return l.Region != place.Location.Region })
+	spansRegions := slices.ContainsFunc(others, func(m *Member) bool { return m.Location.Region != place.Location.Region })
 	var near, far []Member
 	for _, m := range c.Members {
 		switch {
-		case !c.isSpare(m.Life) || slices.Contains(down, m.Life) || crowding(m.Location) > crowding(place.Location):
+		case !c.isSpare(m.Life) || slices.Contains(down, m.Life) || sharing(m.Location) > sharing(place.Location):
 		case m.Location.Region == place.Location.Region:
 			near = append(near, m)
 		case spansRegions:
@@ -163,14 +167,14 @@ func (c *Configuration) PlanSubstitute(place Vacancy, down []IncarnationID) Entr
 	if len(near) == 0 || c.Reshard.Phase == Copying {
 		return nil
 	}
-	best := slices.MinFunc(near, func(a, b Member) int { return cmp.Compare(crowding(a.Location), crowding(b.Location)) })
+	best := slices.MinFunc(near, func(a, b Member) int { return cmp.Compare(crowding(&a, others), crowding(&b, others)) })
 	return Substitute{Spare: best.Life, For: place.Life, Epoch: c.Epoch}
 }
 
-// isSpare reports whether an incarnation is a member that has no shard, and is neither leaving nor a stand-in.
+// isSpare reports whether an incarnation is a member that has no shard, and is neither being removed nor a stand-in.
 func (c *Configuration) isSpare(incarnation IncarnationID) bool {
 	i := c.MemberOf(incarnation)
-	return i >= 0 && c.Members[i].Shard == 0 && !c.Members[i].Leaving && !c.IsStandIn(i)
+	return i >= 0 && c.Members[i].Shard == 0 && !c.Members[i].Leaving && !c.Members[i].Draining && !c.IsStandIn(i)
 }
 
 func (e Evict) apply(c *pendingConfig) Outcome {
@@ -178,7 +182,7 @@ func (e Evict) apply(c *pendingConfig) Outcome {
 	if i < 0 || e.Epoch != c.Epoch {
 		return Outcome{}
 	}
-	next, _ := c.PlanEviction(e.Life, e.Down)
+	next, _ := c.planEviction(e.Life, e.Down)
 	if _, isSafe := next.(Evict); !isSafe {
 		return Outcome{}
 	}
@@ -221,7 +225,7 @@ func (c *pendingConfig) fillNearestVacancy(id shard.ID, l Location) {
 	}
 }
 
-// forgetVacancies is called when a reshard has reassigned all members.
+// forgetVacancies is called when a reshard has reassigned all members, or a replica count takes over.
 func (c *pendingConfig) forgetVacancies() {
 	c.Vacancies = nil
 	for i := range c.Members {

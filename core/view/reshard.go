@@ -30,15 +30,24 @@ type Reshard struct {
 	Require []causal.ReplicaID // sorted replica ids that must be Prepared before the switch
 }
 
-// execute computes the target layout of a reshard, and assigns every member a shard in it.
+// execute computes the target layout of a reshard, and assigns every member a shard in it. With a replica count, it
+// assigns only as many reachable members as the shards need.
 func (o StartReshard) execute(c *pendingConfig) Outcome {
 	up, down := c.reshardCandidates(o.Up)
-	alone := o.Count == 1 && len(up) == 1 && len(c.Members) == 1
+	alone := o.Count == 1 && len(up) == 1 && len(c.Members) == 1 || c.ReplicaCount == 1
 	switch {
 	case c.Reshard.Phase == Copying:
 		return Outcome{Result: Busy}
 	case o.Count < 1 || o.Count > shard.MaxShards || 2*o.Count > len(up) && !alone:
 		return Outcome{Result: TooFew}
+	case c.ReplicaCount == 0:
+	case c.ReplicaCount*o.Count > len(up):
+		return Outcome{Result: TooFew}
+	case c.stuckLog(o.Up) != nil: // every shard that got some of its slots would lose its quorum too
+		return Outcome{Result: Unsafe}
+	default:
+		up = c.selectCandidates(up, o.Count)
+		down = nil
 	}
 	c.Target = c.Layout.Resized(o.Count)
 	c.Reshard = Reshard{
@@ -48,7 +57,7 @@ func (o StartReshard) execute(c *pendingConfig) Outcome {
 	homes := chooseShards(up, down, o.Count)
 	var members []Member
 	for _, s := range slices.Concat(up, down) {
-		members = append(members, c.Members[c.MemberOf(s.incarnation)])
+		members = append(members, *s.member)
 	}
 	spreadShards(members, homes, len(up), o.Count)
 	for i, s := range append(up, down...) {
@@ -66,17 +75,19 @@ type reshardCandidate struct {
 	incarnation IncarnationID
 	home        shard.ID
 	stage       AssignmentStage
+	member      *Member
+	crowding    int64 // its affinity to those that selectCandidates has selected
 }
 
 // reshardCandidates returns the members to which a reshard must assign a shard, split into those that are reachable and
 // those that are not. Each list has the owners first, and is otherwise in address order.
-func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshardCandidate) {
+func (c *Configuration) reshardCandidates(reachable []string) (up, down []reshardCandidate) {
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.Life == 0 || m.Leaving || c.IsStandIn(i) {
+		if m.Life == 0 || m.Leaving || m.Draining || c.IsStandIn(i) {
 			continue
 		}
-		s := reshardCandidate{incarnation: m.Life}
+		s := reshardCandidate{incarnation: m.Life, member: m}
 		if a := c.currentAssignment(m.Life); a != nil {
 			s.home, s.stage = a.Shard, a.Stage
 		}
@@ -90,6 +101,42 @@ func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshar
 	slices.SortStableFunc(up, servingFirst)
 	slices.SortStableFunc(down, servingFirst)
 	return up, down
+}
+
+// stuckLog returns a shard log that the members at the reachable addresses cannot seal, or nil.
+func (c *Configuration) stuckLog(reachable []string) *ShardLog {
+	for i := range c.Logs {
+		l := &c.Logs[i]
+		isUp := func(voter int) bool {
+			return slices.Contains(reachable, c.Members[c.MemberOf(l.Voters[voter])].Address)
+		}
+		if !l.Fixed && !l.Dead && !c.IsQuorum(l, isUp) {
+			return l
+		}
+	}
+	return nil
+}
+
+// selectCandidates returns the candidates that fill count shards, divided as evenly as possible among regions, zones and
+// hosts. Among equals it prefers those that can keep their shard. It modifies rest.
+func (c *Configuration) selectCandidates(rest []reshardCandidate, count int) (selected []reshardCandidate) {
+	mustMove := func(s reshardCandidate) int {
+		if s.home == 0 || int(s.home) > count {
+			return 1
+		}
+		return 0
+	}
+	for range count * c.ReplicaCount {
+		best := slices.MinFunc(rest, func(a, b reshardCandidate) int {
+			return cmp.Or(cmp.Compare(a.crowding, b.crowding), mustMove(a)-mustMove(b))
+		})
+		selected = append(selected, best)
+		rest = slices.DeleteFunc(rest, func(s reshardCandidate) bool { return s == best })
+		for i := range rest {
+			rest[i].crowding += int64(rest[i].member.Affinity(best.member))
+		}
+	}
+	return selected
 }
 
 // chooseShards assigns the members to shards for a reshard. It returns a shard id from 1 to count for each reachable

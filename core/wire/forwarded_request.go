@@ -38,6 +38,12 @@ const (
 	OpStep                          // between nodes only: a hidden.Step
 )
 
+// Operations added in 0.7.0. Their value is a view.Change. They are never forwarded.
+const (
+	OpPreview     Op = OpStep + 1 + iota // the plan for a change, which is not made
+	OpReconfigure                        // remove members or set the replica count, without waiting for the replicas to move
+)
+
 // Writes reports whether the operation modifies a key.
 func (o Op) Writes() bool { return o == OpPut || o == OpDelete || o == OpChange || o == OpStep }
 
@@ -49,13 +55,14 @@ func (o Op) AppliesToKey() bool { return o == OpGet || o.Writes() && o != OpChan
 func (o Op) IsCausallyConsistent() bool { return o.AppliesToKey() || o == OpList || o == OpChange }
 
 // IsAdministrative reports whether the operation changes the membership or the shards.
-func (o Op) IsAdministrative() bool { return o >= OpInvite && o <= OpReshard }
+func (o Op) IsAdministrative() bool { return o >= OpInvite && o <= OpReshard || o == OpReconfigure }
 
 // String returns the name of the operation as in the HTTP API.
 func (o Op) String() string {
 	names := [...]string{"invalid", "GET", "PUT", "DELETE", "key count", "view", "shard ids", "node shard", "shard members",
-		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list", "invalid", "invalid", "POST", "step"}
-	if o > OpStep {
+		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list", "invalid", "invalid", "POST", "step",
+		"preview", "reconfigure"}
+	if o > OpReconfigure {
 		o = 0
 	}
 	return names[o]

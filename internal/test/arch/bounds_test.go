@@ -44,7 +44,7 @@ var fixedNumbers = []struct {
 	}},
 	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
-		"wire/stream_release.go Max*",
+		"wire/stream_release.go Max*", "view/change.go MaxReplicaCount",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead", "resume_queue.go resumeOverhead"}},
@@ -71,6 +71,7 @@ var fixedNumbers = []struct {
 		"pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/position.go expiryOverlap",
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
+	{"the fewest owners whose quorum survives a failure", []string{"view/preview.go assumedReplicaCount"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
 	{"a share of the window of a transfer, whose size is a limit", []string{"internal/transfer/pull.go partsPerWindow", "internal/transfer/window.go measure 8"}},
 	{"the precision of a figure for the operator, on which no decision depends", []string{"lag.go lagResolution", "lag.go describe *", "progress.go *"}},

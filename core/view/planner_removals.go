@@ -1,0 +1,90 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A draining member keeps its replica until the shard is complete without it, and its vote until it has handed that
+// replica over. Its end then costs no shard log a voter.
+
+const obstacleOfVoters = "most of the remaining voters of the configuration log are down; start them, or remove them first"
+
+// removeMembers advances the removals that operators have requested.
+func (p *planner) removeMembers() {
+	for i := range p.Members {
+		m := &p.Members[i]
+		if !m.Draining && !m.Leaving {
+			continue
+		}
+		if obstacle := p.remove(m); obstacle != "" {
+			text := p.describeBlockedRemoval(m, obstacle)
+			p.Obstacles = append(p.Obstacles, Obstacle{Kind: BlockedRemoval, Member: m.Address, Text: text})
+		}
+	}
+}
+
+func (c observed) describeBlockedRemoval(m *Member, obstacle string) string {
+	options := "To accept the risk, use kvnode member remove --force"
+	if c.ReplicaCount > 0 && c.fillableShards() < len(c.Shards) {
+		options = "To continue with fewer shards, use kvnode member remove --merge"
+	}
+	return fmt.Sprintf("%s cannot be removed: %s. %s", m.Address, obstacle, options)
+}
+
+// remove offers the next step in the removal of m, if there is one. It returns the reason why the removal cannot
+// finish, or "".
+func (p *planner) remove(m *Member) (obstacle string) {
+	switch {
+	case p.AwaitsRestore():
+		return "the cluster has not finished its restore"
+	case p.isSilent(m):
+		return p.removeWithoutHandover(m)
+	case !p.isUp(m):
+		return "it does not respond, is shutting down or has a full disk; wait until it is back, or stop it"
+	case m.Shard != 0 && !p.isOwner(m) && len(p.Shard(m.Shard).Serving) > 0: // it has no copy yet
+		p.offerAdvance(StepRelease, m, m.Shard)
+	case m.Shard != 0:
+		p.release(m)
+		obstacle = p.obstacleToReplacement(m)
+	case !m.Unseated && !p.keepsVoterMajority(m):
+		return obstacleOfVoters
+	case m.Draining && !p.hasAssignments(m.Life) && !p.isVoterLeaving():
+		p.offerAdvance(StepLeave, m, 0)
+	}
+	for _, a := range p.AssignmentsOf(m.Life) {
+		absent := p.absentFromHandover(a)
+		if absent != "" && !p.Members[p.MemberAt(absent)].Draining {
+			return describeAbsence(absent)
+		}
+	}
+	return obstacle
+}
+
+func describeAbsence(address string) string {
+	return fmt.Sprintf("its shard needs %s, which is unavailable; bring that member back, or remove it first", address)
+}
+
+// isVoterLeaving reports whether an available member is about to give up its vote. Members leave one at a time, so that
+// those which stay are promoted in between.
+func (c observed) isVoterLeaving() bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.Leaving && !m.Unseated && c.isUp(&m) })
+}
+
+// removeWithoutHandover is remove for a silent member.
+func (p *planner) removeWithoutHandover(m *Member) (obstacle string) {
+	if p.hasPartToImport(m.Life) || slices.Contains(p.seen.Importing, m.Life) {
+		return "it is down, and has yet to import a backup; start it"
+	}
+	if l := p.logThatNeeds(m.Life, p.isAvailable); l != nil {
+		return describeNeededVoter(l) + "; start the members that are down"
+	}
+	if !p.AreSlotsServedWithout(m.Life, p.seen.Unavailable) {
+		return "no replica of its shard is up; start one of them"
+	}
+	if p.isOwner(m) && p.isCopy(m) && !p.isReplaced(m) {
+		return p.obstacleToReplacement(m)
+	}
+	p.offerAdvance(StepLeave, m, 0)
+	return ""
+}
