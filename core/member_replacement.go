@@ -126,6 +126,7 @@ func (r *memberReplacer) wasImporting(life view.IncarnationID) bool {
 func (r *memberReplacer) observe(overdue []view.IncarnationID) view.Observations {
 	voters := r.raft.Status().Voters
 	isDown := func(i int) bool { return !r.detector.Up(i) }
+	hasNoVote := func(i int) bool { return len(voters) > 0 && !slices.Contains(voters, consensus.ID(r.incarnationOf(i))) }
 	isOverdue := func(i int) bool { return slices.Contains(overdue, r.incarnationOf(i)) }
 	return view.Observations{
 		Unavailable: r.incarnationsWhere(func(i int) bool { return !r.isVoterAvailable(i) }),
@@ -133,7 +134,7 @@ func (r *memberReplacer) observe(overdue []view.IncarnationID) view.Observations
 		Overdue:     r.incarnationsWhere(isOverdue),
 		Full:        r.incarnationsWhere(r.isShortOfSpace),
 		Importing:   r.incarnationsWhere(func(i int) bool { return r.peers[i].restoring }),
-		NonVoters:   r.incarnationsWhere(func(i int) bool { return len(voters) > 0 && !slices.Contains(voters, consensus.ID(r.incarnationOf(i))) }),
+		NonVoters:   r.incarnationsWhere(hasNoVote),
 		Essential:   r.incarnationsWhere(func(i int) bool { return isOverdue(i) && !r.raft.canLoseVoter(r.incarnationOf(i)) }),
 
 		ReplaceAfter: max(0, r.config.ReplaceAfter),
@@ -145,7 +146,8 @@ func (r *memberReplacer) isShortOfSpace(member int) bool {
 	if member == r.self {
 		return r.memory != MemoryFree
 	}
-	return r.detector.Up(member) && (r.peers[member].diskFull || r.hasLowDisk(member) || r.monitor != nil && r.monitor.IsShortOfMemory(member))
+	lacksMemory := r.monitor != nil && r.monitor.IsShortOfMemory(member)
+	return r.detector.Up(member) && (lacksMemory || r.peers[member].diskFull || r.hasLowDisk(member))
 }
 
 // isEnabled reports whether this node lets the cluster change its members by itself.

@@ -29,7 +29,8 @@ func (ad *adminHandler) callRoll(req *adminRequest) (seen view.Observations, isO
 		req.roll = &rollCall{began: ad.nextSerial(), until: ad.mono + ad.config.SuspectAfter}
 	}
 	absent := ad.absentFrom(req.roll)
-	if ad.mono < req.roll.until && (len(absent) > 0 || ad.awaitsLocationOfSpare()) {
+	mayHaveExited := func(i int) bool { return ad.detector.Up(i) && ad.peers[i].stopping }
+	if ad.mono < req.roll.until && (len(absent) > 0 || slices.ContainsFunc(ad.others, mayHaveExited) || ad.awaitsLocationOfSpare()) {
 		for _, member := range absent {
 			ad.collector.sendDurabilityReport(member, true)
 		}

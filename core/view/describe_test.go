@@ -18,6 +18,9 @@ func describe(c *view.Configuration) (lines []string) {
 		if m.Life != 0 {
 			text = lifeName(m.Life)
 		}
+		if m.Draining {
+			text += ", draining"
+		}
 		if m.Leaving {
 			text += ", leaving"
 			if m.Unseated {

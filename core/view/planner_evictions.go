@@ -12,11 +12,11 @@ const obstacleOfPoll = "not all members that are up agree: one of them still hea
 	"or has another --replace-after"
 
 // evictOverdueMembers advances the evictions. With a replica count, it leaves the members that an operator has removed
-// to removeMembers.
+// to removeMembers, and stand-ins end with their members.
 func (p *planner) evictOverdueMembers() {
 	for _, life := range p.seen.Overdue {
 		i := p.MemberOf(life)
-		if i < 0 || p.ReplicaCount > 0 && (p.Members[i].Draining || p.Members[i].Leaving) {
+		if i < 0 || p.ReplicaCount > 0 && (p.Members[i].Draining || p.Members[i].Leaving || p.IsStandIn(i)) {
 			continue
 		}
 		m := &p.Members[i]
@@ -50,13 +50,13 @@ func (p *planner) evict(m *Member) (obstacle string) {
 // gainsByEvicting reports whether others have taken over the replica of m, or an owner needs the space of the tombstones
 // that it keeps for m. Any other eviction would only lose the writes that m may bring back.
 func (c observed) gainsByEvicting(m *Member) bool {
-	if slices.ContainsFunc(c.Members, func(other Member) bool { return c.isFull(&other) && c.isOwner(&other) }) {
+	if slices.ContainsFunc(c.Members, func(other Member) bool { return c.isFull(&other) && c.isOwner(&other) && c.isUp(&other) }) {
 		return true
 	}
 	if m.Shard != 0 {
 		return c.isReplaced(m)
 	}
-	return c.hasAssignments(m.Life) && !c.IsStandIn(c.MemberOf(m.Life))
+	return c.hasAssignments(m.Life)
 }
 
 func (c observed) describeMissingGain(m *Member) string {

@@ -97,6 +97,8 @@ func (c observed) stepsInProgress(begun, settled observed) (steps []Step) {
 			steps = append(steps, Step{Kind: StepRelease, Member: m.Address, Shard: held[0].Shard})
 		}
 	}
+	order := []StepKind{StepReshard, StepCopy, StepRelease, StepLeave}
+	slices.SortStableFunc(steps, func(a, b Step) int { return slices.Index(order, a.Kind) - slices.Index(order, b.Kind) })
 	return steps
 }
 

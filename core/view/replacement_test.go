@@ -16,12 +16,6 @@ import (
 // withSpares returns a configuration with one shard, followed by spares. Each word of the arguments is the location of
 // a member, such as "a" or "eu/a". The incarnations are 1, 2 and so on.
 func withSpares(owners, spares string) *view.Configuration {
-	locate := func(word string) view.Location {
-		if region, zone, ok := strings.Cut(word, "/"); ok {
-			return view.Location{Region: region, Zone: zone}
-		}
-		return view.Location{Zone: word}
-	}
 	f := view.BootstrapProposal{MinRelease: release.V060, ShardCount: 1}
 	for i, word := range strings.Fields(owners) {
 		f.Founders = append(f.Founders, view.InitialMember{Address: fmt.Sprint("n", i+1), Life: view.IncarnationID(i + 1), Location: locate(word)})
@@ -32,6 +26,13 @@ func withSpares(owners, spares string) *view.Configuration {
 		c = applyAll(c, view.Enter{Address: fmt.Sprint("n", int(life)), Life: life}, view.Locate{Life: life, Location: locate(word)})
 	}
 	return c
+}
+
+func locate(word string) view.Location {
+	if region, zone, ok := strings.Cut(word, "/"); ok {
+		return view.Location{Region: region, Zone: zone}
+	}
+	return view.Location{Zone: word}
 }
 
 func applyAll(c *view.Configuration, entries ...view.Entry) *view.Configuration {

@@ -25,6 +25,7 @@ import (
 //	log                  applies one entry per line, and prints its outcome and the changes
 //	awaits               takes an incarnation and its have per line, and prints the awaited reports
 //	show                 prints the whole configuration
+//	preview              prints the plans for changes; see the function preview
 //
 // The entries are:
 //
@@ -50,6 +51,8 @@ func TestScripts(t *testing.T) {
 				return s.log(t, d)
 			case "awaits":
 				return s.awaits(t, d)
+			case "preview":
+				return preview(t, d)
 			case "show":
 				return strings.Join(describe(s.configuration), "\n")
 			default:
@@ -254,7 +257,7 @@ func lifeName(l view.IncarnationID) string { return fmt.Sprintf("%c%d", rune(l>>
 func resultName(o view.Outcome) string {
 	names := []string{
 		"Ignored", "Done", "Exists", "NotFound", "NoShard", "NotSeen", "Down", "LastMember", "Already", "Elsewhere",
-		"Leaving", "Busy", "TooFew", "Over", "Refused",
+		"Leaving", "Busy", "TooFew", "Over", "Refused", "Unsafe",
 	}
 	name := names[o.Result]
 	if o.Replica != 0 {
