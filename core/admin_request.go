@@ -46,8 +46,8 @@ type adminRequest struct {
 
 	// The following fields are for requests that the planner judges; see planned_change.go.
 	change view.Change
-	roll   *rollCall
-	seen   view.Observations // the result of roll
+	check  *livenessCheck
+	seen   view.Observations // the result of check
 	plan   *view.Plan        // as of the proposal
 }
 

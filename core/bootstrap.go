@@ -28,7 +28,7 @@ type clusterSeeker struct {
 	unexpected             token.ClusterID        // the last cluster that has responded instead of Config.ExpectedCluster
 	startedAt              time.Duration          // when the search began
 	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
-	mayBeRemoved           bool                   // this process has restored a configuration, and no leader has confirmed its membership since
+	mayBeRemoved           bool                   // the membership is known only from the disk; see confirmMembership
 	helloRounds            int                    // calls of sendHellos
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
 	incarnationSavedAt     Position               // position of the incarnation's record
@@ -63,7 +63,8 @@ func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
 	cs.probe(ProbeExcluded)
 	cs.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", cs.identity.Address)
 	if c.ReplicaCount > 0 {
-		cs.refusal = cs.identity.Address + " was deleted from the view of the store; it rejoins as a spare after a restart, or with kvnode member add"
+		cs.refusal = cs.identity.Address +
+			" was deleted from the view of the store; to make it a spare, restart it or run kvnode member add"
 	}
 	cs.log("%s", cs.refusal)
 	cs.loggedNotServingReason = cs.refusal

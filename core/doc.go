@@ -190,7 +190,7 @@
 //	upgrade_leftovers.go     what release 0.4.0 leaves behind
 //	admin_request.go         membership and reshard requests; rollback of a stalled reshard
 //	planned_change.go        previews, and the requests that the planner judges
-//	roll_call.go             which members are running when such a request arrives
+//	liveness_check.go        which members are running when such a request arrives
 //	member_removal.go        expelling a leaving member
 //	evicted_voters.go        taking the vote from a member before its eviction
 //	member_replacement.go    observing members, and proposing the steps of the planner in package view

@@ -9,11 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The planner of package view judges previews, changes of the replica count and, in a cluster with such a count, removals
-// and reshards (§16).
+// The planner of package view judges previews, changes of the replica count and, in a cluster with such a count,
+// removals and reshards (§16).
 
-// Preview returns the plan for a change by this node's current observations, or the zero Plan if it is no member. Unlike
-// wire.OpPreview, it counts a member that has only just failed as up.
+// Preview returns the plan for a change by this node's current observations, or the zero Plan if it is no member.
+// Unlike wire.OpPreview, it counts a member that has only just failed as up.
 func (m *Machine) Preview(change view.Change) view.Plan {
 	if m.configuration == nil || m.raft.Log == nil {
 		return view.Plan{}
@@ -64,8 +64,8 @@ func (ad *adminHandler) obstacleToReconfiguration(change view.Change) string {
 	return ""
 }
 
-// prepareOperation gives the operation of req the result of a roll call, if the planner will judge it. It reports whether
-// req may be proposed.
+// prepareOperation gives the operation of req the result of a liveness check, if the planner will judge it. It reports
+// whether req may be proposed.
 func (ad *adminHandler) prepareOperation(req *adminRequest) bool {
 	switch {
 	case req.change.Kind == view.NoChange:
@@ -75,7 +75,7 @@ func (ad *adminHandler) prepareOperation(req *adminRequest) bool {
 	case ad.configuration.ReplicaCount == 0 && req.op != wire.OpReconfigure:
 		return true
 	}
-	seen, isOver := ad.callRoll(req)
+	seen, isOver := ad.checkLiveness(req)
 	if !isOver {
 		return false
 	}
@@ -106,7 +106,7 @@ func (ad *adminHandler) explainOutcome(req *adminRequest, response *Response) {
 	}
 }
 
-// respondToPreview responds to a preview unless its roll call continues, and reports whether it did.
+// respondToPreview responds to a preview unless its liveness check continues, and reports whether it did.
 func (ad *adminHandler) respondToPreview(req *adminRequest) bool {
 	if ad.mono < req.due {
 		return false
@@ -114,7 +114,7 @@ func (ad *adminHandler) respondToPreview(req *adminRequest) bool {
 	req.due = ad.mono + ad.config.HeartbeatInterval/4
 	seen, isOver := ad.replacer.observe(ad.replacer.overdue()), true
 	if isReconfiguration(req.change) {
-		seen, isOver = ad.callRoll(req)
+		seen, isOver = ad.checkLiveness(req)
 	}
 	if isOver {
 		ad.respond(req, Response{Status: wire.StatusAnswered, Plan: new(ad.configuration.Preview(req.change, seen))})

@@ -17,7 +17,7 @@ const MaxReplicaCount = 15
 // Change is a change that an operator wants to preview or to make.
 type Change struct {
 	Kind      ChangeKind
-	Addresses []string // for RemoveMembers, which skips those of no member, and AddMembers
+	Addresses []string // for RemoveMembers, which skips unknown addresses, and AddMembers
 	Shard     shard.ID // for AddMembers; zero adds spares
 	Count     int      // for ChangeShardCount and ChangeReplicaCount
 	Merge     bool     // for RemoveMembers: reshard to as many shards as the remaining members can fill
@@ -29,7 +29,7 @@ type ChangeKind uint8
 
 // The kinds of change.
 const (
-	NoChange ChangeKind = iota // its preview shows what the cluster has left to do
+	NoChange ChangeKind = iota // its preview shows the pending steps
 	RemoveMembers
 	AddMembers
 	ChangeShardCount

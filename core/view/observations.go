@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// Observations is a node's knowledge of the members beyond the configuration. All lists are sorted. The zero value means
-// that all members are healthy.
+// Observations is a node's knowledge of the members beyond the configuration. All lists are sorted. The zero value
+// means that all members are healthy.
 type Observations struct {
 	Unavailable []IncarnationID // cannot take part in a quorum
 	Silent      []IncarnationID // unavailable, and down for too long to wait for a handover
@@ -110,8 +110,8 @@ func (c observed) keepsVoterMajority(m *Member) bool {
 	return margin > 0
 }
 
-// absentFromHandover returns the address of an unavailable member without which the closed replica ids in the slots of a
-// cannot retire, or "".
+// absentFromHandover returns the address of an unavailable member without which the closed replica ids in the slots of
+// a cannot retire, or "".
 func (c observed) absentFromHandover(a *Assignment) string {
 	if len(c.seen.Unavailable) == 0 {
 		return ""

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// The planner decides all that the cluster does to its members by itself (SPEC §12). Apply runs it again to validate
+// The planner decides all automatic membership changes (SPEC §12). Apply runs it again to validate
 // entries, so a change to its decisions needs a new minimum release.
 
 // Step is one change to the members or the shards.
@@ -53,7 +53,7 @@ func counted(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// Obstacle explains why the cluster is not as it should be.
+// Obstacle describes a short shard, or a removal or eviction that cannot finish.
 type Obstacle struct {
 	Kind   ObstacleKind
 	Member string   // for BlockedRemoval and BlockedEviction
@@ -75,7 +75,7 @@ const (
 type Decision struct {
 	Entry     Entry // takes the next step; nil if there is none
 	Step      Step
-	Obstacles []Obstacle // what is wrong for as long as no step is taken
+	Obstacles []Obstacle // the faults that remain until a step is taken
 }
 
 // planner collects the Decision for a configuration.

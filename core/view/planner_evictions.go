@@ -47,8 +47,8 @@ func (p *planner) evict(m *Member) (obstacle string) {
 	return obstacleOfPoll
 }
 
-// gainsByEvicting reports whether others have taken over the replica of m, or an owner needs the space of the tombstones
-// that it keeps for m. Any other eviction would only lose the writes that m may bring back.
+// gainsByEvicting reports whether others have taken over the replica of m, or an owner needs the space of the
+// tombstones that it keeps for m. Any other eviction would only lose the writes that m may bring back.
 func (c observed) gainsByEvicting(m *Member) bool {
 	if slices.ContainsFunc(c.Members, func(other Member) bool { return c.isFull(&other) && c.isOwner(&other) && c.isUp(&other) }) {
 		return true

@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// TestPlanner makes unforced changes while members fail and return. No step may cost a quorum or a copy, the cluster must
-// do what its previews say, and it must become complete once all members are up.
+// TestPlanner makes unforced changes while members fail and return. No step may cost a quorum or a copy, the cluster
+// must follow its previews, and it must become complete once all members are up.
 func TestPlanner(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &plannedWorld{world: newWorld(t)}
@@ -121,7 +121,8 @@ func (w *plannedWorld) copies(c *view.Configuration, shardIndex int) int {
 
 func (w *plannedWorld) hasQuorums(c *view.Configuration, shardIndex int) bool {
 	return !slices.ContainsFunc(c.Logs, func(l view.ShardLog) bool {
-		return l.Slots.Intersects(&c.Shards[shardIndex].Slots) && !l.Fixed && !c.IsQuorum(&l, func(v int) bool { return w.isUp(l.Voters[v]) })
+		isUp := func(voter int) bool { return w.isUp(l.Voters[voter]) }
+		return l.Slots.Intersects(&c.Shards[shardIndex].Slots) && !l.Fixed && !c.IsQuorum(&l, isUp)
 	})
 }
 

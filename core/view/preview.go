@@ -10,7 +10,7 @@ type Plan struct {
 	Result    Result     // Done if the change is accepted
 	Refusal   string     // otherwise the reason and the remedy
 	Steps     []Step     // in order, including those in progress
-	Obstacles []Obstacle // what is still wrong at the end
+	Obstacles []Obstacle // remaining at the end
 	Shards    [][]string // the members of each shard at the end; shard 1 has index 0
 	Spares    []string   // at the end
 }
@@ -102,8 +102,8 @@ func (c observed) stepsInProgress(begun, settled observed) (steps []Step) {
 	return steps
 }
 
-// costOfChange returns the reason to refuse a change whose plan leads to end, or "". Obstacles that the cluster has anyway
-// count only if they concern the members of the change.
+// costOfChange returns the reason to refuse a change whose plan leads to end, or "". Obstacles that the cluster has
+// anyway count only if they concern the members of the change.
 func (c observed) costOfChange(change Change, plan Plan, end observed) string {
 	_, unchanged := c.runToEnd(c)
 	isBlocked := func(address string) bool {
@@ -121,7 +121,7 @@ func (c observed) costOfChange(change Change, plan Plan, end observed) string {
 		}
 	}
 	if at := slices.IndexFunc(change.Addresses, isBlocked); at >= 0 {
-		return change.Addresses[at] + " cannot be removed before the earlier removals have finished; kvnode status shows what blocks them"
+		return change.Addresses[at] + " cannot be removed before the earlier removals have finished; kvnode status shows their problems"
 	}
 	return ""
 }

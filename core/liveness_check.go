@@ -8,29 +8,29 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// rollCall finds the members that are running after an administrative request has arrived. The failure detector would
-// also count one that failed just before. It requests durability reports, to which members of all releases with shard
-// logs respond, whatever their settings.
-type rollCall struct {
+// livenessCheck finds the members that are running after an administrative request has arrived. The failure detector
+// would also count one that failed just before. It requests durability reports, to which members of all releases with
+// shard logs respond, regardless of their settings.
+type livenessCheck struct {
 	began   wire.Serial // only responses to later messages count
 	until   time.Duration
 	present []view.IncarnationID
 }
 
-// callRoll starts or continues the roll call of req. Once that is over, it returns the observations, in which the members
-// that have not responded are unavailable.
-func (ad *adminHandler) callRoll(req *adminRequest) (seen view.Observations, isOver bool) {
+// checkLiveness starts or continues the liveness check of req. Once that is over, it returns the observations, in which
+// the members that have not responded are unavailable.
+func (ad *adminHandler) checkLiveness(req *adminRequest) (seen view.Observations, isOver bool) {
 	seen = ad.replacer.observe(ad.replacer.overdue())
 	seen.Silent = ad.downIncarnations()
 	if ad.readOnly || !ad.configuration.HasShardLogs() { // no response would count
 		return seen, true
 	}
-	if req.roll == nil {
-		req.roll = &rollCall{began: ad.nextSerial(), until: ad.mono + ad.config.SuspectAfter}
+	if req.check == nil {
+		req.check = &livenessCheck{began: ad.nextSerial(), until: ad.mono + ad.config.SuspectAfter}
 	}
-	absent := ad.absentFrom(req.roll)
+	absent := ad.absentFrom(req.check)
 	mayHaveExited := func(i int) bool { return ad.detector.Up(i) && ad.peers[i].stopping }
-	if ad.mono < req.roll.until && (len(absent) > 0 || slices.ContainsFunc(ad.others, mayHaveExited) || ad.awaitsLocationOfSpare()) {
+	if ad.mono < req.check.until && (len(absent) > 0 || slices.ContainsFunc(ad.others, mayHaveExited) || ad.awaitsLocationOfSpare()) {
 		for _, member := range absent {
 			ad.collector.sendDurabilityReport(member, true)
 		}
@@ -43,10 +43,10 @@ func (ad *adminHandler) callRoll(req *adminRequest) (seen view.Observations, isO
 	return seen, true
 }
 
-// absentFrom returns the members that seem available, but have not responded to a roll call.
-func (ad *adminHandler) absentFrom(roll *rollCall) []int {
+// absentFrom returns the members that seem available, but have not responded to a liveness check.
+func (ad *adminHandler) absentFrom(check *livenessCheck) []int {
 	return slices.DeleteFunc(slices.Clone(ad.others), func(i int) bool {
-		return !ad.canPeerAcceptWrites(i) || slices.Contains(roll.present, ad.incarnationOf(i))
+		return !ad.canPeerAcceptWrites(i) || slices.Contains(check.present, ad.incarnationOf(i))
 	})
 }
 
@@ -62,13 +62,13 @@ func (ad *adminHandler) awaitsLocationOfSpare() bool {
 func (ad *adminHandler) markPresent(member int, asked wire.Serial) {
 	life := ad.incarnationOf(member)
 	for _, req := range ad.requests {
-		roll := req.roll
-		if roll == nil || slices.Contains(roll.present, life) {
+		check := req.check
+		if check == nil || slices.Contains(check.present, life) {
 			continue
 		}
-		if asked.Boot == ad.serial.Boot && asked.Counter > roll.began.Counter {
-			roll.present = append(roll.present, life)
-			if len(ad.absentFrom(roll)) == 0 {
+		if asked.Boot == ad.serial.Boot && asked.Counter > check.began.Counter {
+			check.present = append(check.present, life)
+			if len(ad.absentFrom(check)) == 0 {
 				req.due = ad.mono
 			}
 		}
