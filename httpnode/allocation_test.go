@@ -75,6 +75,11 @@ func routeShapes(size int) map[string]routeRow {
 	text := `"` + strings.Repeat("x", size) + `"`
 	change := func(members string) string { return `{"changes":[{"key":"set",` + members + `}]}` }
 	address := routeRow{small, []shape{{name: "address", body: `{"socket-address":"` + strings.Repeat(`\t`, small/2-20) + `"}`, status: 400, factor: 8}}}
+	removal := func(addresses string) string { return `{"action":"remove-members","addresses":[` + addresses + `]}` }
+	clusterChange := routeRow{small, []shape{
+		{name: "too many addresses", body: removal(sequence(`"a:1"`, small)), status: 400, factor: 4},
+		{name: "long addresses", body: removal(sequence(`"a%060x:1"`, small-100)), factor: 24},
+	}}
 	versions := make([]store.Version, size/16)
 	dot := causal.Dot{Replica: 1, Seq: 1}
 	for i := range versions {
@@ -148,6 +153,10 @@ func routeShapes(size int) map[string]routeRow {
 
 		"GET " + verificationPath:  {size: small},
 		"POST " + verificationPath: {size: small},
+
+		"GET /sequitur/plan":    {size: small},
+		"POST /sequitur/plan":   clusterChange,
+		"POST /sequitur/change": clusterChange,
 
 		"GET " + openAPIPath:  {size: small},
 		"GET " + metricsPath:  {size: small},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
@@ -141,6 +142,8 @@ func (c Config) Check() error {
 	case !isLocationName(c.Machine.PhysicalHost):
 		return fmt.Errorf("httpnode: the physical host must have at most %d bytes of printable text, got %.300q",
 			maxLocationName, c.Machine.PhysicalHost)
+	case c.Machine.ReplicaCount < 0 || c.Machine.ReplicaCount > view.MaxReplicaCount:
+		return fmt.Errorf("httpnode: the replica count must be from 1 to %d, got %d", view.MaxReplicaCount, c.Machine.ReplicaCount)
 	case shards < 0:
 		return fmt.Errorf("httpnode: the shard count must be at least 1, got %d", shards)
 	case shards > 1 && len(nodes) < 2*shards:

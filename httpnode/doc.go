@@ -87,6 +87,7 @@
 //
 //	view_and_shard_handlers.go  the view, shard and reshard routes
 //	membership_requests.go      submitting cluster changes; responses to declined or unfinished ones
+//	plan_handlers.go            the routes that preview, start and follow a change; plan_request.go parses it
 //	backup_handler.go           the backup route, which uses the format of package backup
 //	snapshot.go                 a consistent snapshot of all shards; snapshot_handler.go streams it
 //	stats.go                    request counters and histograms

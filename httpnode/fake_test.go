@@ -43,6 +43,8 @@ func (m *fakeMachine) Step(input core.Input, out *core.Output) {
 
 func (m *fakeMachine) Configuration() *view.Configuration { return m.configuration }
 
+func (m *fakeMachine) Preview(view.Change) view.Plan { return view.Plan{} }
+
 func (m *fakeMachine) NotServingReason() string { return m.obstacle }
 
 func (m *fakeMachine) NotReadyReason() string { return m.obstacle }

@@ -15,6 +15,7 @@ import (
 type stateMachine interface {
 	Step(input core.Input, output *core.Output)
 	Configuration() *view.Configuration
+	Preview(change view.Change) view.Plan
 	NotServingReason() string
 	NotReadyReason() string
 	HasCaughtUp() bool

@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"time"
@@ -45,7 +46,7 @@ func (a *clientAPI) submitClusterChange(w http.ResponseWriter, r *http.Request, 
 // writeDeclinedChangeResponse writes the response to a membership change that the cluster declined. The change had no
 // effect.
 func writeDeclinedChangeResponse(w http.ResponseWriter, r *http.Request, response *core.Response) {
-	text := response.Outcome.Result.String()
+	text := cmp.Or(response.Reason, response.Outcome.Result.String())
 	switch response.Outcome.Result {
 	case view.Exists:
 		writeErrorWithCode(w, r, http.StatusNotFound, codeInvalid, text)
@@ -55,7 +56,7 @@ func writeDeclinedChangeResponse(w http.ResponseWriter, r *http.Request, respons
 		writeError(w, r, http.StatusBadRequest, text)
 	case view.TooFew:
 		writeJSON(w, http.StatusBadRequest, append(appendJSONString([]byte(`{"message":`), text), `,"code":"invalid"}`...))
-	case view.Busy, view.Leaving:
+	case view.Busy, view.Leaving, view.Unsafe:
 		writeError(w, r, http.StatusConflict, text)
 	default: // a concurrent change was decided first
 		writeUnavailable(w, r, text)
@@ -90,10 +91,14 @@ func joinMessageAndReason(text, reason string) string {
 
 // changeRolledBackMessage returns the error text for a cluster change that was committed but later undone.
 func changeRolledBackMessage(op wire.Op) string {
-	if op == wire.OpAddMember {
+	switch op {
+	case wire.OpAddMember:
 		return "The node did not join the shard: it was reassigned by a reshard, was removed, or lost its data"
+	case wire.OpRemove:
+		return "The node was not removed"
+	default:
+		return "Resharding made no progress or lost a required node, and was rolled back; the shards are unchanged"
 	}
-	return "Resharding made no progress or lost a required node, and was rolled back; the shards are unchanged"
 }
 
 // changeInProgressMessage returns the error text for a cluster change that is committed but still in progress.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -125,23 +124,31 @@ func (s *memorySurvey) assignedSlots(life view.IncarnationID) (slots shard.Set) 
 	return slots
 }
 
-// demandsOfChange returns the demands of the members that have to copy data for the assignments that next adds.
-func (s *memorySurvey) demandsOfChange(next *view.Configuration) (demands []memoryDemand) {
+// demandsOfPlan returns the demands of the members that have to copy data to reach the end of a plan.
+func (s *memorySurvey) demandsOfPlan(plan *view.Plan) (demands []memoryDemand) {
+	c := s.configuration
 	sizes := s.dataSizes()
-	for i := range next.Assignments {
-		a := &next.Assignments[i]
-		if a.Replica < s.configuration.NextReplica {
-			continue
-		}
-		address, old := next.Members[next.MemberOf(a.Life)].Address, s.assignedSlots(a.Life)
-		both := old.Union(&a.Slots)
-		d := memoryDemand{address: address, report: s.reports[address], peak: sizes.sum(&both), final: sizes.sum(&a.Slots)}
-		before := sizes.sum(&old)
-		if d.final <= before || !a.Target && s.isAsLargeAsAnOwner(d.report, a.Shard) {
-			d.final = 0 // even a node that remains full is no worse off, and a full shard can still replace a replica
-		}
-		if d.report != nil && d.peak > before {
-			demands = append(demands, d)
+	layout := c.Layout.Resized(len(plan.Shards))
+	isReshard := slices.ContainsFunc(plan.Steps, func(step view.Step) bool { return step.Kind == view.StepReshard })
+	keepsShards := len(plan.Shards) == len(c.Shards) && !isReshard
+	for i, addresses := range plan.Shards {
+		id := shard.ID(i + 1)
+		slots := layout.SlotsOf(id)
+		for _, address := range addresses {
+			report := s.reports[address]
+			if report == nil {
+				continue
+			}
+			old := s.assignedSlots(c.Members[c.MemberAt(address)].Life)
+			both := old.Union(&slots)
+			d := memoryDemand{address: address, report: report, peak: sizes.sum(&both), final: sizes.sum(&slots)}
+			before := sizes.sum(&old)
+			if d.final <= before || keepsShards && s.isAsLargeAsAnOwner(report, id) {
+				d.final = 0 // even a node that remains full is no worse off, and a full shard can still replace a replica
+			}
+			if d.peak > before {
+				demands = append(demands, d)
+			}
 		}
 	}
 	return demands
@@ -149,7 +156,7 @@ func (s *memorySurvey) demandsOfChange(next *view.Configuration) (demands []memo
 
 // isAsLargeAsAnOwner reports whether a member has at least the memory limit of one of the owners of a shard.
 func (s *memorySurvey) isAsLargeAsAnOwner(report *memoryReport, id shard.ID) bool {
-	return report != nil && slices.ContainsFunc(s.configuration.Shard(id).Serving, func(member int) bool {
+	return slices.ContainsFunc(s.configuration.Shard(id).Serving, func(member int) bool {
 		owner := s.reports[s.configuration.Members[member].Address]
 		return owner != nil && owner.Limit != 0 && owner.Limit <= report.Limit
 	})
@@ -191,28 +198,13 @@ func (e *engine) configurationAndUpMembers() (c *view.Configuration, up []string
 	return c, up
 }
 
-// shortageOfChange describes the members that would run out of memory in a reshard or an addition to a shard. It
-// returns "" if there are none, or if the cluster would decline the change anyway. operation gets the members that are
-// up.
-func (n *Node) shortageOfChange(ctx context.Context, operation func(up []string) view.Operation) string {
+// shortageOfPlan describes the members that would run out of memory in a plan. It returns "" if there are none, or if
+// the cluster would decline the change anyway.
+func (n *Node) shortageOfPlan(ctx context.Context, plan *view.Plan) string {
 	c, up := n.engine.configurationAndUpMembers()
-	if c == nil || c.MemberAt(n.Address()) < 0 {
-		return ""
-	}
-	self := &c.Members[c.MemberAt(n.Address())]
-	next, outcome := c.Apply(c.Index+1, view.Request{By: self.Life, Number: self.LastRequest + 1, Operation: operation(up)})
-	if outcome.Result != view.Done {
+	if c == nil || plan.Result != view.Done {
 		return ""
 	}
 	survey := memorySurvey{c, n.collectMemoryReports(ctx, up)}
-	return describeShortage(survey.demandsOfChange(next))
-}
-
-// fitsIntoMemory reports whether the members have enough memory for a change. If not, it writes the error response.
-func (a *clientAPI) fitsIntoMemory(w http.ResponseWriter, r *http.Request, operation func(up []string) view.Operation) bool {
-	shortage := a.shortageOfChange(r.Context(), operation)
-	if shortage != "" {
-		writeError(w, r, http.StatusBadRequest, "Not enough memory, so nothing was changed: "+shortage+", delete keys, or use more shards")
-	}
-	return shortage == ""
+	return describeShortage(survey.demandsOfPlan(plan))
 }

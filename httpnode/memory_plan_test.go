@@ -114,16 +114,16 @@ func TestAddMemberChecksMemory(t *testing.T) {
 func TestFullShardAcceptsAReplicaOfTheSameSize(t *testing.T) {
 	c := bootstrapConfig(1, "a:1")
 	c, _ = c.Apply(c.Index+1, view.Enter{Address: "b:1", Life: 77})
-	next, outcome := c.Apply(c.Index+1, view.Request{By: c.Members[0].Life, Number: 1, Operation: view.AddMember{Address: "b:1", Shard: 1}})
-	if outcome.Result != view.Done {
-		t.Fatal(outcome)
+	plan := c.Preview(view.Change{Kind: view.AddMembers, Addresses: []string{"b:1"}, Shard: 1}, view.Observations{})
+	if plan.Result != view.Done {
+		t.Fatal(plan)
 	}
 	data := slotSizes{21 << 20}
 	for threshold, fits := range map[uint64]bool{19: false, 20: true} {
 		survey := memorySurvey{c, map[string]*memoryReport{
 			"a:1": {Limit: limitFor(20), Volatile: true, Data: data}, "b:1": {Limit: limitFor(threshold), Volatile: true},
 		}}
-		if shortage := describeShortage(survey.demandsOfChange(next)); (shortage == "") != fits {
+		if shortage := describeShortage(survey.demandsOfPlan(&plan)); (shortage == "") != fits {
 			t.Errorf("with a threshold of %d MiB, the shortage is %q", threshold, shortage)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 const memoryQueryTimeout = time.Second
 
 // memoryReport is the response to a peer's query: a member's memory limit, and the size of its data. Members request
-// it only before a reshard, an addition to a shard, or a restore.
+// it only before a change of members or shards, or a restore.
 type memoryReport struct {
 	Limit    uint64    `json:"limit"` // Config.MaxMemory
 	Volatile bool      `json:"in-memory"`

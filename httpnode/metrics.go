@@ -196,9 +196,11 @@ func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot
 
 func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot) {
 	up, states := 0, map[memberState]int{}
+	draining := 0
 	for _, member := range s.members {
 		up += boolToInt(member.up)
 		states[member.state]++
+		draining += boolToInt(member.isDraining())
 		if version := m.node.memberSoftwareVersion(member.Address); version != "" {
 			sendGauge(out, "member_release", 1, "1 for each member whose release is known; the release is a version number, or earlier if it precedes 0.4.0.", "member", member.Address, "release", version)
 		}
@@ -214,6 +216,8 @@ func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot)
 	for _, state := range memberStates {
 		sendGauge(out, "members", states[state], "Cluster members, by state.", "state", string(state))
 	}
+	sendGauge(out, "members_draining", draining, "Members whose removal is waiting for their replicas to move.")
+	sendGauge(out, "replica_count", s.replicas, "The declared number of replicas of each shard; 0 if the cluster has none.")
 	sendGauge(out, "members_up", up, "Members that this node considers up, including itself.")
 	sendGauge(out, "placement_risks", len(placementRisks(s.members, s.shards)), "Shards and quorums that would not survive the loss of one zone or region.")
 	sendGauge(out, "voters", s.Voters, "Members that vote on the configuration.")

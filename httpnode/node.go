@@ -70,7 +70,7 @@ func New(config Config) (*Node, error) {
 	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
 	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
-	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfChange: n.shortageOfChange}
+	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfPlan: n.shortageOfPlan}
 	n.clients.setLimits(&config)
 	n.clients.prioritize(n.isOperator)
 	n.handler = n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients))))

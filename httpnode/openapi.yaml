@@ -509,7 +509,7 @@ paths:
       operationId: addNode
       tags: [view]
       summary: Add a member without a shard.
-      description: If the node is already a member, the response is 404 with the code `invalid`.
+      description: For a draining member, this cancels the removal. For other members, the response is 404 with the code `invalid`.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
@@ -526,7 +526,9 @@ paths:
       operationId: deleteNode
       tags: [view]
       summary: Delete a member.
-      description: Deleting the last member of a shard is rejected with 400.
+      description: >-
+        Deleting the last member of a shard is rejected with 400. A cluster with a replica count first moves the member's
+        replica, and responds with 409 if the deletion would cost a quorum or a copy.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
@@ -688,12 +690,68 @@ paths:
       tags: [shards]
       summary: Redistribute all keys and nodes across a number of shards.
       description: >-
-        Each shard needs two nodes that are up. The response is sent once the new replicas are serving.
-        It is 400 if the data would not fit into the memory of some node.
+        Each shard needs two nodes that are up, or as many as the replica count. The response is sent once the new
+        replicas are serving. It is 400 if the data would not fit into the memory of some node.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/ShardCount"}
       responses:
         "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "503": {$ref: "#/components/responses/ChangeFailed"}
+
+  /sequitur/plan:
+    parameters:
+      - $ref: "#/components/parameters/RequestId"
+    get:
+      operationId: getPlan
+      tags: [view]
+      summary: Get the steps that the cluster still has to take for its members and shards.
+      security: [{secret: [observe]}, {}]
+      responses:
+        "200":
+          description: The current plan.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Plan"}}}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: previewClusterChange
+      tags: [view]
+      summary: Preview a change of the members or shards.
+      security: [{secret: [administer]}, {}]
+      requestBody: {$ref: "#/components/requestBodies/ClusterChange"}
+      responses:
+        "200":
+          description: The plan for the change, or the reason why it would be refused. Nothing has changed.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Plan"}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
+  /sequitur/change:
+    parameters:
+      - $ref: "#/components/parameters/RequestId"
+    post:
+      operationId: startClusterChange
+      tags: [view]
+      summary: Remove members, or set the replica count.
+      description: >-
+        The action must be `remove-members` or `set-replica-count`. A removal needs a cluster with a replica count, and
+        skips addresses that are not members. A change that would cost a quorum or a copy gets 409, unless it is forced.
+      security: [{secret: [administer]}, {}]
+      requestBody: {$ref: "#/components/requestBodies/ClusterChange"}
+      responses:
+        "200":
+          description: The change is decided, and continues in the background.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Plan"}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
@@ -1026,6 +1084,24 @@ components:
             required: [shard-count]
             properties:
               shard-count: {type: integer, minimum: 1}
+    ClusterChange:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            description: A field that does not belong to the action is an error.
+            required: [action]
+            properties:
+              action: {type: string, enum: [add-members, remove-members, reshard, set-replica-count]}
+              addresses:
+                type: array
+                description: Required for `add-members` and `remove-members`.
+                items: {$ref: "#/components/schemas/Address"}
+              shard-id: {type: string, description: For `add-members`. The default is to add spares.}
+              count: {type: integer, minimum: 1, description: Required for `reshard` and `set-replica-count`.}
+              merge: {type: boolean, description: For `remove-members`. Reshard to as many shards as the other members can fill.}
+              force: {type: boolean, description: For `remove-members` and `set-replica-count`. Accept an unsafe change.}
 
   # x-codes lists the codes that an error with this status can have.
   responses:
@@ -1431,6 +1507,31 @@ components:
               shard-id: {type: string, description: Empty if the node has no shard.}
               zone: {type: string}
               region: {type: string}
+    Plan:
+      type: object
+      description: Empty fields are absent.
+      required: [message, epoch]
+      properties:
+        message: {$ref: "#/components/schemas/Message"}
+        epoch: {type: integer, description: The plan takes all changes up to this version of the configuration into account.}
+        refusal: {type: string, description: "Why the change would be refused, and what to do."}
+        needs-nodes: {type: boolean, description: The refusal may end once more nodes are up.}
+        steps:
+          type: array
+          description: The remaining steps in order, including those in progress.
+          items:
+            type: object
+            required: [kind, text]
+            properties:
+              kind: {type: string, description: "One of copy, release, leave, evict and reshard. Later releases may add kinds."}
+              member: {$ref: "#/components/schemas/Address"}
+              text: {type: string}
+        obstacles: {type: array, items: {type: string}, description: What is still wrong after the steps.}
+        shards:
+          type: array
+          description: The members of each shard after the steps, beginning with shard 1.
+          items: {type: array, items: {$ref: "#/components/schemas/Address"}}
+        spares: {type: array, items: {$ref: "#/components/schemas/Address"}, description: The spares after the steps.}
     Verification:
       type: object
       required: [message, obstacle, replicas, repaired, unreviewed, keys]
@@ -1467,6 +1568,7 @@ components:
         in-memory: {type: boolean, description: The node stores nothing on disk.}
         require-quorum: {type: boolean, description: The node treats every request as if it had `quorum=true`.}
         replace-after-seconds: {type: number, description: How long a member may be down before it is replaced; 0 means never.}
+        replica-count: {type: integer, description: The declared number of replicas of each shard; 0 if the cluster has none.}
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
         epoch: {type: integer, description: The version of the configuration.}
         leader: {type: string, description: The leader of the configuration log. Empty if unknown.}
@@ -1537,7 +1639,7 @@ components:
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
             replicas-differed, volume-missing, volume-outdated, second-cluster,
-            tombstones-blocked, replacement-blocked, missing-replica, restore-too-large, restore-incomplete,
+            tombstones-blocked, replacement-blocked, removal-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, data-lost, disk-full, memory-full, records-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
@@ -1549,6 +1651,7 @@ components:
       properties:
         address: {$ref: "#/components/schemas/Address"}
         state: {type: string, enum: [invited, unassigned, learning, serving, leaving]}
+        draining: {type: boolean, description: "Present if the member is being removed, and serves until its replica has moved."}
         shard-id: {type: string, description: Empty if the node has no shard.}
         replica: {type: integer}
         up: {type: boolean}

@@ -214,6 +214,10 @@ func TestDescribedResponses(t *testing.T) {
 		{Method: "GET", Path: snapshotPath + "?prefix=a", Status: 200},
 		{Method: "GET", Path: openAPIPath, Status: 200},
 		{Method: "PUT", Path: apitest.ShardsPath + "reshard", Body: `{"shard-count":3}`, Status: 200},
+		{Method: "GET", Path: "/sequitur/plan", Status: 200},
+		{Method: "POST", Path: "/sequitur/plan", Body: `{"action":"reshard","count":2}`, Status: 200},
+		{Method: "POST", Path: "/sequitur/plan", Body: `{"action":"reshard","count":9}`, Status: 200},
+		{Method: "POST", Path: "/sequitur/change", Body: `{"action":"set-replica-count","count":2,"force":true}`, Status: 200},
 	} {
 		var header []string
 		if row.Header != "" {

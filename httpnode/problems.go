@@ -25,6 +25,7 @@ var problemKinds = []core.ProblemKind{
 	problemDiskFull, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
 	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster, problemRecordsFull,
+	core.ProblemRemovalBlocked,
 }
 
 // The kinds of problem of a node that rejects new values.
@@ -47,7 +48,7 @@ func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems
 		text := "the memory of " + address + " is full: the node rejects new values until keys are deleted or --max-memory is raised"
 		if copied != 0 {
 			text = "shard " + copied.String() + " does not fit into the memory of " + address + ", which was assigned to it; " +
-				"restart that node with the --max-memory of the other replicas, or delete it from the view"
+				"restart that node with the --max-memory of the other replicas, or run kvnode member remove " + address
 		}
 		problems = append(problems, ProblemStatus{Kind: problemMemoryFull, Member: address, Text: text})
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/planapi"
 )
 
 // clientAPI holds the engine, the request counters and the memory budgets that all handlers of client requests share.
@@ -18,7 +19,7 @@ type clientAPI struct {
 	stats   *requestStats
 	memoryBudgets
 
-	shortageOfChange func(context.Context, func(up []string) view.Operation) string // see Node.shortageOfChange
+	shortageOfPlan func(context.Context, *view.Plan) string // see Node.shortageOfPlan
 }
 
 // route is an endpoint and the permission that it requires.
@@ -61,6 +62,9 @@ func (n *Node) routes(a *clientAPI) []route {
 		{put, shards + "add-member/*id", auth.Administer, nil, true, a.serveAddShardMember},
 		{get, shards + "reshard", auth.Observe, nil, false, a.serveReshardProgress},
 		{put, shards + "reshard", auth.Administer, nil, true, a.serveReshard},
+		{get, planapi.PlanPath, auth.Observe, nil, false, a.servePlan},
+		{post, planapi.PlanPath, auth.Administer, nil, false, a.servePreview},
+		{post, planapi.ChangePath, auth.Administer, nil, true, a.serveClusterChange},
 
 		{get, healthPath, auth.Observe, nil, false, serveHealth},
 		{get, readyPath, auth.Observe, nil, false, n.serveReadiness},

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/planapi"
 )
 
 // maxSpareConnections limits the spare connections, which are otherwise an eighth of the connection limit.
@@ -124,6 +125,6 @@ func (n *Node) restrictSpareConnections(next http.Handler) http.Handler {
 
 // isOperationalPath reports whether path is for monitoring, backing up or administering the cluster.
 func isOperationalPath(path string) bool {
-	return isPeerOrMonitoringPath(path) || path == verificationPath ||
+	return isPeerOrMonitoringPath(path) || path == verificationPath || path == planapi.PlanPath || path == planapi.ChangePath ||
 		path == "/key-value-store-view" || strings.HasPrefix(path, "/key-value-store-shard/")
 }

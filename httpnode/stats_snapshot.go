@@ -23,6 +23,7 @@ type statsSnapshot struct {
 	replica    causal.ReplicaID
 	shard      shard.ID
 	shards     int
+	replicas   int           // the declared replica count; zero if there is none
 	have       causal.Vector // the writes applied at this node; see minAppliedVector
 	members    []memberStats
 	problems   []ProblemStatus
@@ -48,6 +49,9 @@ type memberStats struct {
 	full        bool   // its disk is full
 	votes       bool   // it is a voter of the configuration log
 }
+
+// isDraining reports whether the member's removal is waiting for its replica to move.
+func (m *memberStats) isDraining() bool { return m.Draining && !m.Leaving }
 
 // snapshotStats collects all stats under one lock. If the engine is not running, only notServing is set.
 func (e *engine) snapshotStats() statsSnapshot {
@@ -80,6 +84,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 			return
 		}
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
+		s.replicas = configuration.ReplicaCount
 		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied(), configuration)
 		for i, member := range configuration.Members {
 			if configuration.IsStandIn(i) { // its member is listed, as down

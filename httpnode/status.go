@@ -27,6 +27,7 @@ type Status struct {
 
 	RequiresQuorum bool    `json:"require-quorum"`        // see Config.RequireQuorum
 	ReplaceAfter   float64 `json:"replace-after-seconds"` // see core.Config.ReplaceAfter; 0 means never
+	ReplicaCount   int     `json:"replica-count"`         // of the cluster; 0 if it has none
 
 	Cluster string            `json:"cluster"` // 16 hexadecimal digits; "" before bootstrap
 	Epoch   uint64            `json:"epoch"`
@@ -97,7 +98,8 @@ type ReshardStatus struct {
 // MemberStatus is the state of one cluster member, as the reporting node sees it.
 type MemberStatus struct {
 	Address     string `json:"address"`
-	State       string `json:"state"` // invited (never seen), unassigned, learning (copies its shard), serving, leaving
+	State       string `json:"state"`              // invited (never seen), unassigned, learning (copies its shard), serving, leaving
+	Draining    bool   `json:"draining,omitempty"` // it is being removed, and serves until its replica has moved
 	Shard       string `json:"shard-id"`
 	Replica     uint32 `json:"replica"`
 	Up          bool   `json:"up"`
@@ -125,8 +127,13 @@ func (n *Node) Status() Status {
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
 	status.ReplaceAfter = n.config.Machine.ReplaceAfter.Seconds()
+	status.ReplicaCount = s.replicas
 	status.AcceptsDeletions = s.acceptsOnlyDeletions()
 	status.Warnings = n.settingWarnings()
+	if own := n.config.Machine.ReplicaCount; own != 0 && s.replicas != 0 && own != s.replicas {
+		const format = "--replica-count %d has no effect, because the cluster's count is %d; correct it, or run kvnode shard replicas %[1]d"
+		status.Warnings = append(status.Warnings, fmt.Sprintf(format, own, s.replicas))
+	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
 	status.Lag, status.Transfer, status.RestoreLeft = roundedSeconds(s.Lag), transferStatusOf(s.Transfer), roundedSeconds(s.RestoreLeft)
 	if s.life != 0 {
@@ -145,6 +152,7 @@ func (n *Node) Status() Status {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
 		status.Members[i].Zone, status.Members[i].Region = m.Location.Zone, m.Location.Region
 		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
+		status.Members[i].Draining = m.isDraining()
 		if s.MinRelease < release.Formats && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) <= s.MinRelease) {
 			status.UpgradeWaitsFor = append(status.UpgradeWaitsFor, m.Address)
 		}

@@ -29,7 +29,9 @@ func (a *clientAPI) serveAddNode(w http.ResponseWriter, r *http.Request, _ httpr
 }
 
 func (a *clientAPI) serveRemoveNode(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if address, ok := a.readSocketAddress(w, r); ok && a.submitClusterChange(w, r, core.Request{Op: wire.OpRemove, Member: address}) {
+	address, ok := a.readSocketAddress(w, r)
+	change := view.Change{Kind: view.RemoveMembers, Addresses: []string{address}}
+	if ok && a.isWithinLimits(w, r, change) && a.submitClusterChange(w, r, core.Request{Op: wire.OpRemove, Member: address}) {
 		writeSuccess(w, "Replica deleted successfully from the view", nil)
 	}
 }
@@ -73,8 +75,8 @@ func (a *clientAPI) serveAddShardMember(w http.ResponseWriter, r *http.Request, 
 	}
 	request := shardRequest(wire.OpAddMember, params)
 	request.Member = address
-	operation := func([]string) view.Operation { return view.AddMember{Address: address, Shard: request.Shard} }
-	if a.fitsIntoMemory(w, r, operation) && a.submitClusterChange(w, r, request) {
+	change := view.Change{Kind: view.AddMembers, Addresses: []string{address}, Shard: request.Shard}
+	if a.isWithinLimits(w, r, change) && a.submitClusterChange(w, r, request) {
 		writeSuccess(w, "Node added to shard successfully", nil)
 	}
 }
@@ -101,10 +103,7 @@ func (a *clientAPI) serveReshardProgress(w http.ResponseWriter, r *http.Request,
 func (a *clientAPI) serveReshard(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	switch count, ok := a.readShardCount(w, r); {
 	case !ok:
-	case reshardOutgrowsCookie(a.engine.currentConfiguration(), count):
-		writeError(w, r, http.StatusConflict, "Earlier reshards still wait for some members, and another one could make tokens too long for a cookie; "+
-			"start or delete any members that are down, and try again")
-	case !a.fitsIntoMemory(w, r, func(up []string) view.Operation { return view.StartReshard{Count: count, Up: up} }):
+	case !a.isWithinLimits(w, r, view.Change{Kind: view.ChangeShardCount, Count: count}):
 	case a.submitClusterChange(w, r, core.Request{Op: wire.OpReshard, Count: count}):
 		writeSuccess(w, "Resharding done successfully", nil)
 	}

@@ -28,6 +28,7 @@ func TestCases(t *testing.T) {
 	limits := api.SizeLimits{KeyLength: httpnode.DefaultMaxKeyLength, ValueSize: httpnode.DefaultMaxValueSize}
 	api.RunCases(t, c, api.InterleaveShards(urls), nil, slices.Concat(api.JSONValueCases(limits), api.UnusualKeyCases(limits)))
 	api.RunCases(t, c, urls, nil, api.BadInputCases(limits))
+	checkPlans(t, c, urls[0])
 
 	t.Logf("%d requests went through the generated client, and %d that it cannot express were sent directly", transport.generated, transport.direct)
 	for _, o := range transport.operations {
@@ -38,6 +39,20 @@ func TestCases(t *testing.T) {
 		}
 	}
 	http.DefaultClient.CloseIdleConnections()
+}
+
+// checkPlans previews a change, starts it, and gets its plan. The cluster then has a replica count, so this comes last.
+func checkPlans(t *testing.T, c api.Client, url string) {
+	const change = `{"action":"set-replica-count","count":3,"force":true}`
+	for _, r := range []api.Response{
+		c.MustSend(t, url, "POST", "/sequitur/plan", change),
+		c.MustSend(t, url, "POST", "/sequitur/change", change),
+		c.MustSend(t, url, "GET", "/sequitur/plan", ""),
+	} {
+		if shards, _ := r.Members["shards"].([]any); r.Status != http.StatusOK || len(shards) != 2 {
+			t.Errorf("got %v, want a plan with two shards", r)
+		}
+	}
 }
 
 // checkWatchKeys reads the first event of a stream, which has no typed result because it never ends.
