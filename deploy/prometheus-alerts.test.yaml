@@ -130,6 +130,8 @@ tests:
       - {series: 'sequitur_problems{job="sequitur", instance="b", kind="replacement-blocked"}', values: 0x2 1x7}
       - {series: 'sequitur_problems{job="sequitur", instance="a", kind="missing-replica"}', values: 1x2 0x7}
       - {series: 'sequitur_problems{job="sequitur", instance="b", kind="missing-replica"}', values: 0x2 1x7}
+      - {series: 'sequitur_problems{job="sequitur", instance="a", kind="removal-blocked"}', values: 1x2 0x7}
+      - {series: 'sequitur_problems{job="sequitur", instance="b", kind="removal-blocked"}', values: 0x2 1x7}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 1m
@@ -144,6 +146,10 @@ tests:
           - {labels: '{alertname="SequiturTombstonesBlocked"}', value: 1}
           - {labels: '{alertname="SequiturRestoreIncomplete"}', value: 1}
           - {labels: '{alertname="SequiturReplacementBlocked"}', value: 1}
+      - expr: count(ALERTS{alertname="SequiturRemovalBlocked", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{}', value: 1}
       - expr: count(ALERTS{alertname="SequiturMissingReplica", alertstate="firing"})
         eval_time: 10m
         exp_samples:

@@ -60,8 +60,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A shard of {{ $labels.job }} has lost a member, and no spare has replaced it"
+          summary: "A shard of {{ $labels.job }} has too few replicas, and no spare can fill it"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#missing-replica
+
+      - alert: SequiturRemovalBlocked
+        expr: max by (job) (sequitur_problems{kind="removal-blocked"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of {{ $labels.job }} is being removed, but its replica cannot move"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#removal-blocked
 
       - alert: SequiturNodeNotReady
         expr: |

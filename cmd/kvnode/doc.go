@@ -24,6 +24,9 @@
 //	status_problems.go          merging the problems that the nodes report
 //	status_progress.go          the notes on lag, and on the progress of transfers and restores
 //	status_target.go            choosing the node that kvnode status contacts first
+//	member_commands.go          kvnode member, its list, and short names of members; member_add.go, member_remove.go
+//	shard_commands.go           kvnode shard
+//	cluster_change.go           previewing, starting and following their changes; admin_client.go chooses the node
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
 //	backup_fetch.go             downloading the backup of one node
 //	backup_read.go              reading, validating and describing a backup file

@@ -51,17 +51,49 @@ func drillNodeDown(t *testing.T, d *drill) {
 	wantStatus(t, d.Addresses[0], exitOK)
 	d.stop(2)
 	wantStatus(t, d.Addresses[0], exitFailed, "down ")
+	d.startSpare(t)
 	d.run(t, exitOK)
-	d.Addresses = d.Addresses[:2]
+	d.run(t, exitOK)
+	d.Addresses[2] = d.spare
 }
 
 func drillMissingReplica(t *testing.T, d *drill) {
+	commands := d.commands
+	d.begin(t, 2, "REPLICA_COUNT=3")
+	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
+	d.run(t, exitFailed, "shard 1 has 2 of 3 replicas")
+	d.Addresses = append(d.Addresses, d.spare)
+	d.start(t, 2)
+	d.command(t, 0, "shard list", exitOK, "3 of 3")
+	wantStatus(t, d.Addresses[0], exitOK)
+	d.stop(0, 1, 2)
+
+	d.commands = commands
 	d.begin(t, 4, "SHARD_COUNT=1", "REPLACE_AFTER=1s") // one of three voters is never evicted
 	d.stop(2)
 	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
 	d.run(t, exitFailed, "no suitable spare")
 	d.startSpare(t)
 	d.Addresses[2] = d.spare
+}
+
+// drillRemovalBlocked forces a removal although the shard does not fit into the memory of the only spare.
+func drillRemovalBlocked(t *testing.T, d *drill) {
+	d.begin(t, 3, "REPLICA_COUNT=3")
+	for i := range 120 {
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"w":"all","value":"`+strings.Repeat("v", 500_000)+`"}`)
+	}
+	d.Addresses = append(d.Addresses, d.spare)
+	d.start(t, 3, "MAX_MEMORY=64MiB")
+	d.command(t, 0, "member remove $2 --dry-run", exitFailed, "Not enough memory")
+	d.command(t, 0, "member remove $2 --force --timeout 2s", exitFailed, adviceBegun)
+	d.wantNoticed(t, "problem (removal-blocked)", "SequiturRemovalBlocked")
+	if got := d.metrics(t, 0)["sequitur_members_draining"]; got != 1 {
+		t.Errorf("members_draining is %v, want 1", got)
+	}
+	d.run(t, exitFailed, "draining", d.spare+" has too little memory")
+	d.run(t, exitOK)
+	d.restartWith(t, 3)
 }
 
 func drillNodeNotReady(t *testing.T, d *drill) {

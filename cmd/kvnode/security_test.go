@@ -125,6 +125,7 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	for _, args := range [][]string{
 		{"status", address}, {"backup", address, filepath.Join(out, "backup")}, {"import", address, lines}, {"export", address}, {"healthcheck", address},
 		{"backup", "--cluster", address, filepath.Join(out, "cluster")},
+		{"member", "list", "--endpoints", address}, {"shard", "reshard", "1", "--dry-run", "--endpoints", address},
 		{"put", "typed", "1", "--endpoints", address, "--session-dir", out}, {"get", "typed", "--endpoints", address, "--session-dir", out},
 	} {
 		if args[0] != "healthcheck" { // it needs no credentials
@@ -139,8 +140,8 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 			t.Errorf("%v: %s", args, said)
 		}
 	}
-	for _, command := range []string{"status", "healthcheck"} {
-		if code, _, said := runWithEnv(t, environment, command); code != exitOK {
+	for _, command := range []string{"status", "healthcheck", "shard reshard 1 --dry-run"} {
+		if code, _, said := runWithEnv(t, environment, strings.Fields(command)...); code != exitOK {
 			t.Errorf("%s of the own node: %s", command, said)
 		}
 	}

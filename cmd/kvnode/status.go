@@ -80,6 +80,7 @@ type clusterStatus struct {
 	Cluster  string       `json:"cluster"`
 	Epoch    uint64       `json:"epoch"`
 	Shards   int          `json:"shard-count"`
+	Replicas int          `json:"replica-count,omitempty"`
 	Volatile bool         `json:"in-memory"`
 	Leader   string       `json:"leader"` // address; empty if unknown
 	Voters   int          `json:"voters"`
@@ -122,6 +123,8 @@ type nodeStatus struct {
 	Region  string           `json:"region,omitempty"`
 	Error   string           `json:"error,omitempty"`
 	Status  *httpnode.Status `json:"status"` // the member's own report; null if it did not respond
+
+	Draining bool `json:"draining,omitempty"` // according to the first node contacted
 }
 
 // isServingAndReady reports whether the node is up, serving and ready.
@@ -140,11 +143,13 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
 		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks, client: nc,
 	}
+	report.Replicas = first.ReplicaCount
 	var fetching sync.WaitGroup
 	for i, member := range first.Members {
 		node := &report.Nodes[i]
 		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent, Release: member.Release}
 		node.Zone, node.Region = member.Zone, member.Region
+		node.Draining = member.Draining
 		if member.Address == first.Address {
 			node.Status = first
 			continue

@@ -138,11 +138,14 @@ func settingWarnings(nodes []nodeStatus) (warnings []string) {
 	return warnings
 }
 
-// spareWarnings names each spare that --replace-after could assign to a shard which is too large for it.
+// spareWarnings names each spare that the cluster could assign to a shard which is too large for it.
 func spareWarnings(nodes []nodeStatus) (warnings []string) {
 	for _, spare := range nodes {
-		if spare.State != "unassigned" || spare.Status == nil || spare.Status.ReplaceAfter == 0 || spare.Status.Most == 0 {
+		if spare.State != "unassigned" || spare.Status == nil || spare.Status.Most == 0 {
 			continue
+		}
+		if spare.Status.ReplaceAfter == 0 && spare.Status.ReplicaCount == 0 {
+			continue // only an operator assigns it
 		}
 		room := spare.Status.Most
 		at := slices.IndexFunc(nodes, func(n nodeStatus) bool {

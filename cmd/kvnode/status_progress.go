@@ -15,11 +15,15 @@ func lagNotes(s *httpnode.Status) (notes []string) {
 	}
 	switch t := s.Transfer; {
 	case t != nil && t.Slots > 0:
-		notes = append(notes, fmt.Sprintf("catching up, %d%%, %s MiB received%s", 100*t.SlotsDone/t.Slots, words.Grouped(t.Bytes>>20), formatTimeLeft(t.Left)))
+		notes = append(notes, "catching up, "+transferNote(t)+formatTimeLeft(t.Left))
 	case s.Copying:
 		notes = append(notes, "catching up")
 	}
 	return notes
+}
+
+func transferNote(t *httpnode.TransferStatus) string {
+	return fmt.Sprintf("%d%%, %s MiB received", 100*t.SlotsDone/t.Slots, words.Grouped(t.Bytes>>20))
 }
 
 // restoreNote returns the note for a node that is restoring a backup.

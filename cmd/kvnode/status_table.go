@@ -41,12 +41,16 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 	if s.Volatile {
 		memory = ", in memory"
 	}
+	shards := words.Counted(s.Shards, "shard")
+	if s.Replicas > 0 {
+		shards += " of " + words.Counted(s.Replicas, "replica")
+	}
 	leader := ", no leader"
 	if s.Leader != "" {
 		leader = ", leader " + s.Leader
 	}
 	if _, err := fmt.Fprintf(w, "cluster %s epoch %d, %s, %s%s%s        reshard: %s\n",
-		s.Cluster, s.Epoch, words.Counted(len(s.Nodes), "node"), words.Counted(s.Shards, "shard"), memory, leader, s.formatReshardProgress()); err != nil {
+		s.Cluster, s.Epoch, words.Counted(len(s.Nodes), "node"), shards, memory, leader, s.formatReshardProgress()); err != nil {
 		return err
 	}
 	rows := [][]string{{"shard", "node", "up", "keys", "replicas behind", "waiting", "release", "note"}}
@@ -59,12 +63,7 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			rows[i+1] = slices.Insert(rows[i+1], 2, cmp.Or(view.Location{Region: n.Region, Zone: n.Zone}.String(), "–"))
 		}
 	}
-	widths := make([]int, len(rows[0]))
-	for _, row := range rows {
-		for i, cell := range row {
-			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-		}
-	}
+	widths := columnWidths(rows)
 	for i, row := range rows {
 		line := "  " + padTableRow(row, widths)
 		if i > 0 && !s.Nodes[i-1].isServingAndReady() {
@@ -162,6 +161,16 @@ func (s *clusterStatus) formatReshardProgress() string {
 	return fmt.Sprintf("%s, %s of %s keys", s.Reshard.Phase, words.Grouped(s.Reshard.Moved), words.Grouped(s.Reshard.ToMove))
 }
 
+func columnWidths(rows [][]string) []int {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+		}
+	}
+	return widths
+}
+
 // padTableRow pads each cell to the width of its column, and trims trailing spaces.
 func padTableRow(row []string, widths []int) string {
 	var line strings.Builder
@@ -206,8 +215,8 @@ func (n *nodeStatus) noteColumnText(leader string) string {
 	if n.Status != nil && n.Status.LeadsShard {
 		notes = append(notes, "shard leader")
 	}
-	if n.State == "learning" || n.State == "leaving" {
-		notes = append(notes, n.State)
+	if n.State == "learning" || n.State == "leaving" || n.State == "unassigned" || n.Draining {
+		notes = append(notes, memberRole(n.State, n.Draining))
 	}
 	switch {
 	case n.State == "invited":

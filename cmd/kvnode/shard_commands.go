@@ -1,0 +1,141 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/planapi"
+)
+
+func newShardCommand(env environment) *cobra.Command {
+	return newCommandGroup("shard", "List the shards of a cluster, and change the number of shards or replicas",
+		newTableCommand(env, "List the shards with their members, and count the replicas that are serving", shardTable),
+		newReshardCommand(env), newReplicasCommand(env))
+}
+
+func shardTable(status *httpnode.Status) [][]string {
+	rows := [][]string{{"shard", "serving", "members"}}
+	for i := range status.Shards {
+		id := strconv.Itoa(i + 1)
+		serving := 0
+		var members []string
+		for _, m := range status.Members {
+			if m.Shard != id {
+				continue
+			}
+			if m.Up && m.State == "serving" {
+				serving++
+			}
+			text := m.Address
+			if state := describeMember(&m); state != "serving" {
+				text += " (" + state + ")"
+			}
+			members = append(members, text)
+		}
+		rows = append(rows, []string{id, fmt.Sprintf("%d of %d", serving, cmp.Or(status.ReplicaCount, len(members))), strings.Join(members, ", ")})
+	}
+	return rows
+}
+
+// countArgument returns a validator that stores the only argument, a number from 1 to limit, in count.
+func countArgument(count *int, limit int) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) (err error) {
+		text := strings.Join(args, " ")
+		*count, err = strconv.Atoi(text)
+		if err != nil || *count < 1 || *count > limit {
+			return usagef("shard %s takes one number from 1 to %d; got %q", cmd.Name(), limit, text)
+		}
+		return nil
+	}
+}
+
+func newReshardCommand(env environment) *cobra.Command {
+	var count int
+	command := &cobra.Command{
+		Use:   "reshard COUNT",
+		Short: "Divide the keys and the members among COUNT shards",
+		Long: `reshard divides the keys evenly among COUNT shards, and spreads each shard over regions, zones and hosts.
+
+If the cluster has a replica count, each shard gets that many members, and the others become spares. Otherwise all
+members are divided among the shards, which need two each. If too few nodes are up, reshard waits for more.`,
+		Args: countArgument(&count, shard.MaxShards),
+	}
+	return asChangeCommand(command, env, func(ctx context.Context, c *clusterChange, _ []string) error {
+		if err := c.beginReshard(ctx, count); err != nil || c.dryRun {
+			return err
+		}
+		return c.awaitSteps(ctx, func() (string, error) {
+			if c.status.Shards != count {
+				return "", errors.New("the reshard was rolled back or superseded; check kvnode status, and repeat the command")
+			}
+			return "", nil
+		})
+	})
+}
+
+// beginReshard prints the plan of a reshard. It starts the reshard, unless that is already in progress.
+func (c *clusterChange) beginReshard(ctx context.Context, count int) error {
+	plan, err := c.currentPlan(ctx)
+	if err != nil {
+		return err
+	}
+	isResharding := slices.ContainsFunc(plan.Steps, func(step planapi.Step) bool { return step.Kind == view.StepReshard })
+	if isResharding && len(plan.Shards) == count {
+		c.printPlan(plan)
+		return nil
+	}
+	if _, err := c.showPlan(ctx, planapi.Change{Action: planapi.Reshard, Count: count}); err != nil || c.dryRun {
+		return err
+	}
+	return c.send(ctx, http.MethodPut, shardsPath+"reshard", map[string]any{"shard-count": count})
+}
+
+func newReplicasCommand(env environment) *cobra.Command {
+	change := planapi.Change{Action: planapi.SetReplicaCount}
+	command := &cobra.Command{
+		Use:   "replicas COUNT",
+		Short: "Keep COUNT replicas of each shard",
+		Long: `replicas sets the cluster's replica count, which overrides --replica-count. Spares then copy the shards that have fewer
+replicas, and surplus replicas become spares. All members must run release 0.7.0 or later.`,
+		Args: countArgument(&change.Count, view.MaxReplicaCount),
+	}
+	command.Flags().BoolVar(&change.Force, "force", false, "set the count even if the cluster cannot reach it now")
+	return asChangeCommand(command, env, func(ctx context.Context, c *clusterChange, _ []string) error {
+		plan, err := c.showPlan(ctx, change)
+		if err != nil || c.dryRun {
+			return err
+		}
+		if err := c.start(ctx, change); err != nil {
+			return err
+		}
+		return c.awaitSteps(ctx, func() (string, error) { return describeShortShard(c.status, plan.Shards), nil })
+	})
+}
+
+// describeShortShard describes the first shard that has fewer complete replicas than planned, or returns "".
+func describeShortShard(status *httpnode.Status, planned [][]string) string {
+	complete := map[string]int{}
+	for _, m := range status.Members {
+		if m.State == "serving" {
+			complete[m.Shard]++
+		}
+	}
+	for i, members := range planned {
+		id := strconv.Itoa(i + 1)
+		if want := min(len(members), status.ReplicaCount); complete[id] < want {
+			return fmt.Sprintf("shard %s has %d of %d replicas", id, complete[id], want)
+		}
+	}
+	return ""
+}
