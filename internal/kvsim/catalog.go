@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/invariants"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/scaling"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/volume"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -108,6 +109,9 @@ func Rules() []invariants.Rule {
 	all := invariants.Rules()
 	for _, r := range mixed.Rules() {
 		all = append(all, invariants.Rule{Name: r.Name, Promise: "oracle", Says: r.Description, Scenario: "mixed"})
+	}
+	for _, r := range scaling.Rules() {
+		all = append(all, invariants.Rule{Name: r.Name, Promise: "scaling", Spec: r.Spec, Says: r.Description, Scenario: scalingName})
 	}
 	for _, r := range volume.Rules() {
 		all = append(all, invariants.Rule{Name: r.Name, Promise: "volume", Says: r.Description, Scenario: "volume-outage"})

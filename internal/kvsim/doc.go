@@ -8,6 +8,7 @@
 // work per step of the nodes. Package scripted runs the harness for tests with their own clients, such as those of
 // package availability, which measure how soon service resumes when links or nodes fail in part. Package disaster
 // recovers a cluster that a run has lost. Package bystander adds a client with its own keys to service and volume runs.
+// Package scaling has the operators and the rules for clusters with a replica count.
 // Package shell has the IO of nodes and clients.
 //
 // # Reading order

@@ -9,6 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
+// scalingName names the scenario in which every seed has a replica count.
+const scalingName = "mixed-scaling"
+
 // The scenarios of package mixed take only the modifiers that do not change the workload.
 var mixedRows = []struct {
 	mixed.Scenario
@@ -28,6 +31,10 @@ var mixedRows = []struct {
 	{
 		mixed.Scenario{ID: "mixed-stand-ins", Nodes: 6, Shards: 3, StandIns: true, Modifiers: []string{mixed.MissingVolumes}},
 		60, "the same on three shards of two nodes, with plain requests while volumes are missing",
+	},
+	{
+		mixed.Scenario{ID: scalingName, Nodes: 7, Shards: 2, Scaling: true},
+		100, "the same with a replica count, while careless operators add and remove nodes, reshard and change the count",
 	},
 	{mixed.Scenario{ID: "mixed-large", Nodes: 18, Shards: 6}, 10, "the same on six shards of three nodes, too many for heartbeats between all of them"},
 }

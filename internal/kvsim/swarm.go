@@ -26,6 +26,9 @@ var swarmMixedNames = []string{
 	"mixed", "mixed-three", "mixed-three", "mixed-three", "mixed-four", "mixed-five", "mixed-regions", "mixed-links", "mixed-limited",
 }
 
+// swarmScalingOneIn is the number of mixed safety runs for each one with a replica count.
+const swarmScalingOneIn = 10
+
 // pickMixed returns a mixed scenario of a tier. In most of them, the clients have consistency settings, as the real ones
 // do. A third have modifiers besides those with a mixedShare.
 func pickMixed(seed uint64, tier harness.Tier) lab.System {
@@ -53,6 +56,12 @@ func pickMixed(seed uint64, tier harness.Tier) lab.System {
 		if share, _ := mixedShare(modifier, tier); share.Hits(netsim.Seed(seed).Draw("mixes in " + modifier)) {
 			parameters = append(parameters, modifier)
 		}
+	}
+	if tier == harness.Safety && netsim.Seed(seed).Draw("scaling")%swarmScalingOneIn == 0 {
+		name = scalingName
+		parameters = slices.DeleteFunc(parameters, func(p string) bool {
+			return slices.Contains(mixed.Modifiers(), p) && !slices.Contains(mixed.ScalingModifiers(), p)
+		})
 	}
 	s, err := findMixed(name).(mixed.Scenario).WithParameters(parameters)
 	if err != nil {

@@ -113,33 +113,49 @@ func (s *Cluster) NeedsRepairs(schedule netsim.Schedule) bool {
 }
 
 // SendAdminRequest sends an operator's request, and returns when the operator stops waiting for the response. ok is
-// false if the request is skipped. After the faults have ended, operators send only repairs.
+// false if the request is skipped.
 func (r *Run) SendAdminRequest(now netsim.Time, c *Call, o *AdminOperation, out *shell.Outbox) (deadline netsim.Time, ok bool) {
 	c.Target = o.Node
 	if o.Member == deadNode {
 		c.Target = r.NextMember(o.Node)
 	}
-	if o.Member == deadNode || now < r.Cluster.ChaosEnd {
-		c.Member, ok = r.adminSubjectAddress(o)
+	var request core.Request
+	if r.reliesOnReplicaCount() {
+		c.Target = r.NextMember(o.Node)
+		request, ok = r.scalingRequest(o.AdminRequest)
+	} else if r.Cluster.ReplicaCount == 0 || o.Member == deadNode { // a dead member can delay the upgrade that the count needs
+		request, ok = r.cautiousRequest(now, o)
 	}
 	if !ok {
 		c.Outcome = Skipped
 		return 0, false
 	}
-	if o.Op == wire.OpRemove {
-		r.removing[r.ServerAt(c.Member)] = true
-	}
+	request.ID = c.ID
+	c.Member = request.Member
 	c.Sent, c.Invoked, c.Since = true, now, r.Known.newestConfigIndex()
-	c.Request = &shell.Request{Request: core.Request{ID: c.ID, Op: o.Op, Member: c.Member, Shard: o.Shard, Count: o.Count}}
+	c.Request = &shell.Request{Request: request}
 	out.Send(netsim.NodeID(c.Target), shell.Packet{Request: c.Request}, 0)
 	return r.adminDeadline(o, now), true
+}
+
+// cautiousRequest returns the request for a planned operation. ok is false if the operator withholds it. After the faults
+// have ended, operators send only repairs.
+func (r *Run) cautiousRequest(now netsim.Time, o *AdminOperation) (request core.Request, ok bool) {
+	if o.Member != deadNode && now >= r.Cluster.ChaosEnd {
+		return request, false
+	}
+	address, ok := r.adminSubjectAddress(o)
+	if ok && o.Op == wire.OpRemove {
+		r.removing[r.ServerAt(address)] = true
+	}
+	return core.Request{Op: o.Op, Member: address, Shard: o.Shard, Count: o.Count}, ok
 }
 
 // adminDeadline returns the time at which the operator stops waiting for a request that is sent now. An earlier request
 // must not delay the repairs, or the cluster would have no time to settle after them.
 func (r *Run) adminDeadline(o *AdminOperation, now netsim.Time) netsim.Time {
 	deadline := now + o.Timeout
-	if o.Member != deadNode && len(r.PlannedRepairs) > 0 && hasFault(r.Schedule, netsim.Kill) {
+	if o.Member != deadNode && len(r.PlannedRepairs) > 0 && now < r.PlannedRepairs[0].At && hasFault(r.Schedule, netsim.Kill) {
 		return min(deadline, r.PlannedRepairs[0].At)
 	}
 	return deadline
@@ -172,21 +188,26 @@ func (r *Run) adminSubjectAddress(o *AdminOperation) (address string, ok bool) {
 		return "", true
 	}
 	if o.Member == deadNode {
-		var dead []string
-		for i := range r.Servers {
-			if r.IsDead(i) && r.Known.Newest != nil && r.Known.Newest.MemberAt(r.Names[i]) >= 0 && !r.mustBeEvicted(i) {
-				dead = append(dead, r.Names[i])
-			}
-		}
+		dead := r.membersToRepair()
 		if len(dead) == 0 {
 			return "", false
 		}
-		return dead[(o.Number-firstRepairNumber)%len(dead)], true // in turns, since the cluster may decline to remove one
+		return r.Names[dead[(o.Number-firstRepairNumber)%len(dead)]], true // in turns, since the cluster may decline to remove one
 	}
 	if o.Op == wire.OpRemove && !(r.canRemoveServer(o.Member) && r.admitRemoval(o.Member)) {
 		return "", false
 	}
 	return r.Names[o.Member], true
+}
+
+// membersToRepair returns the permanently dead servers that an operator has to remove.
+func (r *Run) membersToRepair() (dead []int) {
+	for i := range r.Servers {
+		if r.IsDead(i) && r.Known.Newest != nil && r.Known.Newest.MemberAt(r.Names[i]) >= 0 && !r.mustBeEvicted(i) {
+			dead = append(dead, i)
+		}
+	}
+	return dead
 }
 
 // canRemoveServer reports whether a node can be removed without violating the scenario's assumptions: a majority
@@ -231,7 +252,7 @@ func (r *Run) NextMember(node int) int {
 func (r *Run) RecordAdminResponse(c *Call, response *core.Response) {
 	c.Status, c.Result, c.Index = response.Status, response.Outcome.Result, response.Outcome.Index
 	c.Unfinished = r.isChangeInProgress(c)
-	if c.Request.Op == wire.OpRemove && c.Outcome == Refused && response.Status != wire.StatusRolledBack {
+	if c.Request.Op == wire.OpRemove && c.Outcome == Refused && response.Status != wire.StatusRolledBack && r.Cluster.ReplicaCount == 0 {
 		r.removing[r.ServerAt(c.Member)] = false
 	}
 }

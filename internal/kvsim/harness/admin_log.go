@@ -53,11 +53,11 @@ func (l adminLog) DecisionAt(index uint64) *AdminDecision {
 // newest configuration.
 func (r *Run) isChangeInProgress(f *Call) bool {
 	c := r.Known.Newest
-	if c == nil {
+	if c == nil || f.Request.Op == wire.OpReconfigure { // its response reports only the decision
 		return false
 	}
 	if at := c.MemberAt(f.Member); f.Request.Op == wire.OpRemove {
-		return at >= 0 && c.Members[at].Leaving && c.Members[at].Joined < f.Index
+		return at >= 0 && (c.Members[at].Leaving || c.Members[at].Draining) && c.Members[at].Joined < f.Index
 	}
 	return c.Reshard.Started == f.Index && c.Reshard.Phase == view.Copying
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -18,7 +20,10 @@ type AdminRequest struct {
 	Op     core.Op
 	Member int      // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode
 	Shard  shard.ID // OpAddMember
-	Count  int      // OpReshard: the number of shards
+	Count  int      // OpReshard: the number of shards; OpReconfigure without Members: the replica count
+
+	Members      netsim.NodeSet // OpReconfigure: the servers to remove
+	Merge, Force bool           // as in view.Change
 }
 
 // Text implements lab.Request.
@@ -30,9 +35,71 @@ func (r AdminRequest) Text() (request, flags string) {
 		return fmt.Sprintf("remove n%d", r.Member+1), ""
 	case wire.OpAddMember:
 		return fmt.Sprintf("add-member n%d %d", r.Member+1, r.Shard), ""
+	case wire.OpReconfigure:
+		return r.reconfigurationText(), ""
 	default:
 		return fmt.Sprintf("reshard %d", r.Count), ""
 	}
+}
+
+func (r AdminRequest) reconfigurationText() string {
+	if r.Members == 0 {
+		return fmt.Sprintf("replicas %d", r.Count)
+	}
+	text := "drain"
+	for _, server := range ServersIn(r.Members) {
+		text += fmt.Sprintf(" n%d", server+1)
+	}
+	if r.Merge {
+		text += " merge"
+	}
+	if r.Force {
+		text += " force"
+	}
+	return text
+}
+
+// parseReconfiguration parses the arguments of the verb replicas or drain.
+func (s *Cluster) parseReconfiguration(verb string, words []string) (r AdminRequest, err error) {
+	r.Op = wire.OpReconfigure
+	if verb == "replicas" {
+		text := strings.Join(words, " ")
+		if r.Count, err = strconv.Atoi(text); err != nil || r.Count < 1 || r.Count > view.MaxReplicaCount {
+			return r, fmt.Errorf("the replica count must be between 1 and %d, got %q", view.MaxReplicaCount, text)
+		}
+		return r, nil
+	}
+	for _, word := range words {
+		switch word {
+		case "merge":
+			r.Merge = true
+		case "force":
+			r.Force = true
+		default:
+			server, err := s.parseServer(word)
+			if err != nil {
+				return r, err
+			}
+			r.Members |= netsim.Nodes(netsim.NodeID(server))
+		}
+	}
+	if r.Members == 0 {
+		return r, errors.New("missing nodes; example: drain n4 n5 merge")
+	}
+	return r, nil
+}
+
+// parseServer returns the index of the server with a name.
+func (s *Cluster) parseServer(name string) (int, error) {
+	servers := make([]string, s.Servers)
+	for i := range servers {
+		servers[i] = fmt.Sprintf("n%d", i+1)
+	}
+	server := slices.Index(servers, name)
+	if server < 0 {
+		return 0, fmt.Errorf("unknown node %q (known: %s)", name, strings.Join(servers, ", "))
+	}
+	return server, nil
 }
 
 // IsAdminVerb reports whether a word begins an admin request in a capsule.
@@ -50,12 +117,8 @@ func (s *Cluster) ParseAdminRequest(verb string, words []string) (r AdminRequest
 		}
 		return r, rest, nil
 	}
-	servers := make([]string, s.Servers)
-	for i := range servers {
-		servers[i] = fmt.Sprintf("n%d", i+1)
-	}
-	if r.Member = slices.Index(servers, words[0]); r.Member < 0 {
-		return r, nil, fmt.Errorf("unknown node %q (known: %s)", words[0], strings.Join(servers, ", "))
+	if r.Member, err = s.parseServer(words[0]); err != nil {
+		return r, nil, err
 	}
 	switch verb {
 	case "invite":
@@ -71,6 +134,9 @@ func (s *Cluster) ParseAdminRequest(verb string, words []string) (r AdminRequest
 
 // ParseOperatorRequest parses the request of an Operator.
 func (s *Cluster) ParseOperatorRequest(words, flags []string) (lab.Request, error) {
+	if s.ReplicaCount > 0 && len(words) > 0 && (words[0] == "drain" || words[0] == "replicas") {
+		return s.parseReconfiguration(words[0], slices.Concat(words[1:], flags))
+	}
 	if len(words) < 2 || !IsAdminVerb(words[0]) {
 		return nil, fmt.Errorf("an operator can send only invite, remove, add-member and reshard, with their arguments; got %q", strings.Join(words, " "))
 	}

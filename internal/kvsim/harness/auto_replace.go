@@ -132,6 +132,9 @@ func (r *Run) mustBeEvicted(server int) bool {
 	}
 	c := r.Known.Newest
 	dead := &c.Members[c.MemberAt(r.Names[server])]
+	if c.ReplicaCount > 0 && (dead.Shard == 0 || !r.HasEnoughNodes(0)) { // the eviction would gain nothing
+		return false
+	}
 	isAlive := func(member int) bool { return member >= 0 && !r.IsMemberLost(&c.Members[member]) }
 	staying := 0
 	for i := range c.Members {

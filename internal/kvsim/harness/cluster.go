@@ -20,6 +20,9 @@ type Cluster struct {
 	// start at a time within Late and join. Zero means all servers.
 	Founders int
 	Late     netsim.Range
+	// ReplicaCount, if not zero, is the number of copies that the operators rely on the cluster to keep; see scaling.go.
+	// It equals Core.ReplicaCount, except in the tests that show what happens without that setting.
+	ReplicaCount int
 
 	// Core configures the machines. The address, view, shard count and entropy are filled in at each boot.
 	Core           core.Config

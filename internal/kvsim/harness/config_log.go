@@ -108,6 +108,14 @@ func StaleEntryReason(c *view.Configuration, entry view.Entry) string {
 		if e.Epoch != c.Epoch {
 			return "the members agreed to it in another epoch"
 		}
+	case view.Advance:
+		if e.Epoch != c.Epoch {
+			return "it was planned for another epoch"
+		}
+	case view.Declare:
+		if c.ReplicaCount != 0 {
+			return "the cluster already has a replica count"
+		}
 	case view.Report:
 		if last := LastReportOf(c, e.Life); c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch || last != nil && e.Epoch < last.Epoch {
 			return "the incarnation is not a member, or its report is from the wrong epoch"

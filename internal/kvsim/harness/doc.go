@@ -27,6 +27,7 @@
 //	auto_replace.go                  dead members that the cluster replaces by itself
 //	admin.go, admin_text.go          admin requests, and their syntax in capsules
 //	operator.go                      a client that sends only those
+//	scaling.go                       requests and losses in a cluster with a replica count
 //	backups.go                       imports from backups
 //	backup_parts.go                  wrong parts of a snapshot, and the operator's remedies
 //

@@ -66,7 +66,7 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 			r.Impact.volumes.endedStandIns++
 		}
 		r.observeReplacedVolume(m.Life)
-		requested := r.removalRequestedAt(m.Address)
+		requested := r.removalRequestedAt(m)
 		if r.Known.Newest.WasEvicted(m.Life) {
 			requested = 1 // the entry may commit long after the faults; the rules for evictions check them
 		}
@@ -77,11 +77,13 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 	}
 }
 
-// removalRequestedAt returns when an operator first requested the removal of the current member at an address, or zero.
-func (r *Run) removalRequestedAt(address string) (first netsim.Time) {
+// removalRequestedAt returns when an operator first requested the removal of a member, or zero.
+func (r *Run) removalRequestedAt(m *view.Member) (first netsim.Time) {
 	for _, f := range r.AdminCalls {
-		over := f.Outcome == Refused && f.Status != wire.StatusRolledBack || f.Outcome == Succeeded && f.Returned < r.World.Now()-r.RecoveryPeriod()
-		if f.Request.Op == wire.OpRemove && f.Member == address && !over && (first == 0 || f.Invoked < first) {
+		finished := f.Request.Op == wire.OpRemove && f.Outcome == Succeeded && f.Returned < r.World.Now()-r.RecoveryPeriod()
+		outdated := f.Request.Op == wire.OpReconfigure && f.Index != 0 && f.Index < m.Joined
+		over := finished || outdated || f.Outcome == Refused && f.Status != wire.StatusRolledBack
+		if slices.Contains(f.Change().Addresses, m.Address) && !over && (first == 0 || f.Invoked < first) {
 			first = f.Invoked
 		}
 	}

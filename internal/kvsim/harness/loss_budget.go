@@ -41,6 +41,8 @@ func (r *Run) assessFault(f *netsim.Fault) lossOutcome {
 		return mayNeedRecovery
 	case r.ServerWithWrongPart() >= 0:
 		return mayNeedRecovery // together with that remedy
+	case !r.survivesShrinking(f.Nodes):
+		return mayNeedRecovery
 	}
 	return r.assessLoss(f.Nodes, f.Kind != netsim.Kill)
 }

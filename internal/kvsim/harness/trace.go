@@ -113,9 +113,25 @@ func describeAdminRequest(f *Call) string {
 		return "delete " + f.Member + " from the view"
 	case wire.OpAddMember:
 		return fmt.Sprintf("put %s into shard %s", f.Member, f.Request.Shard)
+	case wire.OpReconfigure:
+		return describeChange(f.Change())
 	default:
 		return "reshard to " + words.Counted(f.Request.Count, "shard")
 	}
+}
+
+func describeChange(change view.Change) string {
+	if change.Kind == view.ChangeReplicaCount {
+		return "keep " + words.Counted(change.Count, "replica") + " of each shard"
+	}
+	text := "remove " + words.List(change.Addresses)
+	if change.Force {
+		text += " by force"
+	}
+	if change.Merge {
+		text += ", merging shards"
+	}
+	return text
 }
 
 // describeAdminResponse describes the outcome of an admin request.
@@ -123,6 +139,8 @@ func describeAdminResponse(state *Call) string {
 	switch {
 	case state.Outcome == Succeeded && state.Result == view.Already:
 		return "already in effect"
+	case state.Outcome == Succeeded && state.Request.Op == wire.OpReconfigure:
+		return "accepted"
 	case state.Outcome == Succeeded:
 		return "done"
 	case state.Status == wire.StatusDeclined:

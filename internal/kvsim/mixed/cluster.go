@@ -1,6 +1,7 @@
 package mixed
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -60,6 +61,8 @@ func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
 		err = fmt.Errorf("each shard needs at least two nodes, got %d shards for %d nodes", s.Shards, s.Nodes)
 	case s.Regions > min(s.Nodes, maxRegions):
 		err = fmt.Errorf("regions must be at most %d for %d nodes, got %d", min(s.Nodes, maxRegions), s.Nodes, s.Regions)
+	case s.Scaling:
+		err = cmp.Or(s.checkScaling(), s.checkModifiers())
 	default:
 		err = s.checkModifiers()
 	}
@@ -91,6 +94,9 @@ func (s Scenario) cluster(seed netsim.Seed) harness.Cluster {
 		c.Core.Limits.Changes = max(c.Core.Limits.Changes, s.minChanges(c.Network))
 	}
 	s.configureNodes(seed, &c)
+	if s.Scaling {
+		s.configureScaling(seed, &c)
+	}
 	s.applyModifiers(&c)
 	return c
 }

@@ -62,7 +62,7 @@ func (s Scenario) founders() int {
 
 // operators returns the number of clients that send planned admin requests.
 func (s Scenario) operators() int {
-	if !s.hasLateNode() {
+	if !s.hasLateNode() && !s.Scaling {
 		return 0
 	}
 	return s.cluster(0).Administration.Clients

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/noderules"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/scaling"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/writerules"
@@ -90,7 +91,8 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 		names = append(names, "repairer")
 	}
 	cluster.Phases, cluster.Hosts = c.Phases, r.hosts(len(names))
-	r.Run = harness.NewRun(&cluster, r, append(harness.MergeRules(noderules.Rules(), writerules.Rules(), disaster.Rules()), &harness.Rule{
+	rules := harness.MergeRules(noderules.Rules(), writerules.Rules(), disaster.Rules(), scaling.Rules())
+	r.Run = harness.NewRun(&cluster, r, append(rules, &harness.Rule{
 		At: harness.AtHistory, Check: r.checkHistory, Updates: harness.StateUpdates{harness.AtStep: r.afterStep, harness.AtNewWrite: r.afterWrite},
 	}, r.bystander.Observer()))
 	config := r.Reset(harness.Case{

@@ -12,6 +12,7 @@
 //	rare_requests.go authenticated clients, exhausted budgets and short windows
 //	deadlines.go     the modifier for short-lived clients
 //	missing_volumes.go nodes that start without their volumes
+//	scaling.go       clusters with a replica count
 //	backups.go       the imports from backups, and how the oracle sees them
 //	run.go           running a case
 //	check.go         the verdict of the history, and the facts for it
@@ -52,6 +53,11 @@ type Scenario struct {
 	Securing bool
 	// StandIns makes some requests plain while the modifier MissingVolumes is in effect.
 	StandIns bool
+	// Scaling gives the cluster a replica count, and adds the operators and the rules of package scaling. Nodes and Shards
+	// are then the most that a seed starts with.
+	Scaling bool
+	// omitsReplicaCount leaves only the setting out of such a scenario, so that tests can see its rules fail.
+	omitsReplicaCount bool
 	// Consistency gives the clients consistency settings.
 	Consistency workload.Consistency
 	// Modifiers names the modifiers of package harness that apply.
@@ -84,6 +90,9 @@ func (s Scenario) Name() string { return s.ID }
 // String describes the scenario in one line.
 func (s Scenario) String() string {
 	cluster := fmt.Sprintf("%d nodes, %s", s.Nodes, words.Counted(s.Shards, "shard"))
+	if s.Scaling {
+		cluster = fmt.Sprintf("up to %d nodes with a replica count", s.Nodes)
+	}
 	if s.Regions > 0 {
 		cluster += fmt.Sprintf(", %d regions %v apart", s.Regions, regionLatency)
 	}
@@ -125,6 +134,9 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 		cluster.ChaosEnd = faultsEnd // later faults would leave few operations that must succeed
 	}
 	c := lab.Case{Seed: seed, Phases: phases, Faults: scaleClockJumps(cluster.Schedule(netsim.Seed(seed))), Operations: operations}
+	if s.Scaling {
+		s.addScaling(&c)
+	}
 	return s.withWritesAroundRollback(s.withPlainRequestsWithoutVolumes(c))
 }
 
@@ -188,7 +200,8 @@ func (s Scenario) ParseRequest(o *lab.Operation, request, flags []string) (lab.R
 	if s.admitsBystander() {
 		return bystander.Parse(request, flags)
 	}
-	return (&harness.Cluster{Servers: s.Nodes}).ParseOperatorRequest(request, flags)
+	cluster := s.cluster(0)
+	return cluster.ParseOperatorRequest(request, flags)
 }
 
 // Runner implements lab.System.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/scaling"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -12,6 +13,9 @@ import (
 
 // tier returns the tier that the scenario names, or zero.
 func (s Scenario) tier() harness.Tier {
+	if s.Scaling {
+		return harness.Safety
+	}
 	tier, _ := harness.TierAmong(s.Modifiers) // WithParameters has checked them
 	return tier
 }
@@ -35,6 +39,9 @@ func (s Scenario) phases() lab.Phases {
 		heals = briefOutageEnd
 	}
 	settled := heals + settleTime
+	if s.Scaling {
+		settled = heals + scaling.SettleTime
+	}
 	return lab.Phases{
 		ChaosEnd: heals,
 		Settled:  settled,

@@ -17,12 +17,14 @@ var _ = define(harness.AdminRules, harness.Rule{
 	Check: func(_ *harness.Run, o *harness.Observation) error {
 		request, _ := o.Entry.(view.Request)
 		remove, _ := request.Operation.(view.Remove)
+		reconfigure, _ := request.Operation.(view.Reconfigure)
 		evict, _ := o.Entry.(view.Evict)
 		for m := range harness.PointersTo(o.Before.Members) {
 			if o.Before.IsStandIn(o.Before.MemberOf(m.Life)) {
 				continue // its address is judged with its member
 			}
-			if !m.Leaving && m.Address != remove.Address && (m.Life == 0 || m.Life != evict.Life) && !IsStaying(o.After, m.Address) {
+			isRequested := m.Leaving || m.Draining || m.Address == remove.Address || slices.Contains(reconfigure.Change.Addresses, m.Address)
+			if !isRequested && (m.Life == 0 || m.Life != evict.Life) && !IsStaying(o.After, m.Address) {
 				return fmt.Errorf("log entry %d removes %s without a request", o.After.Index, m.Address)
 			}
 		}
@@ -33,10 +35,10 @@ var _ = define(harness.AdminRules, harness.Rule{
 	},
 })
 
-// IsStaying reports whether an address belongs to a member that is not leaving.
+// IsStaying reports whether an address belongs to a member that is neither draining nor leaving.
 func IsStaying(c *view.Configuration, address string) bool {
 	at := c.MemberAt(address)
-	return at >= 0 && !c.Members[at].Leaving
+	return at >= 0 && !c.Members[at].Leaving && !c.Members[at].Draining
 }
 
 // isValidDecision reports whether a decision follows the table in SPEC §16.
@@ -45,7 +47,8 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 	var allowed map[view.Result]bool
 	switch op := d.Operation.(type) {
 	case view.Invite:
-		exists := before.MemberAt(op.Address) >= 0
+		at := before.MemberAt(op.Address)
+		exists := at >= 0 && !before.Members[at].Draining
 		allowed = map[view.Result]bool{view.Exists: exists, view.Done: !exists && IsStaying(after, op.Address)}
 	case view.Remove:
 		at := before.MemberAt(op.Address)
@@ -54,7 +57,7 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 		})
 		allowed = map[view.Result]bool{
 			view.NotFound: at < 0, view.LastMember: last, view.Busy: at >= 0 && copying,
-			view.Done: at >= 0 && !IsStaying(after, op.Address),
+			view.Done: at >= 0 && !IsStaying(after, op.Address), view.Unsafe: before.ReplicaCount > 0,
 		}
 	case view.AddMember:
 		at, known := before.MemberAt(op.Address), op.Shard != 0 && int(op.Shard) <= len(before.Shards)
@@ -62,9 +65,10 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 			break
 		}
 		m := &before.Members[at]
-		free := m.Life != 0 && !m.Leaving && m.Shard == 0
+		free := m.Life != 0 && !m.Leaving && !m.Draining && m.Shard == 0
 		allowed = map[view.Result]bool{
-			view.NotSeen: m.Life == 0, view.Leaving: m.Leaving, view.Already: m.Shard == op.Shard, view.Elsewhere: m.Shard != 0 && m.Shard != op.Shard,
+			view.NotSeen: m.Life == 0, view.Leaving: m.Leaving || m.Draining,
+			view.Already: m.Shard == op.Shard, view.Elsewhere: m.Shard != 0 && m.Shard != op.Shard,
 			view.Down: free && slices.Contains(op.Down, m.Life), view.Busy: copying,
 			view.Done: free && !copying && after.Members[after.MemberAt(op.Address)].Shard == op.Shard,
 		}
@@ -74,7 +78,22 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 			at := before.MemberAt(a)
 			return !IsStaying(before, a) || before.Members[at].Life == 0 || before.HasStandIn(at)
 		})
-		allowed = map[view.Result]bool{view.Busy: copying, view.TooFew: !copying && (op.Count < 1 || op.Count > len(up)/2), view.Done: !copying && started}
+		allowed = map[view.Result]bool{
+			view.Busy:   copying,
+			view.TooFew: !copying && (op.Count < 1 || op.Count > len(up)/leastShardSize(before)),
+			view.Unsafe: before.ReplicaCount > 0 && len(up) < len(before.Members),
+			view.Done:   !copying && started,
+		}
+	case view.Reconfigure: // package scaling checks the reasons for declining
+		stays := slices.ContainsFunc(op.Change.Addresses, func(a string) bool { return IsStaying(after, a) })
+		hasCount := op.Change.Kind != view.ChangeReplicaCount || after.ReplicaCount == op.Change.Count
+		allowed = map[view.Result]bool{
+			view.Busy:       copying,
+			view.TooFew:     op.Change.Merge,
+			view.LastMember: op.Change.Force,
+			view.Unsafe:     true,
+			view.Done:       !stays && hasCount,
+		}
 	}
 	return allowed[d.Result] && (d.Result == view.Done || after.Epoch == before.Epoch)
 }
@@ -133,6 +152,7 @@ func contradictionOf(f *harness.Call, d *harness.AdminDecision, taken bool) stri
 	case d == nil:
 	case !isDecidedBy(f, d) || d.Result != f.Result:
 		return "the log entry that it refers to made another decision"
+	case f.Request.Op == wire.OpReconfigure: // its response does not wait for a merge
 	case f.Status == wire.StatusAnswered && d.Phase == view.Aborted, f.Status == wire.StatusRolledBack && d.Phase == view.Switched:
 		return "the reshard ended the other way"
 	}
@@ -151,6 +171,8 @@ func isDecidedBy(f *harness.Call, d *harness.AdminDecision) bool {
 		matches = request.Op == wire.OpAddMember && op.Address == f.Member && op.Shard == request.Shard
 	case view.StartReshard:
 		matches = request.Op == wire.OpReshard && op.Count == request.Count
+	case view.Reconfigure:
+		matches = slices.Equal(view.AppendChange(nil, op.Change), view.AppendChange(nil, f.Change()))
 	}
 	return matches && d.By == f.Life && d.Index > f.Since
 }

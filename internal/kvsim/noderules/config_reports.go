@@ -81,7 +81,7 @@ func checkSafeToRetire(o *harness.Observation, a *view.Assignment) error {
 	switch {
 	case !dead && a.Stage == view.Closed && epoch < a.Round:
 		return errors.New("the replica's incarnation has not reported its applied vector since the id was closed")
-	case a.Stage != view.Closed && a.Stage != view.Learning:
+	case a.Stage != view.Closed && a.Stage != view.Learning && !(dead && a.Stage == view.Prepared): // these make no writes
 		return errors.New("the replica was still active")
 	}
 	unserved := a.Slots
@@ -148,7 +148,13 @@ func isEndedByEntry(entry view.Entry, incarnation view.IncarnationID, c *view.Co
 		return e.Life == incarnation
 	case view.Expel:
 		return e.Life == incarnation
+	case view.Advance:
+		return at >= 0 && e.Step.Member == c.Members[at].Address && slices.Contains(e.Seen.Unavailable, incarnation)
 	case view.Request:
+		if op, ok := e.Operation.(view.Reconfigure); ok {
+			isNamed := at >= 0 && slices.Contains(op.Change.Addresses, c.Members[at].Address)
+			return isNamed && op.Change.Force && slices.Contains(op.Seen.Silent, incarnation)
+		}
 		remove, ok := e.Operation.(view.Remove)
 		return ok && at >= 0 && remove.Address == c.Members[at].Address && slices.Contains(remove.Down, incarnation)
 	}

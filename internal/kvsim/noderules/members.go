@@ -247,11 +247,39 @@ var _ = define(harness.MembersRules, harness.Rule{
 	},
 })
 
+// recentRestart describes a process that cannot tell whether a removal came before its start.
+type recentRestart struct {
+	life        view.IncarnationID // on its disk; zero once it has known a leader for two heartbeat intervals
+	leaderSince netsim.Time
+}
+
+func updateRecentRestart(r *harness.Run, o *harness.Observation) {
+	s := o.Server
+	switch restart := harness.ProcessState[recentRestart](s); {
+	case o.Hook == harness.AtBoot:
+		if s.Durable > 0 && s.Settings.ReplicaCount > 0 {
+			restart.life = s.Life
+		}
+	case restart.life == 0:
+	case s.Log.Leader == 0 || restart.leaderSince == 0:
+		restart.leaderSince = r.World.Now()
+		s.WatchNextStep()
+	case r.World.Now()-s.Times.Gap-restart.leaderSince > 2*netsim.Time(s.Settings.HeartbeatInterval):
+		restart.life = 0
+	default:
+		s.WatchNextStep()
+	}
+}
+
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "removed.stays_out", Spec: 12, Scenario: "membership", At: harness.AtNewIncarnation, NeedsHonestDisk: true,
-	Description: "A node that an operator has removed does not join again without an invitation.",
+	Description: "A node that an operator has removed does not join again without an invitation or, with a replica count, a restart.",
+	Updates:     harness.StateUpdates{harness.AtBoot | harness.AtChange: updateRecentRestart},
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, c := o.Server, r.Known.Newest
+		if harness.ProcessState[recentRestart](s).life == s.FormerLife {
+			return nil
+		}
 		address := r.Names[s.Index]
 		isInvited := slices.ContainsFunc(r.AdminCalls, func(f *harness.Call) bool { return f.Request.Op == wire.OpInvite && f.Member == address })
 		// A node with a new disk may have taken the address again, and been removed again.

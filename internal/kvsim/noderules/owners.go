@@ -1,6 +1,7 @@
 package noderules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -13,15 +14,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
+// leastShardSize returns the number of members that a reshard needs for each shard.
+func leastShardSize(c *view.Configuration) int { return cmp.Or(c.ReplicaCount, 2) }
+
 var _ = define(harness.OwnersRules, harness.Rule{
 	Name: "reshard.has_enough_nodes", Spec: 14, Scenario: "membership", At: harness.AtNewestConfig,
-	Description: "A reshard begins only if each shard gets two nodes that are up, or the cluster has a single node.",
+	Description: "A reshard begins only if each shard gets two nodes that are up, or as many as the replica count, " +
+		"or the cluster has a single node.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		c := r.Known.Newest
 		if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.Before.Reshard.Started {
 			return nil
 		}
-		if up := len(c.Reshard.Require); up < 2*c.Reshard.Count && len(c.Members) > 1 {
+		if up := len(c.Reshard.Require); up < leastShardSize(c)*c.Reshard.Count && len(c.Members) > 1 {
 			return fmt.Errorf("a reshard to %s began with only %s", words.Counted(c.Reshard.Count, "shard"), words.Counted(up, "node"))
 		}
 		return nil
