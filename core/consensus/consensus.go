@@ -198,6 +198,7 @@ type Log struct {
 	pendingChangeIndex uint64               // as leader: a membership change may be pending until this index is applied
 	settling           bool                 // as leader: finalizeVoterChange has appended its entry
 	appliedTerm        uint64               // term of the entry at status.Applied
+	injectedAckTerm    uint64               // the last term in which this node acknowledged entries on behalf of dead voters
 
 	scratch []byte // reusable buffer
 	// inbox holds the last Raft message received. The Raft library's responses point into it until Ready has consumed
@@ -316,7 +317,7 @@ func (l *Log) drainRaftNode(out *Output) {
 		}
 		l.requestVotesOfPendingVoters(work.Messages, out)
 		for _, m := range work.Messages {
-			if l.IsDead(ID(m.GetTo())) {
+			if l.isWithheld(m) {
 				continue
 			}
 			l.scratch = appendMessage(l.scratch[:0], m)

@@ -31,13 +31,30 @@ func (l *Log) IsDead(id ID) bool {
 }
 
 // UnmarkDead undoes MarkDead for an incarnation that has returned because its disk was restored. It takes part again as
-// if it had only been down.
+// if it had only been down. A leader that has acknowledged entries on behalf of dead voters steps down.
 func (l *Log) UnmarkDead(id ID) {
 	if at, found := slices.BinarySearch(l.storage.dead, id); found {
 		l.storage.dead = slices.Delete(l.storage.dead, at, at+1)
 		l.deadMemberRecords = append(l.deadMemberRecords, Record{Key: deadMemberKey(id)})
 		l.dirty = true
+		if l.IsLeader() && l.injectedAckTerm == l.status.Term {
+			l.stepDown()
+		}
 	}
+}
+
+// stepDown ends this node's leadership, which is the only way to make the library forget acknowledgments.
+func (l *Log) stepDown() {
+	l.checkQuorum() // marks all peers as inactive
+	l.checkQuorum()
+	l.refreshStatus()
+}
+
+// isWithheld reports whether m must not be sent. A heartbeat that was queued before stepDown may have a commit index that
+// rests on injected acknowledgments. A revived voter would take it as proof that its disk has lost entries.
+func (l *Log) isWithheld(m *pb.Message) bool {
+	isOutdatedHeartbeat := m.GetType() == pb.MsgHeartbeat && m.GetTerm() == l.injectedAckTerm && !l.IsLeader()
+	return isOutdatedHeartbeat || l.IsDead(ID(m.GetTo()))
 }
 
 // HasQuorum reports whether the voters for which up is true can commit an entry, if they can reach each other. Dead
@@ -175,7 +192,8 @@ func (l *Log) acknowledgeOnBehalfOfDeadVoters(dead, rest []ID) {
 			behind = append(behind, ID(id))
 		}
 	})
-	if found == len(rest) {
+	if found == len(rest) && len(behind) > 0 {
+		l.injectedAckTerm = l.status.Term
 		l.injectResponsesFrom(behind, pb.MsgAppResp, l.status.Term, match)
 	}
 }

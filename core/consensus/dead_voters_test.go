@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
 )
@@ -318,4 +319,27 @@ func TestMarkDeadIsForOthers(t *testing.T) {
 		}
 	}
 	w.mustCommit("op 1")
+}
+
+// TestRevivedVoterKeepsItsData checks that a voter does not conclude that it has lost the entries which the leader has
+// acknowledged on its behalf.
+func TestRevivedVoterKeepsItsData(t *testing.T) {
+	for _, delay := range []time.Duration{0, heartbeat} { // after a delay, a heartbeat is pending in UnmarkDead
+		w := newCluster(t, 2, 100)
+		leader := w.leader()
+		w.runFor(election)
+		s := w.others(leader)[0]
+		w.stop(s)
+		w.markDead(leader, s.life)
+		w.mustCommit("op 1")
+
+		w.boot(s)
+		w.now += delay
+		w.act(leader, func() { leader.log.UnmarkDead(s.life) })
+		w.mustCommit("op 2")
+		w.runFor(election)
+		if got, want := s.log.Status().Applied, leader.log.Status().Applied; got != want {
+			t.Errorf("the voter has applied %d entries, want %d", got, want)
+		}
+	}
 }

@@ -161,11 +161,15 @@ func (l *Log) runLeaderTimers() {
 		l.dirty = true
 		l.resendSnapshots()
 		l.ackHeartbeatsOnBehalfOfDeadVoters()
-		// Run the library's quorum check deterministically: a leader steps down if it has not heard from a majority
-		// since the last check. Otherwise a leader that can send but not receive would never be replaced. The message
-		// is local, and RawNode accepts it only from this sender.
-		_ = l.node.Step(&pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)})
+		l.checkQuorum()
 	}
+}
+
+// checkQuorum runs the library's quorum check deterministically: a leader steps down if it has not heard from a majority
+// since the last check. Otherwise a leader that can send but not receive would never be replaced. The message is local,
+// and RawNode accepts it only from this sender.
+func (l *Log) checkQuorum() {
+	_ = l.node.Step(&pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)})
 }
 
 // resendSnapshots makes Raft send a snapshot again if it was already in flight at the last check, by reporting it as
