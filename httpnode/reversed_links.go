@@ -3,6 +3,7 @@ package httpnode
 import (
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"sync"
 
@@ -13,7 +14,9 @@ import (
 // enableReversal lets the transport open connections for members that cannot open any to this node. server serves them
 // like those that listener accepts.
 func (n *Node) enableReversal(server httpServer, listener *limitListener) {
+	hostname, _ := os.Hostname() // empty if it is unknown
 	n.transport.EnableReversal(peers.Reversal{
+		Hostname:   hostname,
 		HasCluster: n.hasCluster,
 		IsDown:     n.isMemberDown,
 		IsNeeded:   n.needsReversal,

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,8 +23,8 @@ import (
 // connection of its own as soon as it can open one.
 //
 // A node without its data knows no members, and makes its offers to the peers that it tries to join. It would
-// replace the member whose address it claims, so they accept only if that member is down, and they cannot connect to
-// its address. A partition looks the same; the table of timeouts in SPEC.md explains why no command is lost then.
+// replace the member whose address it claims, so it needs evidence that the address is its own. The peers accept only if
+// that member is down, and they cannot connect to its address.
 
 const (
 	queryReverse  = "reverse"        // the value of QueryHeader in an offer; releases before 0.6.0 respond with 204
@@ -45,6 +46,8 @@ type Reversal struct {
 	IsDown     func(address string) bool // reports whether the address is that of a member that is down
 	IsNeeded   func(address string) bool // reports whether a member has no relay, or must not depend on one
 	Serve      func(net.Conn)            // serves a connection as if the node had accepted it; must not block
+
+	Hostname string // of this node's machine or pod; may be empty
 }
 
 // EnableReversal lets the transport offer connections. It accepts the offers of members in any case.
@@ -79,6 +82,13 @@ func (t *Transport) offerAndRenew(to string, serve func(net.Conn)) {
 
 // offerConn returns a connection on which the peer will send requests, or nil if it does not accept one.
 func (t *Transport) offerConn(to string) net.Conn {
+	query := queryReverse
+	if r := t.reversal.Load(); r != nil && !r.HasCluster() {
+		if !t.ownsAddress(r.Hostname) {
+			return nil
+		}
+		query = queryRejoin
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, deliverTimeout)
 	defer cancel()
 	conn, err := t.dialForQuery(ctx, to)
@@ -87,10 +97,6 @@ func (t *Transport) offerConn(to string) net.Conn {
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	response := make([]byte, len(offerAccepted)) // a buffered reader could consume the start of the first request
-	query := queryReverse
-	if r := t.reversal.Load(); r != nil && !r.HasCluster() {
-		query = queryRejoin
-	}
 	if err = t.newQuery(to, query).Write(conn); err == nil {
 		_, err = io.ReadFull(conn, response)
 	}
@@ -99,6 +105,16 @@ func (t *Transport) offerConn(to string) net.Conn {
 		return nil
 	}
 	return conn
+}
+
+// ownsAddress reports whether this node's address begins with its hostname, or leads to this process. A pod needs the
+// first test, since it resolves its own name through the same cache as its peers.
+func (t *Transport) ownsAddress(hostname string) bool {
+	if host, _, _ := net.SplitHostPort(t.self); hostname != "" && strings.HasPrefix(host+".", hostname+".") {
+		return true
+	}
+	process, ok := t.processAt(t.self)
+	return ok && process == t.ownProcess()
 }
 
 // reversedConn is either end of a connection that the receiver of its messages has opened.
@@ -194,12 +210,15 @@ func (t *Transport) isMemberUnreachable(address string) bool {
 	return false
 }
 
-// reachesDirectly reports whether a node responds in time on a new connection to address.
-func (t *Transport) reachesDirectly(address string) bool {
+// processAt returns the process that responds in time on a new connection to address, and reports whether one does.
+func (t *Transport) processAt(address string) (processID, bool) {
 	ctx, cancel := context.WithTimeout(t.ctx, deliverTimeout)
 	defer cancel()
 	response, _, err := t.query(ctx, address, queryProcess)
-	return err == nil && response.StatusCode == http.StatusNoContent
+	if err != nil || response.StatusCode != http.StatusNoContent {
+		return "", false
+	}
+	return processOf(response.Header), true
 }
 
 // awaitDirectConn marks offer as obsolete once this node can reach p without it. It also returns if offer is closed
@@ -211,7 +230,7 @@ func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
 		}
 	}()
 	for begin := time.Now(); p.link.offered.Load() != offer || time.Since(begin) < offerLifetime; {
-		if t.reachesDirectly(p.address) {
+		if _, ok := t.processAt(p.address); ok {
 			offer.obsolete.Store(true)
 			return
 		}

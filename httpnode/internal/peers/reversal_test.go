@@ -157,9 +157,43 @@ func TestEmptyNodeDisplacesNoRunningMember(t *testing.T) {
 				m.response.Store(test.response)
 			}
 			m.mute.EnableReversal(Reversal{IsDown: func(string) bool { return test.isDown }})
-			m.peer.EnableReversal(Reversal{HasCluster: func() bool { return false }})
+			m.peer.EnableReversal(Reversal{HasCluster: func() bool { return false }, Hostname: "127.0.0.1"})
 			if accepted := m.peer.offerConn(muteAddress) != nil; accepted != test.accepted {
 				t.Errorf("%+v: accepted is %v", test, accepted)
+			}
+		})
+	}
+}
+
+// TestEmptyNodeDisplacesNoPartitionedMember checks that a node without a cluster needs evidence that its address is its own.
+func TestEmptyNodeDisplacesNoPartitionedMember(t *testing.T) {
+	for _, test := range []struct {
+		name, hostname string
+		responder      processID // at the address, as the empty node sees it
+		offers         bool
+	}{
+		{name: "the member is cut off from all", hostname: "pod-2"},
+		{name: "only the empty node reaches the member", hostname: "pod-2", responder: "member"},
+		{name: "the hostname is only a prefix", hostname: "pod-1"},
+		{name: "the address leads to the node", hostname: "pod-2", responder: "own", offers: true},
+		{name: "its own name is cached too", hostname: "pod-10", offers: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			const address = "pod-10.nodes:8085"
+			m := newMutePair(t, "", "")
+			m.mute.EnableReversal(Reversal{IsDown: func(string) bool { return true }})
+			m.mute.Queue(address, heartbeat(1))
+
+			network := &mutePair{mute: m.mute}
+			if test.responder != "" {
+				network.response.Store("HTTP/1.1 204 No Content\r\n" + ProcessHeader + ": " + string(test.responder) + "\r\n\r\n")
+			}
+			empty := NewTransport(address, m.peer.logger, m.peer.guard, network)
+			defer empty.Close(time.Second)
+			empty.process.Store(new(processID("own")))
+			empty.EnableReversal(Reversal{HasCluster: func() bool { return false }, Hostname: test.hostname})
+			if got := empty.offerConn(muteAddress) != nil; got != test.offers {
+				t.Errorf("%s: link reversed: %v, want %v", test.name, got, test.offers)
 			}
 		})
 	}
