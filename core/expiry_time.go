@@ -107,6 +107,9 @@ func (e *expiryClock) addTimes() {
 		case *wire.Notice:
 			times.Passed = hlc.At(e.clocks.passedMillis()).Millis()
 			times.Latest = hlc.At(e.clocks.upperMillis()).Millis()
+			if c := e.configuration; c.IsStandIn(c.MemberOf(send.Message.To)) {
+				times.Clock = e.clock.Highest() // see hasHybridTime
+			}
 		}
 	}
 }
@@ -126,5 +129,6 @@ func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
 		e.clocks.raiseUpperBound(message.Times.Passed)
 	case *wire.Notice:
 		e.clocks.adoptLowerBound(message.Times.Passed)
+		e.advanceClock(message.Times.Clock)
 	}
 }

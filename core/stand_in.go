@@ -124,23 +124,43 @@ func (fw *callForwarder) routeCommandAtStandIn(c *call) {
 	fw.responder.respond(c, c.rejection(wire.StatusNoMajority, "The volumes of shard "+c.shard.String()+" are missing"))
 }
 
-// needsMissingVolume reports whether a stand-in must reject the plain call c, because c may depend on a write that only
-// the owners have. An import is rejected because it would be lost when they return.
-func (rs *replicaState) needsMissingVolume(c *call) bool {
-	config := rs.configuration
-	if missing, waits := config.Missing(c.slot, rs.store.Applied().At(c.slot), c.context.Vector); waits {
-		return !rs.isAtStandIn(missing, c.slot)
-	}
-	if len(config.Retirements) == 0 {
-		return c.isImport()
-	}
-	// A context does not show its dependencies on retired replica ids, but none of them is later than its time.
-	if c.isImport() || shard.IsSystemKey(c.key) || c.step != nil && c.step.Kind != hidden.Apply {
+// hasHybridTime reports whether this stand-in has received the hybrid time of a member, which bounds that member's
+// promises (§18). Its writes could otherwise fall below the watermark, since it gets no state transfer from an owner.
+func (pl *placement) hasHybridTime() bool {
+	return slices.ContainsFunc(pl.otherHosts, func(i int) bool { return pl.peers[i].latest != 0 })
+}
+
+// needsMissingVolume reports whether a stand-in must reject the plain call c, because its result may depend on a write
+// that only the owners have. An import is rejected because it would be lost when they return.
+func (rt *callRouter) needsMissingVolume(c *call) bool {
+	config := rt.configuration
+	if c.isImport() || c.op.Writes() && !rt.hasHybridTime() {
 		return true
 	}
-	v, _ := rs.store.Lookup(c.key)
-	supersedesContext := v != nil && len(v.Notes) == 0 && v.Clock() >= c.context.Clock // counters and sets merge instead
-	return c.context.Clock != 0 && !supersedesContext
+	if missing, waits := config.Missing(c.slot, rt.store.Applied().At(c.slot), c.context.Vector); waits {
+		return !rt.isAtStandIn(missing, c.slot)
+	}
+	if shard.IsSystemKey(c.key) || c.step != nil && c.step.Kind != hidden.Apply {
+		return len(config.Retirements) > 0
+	}
+	if !mayDependOnRetiredWrites(config, &c.context) {
+		return false
+	}
+	v, _ := rt.store.Lookup(c.key)
+	if v == nil || len(v.Notes) > 0 { // counters and sets merge with earlier writes
+		return true
+	}
+	supersedesContext := v.Clock() >= c.context.Clock
+	hasValue := !v.Deleted && !v.ExpiredBy(rt.executor.expirer.expiry.nowFor(&c.context))
+	replacesValue := hasValue && c.op.Writes() && (c.step == nil || !c.step.Change.IsUpdate())
+	return !supersedesContext && !replacesValue
+}
+
+// mayDependOnRetiredWrites reports whether a context names a retired replica id, or is recent enough to omit one.
+func mayDependOnRetiredWrites(c *view.Configuration, context *causal.Context) bool {
+	return context.Clock != 0 && slices.ContainsFunc(c.Retirements, func(r view.Retirement) bool {
+		return r.Epoch <= context.Epoch || context.Vector.Get(r.Replica) != 0
+	})
 }
 
 // isAtStandIn reports whether another stand-in has made or reported a write.
