@@ -28,7 +28,7 @@ type clusterSeeker struct {
 	unexpected             token.ClusterID        // the last cluster that has responded instead of Config.ExpectedCluster
 	startedAt              time.Duration          // when the search began
 	wasMember              bool                   // an earlier incarnation in this process belonged to a cluster
-	mayBeRemoved           bool                   // the membership is known only from the disk; see confirmMembership
+	mayBeRemoved           bool                   // the incarnation is older than this process; cleared by confirmMembership
 	helloRounds            int                    // calls of sendHellos
 	incarnationUnsaved     bool                   // the incarnation is not persisted yet
 	incarnationSavedAt     Position               // position of the incarnation's record

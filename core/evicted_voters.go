@@ -11,7 +11,22 @@ import (
 // An eviction ends an incarnation that may be intact. No operator decides it, so the configuration log must survive the
 // loss of another node at every moment (§12). The member therefore loses its vote first, and can still vote for that
 // change if it returns. Three voters cannot afford this: two survive a loss only once their change is settled, and only
-// if the lost node rejoins.
+// if the lost node rejoins. A draining member that is down also loses its vote first, even as one of three, since an
+// operator has removed it.
+
+// endedBy returns the incarnation that a step of the planner ends without a handover, or zero.
+func (l *configLog) endedBy(entry view.Entry) view.IncarnationID {
+	switch e := entry.(type) {
+	case view.Evict:
+		return e.Life
+	case view.Advance:
+		at := l.configuration.MemberAt(e.Step.Member)
+		if e.Step.Kind == view.StepLeave && at >= 0 && slices.Contains(e.Seen.Unavailable, l.incarnationOf(at)) {
+			return l.incarnationOf(at)
+		}
+	}
+	return 0
+}
 
 // hasLiveVote reports whether an incarnation is a voter that is not known to be dead.
 func (l *configLog) hasLiveVote(life view.IncarnationID) bool {
@@ -26,7 +41,10 @@ func (l *configLog) unseat(life view.IncarnationID) {
 }
 
 func (l *configLog) isUnseating(life view.IncarnationID) bool {
-	return life == l.unseating && l.mono < l.unseatingUntil && l.canLoseVoter(life)
+	if life != l.unseating || l.mono >= l.unseatingUntil {
+		return false
+	}
+	return l.configuration.Members[l.configuration.MemberOf(life)].Draining || l.canLoseVoter(life)
 }
 
 // canLoseVoter reports whether the voters would keep a majority without an incarnation, if any other one then failed.
@@ -51,7 +69,7 @@ func (l *configLog) hasPendingEviction() bool {
 	for index := status.Applied + 1; index <= status.Last; index++ {
 		data, _ := l.Entry(index)
 		r := codec.NewReader(data)
-		if _, evicts := view.ReadEntry(&r).(view.Evict); evicts {
+		if l.endedBy(view.ReadEntry(&r)) != 0 {
 			return true
 		}
 	}

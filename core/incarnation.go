@@ -76,6 +76,7 @@ func (cs *clusterSeeker) recordedAddress() string {
 // are none, or only those of a backup.
 func (cs *clusterSeeker) restoreIncarnation(isNew bool) error {
 	cs.incarnationUnsaved = isNew
+	cs.mayBeRemoved = !isNew
 	return cs.validateRestoredState()
 }
 
@@ -85,7 +86,6 @@ func (cs *clusterSeeker) restoreVote(r *codec.Reader) {
 
 func (cs *clusterSeeker) restoreConfiguration(r *codec.Reader) {
 	cs.restored, cs.adoptedAt = view.ReadConfiguration(r), cs.position
-	cs.mayBeRemoved = true
 }
 
 // forgetRestored drops the configuration of the earlier boot, once this boot has adopted one.

@@ -232,8 +232,8 @@ func (r *memberReplacer) proposeIfAgreed() {
 
 func (r *memberReplacer) propose(next view.Decision) {
 	entry := next.Entry
-	if e, evicts := entry.(view.Evict); evicts && r.raft.hasLiveVote(e.Life) {
-		r.raft.unseat(e.Life) // the next poll decides on the eviction
+	if life := r.raft.endedBy(entry); r.raft.hasLiveVote(life) {
+		r.raft.unseat(life) // the next poll decides on the removal
 		return
 	}
 	if entry == nil || !r.raft.proposeEntry(entry) || next.Step.Kind == view.StepEvict || r.loggedIn == r.configuration.Epoch {

@@ -173,6 +173,26 @@ func TestNodesThatWereRemovedWhileDownRestartAsSpares(t *testing.T) {
 	c.wantMembers("n1", "n1:1 n2:1 n3:0 n4:0 n5:1")
 }
 
+func TestSilentMemberLosesItsVoteBeforeItIsRemoved(t *testing.T) {
+	for _, dead := range []string{"n2", "n3"} {
+		c := newReplacingCluster(t, 2, 1, func(config *core.Config) {
+			config.ReplicaCount = 2
+			config.ReplaceAfter = 0
+		})
+		c.crash(dead)
+		c.advance(5 * time.Second)
+		request := c.do("n1", core.Request{Op: wire.OpRemove, Member: dead})
+		m := c.nodes["n1"].machine
+		for end := c.now + 10*time.Second; c.now < end && m.Stats().Voters == 3; {
+			c.advance(50 * time.Millisecond)
+		}
+		if m.Configuration().MemberAt(dead) < 0 {
+			t.Errorf("%s was removed as a voter", dead)
+		}
+		c.wantResponse(request, wire.StatusAnswered, "")
+	}
+}
+
 func TestRemovedNodeStaysOutWhileItRuns(t *testing.T) {
 	c := newCountingCluster(t, 3, 0, 0)
 	c.restart("n3")
