@@ -31,6 +31,7 @@ type Cluster struct {
 	Links          []netsim.Link   // between regions
 	Hosts          []netsim.NodeID // see netsim.Config
 	Locations      []view.Location // by server, or nil
+	PhysicalHosts  []string        // by server, or nil; see physicalHost
 	Shell          ShellSettings
 	Disk           netsim.DiskModel
 	// SlowDisk replaces Disk in the fraction SlowDisks of the seeds.

@@ -106,6 +106,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	if r.Cluster.Locations != nil {
 		config.Location = r.Cluster.Locations[boot.ID]
 	}
+	config.PhysicalHost = r.physicalHost(&boot)
 	if config.MaxWaitingBytes != 0 {
 		config.MaxWaitingBytes += 2 * r.LongKeyBytes // otherwise a request for the longest key could only wait alone
 	}
@@ -122,6 +123,18 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	s.selfObservation.Server, s.Ledger.Have = s, s.Ledger.Have.Join(machine.Applied())
 	r.observeBoot(s, r.observeChangeOfVolume(s, r.Servers[s.Index], &boot), &boot)
 	return s
+}
+
+// physicalHost returns the host on which a server boots. After the bootstrap, each restart moves it, like a pod.
+func (r *Run) physicalHost(boot *netsim.Boot[shell.Packet]) string {
+	hosts := r.Cluster.PhysicalHosts
+	switch {
+	case hosts == nil:
+		return ""
+	case r.Known.Newest == nil:
+		return hosts[boot.ID]
+	}
+	return hosts[(int(boot.ID)+boot.Count)%len(hosts)]
 }
 
 // Start implements netsim.Node.

@@ -93,6 +93,7 @@ func (s Scenario) cluster(seed netsim.Seed) harness.Cluster {
 	if c.Core.Limits.Changes != 0 {
 		c.Core.Limits.Changes = max(c.Core.Limits.Changes, s.minChanges(c.Network))
 	}
+	c.PhysicalHosts = s.physicalHosts(seed)
 	s.configureNodes(seed, &c)
 	if s.Scaling {
 		s.configureScaling(seed, &c)
@@ -113,6 +114,18 @@ func (s Scenario) locations(seed netsim.Seed) []view.Location {
 		}
 	}
 	return locations
+}
+
+// physicalHosts returns the first physical host of each node, or nil. Large clusters in one region have them in half of
+// the seeds, with and without zones. Like zones, they do not change the initial shards.
+func (s Scenario) physicalHosts(seed netsim.Seed) (hosts []string) {
+	if s.founders() <= 6 || s.Regions > 0 || seed%4 < 2 {
+		return nil
+	}
+	for node := range s.Nodes {
+		hosts = append(hosts, fmt.Sprint(s.zoneOf(node)))
+	}
+	return hosts
 }
 
 // regionOf returns the region of a node. Regions are contiguous, unless that would leave some without hosts.

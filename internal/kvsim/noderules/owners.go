@@ -67,14 +67,16 @@ var _ = define(harness.OwnersRules, harness.Rule{
 				unmoved++
 			}
 		}
-		spreads := slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Location != c.Members[0].Location })
+		spreads := slices.ContainsFunc(c.Members, func(m view.Member) bool {
+			return m.Location != c.Members[0].Location || m.Host != c.Members[0].Host
+		})
 		return checkMinimalMoves("member", before, after, unmoved, count, spreads)
 	},
 })
 
 // checkMinimalMoves returns an error unless the slots or members are spread evenly over count shards, with as few moves
 // as possible. before and after hold their number in each shard, indexed by shard id from 1. unmoved is the number that
-// stay in their shard. If spreads is set, further ones may move, to spread the shards over zones and regions.
+// stay in their shard. If spreads is set, further ones may move, to spread the shards over failure domains.
 func checkMinimalMoves(what string, before, after []int, unmoved, count int, spreads bool) error {
 	total := 0
 	for id := range after {
