@@ -283,7 +283,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} depends on one zone or region"
+          summary: "{{ $labels.job }} depends on one region, zone, host or copy"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#placement-risk
 
       - alert: SequiturMisspelledLocation

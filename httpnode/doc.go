@@ -101,7 +101,8 @@
 //	removed_directory.go        staying read-only after the data directory was removed
 //	verification.go             /sequitur/verification: comparing the replicas
 //	sync_latency.go             the latency of the log's syncs
-//	placement_risks.go          the shards and quorums that depend on one zone
+//	placement_risks.go          the shards and quorums that depend on one zone, host or copy
+//	placement_advice.go         the next step against these risks
 //	placement_mistakes.go       an unknown leader region, and zones or regions that differ only in case
 //	frontpage.go                serves the node's web page (--no-page). The page is in frontpage/: page.html,
 //	                            node.js (status, members), keys.js (keys), follow.js (watch events), api.js (requests)

@@ -1605,7 +1605,8 @@ components:
         tombstones-kept-for: {type: string, description: The member that is delaying the removal of tombstones.}
         tombstones-kept-why: {type: string}
         min-release: {type: string}
-        placement-risks: {type: array, items: {type: string}, description: "What the loss of one zone or region would stop."}
+        placement-risks: {type: array, items: {type: string}, description: "What the loss of one region, zone, host or copy would stop."}
+        placement-advice: {type: string, description: "The next step against these risks, for the operator."}
         warnings: {type: array, items: {type: string}, description: "Likely mistakes in the node's settings. Absent if there are none."}
         upgrade-waits-for: {type: array, items: {type: string}}
         waiting: {type: integer, description: Requests waiting for dependencies or other nodes.}
@@ -1658,6 +1659,7 @@ components:
         silent-seconds: {type: integer}
         zone: {type: string}
         region: {type: string}
+        physical-host: {type: string}
         disk-full: {type: boolean}
         unconfirmed: {type: integer, description: Writes of this node that the member has not acknowledged.}
         release: {type: string}

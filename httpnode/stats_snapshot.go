@@ -28,7 +28,8 @@ type statsSnapshot struct {
 	members    []memberStats
 	problems   []ProblemStatus
 
-	verification core.Verification
+	configuration *view.Configuration // nil before bootstrap
+	verification  core.Verification
 
 	core.Stats
 	engineStats
@@ -83,6 +84,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if configuration == nil {
 			return
 		}
+		s.configuration = configuration
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
 		s.replicas = configuration.ReplicaCount
 		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied(), configuration)

@@ -48,8 +48,9 @@ type Status struct {
 	Lag      float64         `json:"lag-seconds"`        // how long it has been missing a write that a replica has reported
 	Transfer *TransferStatus `json:"transfer,omitempty"` // nil unless it is receiving a long state transfer
 
-	PlacementRisks []string `json:"placement-risks"`    // the shards and quorums that depend on one zone or region
-	Warnings       []string `json:"warnings,omitempty"` // likely mistakes in the node's settings
+	PlacementRisks  []string `json:"placement-risks"`            // the shards and quorums that depend on one region, zone, host or copy
+	PlacementAdvice string   `json:"placement-advice,omitempty"` // the next step against these risks
+	Warnings        []string `json:"warnings,omitempty"`         // likely mistakes in the node's settings
 
 	MinRelease      string   `json:"min-release"`       // oldest release that a member may run; "" before bootstrap
 	UpgradeWaitsFor []string `json:"upgrade-waits-for"` // members that keep MinRelease from rising: down, or not yet upgraded
@@ -109,11 +110,22 @@ type MemberStatus struct {
 	Release     string `json:"release"`        // its version number; "earlier" if before 0.4.0; "" if unknown
 	Zone        string `json:"zone,omitempty"`
 	Region      string `json:"region,omitempty"`
+
+	PhysicalHost string `json:"physical-host,omitempty"`
 }
 
 // Status returns the node's current status.
 func (n *Node) Status() Status {
 	s := n.snapshotStats()
+	status := n.statusOf(&s)
+	p := s.placement()
+	status.PlacementRisks = p.warnings()
+	status.PlacementAdvice = p.advice(s.configuration)
+	return status
+}
+
+// statusOf returns the status without the review of the placement, which is too expensive for the requests of clients.
+func (n *Node) statusOf(s *statsSnapshot) Status {
 	status := Status{
 		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberSoftwareVersion(n.Address()), Uptime: time.Since(n.created).Seconds(),
 		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(true), Volatile: n.config.Machine.Volatile,
@@ -122,7 +134,7 @@ func (n *Node) Status() Status {
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.isFull(), Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
 		RecordBytes: s.Records.Total(), RecordBudget: s.memory.recordBudget(),
-		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{}, PlacementRisks: placementRisks(s.members, s.shards),
+		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{},
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
 	}
@@ -151,6 +163,7 @@ func (n *Node) Status() Status {
 	for i, m := range s.members {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
 		status.Members[i].Zone, status.Members[i].Region = m.Location.Zone, m.Location.Region
+		status.Members[i].PhysicalHost = m.Host
 		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
 		status.Members[i].Draining = m.isDraining()
 		if s.MinRelease < release.Formats && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) <= s.MinRelease) {
@@ -178,7 +191,8 @@ func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request, _ httprouter.
 // others, since its client may reach them. It reveals less than the status, and any authenticated client may call it. A
 // node that is not serving returns an empty list.
 func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
-	s := n.Status()
+	stats := n.snapshotStats()
+	s := n.statusOf(&stats)
 	if slices.ContainsFunc(s.Problems, func(p ProblemStatus) bool { return p.Kind == core.ProblemSecondCluster }) {
 		s.Cluster = "" // a client must not choose a cluster that has been given up
 	}

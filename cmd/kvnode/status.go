@@ -90,6 +90,7 @@ type clusterStatus struct {
 	Problems []clusterProblem       `json:"problems"` // according to all nodes that responded
 
 	PlacementRisks  []string `json:"placement-risks,omitempty"`
+	PlacementAdvice string   `json:"placement-advice,omitempty"`
 	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
 
@@ -121,6 +122,7 @@ type nodeStatus struct {
 	Release string           `json:"release"`        // "earlier" before 0.4.0; empty if unknown
 	Zone    string           `json:"zone,omitempty"`
 	Region  string           `json:"region,omitempty"`
+	Host    string           `json:"physical-host,omitempty"`
 	Error   string           `json:"error,omitempty"`
 	Status  *httpnode.Status `json:"status"` // the member's own report; null if it did not respond
 
@@ -141,7 +143,7 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 	report := &clusterStatus{
 		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
-		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks, client: nc,
+		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks, PlacementAdvice: first.PlacementAdvice, client: nc,
 	}
 	report.Replicas = first.ReplicaCount
 	var fetching sync.WaitGroup
@@ -150,6 +152,7 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent, Release: member.Release}
 		node.Zone, node.Region = member.Zone, member.Region
 		node.Draining = member.Draining
+		node.Host = member.PhysicalHost
 		if member.Address == first.Address {
 			node.Status = first
 			continue

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,12 +56,8 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 	for i := range s.Nodes {
 		rows = append(rows, s.Nodes[i].tableRow(s.Leader))
 	}
-	if slices.ContainsFunc(s.Nodes, func(n nodeStatus) bool { return n.Zone+n.Region != "" }) {
-		rows[0] = slices.Insert(rows[0], 2, "zone")
-		for i, n := range s.Nodes {
-			rows[i+1] = slices.Insert(rows[i+1], 2, cmp.Or(view.Location{Region: n.Region, Zone: n.Zone}.String(), "–"))
-		}
-	}
+	s.insertLocationColumn(rows, "host", func(n nodeStatus) string { return n.Host })
+	s.insertLocationColumn(rows, "zone", func(n nodeStatus) string { return view.Location{Region: n.Region, Zone: n.Zone}.String() })
 	widths := columnWidths(rows)
 	for i, row := range rows {
 		line := "  " + padTableRow(row, widths)
@@ -83,7 +78,10 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			return err
 		}
 	}
-	_, err := io.WriteString(w, s.placementAdvice())
+	if s.PlacementAdvice == "" {
+		return nil
+	}
+	_, err := fmt.Fprintln(w, s.PlacementAdvice)
 	return err
 }
 
@@ -105,52 +103,15 @@ func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 	return warnings
 }
 
-// placementAdvice returns lines that explain how to remove the placement risks, if there are any.
-func (s *clusterStatus) placementAdvice() string {
-	const minZones = 3
-	locations := map[view.Location]bool{}
-	var hasZone, lacksZone bool
-	for _, n := range s.Nodes {
-		if n.State != "invited" {
-			locations[view.Location{Region: n.Region, Zone: n.Zone}] = true
-			hasZone, lacksZone = hasZone || n.Zone != "", lacksZone || n.Zone == ""
-		}
+// insertLocationColumn inserts a column after the addresses, unless it is empty for all nodes.
+func (s *clusterStatus) insertLocationColumn(rows [][]string, title string, cellOf func(nodeStatus) string) {
+	if !slices.ContainsFunc(s.Nodes, func(n nodeStatus) bool { return cellOf(n) != "" }) {
+		return
 	}
-	switch {
-	case len(s.PlacementRisks) == 0:
-		return ""
-	case hasZone && lacksZone:
-		return "The nodes without a zone count as one zone. Set ZONE on each of them.\n"
-	case s.canReshardSpreadMembers():
-		return fmt.Sprintf("To spread the members evenly, reshard with the current count:\n  PUT /key-value-store-shard/reshard {\"shard-count\":%d}\n", s.Shards)
-	case len(locations) >= minZones && len(s.Nodes) < minZones*s.Shards:
-		return "To survive such a loss, each shard needs three replicas. Add nodes and reshard, or reshard to fewer shards.\n"
-	default:
-		return "To survive such a loss, use three zones or regions of equal size, and three replicas per shard or at least five.\n" +
-			"Add nodes where they are missing, and then reshard.\n"
+	rows[0] = slices.Insert(rows[0], 2, title)
+	for i, n := range s.Nodes {
+		rows[i+1] = slices.Insert(rows[i+1], 2, cmp.Or(cellOf(n), "–"))
 	}
-}
-
-// canReshardSpreadMembers reports whether the cluster has several locations, and the members of some zone or region are
-// unassigned or divided unevenly among the shards.
-func (s *clusterStatus) canReshardSpreadMembers() bool {
-	zones, regions := map[view.Location][]int{}, map[view.Location][]int{} // members by shard; index 0 is for none
-	count := func(in map[view.Location][]int, l view.Location, shard string) {
-		if in[l] == nil {
-			in[l] = make([]int, s.Shards+1)
-		}
-		if id, _ := strconv.Atoi(shard); id >= 0 && id <= s.Shards {
-			in[l][id]++
-		}
-	}
-	for _, n := range s.Nodes {
-		if n.State != "invited" && n.State != "leaving" {
-			count(zones, view.Location{Region: n.Region, Zone: n.Zone}, n.Shard)
-			count(regions, view.Location{Region: n.Region}, n.Shard)
-		}
-	}
-	all := slices.AppendSeq(slices.Collect(maps.Values(zones)), maps.Values(regions))
-	return len(zones) > 1 && s.Shards > 0 && slices.ContainsFunc(all, func(n []int) bool { return n[0] > 0 || slices.Max(n[1:]) > slices.Min(n[1:])+1 })
 }
 
 // formatReshardProgress describes the progress of the last reshard.

@@ -284,11 +284,11 @@ func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 	if m.launch = nil; old {
 		m.launch = m.released
 	}
+	settings := []string{fmt.Sprint("PHYSICAL_HOST=h", i)} // it must stay hidden from releases before 0.7.0
 	if m.zones > 0 {
-		m.start(t, i, fmt.Sprint("ZONE=", i%m.zones))
-	} else {
-		m.start(t, i)
+		settings = append(settings, fmt.Sprint("ZONE=", i%m.zones))
 	}
+	m.start(t, i, settings...)
 }
 
 // stop stops a node, and checks that no peer rejected its messages.

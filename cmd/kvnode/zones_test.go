@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -90,27 +89,33 @@ func TestMistakesAreReported(t *testing.T) {
 	}
 }
 
-func TestPlacementAdvice(t *testing.T) {
-	const reshard, addNodes, fewerShards, setZone = "/reshard", "Add nodes", "fewer shards", "Set ZONE"
-	// Each member is a zone, or - for none, and a shard.
-	for members, want := range map[string][]string{
-		"a1 a1 a2 a2": {addNodes}, "a1 a1 a1 a1 a2 a2 a": {addNodes}, "a1 b1 a2 b2": {addNodes}, "a1 a1 b1 a2 b2 b2": {addNodes},
-		"a1 a1 b2 b2": {reshard}, "a1 b1 a2 b2 c c": {reshard},
-		"a1 b1 a2 c2":       {addNodes, fewerShards},
-		"a1 -1 -1 -2 -2 -2": {setZone}, "a1 a1 -2 -2": {setZone},
-	} {
-		s := &clusterStatus{Cluster: "1", Shards: 2, PlacementRisks: []string{"a risk"}}
-		for member := range strings.FieldsSeq(members) {
-			s.Nodes = append(s.Nodes, nodeStatus{Zone: strings.Trim(member[:1], "-"), Shard: member[1:]})
-		}
-		var out strings.Builder
-		if err := printStatus(&out, s, false); err != nil {
-			t.Fatal(err)
-		}
-		for _, advice := range []string{reshard, addNodes, fewerShards, setZone} {
-			if strings.Contains(out.String(), advice) != slices.Contains(want, advice) {
-				t.Errorf("%s: want the advice %q; got\n%s", members, want, &out)
-			}
-		}
+// TestHosts starts a cluster on three hosts, lets two nodes exchange theirs, and follows the advice of kvnode status.
+func TestHosts(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 6), "SHARD_COUNT=2")
+	for i := range c.Addresses {
+		c.start(t, i, fmt.Sprint("PHYSICAL_HOST=h", i/2))
 	}
+	awaitNoRisk := func() {
+		t.Helper()
+		wantStatus(t, c.Addresses[0], exitOK, " host ", " h2 ")
+		c.until(t, 0, "/sequitur/status", func(r api.Response) bool { return strings.Contains(r.Text, `"placement-risks":[]`) })
+	}
+	awaitNoRisk()
+
+	shardOf := func(i int) any { return c.request(t, i, "GET", "/sequitur/status", "").Members["shard-id"] }
+	other := 2
+	if shardOf(other) == shardOf(1) {
+		other = 3
+	}
+	for i, host := range map[int]string{1: "h1", other: "h0"} {
+		terminate(t, c.Nodes[i])
+		c.start(t, i, "PHYSICAL_HOST="+host)
+	}
+	wantStatus(t, c.Addresses[0], exitOK, `warning: host "h0" has 2 of the 3`, `warning: host "h1" has 2 of the 3`, "kvnode shard reshard 2")
+	if r := c.retry(t, 0, "PUT", "/key-value-store-shard/reshard", `{"shard-count":2}`); r.Status != 200 {
+		t.Fatalf("repairing the placement: %v", r)
+	}
+	awaitNoRisk()
 }
