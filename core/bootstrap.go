@@ -61,7 +61,7 @@ func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
 		return false
 	}
 	cs.probe(ProbeExcluded)
-	cs.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", cs.identity.Address)
+	cs.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with kvnode member add", cs.identity.Address)
 	if c.ReplicaCount > 0 {
 		cs.refusal = cs.identity.Address +
 			" was deleted from the view of the store; to make it a spare, restart it or run kvnode member add"

@@ -126,7 +126,7 @@ func (tm *transferManager) alarmAboutUnreachableData(down []string, slots int) {
 		return
 	}
 	slices.Sort(down)
-	text := fmt.Sprintf("no node has a complete copy of %s; the remaining data may be on %s (down), so this node is waiting: restart each such node, or delete it from the view",
+	text := fmt.Sprintf("no node has a complete copy of %s; the remaining data may be on %s (down), so this node is waiting: restart each such node, or run kvnode member remove --force",
 		formatCount(slots, "slot"), strings.Join(down, ", "))
 	if text != tm.logged {
 		tm.logged = text

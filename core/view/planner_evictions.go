@@ -36,7 +36,7 @@ func (p *planner) evict(m *Member) (obstacle string) {
 	case entry == nil:
 		return obstacle
 	case evicts && slices.Contains(p.seen.Essential, m.Life):
-		return "the cluster would have too few voters to survive the loss of a disk; start a spare, or delete the member from the view"
+		return "the cluster would have too few voters to survive the loss of a disk; start a spare, or run kvnode member remove"
 	case slices.Contains(p.seen.Importing, m.Life):
 		return "it has yet to import a backup"
 	case evicts:
