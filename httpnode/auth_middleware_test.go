@@ -140,6 +140,11 @@ func TestPrefixes(t *testing.T) {
 		{"GET", metricsPath, "", 401},
 		{"PUT", "/key-value-store-view", secret, 403},
 		{"PUT", "/key-value-store-view", admin, 400},
+		{"GET", "/sequitur/plan", secret, 403},
+		{"POST", "/sequitur/plan", secret, 403},
+		{"POST", "/sequitur/plan", admin, 400},
+		{"POST", "/sequitur/change", secret, 403},
+		{"POST", "/sequitur/change", admin, 400},
 	} {
 		header := []string{}
 		if row.secret != "" {

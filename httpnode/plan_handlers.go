@@ -52,7 +52,8 @@ func (a *clientAPI) serveClusterChange(w http.ResponseWriter, r *http.Request, _
 
 // submitForPlan submits a change, and returns its plan with an epoch that the plan covers. If the request fails, it
 // writes the error response and returns nil.
-func (a *clientAPI) submitForPlan(w http.ResponseWriter, r *http.Request, op wire.Op, change view.Change) (plan *view.Plan, epoch uint64) {
+func (a *clientAPI) submitForPlan(w http.ResponseWriter, r *http.Request, op wire.Op, change view.Change) (*view.Plan, uint64) {
+	var epoch uint64
 	if before := a.engine.currentConfiguration(); before != nil {
 		epoch = before.Epoch
 	}
@@ -101,7 +102,8 @@ func (a *clientAPI) isWithinLimits(w http.ResponseWriter, r *http.Request, chang
 // the members. It returns the HTTP status and the reason of a refusal, if there is one.
 func (a *clientAPI) checkLimits(ctx context.Context, change view.Change, plan *view.Plan) (status int, refusal string) {
 	c := a.engine.currentConfiguration()
-	if c == nil || change.Force || change.Kind == view.RemoveMembers && c.ReplicaCount == 0 {
+	movesNoData := c == nil || change.Kind == view.RemoveMembers && c.ReplicaCount == 0
+	if movesNoData || change.Force {
 		return 0, ""
 	}
 	shards := 0 // after a reshard
@@ -111,8 +113,8 @@ func (a *clientAPI) checkLimits(ctx context.Context, change view.Change, plan *v
 		shards = len(plan.Shards)
 	}
 	if shards > 0 && reshardOutgrowsCookie(c, shards) {
-		return http.StatusConflict, "Earlier reshards still wait for some members, and another one could make tokens too long for a cookie; " +
-			"start or delete any members that are down, and try again"
+		return http.StatusConflict, "Earlier reshards still wait for some members, " +
+			"and another one could make tokens too long for a cookie; start or delete any members that are down, and try again"
 	}
 	if shortage := a.shortageOfPlan(ctx, plan); shortage != "" {
 		return http.StatusBadRequest, "Not enough memory, so nothing was changed: " + shortage + ", delete keys, or use more shards"

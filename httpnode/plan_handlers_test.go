@@ -84,7 +84,8 @@ func TestSmallSpare(t *testing.T) {
 			return strings.Contains(do(n.Handler(), "POST", planapi.PlanPath, third).Body.String(), shortage)
 		})
 		wantResponseText(t, n, "POST", planapi.ChangePath, third, http.StatusBadRequest, shortage)
-		wantResponseText(t, n, "DELETE", "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, n.Address()), http.StatusBadRequest, shortage)
+		self := fmt.Sprintf(`{"socket-address":%q}`, n.Address())
+		wantResponseText(t, n, "DELETE", "/key-value-store-view", self, http.StatusBadRequest, shortage)
 		if status, body := reshard(n, 1); status != http.StatusOK {
 			t.Errorf("a reshard that leaves it a spare: %d %s", status, body)
 		}

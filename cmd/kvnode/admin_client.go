@@ -33,7 +33,8 @@ type adminClient struct {
 }
 
 func addAdminClientFlags(command *cobra.Command) {
-	addSettingFlags(command, []setting{{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of nodes (default the local node)"}})
+	const usage = "comma-separated `ADDRESSES` or URLs of nodes (default the local node)"
+	addSettingFlags(command, []setting{{flag: endpointsFlag, usage: usage}})
 	addClientFlags(command)
 }
 

@@ -35,8 +35,10 @@ type clusterChange struct {
 	epoch   uint64 // a node in an earlier epoch does not know of the change yet
 }
 
+type changeFunc func(ctx context.Context, c *clusterChange, args []string) error
+
 // asChangeCommand adds the flags that all changes have to command, and makes it call change once it is connected.
-func asChangeCommand(command *cobra.Command, env environment, change func(context.Context, *clusterChange, []string) error) *cobra.Command {
+func asChangeCommand(command *cobra.Command, env environment, change changeFunc) *cobra.Command {
 	c := &clusterChange{env: env}
 	command.Long += changeHelp
 	command.Flags().BoolVar(&c.dryRun, "dry-run", false, "print the plan, and change nothing")
@@ -63,9 +65,10 @@ func asChangeCommand(command *cobra.Command, env environment, change func(contex
 }
 
 // await calls check until it returns an error, or "" for what it is waiting for. It prints that text when it changes,
-// and gives up if it stays the same for c.timeout. A dry run does not wait.
+// and gives up if no new text has appeared for c.timeout. A dry run does not wait.
 func (c *clusterChange) await(ctx context.Context, advice string, check func() (waiting string, err error)) error {
-	var last, printed string
+	printed := ""
+	seen := map[string]bool{}
 	changedAt := time.Now()
 	printedAt := changedAt
 	for {
@@ -77,8 +80,8 @@ func (c *clusterChange) await(ctx context.Context, advice string, check func() (
 		switch {
 		case c.dryRun:
 			return errors.New(waiting)
-		case waiting != last:
-			last = waiting
+		case !seen[waiting]:
+			seen[waiting] = true
 			changedAt = time.Now()
 		case time.Since(changedAt) >= c.timeout:
 			return fmt.Errorf("no progress for %v: %s\n%s", c.timeout, waiting, advice)
@@ -99,7 +102,7 @@ func (c *clusterChange) await(ctx context.Context, advice string, check func() (
 // The advice for a wait that times out.
 const (
 	adviceNotBegun = "Start the missing nodes, and repeat the command."
-	adviceBegun    = "The cluster keeps trying. Check kvnode status, and repeat the command to wait again."
+	adviceBegun    = "This does not cancel the change. Check kvnode status, and repeat the command."
 )
 
 // preview returns the plan for a change, or its refusal as an error. Additions and reshards wait for missing nodes.

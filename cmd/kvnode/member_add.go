@@ -44,8 +44,17 @@ func (c *clusterChange) addMembers(ctx context.Context, names []string, home str
 			return err
 		}
 	}
-	if _, err := c.showPlan(ctx, planapi.Change{Action: planapi.AddMembers, Addresses: addresses, Shard: home}); err != nil || c.dryRun {
+	plan, err := c.showPlan(ctx, planapi.Change{Action: planapi.AddMembers, Addresses: addresses, Shard: home})
+	if err != nil {
 		return err
+	}
+	for _, address := range addresses {
+		if home != "" && slices.Contains(plan.Spares, address) {
+			return fmt.Errorf("refused: %s would become a spare again; remove the member that it should replace instead", address)
+		}
+	}
+	if c.dryRun {
+		return nil
 	}
 	if err := c.admit(ctx, addresses); err != nil {
 		return err
@@ -57,6 +66,11 @@ func (c *clusterChange) addMembers(ctx context.Context, names []string, home str
 			}
 		}
 	}
+	return c.awaitCopies(ctx, addresses, home)
+}
+
+// awaitCopies waits until the members serve their shard, which must be home unless that is empty.
+func (c *clusterChange) awaitCopies(ctx context.Context, addresses []string, home string) error {
 	return c.awaitSteps(ctx, func() (string, error) {
 		for _, address := range addresses {
 			switch m := c.member(address); {

@@ -71,7 +71,8 @@ func startThreeOf(t *testing.T, nodes int, variables ...string) (c *cluster, tok
 func TestGrowAndShrinkWithCommands(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	c, token := startThreeOf(t, 6, "REPLICA_COUNT=3")
+	recordings := t.TempDir()
+	c, token := startThreeOf(t, 6, "REPLICA_COUNT=3", "RECORD="+recordings)
 	wantStatus(t, c.Addresses[0], exitOK, "1 shard of 3 replicas")
 	if got := c.metrics(t, 0)["sequitur_replica_count"]; got != 3 {
 		t.Errorf("replica_count is %v, want 3", got)
@@ -104,6 +105,11 @@ func TestGrowAndShrinkWithCommands(t *testing.T) {
 	c.wantMembers(t, 3, "serving:2 spare:1")
 	wantStatus(t, c.Addresses[3], exitOK, "1 shard of 2 replicas", "spare", "--replica-count 3 has no effect")
 	c.wantKeys(t, 3, token)
+
+	terminate(t, c.Nodes[0])
+	if _, digests, err := replayFile(c.recordings(t, recordings)[0]); err != nil || digests == 0 {
+		t.Errorf("the replay checked %d digests: %v", digests, err)
+	}
 }
 
 func TestCommandsWithoutReplicaCount(t *testing.T) {

@@ -43,7 +43,8 @@ func shardTable(status *httpnode.Status) [][]string {
 			}
 			members = append(members, text)
 		}
-		rows = append(rows, []string{id, fmt.Sprintf("%d of %d", serving, cmp.Or(status.ReplicaCount, len(members))), strings.Join(members, ", ")})
+		wanted := cmp.Or(status.ReplicaCount, len(members))
+		rows = append(rows, []string{id, fmt.Sprintf("%d of %d", serving, wanted), strings.Join(members, ", ")})
 	}
 	return rows
 }
@@ -91,7 +92,8 @@ func (c *clusterChange) beginReshard(ctx context.Context, count int) error {
 		return err
 	}
 	isResharding := slices.ContainsFunc(plan.Steps, func(step planapi.Step) bool { return step.Kind == view.StepReshard })
-	if isResharding && len(plan.Shards) == count {
+	showsSuccess := c.status.Shards != count // otherwise a rollback would look the same
+	if isResharding && len(plan.Shards) == count && showsSuccess {
 		c.printPlan(plan)
 		return nil
 	}
