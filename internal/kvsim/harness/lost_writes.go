@@ -20,7 +20,7 @@ import (
 type Loss struct {
 	At   netsim.Time
 	Life view.IncarnationID
-	// Unmounted is true if an Unmount fault was the cause, which must not cost any command.
+	// Unmounted is true if an Unmount fault was the cause, which alone must not cost any command.
 	Unmounted bool
 }
 

@@ -41,16 +41,21 @@ func (r *run) lostAt(i int) netsim.Time {
 }
 
 // destroysLogMajority reports whether the last of losses was a voter of a log of c for a key that call writes, so that
-// more than half of that log's voters are gone.
+// more than half of that log's voters are gone. Unmount faults together with the loss of a minority do not count.
 func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *oracle.Call) bool {
 	return c != nil && slices.ContainsFunc(c.Logs, func(log view.ShardLog) bool {
-		gone := 0
+		var destroyed, unmounted int
 		for _, l := range losses {
-			if slices.Contains(log.Voters, l.Life) && !l.Unmounted {
-				gone++
+			switch {
+			case !slices.Contains(log.Voters, l.Life):
+			case l.Unmounted:
+				unmounted++
+			default:
+				destroyed++
 			}
 		}
-		return 2*gone > len(log.Voters) && slices.Contains(log.Voters, losses[len(losses)-1].Life) && writesToSlots(call, &log.Slots)
+		isMajorityGone := 2*destroyed >= len(log.Voters) && 2*(destroyed+unmounted) > len(log.Voters)
+		return isMajorityGone && slices.Contains(log.Voters, losses[len(losses)-1].Life) && writesToSlots(call, &log.Slots)
 	})
 }
 
