@@ -124,7 +124,8 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 		return !w.Formed
 	}
 	p.challenge, p.unanswered = 0, 0
-	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring, Host: w.Host}
+	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring}
+	p.member.Host = w.Host
 	p.known, p.mismatched = true, view.InitialMember{}
 	p.view, p.viewDiffers, p.shardCount = w.View, !SameView(w.View, f.view), w.ShardCount
 	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing
