@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -82,7 +83,8 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 
 // mayMissDeletions reports whether the query for changes q could miss a deletion that this node has forgotten.
 func (c *tombstoneCollector) mayMissDeletions(q *wire.Listing) bool {
-	if q.Records { // the deletion log lacks them
+	// The deletion log lacks records. A requester of release 0.6.0 may have received it before this part.
+	if q.Records || q.After != "" && c.configuration.MinRelease < release.V070 {
 		return c.precedes(q.Since, new(c.boundOfDropped()))
 	}
 	return c.precedes(q.Since, &c.deletions.forgotten)

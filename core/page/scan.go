@@ -22,7 +22,8 @@ const (
 //
 // The parts of different ranges may be added in any order, since they have no keys in common. The exception is the
 // expired keys and dropped tombstones, which the last range lists for all slots. They are accepted only once the other
-// ranges are finished, or an expiry could follow a newer write of its key.
+// ranges are finished, or an expiry could follow a newer write of its key. The last part of a resumed scan is even
+// requested after them, since the owner may drop a tombstone before it serves the range of its key.
 type scan struct {
 	ranges       []*slotRange // those that are unfinished
 	parts, slots int          // received and completed so far
@@ -36,7 +37,8 @@ type slotRange struct {
 	charge int       // the cost of the query in flight, or zero if there is none
 
 	overlaps bool // other ranges were unfinished when the query was sent
-	isHeld   bool // it has reached expired keys, and continues after the other ranges
+	resumes  bool // the query has a vector, so its last part lists the dropped tombstones
+	isHeld   bool // it has reached the keys of all slots, and continues after the other ranges
 }
 
 // first returns the first range, and begins a scan of slots if there is none.
@@ -100,7 +102,8 @@ func (r *slotRange) continues(up string) bool {
 // appendChanges appends the entries of p for which r is responsible. If ok is false, it has appended none, and the part
 // must be requested again after the other ranges.
 func (r *slotRange) appendChanges(changes []wire.Entry, p *wire.ListingPart) (_ []wire.Entry, ok bool) {
-	before, isEarly := len(changes), false
+	before := len(changes)
+	isEarly := r.isLast && r.overlaps && r.resumes && p.Last
 	for e, more := p.Next(); more; e, more = p.Next() {
 		if r.isLast && !r.overlaps || r.slots.Has(shard.SlotOf(string(e.Key))) {
 			changes = append(changes, e)

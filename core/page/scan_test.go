@@ -36,3 +36,19 @@ func TestExpiryWaitsForTheOtherRanges(t *testing.T) {
 		t.Errorf("got %d changes and %d ranges, want the expiry to end the scan", len(s.changed), len(s.scan.ranges))
 	}
 }
+
+// The owner may drop a tombstone after it has served the last range, and before it serves the range of its key.
+func TestResumedScanEndsAfterTheOtherRanges(t *testing.T) {
+	cursor := string(binary.BigEndian.AppendUint64([]byte("boot id."), 0))
+	lower := &slotRange{after: cursor, overlaps: true, resumes: true}
+	last := &slotRange{after: cursor, isLast: true, overlaps: true, resumes: true}
+	s := &ShardSource{pollsChanges: true, scan: scan{ranges: []*slotRange{lower, last}}}
+	for _, r := range []*slotRange{last, lower} {
+		if err := s.addPart(r, wire.AppendPartEnd(nil, cursor, true), nil, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !s.pollsChanges || s.scan.idleRange(1) != last {
+		t.Error("the scan has ended, want another query for the last range")
+	}
+}
