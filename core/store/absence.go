@@ -38,7 +38,7 @@ func (a *Absence) merge(other *Absence) {
 
 // isAbsentAt reports whether e is a tombstone, or has expired at the time now.
 func (e *entry) isAbsentAt(now hlc.Time) bool {
-	return e.deleted || e.expiry != nil && e.expiry.at <= now
+	return e.isDeleted() || e.expires() && new(e.version()).Expires() <= now
 }
 
 // summarize reports whether all keys of the subtree n are known to be absent at the time now, and then leaves their

@@ -9,29 +9,49 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// entry is the in-memory form of one key and its current version. It takes 48 bytes, which is an allocator size class:
+// entry is the in-memory form of one key and its current version. It takes 32 bytes, which is an allocator size class:
 // one more field would cost 16 bytes per key.
 type entry struct {
-	// data holds the current version in one allocation: key, write id (dot), TTL, metadata, context and value. A new
-	// version gets new memory, because contexts and values returned earlier point into the old one.
-	data            []byte
-	expiry          *expiry // nil if the key does not expire
-	position        uint64  // log position at which it is durable; 0 means slotTable.floor
-	index           int32   // index in slotTable.order; -1 once removed
-	deleted         bool    // the version is a tombstone
-	inTombstoneList bool    // the entry is in slotTable.deleted
-	hasMetadata     bool    // the version has metadata
+	// data holds the current version in one allocation: a byte of flags, key, log position, write id (dot), TTL, metadata,
+	// context and value. A new version gets new memory, because contexts and values returned earlier point into the old one.
+	data   []byte
+	index  int32 // index in slotTable.order; -1 once removed
+	expiry int32 // index in slotTable.expiring; -1 if the key does not expire
+}
+
+// The flags of an entry.
+const (
+	entryDeleted         = 1 << iota // the version is a tombstone
+	entryHasMetadata                 // the version has metadata
+	entryInTombstoneList             // the entry is in slotTable.deleted
+)
+
+// keyOffset is the offset of the key's length in entry.data.
+const keyOffset = 1
+
+func (e *entry) isDeleted() bool       { return e.data[0]&entryDeleted != 0 }
+func (e *entry) hasMetadata() bool     { return e.data[0]&entryHasMetadata != 0 }
+func (e *entry) inTombstoneList() bool { return e.data[0]&entryInTombstoneList != 0 }
+func (e *entry) expires() bool         { return e.expiry >= 0 }
+
+func (e *entry) setFlag(flag byte, on bool) {
+	e.data[0] &^= flag
+	if on {
+		e.data[0] |= flag
+	}
 }
 
 // setVersion stores a copy of v in the entry.
 func (e *entry) setVersion(v *Version, position uint64) {
-	var buf [6 * binary.MaxVarintLen64]byte
-	beforeKey := codec.AppendUint(buf[:0], uint64(len(v.Key)))
-	afterKey := codec.AppendUint(beforeKey[len(beforeKey):], uint64(v.Dot.Replica))
+	isListed := e.data != nil && e.inTombstoneList()
+	var buf [keyOffset + 7*binary.MaxVarintLen64]byte
+	beforeKey := codec.AppendUint(buf[:keyOffset], uint64(len(v.Key)))
+	afterKey := codec.AppendUint(beforeKey[len(beforeKey):], position)
+	afterKey = codec.AppendUint(afterKey, uint64(v.Dot.Replica))
 	afterKey = codec.AppendUint(afterKey, v.Dot.Seq)
 	afterKey = codec.AppendUint(afterKey, uint64(v.TTL))
 	afterKey = codec.AppendUint(afterKey, uint64(len(v.Context)))
-	if e.hasMetadata = len(v.Notes) > 0; e.hasMetadata {
+	if len(v.Notes) > 0 {
 		afterKey = codec.AppendUint(afterKey, uint64(len(v.Notes)))
 	}
 
@@ -39,7 +59,9 @@ func (e *entry) setVersion(v *Version, position uint64) {
 	data := slices.Grow([]byte(nil), len(beforeKey)+len(v.Key)+len(afterKey)+len(v.Notes)+len(v.Context)+len(v.Value))
 	data = append(append(append(data, beforeKey...), v.Key...), afterKey...)
 	e.data = append(append(append(data, v.Notes...), v.Context...), v.Value...)
-	e.position, e.deleted = position, v.Deleted
+	e.setFlag(entryDeleted, v.Deleted)
+	e.setFlag(entryHasMetadata, len(v.Notes) > 0)
+	e.setFlag(entryInTombstoneList, isListed)
 }
 
 // entryOverhead is the least memory of a key besides its data: its entry, and its places in the indexes.
@@ -61,8 +83,15 @@ func (e *entry) uvarintAt(at int) (n uint64, next int) {
 
 // key returns the key. The caller must not modify it.
 func (e *entry) key() []byte {
-	length, at := e.uvarintAt(0)
+	length, at := e.uvarintAt(keyOffset)
 	return e.data[at : at+int(length)]
+}
+
+// position returns the log position at which the version is durable; 0 means slotTable.floor.
+func (e *entry) position() uint64 {
+	length, at := e.uvarintAt(keyOffset)
+	position, _ := e.uvarintAt(at + int(length))
+	return position
 }
 
 // version returns the current version without its key, which would need an allocation.
@@ -73,13 +102,14 @@ func (e *entry) version() (v Version) {
 
 // readVersion decodes the current version into v, except for the key.
 func (e *entry) readVersion(v *Version) {
-	length, at := e.uvarintAt(0)
-	replica, at := e.uvarintAt(at + int(length))
+	length, at := e.uvarintAt(keyOffset)
+	_, at = e.uvarintAt(at + int(length)) // the position
+	replica, at := e.uvarintAt(at)
 	seq, at := e.uvarintAt(at)
 	ttl, at := e.uvarintAt(at)
 	length, at = e.uvarintAt(at)
-	v.Dot, v.Deleted, v.TTL = causal.Dot{Replica: causal.ReplicaID(replica), Seq: seq}, e.deleted, uint32(ttl)
-	if v.Notes = nil; e.hasMetadata {
+	v.Dot, v.Deleted, v.TTL = causal.Dot{Replica: causal.ReplicaID(replica), Seq: seq}, e.isDeleted(), uint32(ttl)
+	if v.Notes = nil; e.hasMetadata() {
 		notes, from := e.uvarintAt(at)
 		at = from + int(notes)
 		v.Notes = e.data[from:at:at]

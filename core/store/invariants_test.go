@@ -17,9 +17,9 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 		"the store counts one too few":  {func(s *Store, _ *entry, _ *slotTable) { s.live++ }, " 2 live keys"},
 		"the store counts one too many": {func(s *Store, _ *entry, _ *slotTable) { s.live-- }, " 0 live keys"},
 		"its slot counts one too few":   {func(s *Store, _ *entry, of *slotTable) { s.live++; of.live++ }, "count of live keys"},
-		"it has become a value":         {func(_ *Store, e *entry, _ *slotTable) { e.deleted = false }, "count of live keys"},
+		"it has become a value":         {func(_ *Store, e *entry, _ *slotTable) { e.setFlag(entryDeleted, false) }, "count of live keys"},
 		"it is missing in the list":     {func(_ *Store, _ *entry, of *slotTable) { of.deleted = nil }, "tombstone list has 0 keys"},
-		"it is not marked as listed":    {func(_ *Store, e *entry, _ *slotTable) { e.inTombstoneList = false }, "missing from the tombstone list"},
+		"it is not marked as listed":    {func(_ *Store, e *entry, _ *slotTable) { e.setFlag(entryInTombstoneList, false) }, "missing from the tombstone list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, all := New(), shard.All()
@@ -49,7 +49,7 @@ func TestOpenTransactionsAreChecked(t *testing.T) {
 	} {
 		s := New()
 		s.AddSlots(new(shard.All()))
-		s.tables.getOrCreate(0)
+		s.tableOf(0)
 		if err := s.Check(nil); err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,7 @@ type arrival struct {
 }
 
 // durableAt returns the position in the node's write-ahead log from which the entry e is durable.
-func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
+func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position(), s.floor) }
 
 // storeIfNewer stores v unless its key already has a version that wins the conflict. In either case the key moves to
 // the end of the arrival order, with the given number.
@@ -90,7 +90,7 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 	if s.entries.isFull() {
 		s.entries = newHashTable(s.order, s.entries.count*3/2+1)
 	}
-	e := &entry{index: -1}
+	e := &entry{index: -1, expiry: -1}
 	e.setVersion(v, position)
 	s.entries.add(e)
 	if shard.IsSystemKey(v.Key) {
@@ -112,11 +112,11 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	isSystem, before, inTombstones := shard.IsSystemKey(v.Key), e.memory(), e.tombstoneMemory()
 	if isSystem {
-		s.system.update(e, v, false, !e.deleted)
-	} else if s.index != nil && (e.deleted || e.expiry != nil) {
+		s.system.update(e, v, false, !e.isDeleted())
+	} else if s.index != nil && (e.isDeleted() || e.expires()) {
 		s.index.discardAbsences(e.key())
 	}
-	s.live += oneIfLive(v.Deleted) - oneIfLive(e.deleted)
+	s.live += oneIfLive(v.Deleted) - oneIfLive(e.isDeleted())
 	e.setVersion(v, position)
 	if !isSystem {
 		s.bytes += e.memory() - before
@@ -128,8 +128,8 @@ func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 
 // trackTombstone adds e to the table's list of tombstones, if it is a tombstone and not yet listed.
 func (s *slotTable) trackTombstone(e *entry) {
-	if e.deleted && !e.inTombstoneList {
-		e.inTombstoneList = true
+	if e.isDeleted() && !e.inTombstoneList() {
+		e.setFlag(entryInTombstoneList, true)
 		s.deleted = append(s.deleted, e)
 	}
 }
@@ -226,18 +226,18 @@ func (s *slotTable) checkInvariants() error {
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
 			return fmt.Errorf("key %q is at index %d of the slot's list of keys in order of last write, but its entry records index %d or is missing from the hash table", e.key(), i, e.index)
-		case e.deleted && !e.inTombstoneList:
+		case e.isDeleted() && !e.inTombstoneList():
 			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())
-		case e.inTombstoneList:
+		case e.inTombstoneList():
 			listed++
 		}
-		live += oneIfLive(e.deleted)
+		live += oneIfLive(e.isDeleted())
 		if !shard.IsSystemKey(e.key()) {
 			bytes, inTombstones = bytes+e.memory(), inTombstones+e.tombstoneMemory()
 		}
 	}
 	for _, e := range s.deleted {
-		if !e.inTombstoneList || e.index < 0 {
+		if !e.inTombstoneList() || e.index < 0 {
 			return fmt.Errorf("key %q is in the tombstone list, but its entry was removed or lacks the inTombstoneList flag", e.key())
 		}
 	}

@@ -176,7 +176,7 @@ func (s *Store) RebuildTransferIndex() {
 	}
 	for _, st := range s.tables.all {
 		for e := range st.all {
-			if v := e.version(); e.hasMetadata {
+			if v := e.version(); e.hasMetadata() {
 				newest = newest.RaiseAll(v.Writes(nil))
 			} else {
 				newest = newest.Raise(v.Dot)

@@ -126,7 +126,7 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 		v := e.version()
 		v.Key = string(e.key())
 		records.add(&v)
-		all, live = all+1, live+oneIfLive(e.deleted)
+		all, live = all+1, live+oneIfLive(e.isDeleted())
 		if isOpenTransaction(SystemKeyKind(v.Key), &v) {
 			if open++; !slices.Contains(h.unresolved, e) {
 				return fmt.Errorf("system key %q belongs to an unfinished transaction, but is missing from the list of such keys", e.key())

@@ -50,7 +50,7 @@ func (s *Store) TombstoneBytes() (bytes uint64) {
 
 // tombstoneMemory returns the memory of e if it is a tombstone, and otherwise zero.
 func (e *entry) tombstoneMemory() uint64 {
-	if !e.deleted {
+	if !e.isDeleted() {
 		return 0
 	}
 	return e.memory()
@@ -90,7 +90,7 @@ func (s *slotTable) dropTombstones(w watermark, expired hlc.Time, dropped func(*
 	for _, e := range s.deleted {
 		switch v := e.version(); {
 		case !v.Deleted:
-			e.inTombstoneList = false // the key has been written again
+			e.setFlag(entryInTombstoneList, false) // the key has been written again
 		case v.Expires() > expired:
 			kept = append(kept, e)
 		case !w.covers(&v) || s.open != nil && s.open.hasIntentOn(string(e.key())):

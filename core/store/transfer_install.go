@@ -75,7 +75,8 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 		both := theirs.entries.get(v.Key) != nil
 		result := theirs.storeIfNewer(v, mine.durableAt(e), 0, s.watermark)
 		if result == Joined {
-			theirs.entries.get(v.Key).position = 0
+			joined := theirs.entries.get(v.Key)
+			theirs.replace(joined, u.copyVersion(joined), 0)
 		}
 		skipped = skipped || both && result != Loser
 	}
@@ -90,7 +91,7 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 	}
 	if stored != nil {
 		for e := range theirs.all {
-			if e.position == 0 { // the version came with the transfer, and has yet to be persisted
+			if e.position() == 0 { // the version came with the transfer, and has yet to be persisted
 				stored(u.copyVersion(e))
 			}
 		}

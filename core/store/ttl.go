@@ -1,10 +1,8 @@
 package store
 
 import (
-	"fmt"
 	"math"
 
-	"github.com/sequitur-kv/sequitur/core/heap"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
@@ -46,98 +44,13 @@ func (v *Version) ObservedTime() hlc.Time {
 	return v.Clock()
 }
 
-// expiryQueue holds the keys with a TTL in one slot table, ordered by expiry time. The zero value is empty.
-type expiryQueue struct {
-	next heap.Heap[*expiry]
-}
-
-// expiry is the expiry time of one key.
-type expiry struct {
-	at    hlc.Time
-	entry *entry
-	index int // index in the heap
-}
-
-// schedule updates the expiry time of e for its new version v.
-func (x *expiryQueue) schedule(e *entry, v *Version) {
-	if v.TTL == 0 && e.expiry == nil {
-		return
-	}
-	at, known := v.Expires(), e.expiry
-	if v.Deleted {
-		at = 0
-	}
-	switch {
-	case known != nil && at != 0:
-		known.at = at
-		x.next.Fix(known.index)
-	case known != nil:
-		x.next.Remove(known.index)
-		e.expiry = nil
-	case at != 0:
-		if x.isEmpty() {
-			x.next = heap.New(func(a, b *expiry) bool { return a.at < b.at }, func(e *expiry) *int { return &e.index })
-		}
-		e.expiry = &expiry{at: at, entry: e}
-		x.next.Push(e.expiry)
-	}
-}
-
-func (x *expiryQueue) isEmpty() bool { return len(x.next.Items()) == 0 }
-
-// earliestExpiry returns the earliest expiry time, or zero if there is none.
-func (x *expiryQueue) earliestExpiry() hlc.Time {
-	if x.isEmpty() {
-		return 0
-	}
-	return x.next.Items()[0].at
-}
-
-// forEachExpired yields the keys that have expired at the time now, in heap order.
-func (x *expiryQueue) forEachExpired(now hlc.Time, yield func(*entry)) {
-	items := x.next.Items()
-	for places := []int{0}; len(places) > 0; places = places[1:] {
-		if i := places[0]; i < len(items) && items[i].at <= now {
-			yield(items[i].entry)
-			places = append(places, 2*i+1, 2*i+2)
-		}
-	}
-}
-
 // discardIdempotencyRecord removes an expired idempotency record without leaving a tombstone.
 func (s *slotTable) discardIdempotencyRecord(e *entry) {
-	s.expiring.next.Remove(e.expiry.index)
+	s.expiring.remove(e)
 	s.live--
 	s.system.live--
 	s.remove(e)
 	s.shrinkAfterRemovals(1)
-}
-
-// checkInvariants returns an error if the queue does not hold exactly the keys that have a TTL, with their expiry
-// times.
-func (x *expiryQueue) checkInvariants(keys []arrival) error {
-	expire, noted := 0, 0
-	for _, a := range keys {
-		e := a.entry
-		if e == nil {
-			continue
-		}
-		if e.expiry != nil {
-			noted++
-		}
-		v := e.version()
-		if v.TTL == 0 || v.Deleted {
-			continue
-		}
-		expire++
-		if known := e.expiry; known == nil || known.entry != e || known.at != v.Expires() {
-			return fmt.Errorf("key %q expires at %s, but has no matching entry in the expiry queue", e.key(), v.Expires())
-		}
-	}
-	if queued := len(x.next.Items()); noted != expire || queued != expire {
-		return fmt.Errorf("%d keys have a TTL, but %d keys point to an element of the expiry queue, and the queue has %d elements", expire, noted, queued)
-	}
-	return x.next.Check()
 }
 
 // NextExpiryTime returns a lower bound on the next expiry time, or zero if no key expires.
@@ -159,12 +72,12 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 	}
 	s.due, limit = 0, limit*8
 	for _, st := range s.tables.all {
-		for limit > 0 && !st.expiring.isEmpty() && st.expiring.earliestExpiry() <= now {
-			e := st.expiring.next.Items()[0].entry
+		for limit > 0 && st.expiring.Len() > 0 && st.expiring.earliestExpiry() <= now {
+			e := st.expiring.items[0].entry
 			v := e.version()
 			v.Key = string(e.key()) // a copy, since expiryLog retains it
 			s.live--
-			if isIdempotencyRecord(SystemKeyKind(v.Key)) && !e.inTombstoneList {
+			if isIdempotencyRecord(SystemKeyKind(v.Key)) && !e.inTombstoneList() {
 				st.discardIdempotencyRecord(e)
 				s.keys--
 				limit--

@@ -43,7 +43,7 @@ func (s *Store) Scan(slots *shard.Set, visit func(key []byte, v *Version)) {
 // Overwrite is like PutIfNewer, but stores v even if the current version would win. The applied vector must cover v.
 func (s *Store) Overwrite(v *Version, position uint64) {
 	if e, st := s.find(v.Key); e != nil {
-		s.live += oneIfLive(v.Deleted) - oneIfLive(e.deleted)
+		s.live += oneIfLive(v.Deleted) - oneIfLive(e.isDeleted())
 		st.replace(e, v, position)
 	}
 	s.PutIfNewer(v, position) // for an existing key, this only updates the arrival order and the store's summaries

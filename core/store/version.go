@@ -22,6 +22,7 @@
 //	key_tree.go           its B+tree
 //	absence.go            summaries of tombstones, with which listings skip them
 //	ttl.go                expiry of keys
+//	expiry_queue.go       the keys of a slot in order of expiry
 //	tombstone_gc.go       dropping tombstones below the watermark
 //	system_keys.go        idempotency records, intents and decisions
 //	record_bytes.go       the memory of idempotency records
