@@ -30,7 +30,7 @@ func (m *Machine) sendHeartbeats() {
 	}
 	m.notices.sendNotices()
 	m.clocks.alarmIfHybridClockAhead()
-	m.lister.releaseIdleIndex()
+	m.lister.releaseIdleExpiryLog()
 	m.collector.trimDeletions()
 	m.contests.forget()
 	m.probation.beginInterval()

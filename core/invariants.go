@@ -37,7 +37,7 @@ func (m *Machine) Check() error {
 	}
 	return cmp.Or(
 		m.checkPlacement(), m.replication.checkStreams(), m.router.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.Check(), m.contests.check(),
-		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
+		m.lister.checkWaitingWatches(), m.lister.checkExpiryLogReleased(),
 		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkNoReuseAfterRestart(),
 		m.advertised.checkNotAheadOfAppliedWrites(m.store.Applied(), m.position, m.durable, m.isRetired),
 	)

@@ -49,10 +49,10 @@ type Limits struct {
 	// cached DNS records, and the backoff of connections.
 	Probation time.Duration
 
-	Sorted    int           // keys sorted, or tombstones summarized, for one part of a listing; 2,048
+	Sorted    int           // keys sorted, or tombstones summarized, in one batch; 2,048
 	Listed    int           // versions examined for one part of a listing; 256
 	PartScale int           // multiplies Listed, Changes and Config.ChunkBytes for large parts, such as those for another region; 16
-	OrderKept time.Duration // how long the sorted index is kept after a listing; 1 min
+	OrderKept time.Duration // how long expired keys are logged after a watch query; 1 min
 	Lapses    int           // expired keys remembered for watchers; 4,096
 
 	DeletionsKept time.Duration // how long a dropped tombstone is remembered for watchers; 10 min

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -23,30 +22,17 @@ type keyLister struct {
 	expiry    *expiryClock
 	responder *responder
 
-	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
-	sorting      bool           // a listing is waiting for that index, so it is built in the background
-	repairedAt   hlc.Time       // time of the last repair of a key; see restartWatchers
-	mayLackKeys  bool           // replicated writes were dropped while out of space, and may still be missing
-	missed       causal.Context // writes that other nodes were known to have while out of space
-	spare        causal.Vector  // reusable buffer
+	lastWatchedAt time.Duration  // time of the last watch query; zero if no expiry log is kept
+	repairedAt    hlc.Time       // time of the last repair of a key; see restartWatchers
+	mayLackKeys   bool           // replicated writes were dropped while out of space, and may still be missing
+	missed        causal.Context // writes that other nodes were known to have while out of space
+	spare         causal.Vector  // reusable buffer
 }
 
-// releaseIdleIndex frees the indexes for listings and watches when they have been unused for Limits.OrderKept.
-func (l *keyLister) releaseIdleIndex() {
-	if l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept {
-		l.lastListedAt, l.sorting = 0, false
-		l.store.FreeKeyIndexes()
-		l.store.DiscardExpiryLog()
-	}
-}
-
-// hasKeysToSort reports whether sortKeyBatch has work.
-func (l *keyLister) hasKeysToSort() bool { return l.sorting && l.servedShard != nil }
-
-// sortKeyBatch continues to build the index for listings. Otherwise each batch would cost a listing one round trip.
+// sortKeyBatch continues to sort the keys after a full state transfer, or after slots were dropped.
 func (l *keyLister) sortKeyBatch() {
-	if l.hasKeysToSort() && l.pacer.startBatch() {
-		l.sorting = !l.store.SortKeys(&l.servedShard.Slots)
+	if l.store.HasUnsortedKeys() && l.pacer.startBatch() {
+		l.store.SortKeys(new(shard.All()))
 	}
 }
 
@@ -59,20 +45,8 @@ func (l *keyLister) scaleForDistance(c *call) int {
 	return 1
 }
 
-// checkIdleIndexReleased returns an error if the indexes for listings and watches are kept although they are unused.
-func (l *keyLister) checkIdleIndexReleased() error {
-	switch {
-	case l.lastListedAt == 0 && l.store.HasListingOrWatchState():
-		return errors.New("the sorted key index is still maintained although no key listing or watch is active")
-	case l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
-		return errors.New("the sorted key index was not freed although it has been unused for longer than Limits.OrderKept")
-	}
-	return nil
-}
-
 // respondWithKeys responds with one part of the keys in this node's shard.
 func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
-	l.lastListedAt = max(l.mono, 1)
 	// A missing key may be a dropped tombstone. The watermark stands in for its dependencies, which the page's earlier
 	// parts may lack.
 	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: append(l.spare[:0], l.collector.watermark.Vector...)}
@@ -172,8 +146,7 @@ func (l *keyLister) forEachKeyInRange(
 	if r.Reverse {
 		cursor = &r.End
 	}
-	l.sorting = !l.store.SortKeys(&l.servedShard.Slots)
-	for hasRoom := !l.sorting; scale > 0 && hasRoom && !last; scale-- {
+	for hasRoom := l.store.SortKeys(&l.servedShard.Slots); scale > 0 && hasRoom && !last; scale-- {
 		*cursor, last = l.store.ListValues(&l.servedShard.Slots, r, now, absent, func(v *store.Version, position uint64) bool {
 			hasRoom = yield(v, position)
 			return hasRoom

@@ -88,15 +88,15 @@ func TestPartsForAnotherRegionAreLarge(t *testing.T) {
 	}
 }
 
-// Otherwise the first listing would need a round trip for each batch of Limits.Sorted keys.
-func TestKeysAreSortedBetweenParts(t *testing.T) {
-	c := newCluster(t, 1, 1, func(c *core.Config) { c.Limits.Sorted = 10 })
+// Otherwise the first listing after a full transfer would need a round trip for each batch of Limits.Sorted keys.
+func TestKeysAreSortedInBackground(t *testing.T) {
+	c := newCluster(t, 3, 1, func(c *core.Config) { c.Limits.Sorted = 10 })
 	c.advance(time.Second)
 	c.putMany(1000, 0)
-	l := wire.Listing{Epoch: 1, Limit: 1000}
-	c.do("n1", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &l)})
-	c.advance(80 * time.Millisecond)
-	if sizes, _ := c.readParts("n1", l); sizes[0] == 0 {
+	c.wipe("n3")
+	c.advance(30 * time.Second)
+	l := wire.Listing{Epoch: c.nodes["n3"].machine.Configuration().Epoch, Limit: 1000}
+	if sizes, _ := c.readParts("n3", l); sizes[0] == 0 {
 		t.Errorf("the parts have %v keys, want no empty one", sizes)
 	}
 }

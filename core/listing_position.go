@@ -40,12 +40,7 @@ func (l *keyLister) narrowToPrefix(applied causal.Vector, slots *shard.Set, pref
 // tombstones. ok is false if they are too many or not sorted yet, or if a transaction without a quorum is open on them.
 func (l *keyLister) contextOfPrefix(slots *shard.Set, prefix string) (union causal.Context, ok bool) {
 	limit := l.config.Limits.PartScale * l.config.Limits.Listed
-	l.lastListedAt = max(l.mono, 1)
-	l.sorting = true
-	for sorted := 0; l.sorting && sorted < limit; sorted += l.config.Limits.Sorted {
-		l.sorting = !l.store.SortKeys(slots)
-	}
-	if count, indexed := l.store.CountPrefix(prefix, limit+1); !indexed || count > limit {
+	if !l.store.SortKeys(slots) || l.store.CountPrefix(prefix) > limit {
 		return union, false
 	}
 	keys := store.Range{Prefix: prefix}

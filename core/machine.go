@@ -236,7 +236,7 @@ func (m *Machine) runPendingWork() {
 	if len(m.recoverer.overdue) > 0 {
 		m.recoverer.startOverdue()
 	}
-	if m.hasDroppedRecords() || m.lister.hasKeysToSort() {
+	if m.hasDroppedRecords() || m.store.HasUnsortedKeys() {
 		m.deleteDroppedRecordBatch()
 		m.lister.sortKeyBatch()
 	}

@@ -84,7 +84,7 @@ func (m *Machine) isUnfitToLead() bool {
 func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasLocalBacklog() }
 
 func (m *Machine) hasLocalBacklog() bool {
-	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.lister.hasKeysToSort()
+	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.store.HasUnsortedKeys()
 }
 
 // backgroundTimer is the timer for the tasks of the pacer.

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"errors"
+
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -39,7 +41,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	}
 	next := l.scanChanges(&a, cursor, scale)
 	last := next.phase == scanDone
-	l.lastListedAt = max(l.mono, 1)
+	l.lastWatchedAt = max(l.mono, 1)
 	if a.count == 0 && last && q.After == "" && since.Wait && l.suspendUntilChange(c, q) {
 		return
 	}
@@ -52,6 +54,25 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 		r.have = causal.AppendVector(nil, l.vectorForKeys(since.Vector, c.context.Vector, a.context.Vector))
 	}
 	l.respondWithListingPart(c, r, a.context, a.expired)
+}
+
+// releaseIdleExpiryLog frees the store's log of expired keys when no watcher has used it for Limits.OrderKept.
+func (l *keyLister) releaseIdleExpiryLog() {
+	if l.lastWatchedAt != 0 && l.mono-l.lastWatchedAt > l.config.Limits.OrderKept {
+		l.lastWatchedAt = 0
+		l.store.DiscardExpiryLog()
+	}
+}
+
+// checkExpiryLogReleased returns an error if the log of expired keys is kept although it is unused.
+func (l *keyLister) checkExpiryLogReleased() error {
+	switch {
+	case l.lastWatchedAt == 0 && l.store.HasListingOrWatchState():
+		return errors.New("the log of expired keys is still maintained although no watch is active")
+	case l.lastWatchedAt != 0 && l.mono-l.lastWatchedAt > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
+		return errors.New("the log of expired keys was not freed although it has been unused for longer than Limits.OrderKept")
+	}
+	return nil
 }
 
 // restartWatchers makes all current watchers start again with all keys. Their vectors cover a repaired version already,

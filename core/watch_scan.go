@@ -88,7 +88,7 @@ func (l *keyLister) scanChanges(a *watchResponseBuilder, s scanCursor, scale int
 	return s
 }
 
-// planScan returns the phase with which the scan for q begins, or scanUnplanned if the keys must be sorted first.
+// planScan returns the phase with which the scan for q begins.
 func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 	filter := q.Selection()
 	if q.Records || filter.Includes(wire.Selector{}) {
@@ -105,31 +105,12 @@ func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 		if unseen <= min(l.config.Limits.Listed, l.config.Limits.Changes) {
 			return scanArrivals
 		}
-		count, indexed := l.store.CountPrefix(s.Prefix, unseen)
-		if !indexed {
-			return l.planWithoutIndex(q, unseen)
-		}
-		own += count
+		own += l.store.CountPrefix(s.Prefix)
 		if arrivalsPreference*own >= unseen {
 			return scanArrivals
 		}
 	}
 	return scanKeys
-}
-
-// planWithoutIndex is planScan while the keys are not sorted. A query that would examine most of the store helps to sort
-// them instead, which serves all watchers.
-func (l *keyLister) planWithoutIndex(q *wire.Listing, unseen int) scanPhase {
-	l.sorting = !l.store.SortKeys(&l.servedShard.Slots)
-	if _, indexed := l.store.CountPrefix("", 0); indexed {
-		return l.planScan(q)
-	}
-	limits := &l.config.Limits
-	needsFewerParts := uint64(unseen)*uint64(limits.Sorted) < l.store.Len()*uint64(limits.Changes)
-	if needsFewerParts || !l.sorting {
-		return scanArrivals
-	}
-	return scanUnplanned
 }
 
 func (l *keyLister) firstUnseenArrival(since *wire.ChangesSince) uint64 {

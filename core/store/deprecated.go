@@ -27,10 +27,15 @@ func (s *Store) Have() causal.Coverage { return s.Applied() }
 // Deprecated: use HasListingOrWatchState.
 func (s *Store) IsFollowed() bool { return s.HasListingOrWatchState() }
 
-// Unlist is the former name of FreeKeyIndexes.
+// FreeKeyIndexes does nothing.
 //
-// Deprecated: use FreeKeyIndexes.
-func (s *Store) Unlist() { s.FreeKeyIndexes() }
+// Deprecated: a store always keeps its keys sorted.
+func (s *Store) FreeKeyIndexes() {}
+
+// Unlist does nothing.
+//
+// Deprecated: a store always keeps its keys sorted.
+func (s *Store) Unlist() {}
 
 // Merges is the former name of IsCounterOrSet.
 //

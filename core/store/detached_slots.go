@@ -24,9 +24,6 @@ type detachedSlot struct {
 // keys.
 func (s *Store) DetachSlots(slots *shard.Set, into *DetachedKeys) {
 	s.applied = s.applied.RemoveSlots(slots)
-	if s.index != nil && s.index.slots.Intersects(slots) {
-		s.FreeKeyIndexes() // sorting the other keys again costs about as much as removing these, and is done in steps
-	}
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
 			continue
@@ -37,6 +34,9 @@ func (s *Store) DetachSlots(slots *shard.Set, into *DetachedKeys) {
 			into.count += st.entries.count
 		}
 		s.setTable(slot, nil)
+	}
+	if s.index.slots.Intersects(slots) || s.index.unsorted.Intersects(slots) {
+		s.resetIndex() // sorting the other keys again costs about as much as removing these, and is done in steps
 	}
 }
 

@@ -8,13 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// keyIndex holds the client keys of the slots that are being listed, in byte order. A store has none until the first
-// listing. SortKeys then attaches one table after another, and each attached table reports its changes to the index.
+// keyIndex holds the client keys of a store in byte order. Each attached table reports its changes to the index. Tables are
+// attached from their creation, except that a full state transfer and the removal of slots affect too many keys for one
+// step. SortKeys then attaches one table after another.
 type keyIndex struct {
 	keyTree
-	slots    shard.Set  // the slots that listings have requested
-	complete bool       // the tree has all their keys
-	loading  *slotTable // the table that was attached last
+	slots    shard.Set  // those whose tables have been attached
+	unsorted shard.Set  // those with keys that the tree lacks
+	loading  shard.Slot // the one that SortKeys attached last
 	pending  []arrival  // its entries from before then that have yet to be inserted
 }
 
@@ -23,37 +24,52 @@ const (
 	maxFanout = 128 // bounds the elements that one insertion moves
 )
 
-// SortKeys does a bounded amount of the sorting that List needs, and reports whether the index has all keys of the
-// slots. Writes keep it that way.
-func (s *Store) SortKeys(slots *shard.Set) bool {
-	if s.index == nil {
-		// One call to List can cross a run of tombstones, including the leaves at both of its ends.
-		fanout := min(max(s.limits.Listed/2, minFanout), maxFanout)
-		s.index = &keyIndex{keyTree: keyTree{root: new(treeNode), fanout: fanout}}
+// resetIndex replaces the index with an empty one, and begins to fill it.
+func (s *Store) resetIndex() {
+	// One call to List can cross a run of tombstones, including the leaves at both of its ends.
+	fanout := min(max(s.limits.Listed/2, minFanout), maxFanout)
+	s.index = keyIndex{keyTree: keyTree{root: new(treeNode), fanout: fanout}}
+	for slot, st := range s.tables.all {
+		st.index = nil
+		s.index.unsorted.Add(slot)
 	}
-	x := s.index
-	if !x.complete || !x.slots.Contains(slots) {
-		x.slots = x.slots.Union(slots)
-		x.complete = x.load(&s.tables, s.limits.Sorted)
-	}
-	return x.complete
+	s.index.load(&s.tables, s.limits.Sorted)
 }
 
-// load inserts up to limit of the keys that the index lacks, and reports whether it then has all.
-func (x *keyIndex) load(tables *slotTables, limit int) bool {
-	limit = x.insertPending(limit)
+// HasUnsortedKeys reports whether SortKeys has work, which only Install, SetLimits and the removal of slots leave.
+func (s *Store) HasUnsortedKeys() bool { return !s.index.unsorted.IsEmpty() }
+
+// SortKeys reports whether the index that List needs has all keys of the slots, after a bounded amount of sorting if it
+// lacks some.
+func (s *Store) SortKeys(slots *shard.Set) bool {
+	if s.index.unsorted.Intersects(slots) {
+		s.index.load(&s.tables, s.limits.Sorted)
+	}
+	return !s.index.unsorted.Intersects(slots)
+}
+
+// load inserts up to limit of the keys that the index lacks.
+func (x *keyIndex) load(tables *slotTables, limit int) {
+	if len(x.pending) > 0 {
+		limit = x.insertPending(limit)
+	}
 	for slot, st := range tables.all {
 		if len(x.pending) > 0 {
 			break
 		}
-		if st.index == nil && x.slots.Has(slot) {
-			st.index = x
-			x.loading = st
+		if st.index == nil {
+			x.attach(slot, st)
+			x.loading = slot
 			x.pending = slices.Clone(st.order)
 			limit = x.insertPending(limit)
 		}
 	}
-	return len(x.pending) == 0
+}
+
+// attach makes the table of a slot report its changes.
+func (x *keyIndex) attach(slot shard.Slot, st *slotTable) {
+	st.index = x
+	x.slots.Add(slot)
 }
 
 // insertPending inserts up to limit pending keys, and returns the rest of the limit.
@@ -70,6 +86,9 @@ func (x *keyIndex) insertPending(limit int) int {
 		limit--
 	}
 	x.pending = nil
+	var loaded shard.Set
+	loaded.Add(x.loading)
+	x.unsorted = x.unsorted.Minus(&loaded)
 	return limit
 }
 
@@ -78,56 +97,40 @@ func (a arrival) isClientKey() bool {
 	return a.entry != nil && a.entry.index >= 0 && !shard.IsSystemKey(a.entry.key())
 }
 
-// unload removes the keys of an attached table that is about to be replaced.
-func (x *keyIndex) unload(st *slotTable) {
+// unload removes the keys of a slot whose table st is about to be replaced.
+func (x *keyIndex) unload(slot shard.Slot, st *slotTable) {
 	for e := range st.all {
 		x.remove(e)
 	}
-	if x.loading == st {
-		x.loading = nil
+	if x.loading == slot {
 		x.pending = nil
 	}
-	x.complete = false
+	x.unsorted.Add(slot)
 }
 
-// CountPrefix returns the number of keys and tombstones that begin with prefix, or limit if there are more. It covers
-// the slots that have been passed to List or SortKeys. indexed is false if the index is not ready; CountPrefix does not
-// build it.
-func (s *Store) CountPrefix(prefix string, limit int) (count int, indexed bool) {
-	if s.index == nil || !s.index.complete {
-		return 0, false
-	}
+// CountPrefix returns the number of keys and tombstones that begin with prefix, apart from those that are not sorted yet.
+func (s *Store) CountPrefix(prefix string) int {
 	r := Range{Prefix: prefix}
-	return min(s.index.root.countIn(r.interval()), limit), true
-}
-
-// FreeKeyIndexes frees the sorted key index that List has built. Call it when keys are no longer being listed.
-func (s *Store) FreeKeyIndexes() {
-	s.index = nil
-	for _, st := range s.tables.all {
-		st.index = nil
-	}
+	return s.index.root.countIn(r.interval())
 }
 
 // checkIndex returns an error if the index is malformed, or does not hold exactly the client keys of the attached
 // tables.
 func (s *Store) checkIndex() (err error) {
-	x := s.index
-	for slot, st := range s.tables.all {
-		if st.index != nil && st.index != x {
-			return fmt.Errorf("slot %d is attached to a key index that the store has freed", slot)
-		}
-	}
-	if x == nil {
-		return nil
-	}
+	x := &s.index
 	want := 0
+	var attached, unsorted shard.Set
 	for slot, st := range s.tables.all {
 		if st.index == x {
 			want += st.entries.count - st.system.all
-		} else if x.complete && x.slots.Has(slot) {
-			return fmt.Errorf("key index is marked as complete, but lacks slot %d", slot)
+			attached.Add(slot)
 		}
+		if st.index != x || slot == x.loading && len(x.pending) > 0 {
+			unsorted.Add(slot)
+		}
+	}
+	if unsorted != x.unsorted || !x.slots.Contains(&attached) {
+		return fmt.Errorf("key index covers the slots %v and lacks keys of %v, want %v and %v", x.slots, x.unsorted, attached, unsorted)
 	}
 	for _, a := range x.pending {
 		if a.isClientKey() {

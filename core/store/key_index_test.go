@@ -98,7 +98,7 @@ func (x *indexTrial) checkPart(t *testing.T, slots *shard.Set, r store.Range) {
 	if !slices.Equal(got, want) || fmt.Sprint(gotAbsent) != fmt.Sprint(wantAbsent) {
 		t.Fatalf("%+v up to %q returns %q and %+v, want %q and %+v", r, up, got, gotAbsent, want, wantAbsent)
 	}
-	if count, indexed := x.CountPrefix(r.Prefix, math.MaxInt); indexed && *slots == shard.All() && count != withPrefix {
+	if count := x.CountPrefix(r.Prefix); !x.HasUnsortedKeys() && *slots == shard.All() && count != withPrefix {
 		t.Fatalf("CountPrefix(%q) = %d, want %d", r.Prefix, count, withPrefix)
 	}
 }
@@ -161,18 +161,36 @@ func TestListValuesSkipsAbsentKeys(t *testing.T) {
 	}
 }
 
-func TestIndexStaysReadyUnderWrites(t *testing.T) {
-	w := &writer{Store: store.New()}
-	if _, indexed := w.CountPrefix("", 1); indexed || w.HasListingOrWatchState() {
-		t.Fatal("the store has an index before any listing")
-	}
-	w.SortKeys(new(shard.All()))
-	for i := range 5000 {
+// Writes keep the keys sorted. A full transfer and the removal of slots leave work, which is done in batches.
+func TestKeysStaySorted(t *testing.T) {
+	const keys, batch = 5000, 100
+	w, all := &writer{Store: full()}, shard.All()
+	w.SetLimits(store.Limits{Sorted: batch})
+	for i := range keys {
 		w.write(fmt.Sprintf("%04d", i), i%2 == 0)
 	}
-	for limit, want := range map[int]int{10: 10, 5000: 1000} {
-		if count, indexed := w.CountPrefix("3", limit); count != want || !indexed {
-			t.Errorf("CountPrefix with limit %d = %d, %t, want %d, true", limit, count, indexed, want)
+	if count := w.CountPrefix("3"); count != 1000 || w.HasUnsortedKeys() {
+		t.Fatalf("after writes, CountPrefix = %d and HasUnsortedKeys = %t, want 1000 and false", count, w.HasUnsortedKeys())
+	}
+	s := full()
+	s.SetLimits(store.Limits{Sorted: batch})
+	checkBatches := func(after string) {
+		t.Helper()
+		for want := batch; want < int(s.Len()); want += batch {
+			if got := s.CountPrefix(""); got != want || !s.HasUnsortedKeys() {
+				t.Fatalf("after %s, %d keys are sorted, want %d and more work", after, got, want)
+			}
+			s.SortKeys(&all)
+		}
+		if s.HasUnsortedKeys() {
+			t.Fatalf("after %s, sorting does not end", after)
 		}
 	}
+	c := store.NewStagedTransfer(w.Applied())
+	part, _, _ := w.NextTransferPart(0, &store.TransferRequest{Slots: all}, math.MaxInt)
+	c.Add(part)
+	s.Install(c, noneRetired, true, 1, nil)
+	checkBatches("a transfer")
+	s.DropSlots(new(all.Lowest(shard.Slots/2)), nil)
+	checkBatches("dropping slots")
 }

@@ -77,7 +77,7 @@ func (s *Store) ListValues(
 		reverse:       r.Reverse,
 		now:           now,
 		absent:        absent,
-		skips:         absent != nil && *slots == s.index.slots,
+		skips:         absent != nil && slots.Contains(&s.index.slots),
 		budget:        s.limits.Listed,
 		summaryBudget: s.limits.Sorted,
 	}
@@ -158,5 +158,5 @@ func (w *keyWalk) pass(e *entry, yield func(*Version, uint64) bool) bool {
 	return true
 }
 
-// HasListingOrWatchState reports whether the store keeps any state for listings or watchers.
-func (s *Store) HasListingOrWatchState() bool { return s.index != nil || s.expiryLog.enabled }
+// HasListingOrWatchState reports whether the store keeps a log of expired keys for watchers.
+func (s *Store) HasListingOrWatchState() bool { return s.expiryLog.enabled }

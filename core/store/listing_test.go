@@ -56,7 +56,8 @@ func (w *writer) list(slots *shard.Set, r store.Range, most int, between func())
 func TestListing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &writer{Store: store.New()}
-		w.SetLimits(store.Limits{Sorted: rapid.IntRange(0, 20).Draw(t, "sorted"), Listed: rapid.IntRange(0, 12).Draw(t, "listed")})
+		limits := store.Limits{Sorted: rapid.IntRange(0, 20).Draw(t, "sorted"), Listed: rapid.IntRange(0, 12).Draw(t, "listed")}
+		w.SetLimits(limits)
 		key := rapid.StringMatching(`[a-c\x00éz]{1,4}`)
 		key = rapid.Map(key, func(k string) string { return strings.ReplaceAll(k, "z", "\xff") })
 		bound := rapid.OneOf(rapid.Just(""), key)
@@ -101,14 +102,14 @@ func TestListing(t *testing.T) {
 					t.Fatalf("%q exists: %v, is asked for: %v, is listed: %v", k, exists, in, listed)
 				}
 			}
-			if rapid.Bool().Draw(t, "forget") {
-				w.FreeKeyIndexes()
+			if rapid.Bool().Draw(t, "sort again") {
+				w.SetLimits(limits)
 			}
 		}
 	})
 }
 
-// One part examines a bounded number of keys, even while the index is being built.
+// One part examines a bounded number of keys.
 func TestListingInShortSteps(t *testing.T) {
 	const keys = 10_000
 	w := &writer{Store: store.New()}
@@ -142,7 +143,6 @@ func TestListingSeeks(t *testing.T) {
 		w.write(fmt.Sprintf("key-%04d", i), true)
 	}
 	all := shard.All()
-	w.list(&all, store.Range{}, 1024, func() {}) // builds the index
 	for _, r := range []store.Range{
 		{Prefix: "key-500", Reverse: true}, {Prefix: "key-", After: "key-4999", End: "key-5010"}, {After: "key-4999", End: "key-5010", Reverse: true},
 	} {
@@ -153,7 +153,9 @@ func TestListingSeeks(t *testing.T) {
 	}
 }
 
-func benchmarkListing(b *testing.B, keys int, order bool) {
+// BenchmarkListing measures one part of a listing of a million keys.
+func BenchmarkListing(b *testing.B) {
+	const keys = 1_000_000
 	w := &writer{Store: store.New()}
 	for i := range keys {
 		w.write(fmt.Sprintf("key-%d", i), false)
@@ -163,9 +165,6 @@ func benchmarkListing(b *testing.B, keys int, order bool) {
 	for b.Loop() {
 		if last {
 			after = ""
-			if order {
-				w.FreeKeyIndexes()
-			}
 		}
 		after, last = w.List(&all, "", after, func(*store.Version, uint64) bool { return true })
 		parts++
@@ -182,7 +181,7 @@ func BenchmarkKeyIndex(b *testing.B) {
 	all := shard.All()
 	b.Run("build", func(b *testing.B) {
 		for b.Loop() {
-			w.FreeKeyIndexes()
+			w.SetLimits(store.Limits{})
 			w.list(&all, store.Range{Prefix: "none"}, 1, func() {})
 		}
 	})
@@ -192,10 +191,4 @@ func BenchmarkKeyIndex(b *testing.B) {
 			w.List(&all, fmt.Sprintf("key-%06d", i), "", func(*store.Version, uint64) bool { return true })
 		}
 	})
-}
-
-// BenchmarkListing measures one part of a listing of a million keys. The "first" case also builds the index.
-func BenchmarkListing(b *testing.B) {
-	b.Run("first", func(b *testing.B) { benchmarkListing(b, 1_000_000, true) })
-	b.Run("again", func(b *testing.B) { benchmarkListing(b, 1_000_000, false) })
 }

@@ -25,8 +25,8 @@ type Store struct {
 	watermark watermark
 	due       hlc.Time // no key expires before this time; zero if none expires
 
-	expected      int       // expected keys per slot during a restore; 0 if unknown
-	index         *keyIndex // nil unless keys are being listed
+	expected      int // expected keys per slot during a restore; 0 if unknown
+	index         keyIndex
 	expiryLog     expiryLog
 	changed       changedKeys
 	traces        VersionKinds
@@ -44,7 +44,11 @@ type arrivalCheckpoint struct {
 }
 
 // New returns an empty store.
-func New() *Store { return &Store{next: 1, limits: Limits{}.WithDefaults()} }
+func New() *Store {
+	s := &Store{next: 1}
+	s.SetLimits(Limits{})
+	return s
+}
 
 // Limits bounds a store's auxiliary memory and its work per call. A zero field selects the default.
 type Limits struct {
@@ -64,7 +68,10 @@ func (l Limits) WithDefaults() Limits {
 }
 
 // SetLimits replaces all limits. None may be negative.
-func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
+func (s *Store) SetLimits(l Limits) {
+	s.limits = l.WithDefaults()
+	s.resetIndex()
+}
 
 // SetTransferIndexLimit sets Limits.Growth, the approximate size of the index with which state transfers find recent
 // writes. The index has one element for each advance of the applied vector. The store merges older elements, so a state
@@ -89,22 +96,17 @@ func (s *Store) tableOf(slot shard.Slot) *slotTable {
 	st := s.tables.at(slot)
 	if st == nil {
 		st = s.tables.getOrCreate(slot)
-		if s.index != nil && s.index.slots.Has(slot) {
-			st.index = s.index
-		}
+		s.index.attach(slot, st)
 	}
 	return st
 }
 
-// setTable replaces the table of a slot, or removes it if with is nil.
+// setTable replaces the table of a slot, or removes it if with is nil. The caller must update the key index.
 func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
 		s.live -= old.live
 		s.setOpenTransactions(old, nil)
-		if old.index != nil {
-			old.index.unload(old)
-		}
 	}
 	if with != nil {
 		s.keys += with.entries.count

@@ -63,6 +63,7 @@ func (s *Store) Install(c *StagedTransfer, gone func(causal.ReplicaID) bool, ful
 			}
 		}
 	}
+	s.SortKeys(&held)
 	return n
 }
 
@@ -85,6 +86,7 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 		s.next++
 	}
 	theirs.floor = position
+	s.index.unload(slot, mine)
 	s.setTable(slot, theirs)
 	for _, e := range theirs.deleted { // the expiry log lacks the keys that expired at the source
 		s.expiryLog.omit(new(e.version()).Expires())

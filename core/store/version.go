@@ -18,7 +18,7 @@
 //	transfer_install.go   installing a state transfer: Install
 //	verification.go       scanning slots for checksums, and repairing a key
 //	listing.go, watch.go  keys in order; changes since a vector
-//	key_index.go          building the index of sorted keys: SortKeys
+//	key_index.go          the index of sorted keys: SortKeys
 //	key_tree.go           its B+tree
 //	absence.go            summaries of tombstones, with which listings skip them
 //	ttl.go                expiry of keys
