@@ -33,10 +33,6 @@ func (c *Change) UnmarshalJSON(text []byte) error {
 type Step struct {
 	All     bool // discard the previous state: Changes lists every existing key
 	Changes []Change
-
-	// Position identifies the state after this step, for [WatchConfig]. Save it together with that state. Only a
-	// watcher from [Store.NewWatcher] sets it.
-	Position string
 }
 
 // entriesAfterChanges returns the entries that remain after the changes are applied, sorted by key.
@@ -84,6 +80,7 @@ type WatchConfig struct {
 // Watcher is a watch that also reports its staleness and its position. See [Store.Watch].
 type Watcher struct {
 	*watchSettings
+	yielded  atomic.Pointer[string]    // the event ID for StepPosition; nil before the first step
 	consumed atomic.Pointer[string]    // the event ID for Position; nil before the first event
 	asOf     atomic.Pointer[time.Time] // nil before the first event
 }
@@ -94,7 +91,6 @@ type watchSettings struct {
 	scope        watchScope
 	firstEventID string // each iteration resumes after it
 	onStall      func(*Error)
-	plainSteps   bool // steps have no Position, so that programs can compare them
 }
 
 // NewWatcher returns a [Watcher]. It contacts no node until [Watcher.Steps] is iterated, which also reports an invalid
@@ -109,12 +105,8 @@ func (s *Store) NewWatcher(config WatchConfig) *Watcher {
 	}}
 }
 
-// Watcher is like [Store.NewWatcher] with only a prefix, but its steps have no position.
-func (s *Store) Watcher(prefix string) *Watcher {
-	w := s.NewWatcher(WatchConfig{Prefix: prefix})
-	w.plainSteps = true
-	return w
-}
+// Watcher is like [Store.NewWatcher] with only a prefix.
+func (s *Store) Watcher(prefix string) *Watcher { return s.NewWatcher(WatchConfig{Prefix: prefix}) }
 
 // Steps returns an iterator over the batches of changes to the watched keys, as [Store.Watch] does.
 func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {
@@ -132,11 +124,18 @@ func (w *Watcher) Age() time.Duration {
 	return math.MaxInt64
 }
 
+// StepPosition returns the position after the step that was yielded last, for [WatchConfig]. Call it in the loop's body,
+// and save the result together with the state after that step.
+func (w *Watcher) StepPosition() string { return w.positionAfter(w.yielded.Load()) }
+
 // Position returns the position after the last step for which the loop's body has finished without leaving the loop.
-// Unlike that step's own position, it advances while nothing changes, so it does not become too old to resume from. It
+// Unlike [Watcher.StepPosition], it advances while nothing changes, so it does not become too old to resume from. It
 // is "" if the watch has no position yet. It is safe to call from any goroutine.
-func (w *Watcher) Position() string {
-	if id := w.consumed.Load(); id != nil {
+func (w *Watcher) Position() string { return w.positionAfter(w.consumed.Load()) }
+
+// positionAfter returns the position after an event, or the configured one if id is nil.
+func (w *Watcher) positionAfter(id *string) string {
+	if id != nil {
 		return w.scope.position(*id)
 	}
 	return w.scope.position(w.firstEventID)

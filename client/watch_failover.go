@@ -195,9 +195,7 @@ func (w *watchIteration) deliverStep(ctx context.Context, step Step, last *watch
 		w.store.compactSession(ctx, sess, w.scope.request.scope, maxHeaderTokenBytes)
 	}
 	if hasChanges {
-		if !w.plainSteps {
-			step.Position = w.scope.position(id)
-		}
+		w.yielded.Store(&id)
 		w.done = !w.yield(step, nil)
 	}
 	if !w.done {

@@ -203,3 +203,9 @@ func TestWatchReportsDeepValue(t *testing.T) {
 	}
 	wantErr(t, last, client.Invalid)
 }
+
+// Programs may have literals of Step without field names, which another field would break.
+var _ = client.Step(struct {
+	All     bool
+	Changes []client.Change
+}{})

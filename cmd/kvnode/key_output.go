@@ -55,8 +55,9 @@ func (p *keyPrinter) printResult(e client.Entry, text string) {
 	}
 }
 
-// printStep prints one step of a watch. As JSON, it is one line, so that a reader can apply it as a whole.
-func (p *keyPrinter) printStep(step client.Step) {
+// printStep prints one step of a watch. As JSON, it is one line, so that a reader can apply it as a whole. position
+// may be empty.
+func (p *keyPrinter) printStep(step client.Step, position string) {
 	var objects []string
 	for _, c := range step.Changes {
 		switch {
@@ -71,8 +72,8 @@ func (p *keyPrinter) printStep(step client.Step) {
 			p.printEntry(c.Entry)
 		}
 	}
-	if step.Position != "" {
-		fmt.Fprintf(p.out, "{\"all\":%t,\"changes\":[%s],\"position\":%q}\n", step.All, strings.Join(objects, ","), step.Position)
+	if position != "" {
+		fmt.Fprintf(p.out, "{\"all\":%t,\"changes\":[%s],\"position\":%q}\n", step.All, strings.Join(objects, ","), position)
 	} else if len(objects) > 0 {
 		fmt.Fprintf(p.out, "{\"changes\":[%s]}\n", strings.Join(objects, ","))
 	}

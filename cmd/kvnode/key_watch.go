@@ -109,9 +109,9 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 			step.Changes = slices.DeleteFunc(step.Changes, func(c client.Change) bool { return c.Key != args[0] })
 		}
 		if w.resumable {
-			w.printStep(step)
+			w.printStep(step, watcher.StepPosition())
 		} else if changes := known.apply(step); show {
-			w.printStep(client.Step{Changes: changes})
+			w.printStep(client.Step{Changes: changes}, "")
 		}
 		if err := w.out.Flush(); err != nil {
 			return err
@@ -123,7 +123,7 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 		return fmt.Errorf("the watch did not start within %v: %s", w.timeout, cmp.Or(w.diagnose(ctx, config), guess))
 	}
 	if w.resumable {
-		w.printStep(client.Step{Position: watcher.Position()})
+		w.printStep(client.Step{}, watcher.Position())
 	}
 	return w.out.Flush()
 }

@@ -183,8 +183,8 @@ func (s *goSession) runWatch(ctx context.Context, command string, a arguments) (
 			return step(next.All, changes), err
 		}
 	case "step position":
-		next, err, _ := s.nextStep()
-		return next.Position, err
+		_, err, _ := s.nextStep()
+		return s.watcher.StepPosition(), err
 	case "position":
 		result = s.watcher.Position()
 	case "stalls":
