@@ -52,12 +52,9 @@ func (c *clockTracker) notePendingConfirmation() {
 	}
 }
 
-// confirmationWait returns how long a command waits before it is rejected.
-func (c *clockTracker) confirmationWait() time.Duration { return c.config.ForwardTimeout * 3 / 5 }
-
 // endPendingConfirmation clears pendingSince once the readings arrive fast enough for a command.
 func (c *clockTracker) endPendingConfirmation() {
-	if c.pendingSince != 0 && c.checkUpperBound(max(c.pendingSince, c.mono-c.confirmationWait())) == boundConfirmed {
+	if c.pendingSince != 0 && c.checkUpperBound(max(c.pendingSince, c.mono-c.config.commandTimeout())) == boundConfirmed {
 		c.pendingSince = 0
 	}
 }
@@ -65,7 +62,7 @@ func (c *clockTracker) endPendingConfirmation() {
 // lacksConfirmation reports whether commands with a time to live fail, because the members that could confirm the upper
 // bound are down or too slow.
 func (c *clockTracker) lacksConfirmation() bool {
-	isOverdue := c.pendingSince != 0 && c.mono-c.pendingSince >= c.confirmationWait()
+	isOverdue := c.pendingSince != 0 && c.mono-c.pendingSince >= c.config.commandTimeout()
 	return isOverdue && c.isBoundAhead() || c.checkUpperBound(0) == boundUnconfirmed
 }
 

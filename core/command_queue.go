@@ -341,12 +341,15 @@ func (q *commandQueue) submitCommand(c *call) {
 		return
 	}
 	q.out.Queued = q.isLeading()
-	wait := q.config.ForwardTimeout * 3 / 5 // less than the timeout of a node that has forwarded the command
+	wait := q.config.commandTimeout()
 	if c = q.responder.suspendCall(c, callAwaitingVotes, wait, q.config.HeartbeatInterval/4); c != nil {
 		c.deadline = min(c.maxDeadline, q.mono+wait)
 		q.waiting.deciding.add(c)
 	}
 }
+
+// commandTimeout returns how long a command waits before it is rejected. A node that has forwarded it waits longer.
+func (c *Config) commandTimeout() time.Duration { return c.ForwardTimeout * 3 / 5 }
 
 // rejectIfNoQuorum rejects a command that has to wait for its dependencies if this node sees no quorum of its shard, and
 // reports whether it did. Those writes are probably out of reach too, and another node may serve the client at once.

@@ -85,3 +85,24 @@ func (s *ShardSource) Take(part, have []byte, now hlc.Time) error {
 //
 // Deprecated: use VersionKindsSeen.
 func (p *Page) Traces() (t store.VersionKinds) { return p.VersionKindsSeen() }
+
+// Undecided describes the keys of a Query.Shared page that a transaction may have written without the page showing it.
+//
+// Deprecated: only pages with Query.Shared have undecided keys.
+type Undecided struct {
+	Keys []string
+	// Unknown is set if there may be more, because the page's starting position did not list its open keys. It does not
+	// concern a watcher that is known to have had none at that position or later.
+	Unknown bool
+}
+
+// HasPrefix reports whether one of u.Keys begins with prefix.
+//
+// Deprecated: only pages with Query.Shared have undecided keys.
+func (u *Undecided) HasPrefix(prefix string) bool { return anyHasPrefix(u.Keys, prefix) }
+
+// Undecided returns the keys whose transactions the page has not waited for. Call it only when no more responses from
+// shards are needed.
+//
+// Deprecated: only pages with Query.Shared have undecided keys.
+func (p *Page) Undecided() Undecided { return p.undecided }

@@ -52,6 +52,8 @@ type Query struct {
 
 	// Shared is for changes that several watchers share. The page then does not wait for the transactions of a skipped
 	// shard, and the caller must withhold it from the watchers for which Page.Undecided matches.
+	//
+	// Deprecated: give each watcher its own page, with OwnKeys.
 	Shared bool
 
 	// Window limits the total size of the parts that StartQuery keeps in flight. Each shard may exceed its share by one

@@ -94,9 +94,9 @@ func (s *scan) idleRange(splitParts int) *slotRange {
 	return upper
 }
 
-// continues reports whether a part that ends at the cursor up comes from the same boot as the earlier ones of r.
-func (r *slotRange) continues(up string) bool {
-	return len(r.after) >= bootLength && len(up) >= bootLength && r.after[:bootLength] == up[:bootLength]
+// SameBoot reports whether two cursors of a query for changes come from the same boot of the same owner.
+func SameBoot(a, b string) bool {
+	return len(a) >= bootLength && len(b) >= bootLength && a[:bootLength] == b[:bootLength]
 }
 
 // appendChanges appends the entries of p for which r is responsible. If ok is false, it has appended none, and the part

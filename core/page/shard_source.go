@@ -91,7 +91,7 @@ func (s *ShardSource) addPart(in *slotRange, part, have []byte, now hlc.Time) er
 // addChanges adds a shard's response that lists changed keys. If it comes from another node than the previous response,
 // or that node has restarted, the scan for changes has started over.
 func (s *ShardSource) addChanges(in *slotRange, p *wire.ListingPart, covered causal.Vector, now hlc.Time) {
-	if !in.continues(p.Up) {
+	if !SameBoot(in.after, p.Up) {
 		if in.after != "" {
 			s.endScan()
 			in = s.scan.first(s.slots)

@@ -14,21 +14,6 @@ import (
 // seem to have all their dependencies. The position therefore lists the keys with intents, and the watcher waits for
 // the shard if it has one of them (SPEC §24).
 
-// Undecided describes the keys of a Query.Shared page that a transaction may have written without the page showing it.
-type Undecided struct {
-	Keys []string
-	// Unknown is set if there may be more, because the page's starting position did not list its open keys. It does not
-	// concern a watcher that is known to have had none at that position or later.
-	Unknown bool
-}
-
-// HasPrefix reports whether one of u.Keys begins with prefix.
-func (u *Undecided) HasPrefix(prefix string) bool { return anyHasPrefix(u.Keys, prefix) }
-
-// Undecided returns the keys whose transactions the page has not waited for. Call it only when no more responses from
-// shards are needed.
-func (p *Page) Undecided() Undecided { return p.undecided }
-
 // IsSettled reports whether no key with the given prefix had an intent at the position k.
 func (k *WatchPosition) IsSettled(prefix string) bool {
 	return k.OpenKnown && !anyHasPrefix(k.Open, prefix)

@@ -33,7 +33,6 @@ const (
 	busyPollInterval = 20 * time.Millisecond
 
 	feedPartScale = 64 // asks for the largest parts, since a feed requests one at a time
-	bootLength    = 8  // of the owner's boot id, with which a cursor begins
 )
 
 // feed fetches the changes of the watched keys of one shard. Its queries carry no token, so it never waits for a write.
@@ -200,7 +199,7 @@ func (f *feed) fetchParts(ctx, patient context.Context, q *wire.Listing, changes
 			break
 		}
 		part, err := wire.ReadPart(r.Value)
-		isSameOwner := q.After == "" || len(part.Up) >= bootLength && len(q.After) >= bootLength && part.Up[:bootLength] == q.After[:bootLength]
+		isSameOwner := q.After == "" || page.SameBoot(q.After, part.Up)
 		if r.Status != wire.StatusAnswered || err != nil || !isSameOwner || f.addPart(changes, &part, &r) != nil {
 			return fetchFailed
 		}
