@@ -38,7 +38,7 @@ func setupWatchStart(sys *systemUnderTest) (roundFunc, error) {
 			slices.Sort(times)
 			median[i] = 1000 * times.quantile(0.5).Seconds()
 		}
-		return roundResult{values: []float64{median[0], median[1], median[1] / median[0], first[0], first[1]}}, nil
+		return roundResult{values: []float64{first[0], first[1], first[1] / first[0], median[0], median[1], median[1] / median[0]}}, nil
 	}, nil
 }
 

@@ -65,6 +65,7 @@ type watchFleet struct {
 // measure returns the median and the 99th percentile of the latency, the memory, and the time to reconnect.
 func (f *watchFleet) measure(length time.Duration) (roundResult, error) {
 	before, _ := residentMemoryOf(f.pid)
+	descriptors := countOpenDescriptors(f.pid)
 	var after int64
 	var took latencies
 	if err := f.whileConnected(func() (err error) {
@@ -74,7 +75,9 @@ func (f *watchFleet) measure(length time.Duration) (roundResult, error) {
 	}); err != nil {
 		return roundResult{}, err
 	}
-	time.Sleep(2 * length) // the server frees the connections
+	if err := f.awaitDisconnection(descriptors); err != nil {
+		return roundResult{}, err
+	}
 	reconnect, err := f.measureReconnect()
 	return roundResult{values: []float64{
 		1000 * took.quantile(0.5).Seconds(),
@@ -82,6 +85,17 @@ func (f *watchFleet) measure(length time.Duration) (roundResult, error) {
 		float64(after-before) / (1 << 20),
 		1000 * reconnect.Seconds(),
 	}}, err
+}
+
+// awaitDisconnection waits until the server is back at about the given number of open descriptors.
+func (f *watchFleet) awaitDisconnection(descriptors int) error {
+	const slack = 32 // for new files, and connections to peers
+	return waitUntilNil(f.ctx, func() error {
+		if open := countOpenDescriptors(f.pid); open > descriptors+slack {
+			return fmt.Errorf("the server has %d open descriptors after the watches have ended, and had %d before", open, descriptors)
+		}
+		return nil
+	})
 }
 
 func (f *watchFleet) measureLatency(length time.Duration) (took latencies, err error) {
