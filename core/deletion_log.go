@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -8,13 +9,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // deletionOverhead is the memory of a deletion apart from its key, in bytes.
 const deletionOverhead = 56
 
 // deletionLog remembers the tombstones that this process has dropped, so that a watcher can resume from a position before
-// the watermark (§21). Deletions are numbered in the order in which they were added.
+// the watermark (§21). Deletions are numbered batch by batch, and within a batch in the order of their keys.
 type deletionLog struct {
 	forgotten deletionBound   // covers the dropped tombstones that the log lacks
 	batches   []deletionBatch // oldest first
@@ -60,6 +62,8 @@ func (d *deletionLog) at(number uint64) *deletion { return &d.deletions[number-d
 
 // endBatch records that bound covers all deletions so far.
 func (d *deletionLog) endBatch(bound deletionBound, now time.Duration) {
+	added := d.deletions[d.startOf(len(d.batches))-d.first:]
+	slices.SortFunc(added, func(a, b deletion) int { return strings.Compare(a.key, b.key) })
 	b := deletionBatch{bound: bound, end: d.end(), at: now}
 	d.batches = append(d.batches, b)
 	d.bytes += b.overhead()
@@ -91,9 +95,29 @@ func (d *deletionLog) reset(bound deletionBound) { *d = deletionLog{forgotten: b
 // firstMissed returns the number of the first deletion that a watcher may lack. precedes reports whether the watcher has
 // yet to pass a bound.
 func (d *deletionLog) firstMissed(precedes func(*deletionBound) bool) uint64 {
-	seen := sort.Search(len(d.batches), func(i int) bool { return precedes(&d.batches[i].bound) })
-	if seen == 0 {
+	return d.startOf(sort.Search(len(d.batches), func(i int) bool { return precedes(&d.batches[i].bound) }))
+}
+
+// startOf returns the number of the first deletion of the batch with the given index.
+func (d *deletionLog) startOf(batch int) uint64 {
+	if batch == 0 {
 		return d.first
 	}
-	return d.batches[seen-1].end
+	return d.batches[batch-1].end
+}
+
+// seek returns the first number, beginning with the given one, whose key the filter selects. The result is at least
+// d.end() if there is none. It passes the other keys by binary search.
+func (d *deletionLog) seek(number uint64, filter wire.Filter) uint64 {
+	for number < d.end() && !filter.Selects(d.at(number).key) {
+		batch := sort.Search(len(d.batches), func(i int) bool { return d.batches[i].end > number })
+		rest := d.deletions[number-d.first : d.batches[batch].end-d.first]
+		skipped := len(rest)
+		next := sort.Search(len(filter), func(i int) bool { return filter[i].Prefix > rest[0].key })
+		if next < len(filter) {
+			skipped = sort.Search(len(rest), func(i int) bool { return rest[i].key >= filter[next].Prefix })
+		}
+		number += uint64(skipped)
+	}
+	return number
 }

@@ -182,11 +182,12 @@ func (l *keyLister) addExpiries(a *watchResponseBuilder, s scanCursor) scanCurso
 	return scanCursor{phase: scanExpiries, number: uint64(slot)}
 }
 
-// addDeletions adds the unseen deletions whose tombstones are gone. Limits.DeletionBytes bounds its work.
+// addDeletions adds the unseen deletions whose tombstones are gone.
 func (l *keyLister) addDeletions(a *watchResponseBuilder, s scanCursor) scanCursor {
 	log, since := &l.collector.deletions, a.q.Since
 	first := log.firstMissed(func(b *deletionBound) bool { return l.collector.precedes(since, b) })
-	for s.number = max(s.number, first); s.number < log.end(); s.number++ {
+	filter := a.q.Selection()
+	for s.number = log.seek(max(s.number, first), filter); s.number < log.end(); s.number = log.seek(s.number+1, filter) {
 		d := log.at(s.number)
 		isMissed := a.q.SelectsKey(d.key) && (a.isUnseen(d.dot) || d.expires > since.Expired)
 		if isMissed && l.servedShard.Slots.Has(shard.SlotOf(d.key)) && !l.addDeletion(a, d) {
