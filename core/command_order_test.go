@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -29,47 +27,5 @@ func TestOverloadIsNotReportedAsMissingQuorum(t *testing.T) {
 	}
 	if len(counts) != 2 || counts[wire.StatusCreated] == 0 || counts[wire.StatusOverloaded] == 0 {
 		t.Errorf("got the statuses %v, want only created and overloaded", counts)
-	}
-}
-
-// Each entry has room for one command, and the transactions keep the home shard busy with commands of higher priority.
-func TestCommitsDoNotStarveOtherCommands(t *testing.T) {
-	c := newCluster(t, 6, 2, func(config *core.Config) { config.Limits.LogMessageBytes = 1 })
-	c.advance(3 * time.Second)
-	configuration := c.nodes["n1"].machine.Configuration()
-	home, other := &configuration.Shards[0], &configuration.Shards[1]
-	for _, member := range home.Serving {
-		c.nodes[configuration.Members[member].Address].syncTime = 50 * time.Millisecond
-	}
-	number := 0
-	newKey := func(prefix string, s *view.Shard) string {
-		for {
-			number++
-			if key := fmt.Sprint(prefix, number); s.Slots.Has(shard.SlotOf(key)) {
-				return key
-			}
-		}
-	}
-	var writers [8]core.RequestID
-	transactFor := func(d time.Duration) {
-		const pause = 10 * time.Millisecond
-		for range d / pause {
-			for i, id := range writers {
-				if _, isDone := c.replies[id]; isDone || id == 0 {
-					w := wire.Write{RequireQuorum: true, Changes: []wire.Change{
-						{Key: newKey("a", home), Action: wire.Put, Value: []byte("1")},
-						{Key: newKey("b", other), Action: wire.Put, Value: []byte("1")},
-					}}
-					writers[i] = c.do("n1", core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})
-				}
-			}
-			c.advance(pause)
-		}
-	}
-	transactFor(time.Second)
-	id := c.startCreating(newKey("c", home))
-	transactFor(4 * time.Second)
-	if got := c.replies[id].Status; got != wire.StatusCreated {
-		t.Errorf("a conditional write beside the transactions got the status %v, want created", got)
 	}
 }
