@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -93,10 +94,12 @@ func TestWatchWhileOtherShardIsDown(t *testing.T) {
 		first   int  // the node at which the watch begins
 		updates int  // writes that it reports before the shard fails
 		token   bool // it is then disconnected, and resumes with a mere token, as the clients of 0.4.0 do
+		loses   bool // the event of the next write is in flight at the disconnection
 	}{
-		"connected":            {},
-		"resumed elsewhere":    {first: 2},
-		"resumed with a token": {updates: 2, token: true},
+		"connected":             {},
+		"resumed elsewhere":     {first: 2},
+		"resumed with a token":  {updates: 2, token: true},
+		"with an earlier token": {updates: 2, token: true, loses: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -126,13 +129,16 @@ func TestWatchWhileOtherShardIsDown(t *testing.T) {
 					proxy.target.Store(&nodes[0].Address)
 					nodes[2].Kill()
 					nodes[3].Kill()
-					if test.token {
+					if test.token && !test.loses {
 						proxy.stream.Load().Body.Close()
 					}
 				}
 				written++
 				if err := nodes[0].Client().Put(client.WithSession(ctx), key, written); err != nil {
 					t.Fatal(err)
+				}
+				if written > test.updates && test.loses {
+					proxy.closeAfter(`"key"`)
 				}
 			}
 			t.Error("the watch did not report the write")
@@ -188,6 +194,17 @@ func (s *switchingTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 		s.stream.Store(response)
 	}
 	return response, err
+}
+
+// closeAfter discards the stream up to a line that contains text, and closes it.
+func (s *switchingTransport) closeAfter(text string) {
+	body := s.stream.Load().Body
+	defer body.Close()
+	for lines := bufio.NewScanner(body); lines.Scan(); {
+		if strings.Contains(lines.Text(), text) {
+			return
+		}
+	}
 }
 
 // TestWatchReportsDeepValue stores a value that a node accepts, but that is too deep for encoding/json inside an event.

@@ -1,13 +1,39 @@
 package watch
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/sequitur-kv/sequitur/core/page"
 )
 
-// maxLastEvents limits the size of lastEvents.
-const maxLastEvents = 1024
+const (
+	maxLastEvents   = 4096 // limits the size of lastEvents
+	maxRecentEvents = 4    // of one stream; those in flight are lost when its connection breaks
+)
+
+// recentEvents holds the last events of a stream, oldest first.
+type recentEvents []recentEvent
+
+// recentEvent stands for an event and the heartbeats after it.
+type recentEvent struct {
+	token, heartbeatToken string
+	position              page.WatchPosition // the last one before the next entries
+}
+
+// add returns r with an event that brings the client to position.
+func (r recentEvents) add(e *Event, position *page.WatchPosition) recentEvents {
+	if e.Heartbeat && len(r) > 0 {
+		last := &r[len(r)-1]
+		last.heartbeatToken = e.Token
+		last.position = *position
+		return r
+	}
+	if len(r) == maxRecentEvents {
+		r = slices.Delete(r, 0, 1)
+	}
+	return append(r, recentEvent{token: e.Token, position: *position})
+}
 
 // lastEvents remembers where recent streams have ended, for clients that resume with an event's token instead of its id,
 // as those of release 0.4.0 do. A token is a valid position, but not one that can skip a shard that is down.
@@ -18,9 +44,20 @@ type lastEvents struct {
 
 type prefixAndToken struct{ prefix, token string }
 
-// add records the position of a stream whose last entries came with token. It ignores one with intents.
+// addStream records the recent events of a stream that has ended at the given position.
+func (l *lastEvents) addStream(prefix string, events recentEvents, end *page.WatchPosition) {
+	for i, e := range events {
+		if i == len(events)-1 {
+			e.position = *end
+		}
+		l.add(prefix, e.token, &e.position)
+		l.add(prefix, e.heartbeatToken, &e.position)
+	}
+}
+
+// add records the position of a client whose last event came with token. It ignores one with intents.
 func (l *lastEvents) add(prefix, token string, position *page.WatchPosition) {
-	if !position.IsSettled(prefix) {
+	if token == "" || !position.IsSettled(prefix) {
 		return
 	}
 	l.mu.Lock()

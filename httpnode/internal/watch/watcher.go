@@ -42,10 +42,10 @@ type Watcher struct {
 
 	client    Client
 	heartbeat *time.Timer
+	recent    recentEvents
 	opened    time.Time
 	asOf      time.Time // the client has been sent all writes before this time
 	changed   time.Time // when the client was last sent a change
-	lastToken string    // of the last event that was no heartbeat
 	all       bool      // the next event begins a snapshot of all watched keys
 	more      bool      // the last event was partial
 	failed    bool      // an event could not be sent
@@ -81,8 +81,8 @@ func (h *Hub) Subscribe(q Query) (*Watcher, bool) {
 // Close releases the watcher's place in the hub. Run must have returned.
 func (w *Watcher) Close() {
 	w.hub.unsubscribe(w.subscription)
-	if w.lastToken != "" && len(w.query.Keys) == 0 {
-		w.hub.lastEvents.add(w.query.Prefix, w.lastToken, &w.position)
+	if len(w.query.Keys) == 0 {
+		w.hub.lastEvents.addStream(w.query.Prefix, w.recent, &w.position)
 	}
 }
 
@@ -168,9 +168,7 @@ func (w *Watcher) send(e Event) bool {
 	e.All = w.all
 	w.all = false
 	w.more = e.More
-	if !e.Heartbeat {
-		w.lastToken = e.Token
-	}
+	w.recent = w.recent.add(&e, &w.position)
 	w.failed = !w.client.Send(e)
 	return !w.failed
 }
