@@ -68,7 +68,7 @@ func (n *treeNode) abbreviate(key []byte) uint32 {
 func (n *treeNode) abbreviateAll() {
 	first := n.entries[0].key()
 	n.prefix = bytes.Clone(first[:commonPrefixLen(first, n.edge(true).key())])
-	n.abbreviations = slices.Grow([]uint32(nil), len(n.entries))
+	n.abbreviations = slices.Grow([]uint32(nil), cap(n.entries))
 	for _, e := range n.entries {
 		n.abbreviations = append(n.abbreviations, n.abbreviate(e.key()))
 	}
@@ -138,8 +138,13 @@ func (n *treeNode) splitChild(i int) {
 	half := left.width() / 2
 	var separator []byte
 	if left.isLeaf() {
-		right.entries = slices.Clone(left.entries[half:])
-		left.entries = slices.Clone(left.entries[:half])
+		entries := left.entries
+		left.entries = slices.Clone(entries[:half])
+		if i == len(n.children)-1 { // ascending keys, as at a restart, will need the capacity again
+			right.entries = slices.Delete(entries, 0, half)
+		} else {
+			right.entries = slices.Clone(entries[half:])
+		}
 		left.abbreviateAll()
 		right.abbreviateAll()
 		right.count = len(right.entries)
