@@ -19,7 +19,9 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 		"its slot counts one too few":   {func(s *Store, _ *entry, of *slotTable) { s.live++; of.live++ }, "count of live keys"},
 		"it has become a value":         {func(_ *Store, e *entry, _ *slotTable) { e.setFlag(entryDeleted, false) }, "count of live keys"},
 		"it is missing in the list":     {func(_ *Store, _ *entry, of *slotTable) { of.deleted = nil }, "tombstone list has 0 keys"},
-		"it is not marked as listed":    {func(_ *Store, e *entry, _ *slotTable) { e.setFlag(entryInTombstoneList, false) }, "missing from the tombstone list"},
+		"it is not marked as listed": {
+			func(_ *Store, e *entry, _ *slotTable) { e.setFlag(entryInTombstoneList, false) }, "missing from the tombstone list",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, all := New(), shard.All()
