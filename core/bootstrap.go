@@ -77,10 +77,14 @@ func (cs *clusterSeeker) confirmMembership() {
 	cs.mayBeRemoved = cs.mayBeRemoved && cs.raft.Status().Leader == 0
 }
 
-// expectsRemoval reports whether this member is leaving, or was draining and may have been removed while it was down.
+// expectsRemoval reports whether this member is leaving, or is draining and may be removed without its knowledge.
 func (cs *clusterSeeker) expectsRemoval() bool {
 	self := &cs.configuration.Members[cs.self]
-	return self.Leaving || self.Draining && cs.mayBeRemoved && cs.raft.Status().Leader == 0
+	if !self.Draining {
+		return self.Leaving
+	}
+	reachesMajority, _ := cs.raft.majorityStatus()
+	return !reachesMajority || cs.mayBeRemoved && cs.raft.Status().Leader == 0
 }
 
 // returnsAsSpare reports whether this node, which is no member of c, has restarted since its removal from a cluster with a

@@ -54,7 +54,7 @@ func (ad *adminHandler) absentFrom(check *livenessCheck) []int {
 func (ad *adminHandler) awaitsLocationOfSpare() bool {
 	c := ad.configuration
 	return (c.HasLocations() || c.HasHosts()) && slices.ContainsFunc(c.Members, func(m view.Member) bool {
-		return m.Life != 0 && m.Shard == 0 && m.Location == view.Location{} && m.Host == ""
+		return m.Shard == 0 && !m.Draining && m.Location == view.Location{} && m.Host == "" && ad.isMemberUpAt(m.Address)
 	})
 }
 

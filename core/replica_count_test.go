@@ -208,12 +208,14 @@ func TestRemovedNodeStaysOutWhileItRuns(t *testing.T) {
 	c.wantMembers("n1", "n1:1 n2:1 n3:1")
 }
 
-func TestDrainingNodeRejectsWritesAfterARestartInIsolation(t *testing.T) {
+func TestDrainingNodeRejectsWritesInIsolation(t *testing.T) {
 	c := newCountingCluster(t, 3, 1, 0)
 	c.cut["*->* state"] = true
 	c.wantResponse(c.reconfigure("n3", removal("n3")), wire.StatusAnswered, "")
 	c.wantResponse(c.put("n3", "before", "1", ""), wire.StatusCreated, "")
 	c.cut["*->n3"] = true
+	c.advance(3 * time.Second)
+	c.wantResponse(c.put("n3", "isolated", "1", ""), wire.StatusForming, "being deleted")
 	c.restart("n3")
 	c.wantResponse(c.put("n3", "after", "1", ""), wire.StatusForming, "being deleted")
 }

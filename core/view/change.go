@@ -168,16 +168,27 @@ func (c *pendingConfig) beginRemovals(change Change, seen Observations, abruptly
 			c.startEpoch()
 		}
 	}
-	if change.Merge && !abruptly && c.fillableShards() < cmp.Or(c.Target, c.Layout).Count() {
-		return c.beginReshard(c.fillableShards(), seen)
+	if !change.Merge {
+		return nil
 	}
-	return nil
+	count, unfit := observed{&c.Configuration, seen}.fillableShards()
+	if count >= cmp.Or(c.Target, c.Layout).Count() {
+		return nil
+	}
+	return c.beginReshard(count, Observations{Unavailable: append(unfit, seen.Unavailable...)})
 }
 
-// fillableShards returns the number of shards that the members which stay can fill, but at least 1.
-func (c *Configuration) fillableShards() int {
+// fillableShards returns the number of shards that the members which stay can fill, but at least 1. It also returns the
+// spares that do not count, because they are silent, or in a region that has no replicas.
+func (c observed) fillableShards() (count int, unfit []IncarnationID) {
 	_, staying := c.reshardCandidates(nil)
-	return max(1, len(staying)/c.ReplicaCount)
+	for _, s := range staying {
+		isReplicaInRegion := func(m Member) bool { return m.Shard != 0 && m.Location.Region == s.member.Location.Region }
+		if s.home == 0 && (c.isSilent(s.member) || !slices.ContainsFunc(c.Members, isReplicaInRegion)) {
+			unfit = append(unfit, s.incarnation)
+		}
+	}
+	return max(1, (len(staying)-len(unfit))/c.ReplicaCount), unfit
 }
 
 // AvailableAddresses returns the addresses of the members that have joined and are available, for StartReshard.Up.

@@ -94,20 +94,19 @@ func (c observed) hasQuorum(l *ShardLog) bool {
 	return c.IsQuorum(l, func(voter int) bool { return c.isAvailable(l.Voters[voter]) })
 }
 
-// keepsVoterMajority reports whether the configuration log has a quorum once m and the leaving members have given up
-// their votes. Available members without a vote take over from them.
-func (c observed) keepsVoterMajority(m *Member) bool {
-	margin := 0
+// voterMargin returns by how many the available members outnumber the unavailable voters, once the leaving members have
+// given up their votes. Available members take these over, so the configuration log keeps its quorum if that is positive.
+func (c observed) voterMargin() (margin int) {
 	for i := range c.Members {
 		switch other := &c.Members[i]; {
-		case other.Life == m.Life || other.Life == 0 || other.Leaving || c.IsStandIn(i):
+		case other.Life == 0 || other.Leaving || c.IsStandIn(i):
 		case c.isUp(other):
 			margin++
 		case !slices.Contains(c.seen.NonVoters, other.Life):
 			margin--
 		}
 	}
-	return margin > 0
+	return margin
 }
 
 // absentFromHandover returns the address of an unavailable member without which the closed replica ids in the slots of

@@ -70,6 +70,10 @@ func (w *plannedWorld) fail() {
 		*list = append(*list, life)
 		slices.Sort(*list)
 	}
+	// A preview cannot know which of the member's writes have arrived until the others have reported them.
+	for changed := true; changed; {
+		changed = w.work()
+	}
 }
 
 func (w *plannedWorld) recover() { w.seen = view.Observations{} }

@@ -12,21 +12,26 @@ const obstacleOfVoters = "most of the remaining voters of the configuration log 
 
 // removeMembers advances the removals that operators have requested.
 func (p *planner) removeMembers() {
+	if !slices.ContainsFunc(p.Members, func(m Member) bool { return m.Draining || m.Leaving }) {
+		return
+	}
+	margin := p.voterMargin()
+	fillable, _ := p.fillableShards()
 	for i := range p.Members {
 		m := &p.Members[i]
 		if !m.Draining && !m.Leaving {
 			continue
 		}
-		if obstacle := p.remove(m); obstacle != "" {
-			text := p.describeBlockedRemoval(m, obstacle)
+		if obstacle := p.remove(m, margin); obstacle != "" {
+			text := describeBlockedRemoval(m, obstacle, fillable < len(p.Shards))
 			p.Obstacles = append(p.Obstacles, Obstacle{Kind: BlockedRemoval, Member: m.Address, Text: text})
 		}
 	}
 }
 
-func (c observed) describeBlockedRemoval(m *Member, obstacle string) string {
+func describeBlockedRemoval(m *Member, obstacle string, canMerge bool) string {
 	options := "To accept the risk, use kvnode member remove --force"
-	if c.ReplicaCount > 0 && c.fillableShards() < len(c.Shards) {
+	if canMerge {
 		options = "To continue with fewer shards, use kvnode member remove --merge"
 	}
 	return fmt.Sprintf("%s cannot be removed: %s. %s", m.Address, obstacle, options)
@@ -34,7 +39,7 @@ func (c observed) describeBlockedRemoval(m *Member, obstacle string) string {
 
 // remove offers the next step in the removal of m, if there is one. It returns the reason why the removal cannot
 // finish, or "".
-func (p *planner) remove(m *Member) (obstacle string) {
+func (p *planner) remove(m *Member, voterMargin int) (obstacle string) {
 	switch {
 	case p.AwaitsRestore():
 		return "the cluster has not finished its restore"
@@ -47,9 +52,9 @@ func (p *planner) remove(m *Member) (obstacle string) {
 	case m.Shard != 0:
 		p.release(m)
 		obstacle = p.obstacleToReplacement(m)
-	case !m.Unseated && !p.keepsVoterMajority(m):
+	case m.Draining && voterMargin <= 1, !m.Unseated && voterMargin <= 0: // the margin includes a draining member
 		return obstacleOfVoters
-	case m.Draining && !p.hasAssignments(m.Life) && !p.isVoterLeaving():
+	case p.Entry == nil && m.Draining && !p.hasAssignments(m.Life) && !p.isVoterLeaving():
 		p.offerAdvance(StepLeave, m, 0)
 	}
 	for _, a := range p.AssignmentsOf(m.Life) {

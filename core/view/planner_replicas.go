@@ -101,9 +101,16 @@ func (c observed) chooseSurplus(s *Shard) *Member {
 		return nil
 	}
 	lasting := c.membersWhere(s.Members, c.isLastingCopy)
+	fullness := func(m *Member) int {
+		if c.isFull(m) {
+			return 1
+		}
+		return 0
+	}
 	return slices.MaxFunc(owners, func(a, b *Member) int {
 		return cmp.Or(
 			cmp.Compare(crowding(a, lasting), crowding(b, lasting)),
+			cmp.Compare(fullness(a), fullness(b)),
 			cmp.Compare(c.Assignment(b.Replica).Born, c.Assignment(a.Replica).Born),
 			cmp.Compare(a.Address, b.Address),
 		)

@@ -29,7 +29,8 @@ func (c *Configuration) Preview(change Change, seen Observations) Plan {
 func (c observed) judge(change Change) (plan Plan, abruptly bool) {
 	abruptly = c.ReplicaCount == 0
 	plan = c.planChange(change, abruptly)
-	if plan.Result != Done && change.Force && !abruptly {
+	mayMerge := change.Merge && len(c.Shards) > 1 // the members must then stay until the reshard is over
+	if plan.Result != Done && change.Force && !abruptly && !mayMerge {
 		return c.planChange(change, true), true
 	}
 	return plan, abruptly
@@ -141,7 +142,7 @@ func (c observed) costOfAbruptRemoval(change Change, begun observed) string {
 			continue
 		}
 		if cost := c.costOfLosing(m, begun); cost != "" {
-			return c.describeBlockedRemoval(m, cost)
+			return describeBlockedRemoval(m, cost, false)
 		}
 	}
 	return ""
@@ -159,7 +160,7 @@ func (c observed) costOfLosing(m *Member, begun observed) string {
 		return fmt.Sprintf("shard %s would be left with %s; first run kvnode member add ADDRESS --shard %[1]s, "+
 			"or set a replica count with kvnode shard replicas", s.ID, counted(len(s.Serving), "replica"))
 	}
-	if c.isUp(m) && !begun.keepsVoterMajority(m) {
+	if c.isUp(m) && begun.voterMargin() <= 0 {
 		return obstacleOfVoters
 	}
 	return ""

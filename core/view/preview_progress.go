@@ -63,7 +63,7 @@ func (c observed) finishHandovers(draft *pendingConfig) {
 func (c observed) finishLeaving(draft *pendingConfig) {
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.Leaving && c.isUp(m) && (m.Unseated || c.keepsVoterMajority(m)) && c.AreSlotsServedWithout(m.Life, c.seen.Unavailable) {
+		if m.Leaving && c.isUp(m) && (m.Unseated || c.voterMargin() > 0) && c.AreSlotsServedWithout(m.Life, c.seen.Unavailable) {
 			draft.expelMember(draft.MemberOf(m.Life))
 		}
 	}
