@@ -113,11 +113,16 @@ func (ad *adminHandler) respondToPreview(req *adminRequest) bool {
 	}
 	req.due = ad.mono + ad.config.HeartbeatInterval/4
 	seen, isOver := ad.replacer.observe(ad.replacer.overdue()), true
-	if isReconfiguration(req.change) {
+	if isReconfiguration(req.change) || req.change.Kind == view.ChangeShardCount && ad.configuration.ReplicaCount > 0 {
 		seen, isOver = ad.checkLiveness(req)
 	}
-	if isOver {
-		ad.respond(req, Response{Status: wire.StatusAnswered, Plan: new(ad.configuration.Preview(req.change, seen))})
+	if !isOver {
+		return false
 	}
-	return isOver
+	plan := ad.configuration.Preview(req.change, seen)
+	if up, missing := ad.raft.majorityStatus(); !up && plan.Result != view.Done { // the other remedies need a majority
+		plan.Refusal = "no majority of the voting members is up; start them first. Missing: " + missing
+	}
+	ad.respond(req, Response{Status: wire.StatusAnswered, Plan: &plan})
+	return true
 }

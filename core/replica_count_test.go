@@ -121,6 +121,17 @@ func TestRemovalNoticesARecentFailure(t *testing.T) {
 	}
 }
 
+func TestRefusalNamesTheMissingMajority(t *testing.T) {
+	c := newCountingCluster(t, 3, 1, 0)
+	c.crash("n3")
+	c.crash("n4")
+	c.advance(5 * time.Second)
+	preview := c.do("n1", core.Request{Op: wire.OpPreview, Value: view.AppendChange(nil, removal("n3"))})
+	if plan := c.awaitResponse(preview).Plan; !strings.Contains(plan.Refusal, "Missing: n3, n4") {
+		t.Errorf("the plan is %+v", plan)
+	}
+}
+
 func TestBlockedRemovalIsReportedAndCanceled(t *testing.T) {
 	c := newCountingCluster(t, 3, 1, 0)
 	c.cut["*->* state"] = true

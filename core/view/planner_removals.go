@@ -8,7 +8,7 @@ import (
 // A draining member keeps its replica until the shard is complete without it, and its vote until it has handed that
 // replica over. Its end then costs no shard log a voter.
 
-const obstacleOfVoters = "most of the remaining voters of the configuration log are down; start them, or remove them first"
+const obstacleOfVoters = "too many of the remaining voters of the configuration log are down; start them, or remove them first"
 
 // removeMembers advances the removals that operators have requested.
 func (p *planner) removeMembers() {
@@ -30,11 +30,15 @@ func (p *planner) removeMembers() {
 }
 
 func describeBlockedRemoval(m *Member, obstacle string, canMerge bool) string {
-	options := "To accept the risk, use kvnode member remove --force"
-	if canMerge {
-		options = "To continue with fewer shards, use kvnode member remove --merge"
+	text := fmt.Sprintf("%s cannot be removed: %s", m.Address, obstacle)
+	switch {
+	case obstacle == obstacleOfVoters: // no option overrides it
+		return text
+	case canMerge:
+		return text + ". To continue with fewer shards, use kvnode member remove --merge"
+	default:
+		return text + ". To accept the risk, use kvnode member remove --force"
 	}
-	return fmt.Sprintf("%s cannot be removed: %s. %s", m.Address, obstacle, options)
 }
 
 // remove offers the next step in the removal of m, if there is one. It returns the reason why the removal cannot
@@ -59,8 +63,12 @@ func (p *planner) remove(m *Member, voterMargin int) (obstacle string) {
 	}
 	for _, a := range p.AssignmentsOf(m.Life) {
 		absent := p.absentFromHandover(a)
-		if absent != "" && !p.Members[p.MemberAt(absent)].Draining {
+		switch {
+		case absent == "" || p.Members[p.MemberAt(absent)].Draining:
+		case obstacle == "":
 			return describeAbsence(absent)
+		default:
+			return describeAbsence(absent) + ". Also, " + obstacle
 		}
 	}
 	return obstacle

@@ -45,6 +45,10 @@ func (c observed) planChange(change Change, abruptly bool) Plan {
 	plan, end := c.runToEnd(begun)
 	switch {
 	case change.Force && abruptly:
+		at := slices.IndexFunc(change.Addresses, func(address string) bool { return end.MemberAt(address) >= 0 })
+		if at >= 0 && change.Kind == RemoveMembers && end.voterMargin() <= 0 { // it would give up its replica, and keep its vote
+			plan.Refusal = describeBlockedRemoval(&end.Members[end.MemberAt(change.Addresses[at])], obstacleOfVoters, false)
+		}
 	case change.Kind == RemoveMembers && abruptly:
 		plan.Refusal = c.costOfAbruptRemoval(change, begun)
 	case change.Kind == RemoveMembers, change.Kind == ChangeReplicaCount:

@@ -29,13 +29,14 @@ func (c observed) settle() observed {
 }
 
 func (c observed) finishCopies(draft *pendingConfig) {
+	served := c.slotsWhere(func(a *Assignment) bool { return a.Stage == Serving && c.isAvailable(a.Life) })
 	for i := range draft.Assignments {
 		a := &draft.Assignments[i]
 		if a.Stage != Learning {
 			continue
 		}
 		switch m := &c.Members[c.MemberOf(a.Life)]; {
-		case a.Target && c.isUp(m):
+		case a.Target && c.isUp(m) && served.Contains(&a.Slots):
 			a.Stage = Prepared
 			draft.startEpoch()
 		case a.Target && slices.Contains(c.Reshard.Require, a.Replica):
