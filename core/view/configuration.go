@@ -20,6 +20,7 @@
 //	join_leave.go              incarnations that join, leave (C5) or are expelled
 //	stand_in.go                incarnations that run while the volumes of members are missing (C3b)
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
+//	losses.go                  the finals of dead replica ids after their retirement, and slots that had no owner
 //	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
 //	location.go                zones and regions, and spreading each shard over them
 //	host.go                    the same for the hosts of a zone
@@ -111,6 +112,8 @@ type Configuration struct {
 
 	restores      []restore // in the order of their first reports
 	awaitsRestore bool      // the cluster serves no keys until all restores are complete or accepted
+
+	losses lossHistory
 
 	// Derived from the fields above.
 	Tokens token.Codec

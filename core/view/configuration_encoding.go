@@ -15,7 +15,7 @@ const (
 	locationsVersion     = 3 // adds the locations of the members; used only if there are any
 	restoringVersion     = 4 // adds Member.Restoring; used only while it is set
 	partsVersion         = 5 // adds the parts of backups, and evictions and substitutions; used only if there are any
-	hostsVersion         = 6 // adds the hosts of the members; used only if there are any
+	hostsVersion         = 6 // adds the hosts of the members, and the history of losses; used only if there are any
 	replicaCountVersion  = 7 // adds ReplicaCount and Member.Draining; used only if there is a count
 )
 
@@ -23,7 +23,7 @@ func (c *Configuration) encodingVersion() byte {
 	switch {
 	case c.ReplicaCount > 0:
 		return replicaCountVersion
-	case c.HasHosts():
+	case c.HasHosts(), !c.losses.isEmpty():
 		return hostsVersion
 	case len(c.restores) > 0 || c.hasReplacements():
 		return partsVersion
@@ -92,6 +92,9 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	}
 	for i := 0; version >= hostsVersion && i < len(c.Members); i++ {
 		buf = codec.AppendString(buf, c.Members[i].Host)
+	}
+	if version >= hostsVersion {
+		buf = appendLossHistory(buf, &c.losses)
 	}
 	if version >= replicaCountVersion {
 		buf = appendReplicaCount(buf, c)
@@ -176,6 +179,9 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	for i := 0; version >= hostsVersion && i < len(c.Members); i++ {
 		c.Members[i].Host = r.String()
+	}
+	if version >= hostsVersion {
+		c.losses = readLossHistory(r)
 	}
 	if version >= replicaCountVersion {
 		c.readReplicaCount(r)
@@ -282,12 +288,29 @@ func appendAssignment(buf []byte, a *Assignment) []byte {
 	buf = codec.AppendBool(buf, a.Dead)
 	buf = codec.AppendUint(buf, a.Round)
 	buf = codec.AppendBool(buf, a.Fixed)
-	buf = codec.AppendUint(buf, uint64(len(a.Finals)))
-	for i := range a.Finals {
-		buf = shard.AppendSet(buf, &a.Finals[i].Slots)
-		buf = codec.AppendUint(buf, a.Finals[i].Seq)
+	return appendFinals(buf, a.Finals)
+}
+
+func appendFinals(buf []byte, finals []FinalSeqInSlots) []byte {
+	buf = codec.AppendUint(buf, uint64(len(finals)))
+	for i := range finals {
+		buf = shard.AppendSet(buf, &finals[i].Slots)
+		buf = codec.AppendUint(buf, finals[i].Seq)
 	}
 	return buf
+}
+
+// readFinals decodes the finals of disjoint subsets of the slots open.
+func readFinals(r *codec.Reader, open shard.Set) (finals []FinalSeqInSlots) {
+	for n := r.Count(3); n > 0 && r.Err() == nil; n-- {
+		e := FinalSeqInSlots{Slots: shard.ReadSet(r), Seq: r.Uint()}
+		if e.Slots.IsEmpty() || !open.Contains(&e.Slots) || e.Seq == 0 || len(finals) > 0 && finals[len(finals)-1].Seq >= e.Seq {
+			r.Fail()
+		}
+		open = open.Minus(&e.Slots)
+		finals = append(finals, e)
+	}
+	return finals
 }
 
 func readAssignment(r *codec.Reader) Assignment {
@@ -296,15 +319,7 @@ func readAssignment(r *codec.Reader) Assignment {
 		Born: r.Uint(), Stage: AssignmentStage(r.Byte()), Target: r.Bool(), Since: r.Uint(), Claimed: r.Uint(),
 		Dead: r.Bool(), Round: r.Uint(), Fixed: r.Bool(),
 	}
-	open := a.Slots
-	for n := r.Count(3); n > 0 && r.Err() == nil; n-- {
-		e := FinalSeqInSlots{Slots: shard.ReadSet(r), Seq: r.Uint()}
-		if e.Slots.IsEmpty() || !open.Contains(&e.Slots) || e.Seq == 0 || len(a.Finals) > 0 && a.Finals[len(a.Finals)-1].Seq >= e.Seq {
-			r.Fail()
-		}
-		open = open.Minus(&e.Slots)
-		a.Finals = append(a.Finals, e)
-	}
+	a.Finals = readFinals(r, a.Slots)
 	ready := a.Stage == Learning || a.Stage == Prepared
 	if a.Stage > Interim || a.Stage == Prepared && !a.Target || a.Target && !ready || (a.Dead || a.Fixed) && a.Stage != Closed || len(a.Finals) > 0 && !a.Fixed {
 		r.Fail()

@@ -41,6 +41,7 @@ func (c *pendingConfig) promoteLearners() (changed bool) {
 			a.Stage = Prepared
 			continue
 		}
+		c.noteOrphanedSlots(&orphaned)
 		a.Stage = Serving
 		c.startEpoch()
 		c.invalidateTransfers(&orphaned)
@@ -251,6 +252,7 @@ func (c *pendingConfig) retireClosedReplicasInSlots(component *shard.Set) {
 		if a.Stage != Closed || !a.Slots.Intersects(component) {
 			return false
 		}
+		c.keepFinals(&a)
 		at, _ := slices.BinarySearchFunc(c.Retirements, a.Replica, compareRetirement)
 		c.Retirements = slices.Insert(c.Retirements, at, Retirement{Replica: a.Replica, Epoch: c.nextEpoch})
 		return true
