@@ -158,6 +158,9 @@ func routeShapes(size int) map[string]routeRow {
 		"POST /sequitur/plan":   clusterChange,
 		"POST /sequitur/change": clusterChange,
 
+		"GET " + setAsidePath:    {size: small},
+		"DELETE " + setAsidePath: {size: small},
+
 		"GET " + openAPIPath:  {size: small},
 		"GET " + metricsPath:  {size: small},
 		"GET " + snapshotPath: {size: small},

@@ -99,6 +99,7 @@
 //	node_problems.go            the problems of clocks, zones, certificates, clones and lost shards
 //	security_downgrade.go       noticing that a node has lost its TLS or authentication
 //	removed_directory.go        staying read-only after the data directory was removed
+//	set_aside.go                /sequitur/set-aside: the writes that only the node's earlier data has
 //	verification.go             /sequitur/verification: comparing the replicas
 //	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone, host or copy

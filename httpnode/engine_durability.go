@@ -43,36 +43,6 @@ func (e *engine) requestSync(position core.Position) {
 	}
 }
 
-// setAsideLog is a Log that keeps the records of earlier incarnations until the node has replaced them. See
-// disk.Log.NoteReady.
-type setAsideLog interface {
-	NoteReady(servesShard bool)
-	SetAsideProblem(isFull bool) string
-}
-
-// problemDataSetAside is the kind of problem of a node whose earlier data needs the operator's attention.
-const problemDataSetAside core.ProblemKind = "data-set-aside"
-
-// setAsideProblem describes that problem, or returns "". The caller holds the mutex.
-func (e *engine) setAsideProblem() string {
-	if log, ok := e.log.(setAsideLog); ok {
-		return log.SetAsideProblem(e.space.isFull())
-	}
-	return ""
-}
-
-// reportReadinessToLog notifies a setAsideLog if the node is ready. It holds the mutex, so no new incarnation can begin
-// in between.
-func (e *engine) reportReadinessToLog() {
-	if log, ok := e.log.(setAsideLog); ok {
-		e.inspectMachine(func(m stateMachine) {
-			if m.Configuration() != nil && e.machineNotReadyReason(m) == "" && e.removedDirectory == "" {
-				log.NoteReady(m.Shard() != 0)
-			}
-		})
-	}
-}
-
 // onDurable is the log's callback for a new durable position or a write error.
 func (e *engine) onDurable(durable core.Position, err error) {
 	defer e.flushDirectly()

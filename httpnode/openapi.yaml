@@ -887,6 +887,41 @@ paths:
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
 
+  /sequitur/set-aside:
+    get:
+      operationId: listSetAsideKeys
+      tags: [node]
+      summary: List the keys whose writes only the node's earlier data has.
+      description: It requires the read permission for all keys.
+      security: [{secret: [read]}, {}]
+      responses:
+        "200":
+          description: A line for each key, with written, deleted, updated or unknown, and the key as a quoted Go string.
+          content:
+            text/plain:
+              schema: {type: string}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    delete:
+      operationId: discardSetAside
+      tags: [node]
+      summary: Delete the data that the problem data-set-aside names.
+      security: [{secret: [administer]}, {}]
+      responses:
+        "200":
+          description: The directories that were deleted.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [discarded]
+                properties:
+                  discarded: {type: array, items: {type: string}}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+
   /sequitur/backup:
     get:
       operationId: getBackup

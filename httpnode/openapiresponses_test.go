@@ -210,6 +210,8 @@ func TestDescribedResponses(t *testing.T) {
 		{Method: "POST", Path: verificationPath, Status: 200},
 		{Method: "GET", Path: verificationPath, Status: 200},
 		{Method: "GET", Path: metricsPath, Status: 200},
+		{Method: "GET", Path: setAsidePath, Status: 200},
+		{Method: "DELETE", Path: setAsidePath, Status: 200},
 		{Method: "GET", Path: backupPath, Status: 200},
 		{Method: "GET", Path: snapshotPath + "?prefix=a", Status: 200},
 		{Method: "GET", Path: openAPIPath, Status: 200},

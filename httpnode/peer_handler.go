@@ -16,6 +16,9 @@ func (n *Node) connectEngineAndTransport() {
 	n.transport = peers.NewTransport(n.Address(), n.logger, n.guard, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
 	n.engine.hidesCounts, n.engine.requireQuorum = n.config.Doors.ClientsFile != "", n.config.RequireQuorum
+	if log, ok := n.config.Log.(setAsideLog); ok {
+		log.ReadClusterWith(n.engine.readVersion)
+	}
 	n.engine.guard = n.guard
 	n.engine.queuedCopies = n.transport.CopiedBytes
 	n.engine.excluded = n.config.ExcludedClusters

@@ -77,6 +77,8 @@ func (n *Node) routes(a *clientAPI) []route {
 		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, (&snapshotHandler{node: n, busy: newClientSemaphore(maxConcurrentSnapshots, n.guard)}).serveSnapshot},
 		{get, verificationPath, auth.Administer, nil, false, a.serveVerification},
 		{post, verificationPath, auth.Administer, nil, true, a.serveVerification},
+		{get, setAsidePath, auth.Read, nil, true, n.serveSetAsideKeys},
+		{del, setAsidePath, auth.Administer, nil, true, n.serveDiscardSetAside},
 		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // requirePeerAuthAndTLS authenticates the peer
 	}
 }

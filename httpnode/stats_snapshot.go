@@ -70,9 +70,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		if text := e.restore.shortage; text != "" {
 			s.problems = append(s.problems, ProblemStatus{Kind: problemRestoreTooLarge, Text: text})
 		}
-		if text := e.setAsideProblem(); text != "" {
-			s.problems = append(s.problems, ProblemStatus{Kind: problemDataSetAside, Text: text})
-		}
+		s.problems = append(s.problems, e.setAsideProblems()...)
 		e.checkTombstones(m) // a node without a disk and a memory limit has no periodic check
 		if e.tombstones != nil {
 			s.problems = append(s.problems, *e.tombstones)

@@ -70,6 +70,11 @@ func readBackup(ctx context.Context, env environment, path string, sink entrySin
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if sink != nil {
+		if err := sink.begin(reader.Header); err != nil {
+			return nil, err
+		}
+	}
 	bar := newProgressBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
 	defer bar.finish()
 	for newest := hlc.Time(0); ; bar.increment() {

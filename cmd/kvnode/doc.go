@@ -34,10 +34,13 @@
 //	restore_records.go          converting backups to the records that a node imports
 //	recover.go                  kvnode recover
 //	verify.go                   kvnode verify
+//	set_aside.go                kvnode set-aside
 //	stopped_nodes.go            reading the directories of stopped nodes, for recover and backup --data-dir
 //	snapshot.go                 downloading a snapshot of the cluster; snapshot_sorter.go sorts it in bounded memory
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects
+//	export_source.go            exporting backups and directories; export_selection.go has --prefix and --keys
+//	import_effects.go           the effect of each line, with --dry-run and --skip-existing
 //	import_window.go            the number of concurrent requests of an import
 //	import_client.go            writing its entries with package client
 //	import_expiry.go            warnings about unknown expiry fields, and about a Unix time as a time to live

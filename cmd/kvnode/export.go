@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,38 +21,65 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-func newExportCommand(env environment) *cobra.Command {
-	var prefix, file string
-	command := &cobra.Command{
-		Use:   "export URL",
-		Short: "Export all keys and values as JSON lines",
-		Long: `export writes every key of the cluster to standard output, in byte order, as lines such as {"key":"a","value":1}.
-URL can be any node. Clients can keep writing: the export is a consistent snapshot, with all of a transaction or none.
-A large snapshot is sorted in a temporary file in $TMPDIR. A nonzero exit code means that the export is incomplete.
+const exportHelp = `export writes keys to standard output, in byte order, as lines such as {"key":"a","value":1}. SOURCE is one of:
+
+  a node        a URL or host:port. The export is a consistent snapshot of the cluster, with all of a transaction or
+                none, and clients can keep writing
+  backup files  the backup of a cluster, or those of several nodes; - is standard input
+  directories   the data directories of stopped nodes, or the copies that a node has set aside, even while it runs
+
+To bring back the deleted keys of one prefix:
+
+  kvnode export all.backup --prefix config/ | kvnode import --skip-existing URL -
+
+A large export is sorted in a temporary file in $TMPDIR. A nonzero exit code means that the export is incomplete.
 
 If a shard has no quorum, export warns that acknowledged writes may be missing. With --consistency strong, it fails.
 
-With --continue FILE, export appends the keys after the last complete line of FILE. They come from a new snapshot, so
-the file as a whole is consistent only if one run has written it.`,
-		Args: exactArgs(1, "export requires a node URL (http://host:port)"),
+With --continue FILE, export appends the keys after the last complete line of FILE. A node sends a new snapshot, so
+the file as a whole is consistent only if one run has written it.`
+
+func newExportCommand(env environment) *cobra.Command {
+	var prefix, keysFile, file string
+	var includeUnknown bool
+	command := &cobra.Command{
+		Use:   "export SOURCE...",
+		Short: "Export the keys of a cluster, a backup or a data directory as JSON lines",
+		Long:  exportHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request, err := newExportRequest(settingSource{cmd, env.getenv}, env, args[0], prefix)
+			if len(args) == 0 {
+				return usagef("export requires a node URL (http://host:port), a backup file or a data directory")
+			}
+			if keysFile == stdioName && slices.Contains(args, stdioName) {
+				return usagef("the backup and --keys cannot both be standard input; pass a file for one of them")
+			}
+			source, err := newExportSource(settingSource{cmd, env.getenv}, env, args, prefix)
 			if err != nil {
 				return err
+			}
+			exp := exporter{env: env, source: source, selection: keySelection{prefix: prefix}, omitsExpired: !namesNode(args[0])}
+			if cmd.Flags().Changed("keys") {
+				exp.selection.listed, err = readKeyList(env, keysFile, includeUnknown)
+				if err != nil {
+					return usagef("cannot read --keys: %w", err)
+				}
 			}
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			if !cmd.Flags().Changed("continue") {
-				return exportKeys(ctx, env, request, env.stdout, "")
+				return exp.run(ctx, env.stdout)
 			}
 			out, after, err := openExportForResume(file, prefix)
 			if err != nil {
 				return err
 			}
-			err = exportKeys(ctx, env, request, out, after)
+			exp.selection.after = after
+			err = exp.run(ctx, out)
 			return errors.Join(err, out.Sync(), out.Close())
 		},
 	}
+	command.Flags().StringVar(&keysFile, "keys", "", "export only the keys that `FILE` lists, one per line; - is standard input")
+	command.Flags().BoolVar(&includeUnknown, "include-unknown", false, "with --keys, include those that kvnode set-aside lists as unknown")
 	command.Flags().StringVar(&prefix, "prefix", "", "export only the keys that begin with `PREFIX`")
 	command.Flags().StringVar(&file, "continue", "", "append to `FILE`, resuming after the last key in it")
 	addSettingFlags(command, []setting{{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; default and available do not"}})
@@ -76,12 +104,20 @@ func newExportRequest(settings settingSource, env environment, addressOrURL, pre
 	return request, nil
 }
 
-// exportKeys writes to w all keys of a snapshot that sort after afterKey, with their values. It then prints how many keys
-// it exported.
-func exportKeys(ctx context.Context, env environment, request *snapshotRequest, w io.Writer, afterKey string) error {
+// exporter holds the inputs of kvnode export.
+type exporter struct {
+	env          environment
+	source       exportSource
+	selection    keySelection
+	omitsExpired bool // the source may be old, and importing an expired line would delete a newer value
+}
+
+// run writes the selected keys and their values to w, once it has read the whole source. It then prints their number.
+func (exp *exporter) run(ctx context.Context, w io.Writer) error {
+	env := exp.env
 	s := &entrySorter{limit: sorterMemory}
 	defer s.close()
-	if err := request.download(ctx, s); err != nil {
+	if err := exp.source(ctx, selectingSink{s, &exp.selection}); err != nil {
 		return fmt.Errorf("no keys were exported: %w", err)
 	}
 	progress, terminal := env, isTerminal(w)
@@ -89,15 +125,18 @@ func exportKeys(ctx context.Context, env environment, request *snapshotRequest, 
 		progress.stderr = io.Discard
 	}
 	out, keys := bufio.NewWriterSize(w, 64<<10), 0
+	expired := 0
 	err := s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
-		if e.Key <= afterKey {
-			return nil
-		}
 		entry := httpnode.Entry{Key: e.Key, Value: e.Value}
 		if e.TTL != 0 { // in whole seconds, like a listing, so that repeated imports do not extend it
 			entry.Expires = time.Unix(e.Time.Millis()/1000+int64(e.TTL), 0)
 		}
+		if exp.omitsExpired && hasExpired(&entry) {
+			expired++
+			return nil
+		}
 		keys++
+		delete(exp.selection.listed, e.Key)
 		line := httpnode.AppendEntry(out.AvailableBuffer(), &entry)
 		if terminal { // a file needs the exact text, because a value's ETag depends on it
 			line = words.EscapeJSONControls(line)
@@ -107,6 +146,10 @@ func exportKeys(ctx context.Context, env environment, request *snapshotRequest, 
 	})
 	if err = cmp.Or(err, out.Flush()); err != nil {
 		return fmt.Errorf("the export is incomplete: %w", err)
+	}
+	exp.selection.warnOfMissingKeys(env.stderr)
+	if expired > 0 {
+		fmt.Fprintf(env.stderr, "%s left out\n", words.Counted(expired, "expired key"))
 	}
 	_, err = fmt.Fprintf(env.stderr, "%s exported\n", words.Counted(keys, "key"))
 	return err

@@ -38,6 +38,7 @@ const inputFormatHint = `expected objects such as {"key":"a","value":1}, one per
 const timeZoneHint = "pass the zone of the times, as in --time-zone UTC"
 
 func newImportCommand(env environment) *cobra.Command {
+	var mode importMode
 	var from uint64
 	var zoneName string
 	var timeout time.Duration
@@ -55,6 +56,9 @@ line numbers and skipped; the exit code is then 1. import warns of an unknown fi
 
 Each line is written as by kvnode put: with --consistency strong, the import stops if there is no quorum. With default,
 it warns and continues with plain writes.
+
+With --skip-existing, import only creates keys, so the first line of a key wins. That always needs a quorum. With
+--dry-run, it writes nothing, and lists the keys that it would create, overwrite or delete.
 
 An interrupted import prints the --from-line with which to resume.
 A line that is imported again overwrites any write of its key in between.`,
@@ -105,10 +109,13 @@ A line that is imported again overwrites any write of its key in between.`,
 				name:     name,
 				fromLine: from,
 				zone:     zone,
+				mode:     mode,
 			}
 			return imp.run(ctx, file)
 		},
 	}
+	command.Flags().BoolVar(&mode.dryRun, "dry-run", false, "list the changes, and write nothing")
+	command.Flags().BoolVar(&mode.skipExisting, "skip-existing", false, "neither overwrite nor delete the keys that exist")
 	command.Flags().Uint64Var(&from, "from-line", 1, "skip the objects that begin before line `N`")
 	command.Flags().StringVar(&zoneName, "time-zone", "", "`ZONE` of the times that have none: UTC, an offset such as +01:00, or a name such as Europe/Berlin")
 	command.Flags().DurationVar(&timeout, "timeout", 30*time.Second, "time limit of a write, including retries; a large value gets more")
@@ -150,6 +157,7 @@ type importer struct {
 	writer         *importClient
 	window         *importWindow
 	name           string
+	mode           importMode
 	fromLine       uint64
 	zone           *time.Location // of times without one; nil rejects them
 
@@ -163,12 +171,12 @@ type importer struct {
 
 	line     uint64 // number of the last line read
 	done     uint64 // all lines up to this one have been imported or skipped
-	written  uint64 // lines whose value was stored
 	skipped  uint64 // lines that could not be imported
 	problems uint64 // reports of skipped input, each of one or more lines
 	rejected uint64 // skipped lines that the cluster rejected
 	zoneless uint64 // skipped objects whose time has no zone
-	expired  uint64 // lines that had expired, so their key was deleted
+
+	effects map[importEffect]uint64 // the number of all other lines
 }
 
 // importEntry is a parsed input line.
@@ -187,6 +195,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	for worker := range imp.sessions {
 		imp.sessions[worker] = client.WithSession(writing)
 	}
+	imp.effects = map[importEffect]uint64{}
 	imp.seed = maphash.MakeSeed()
 	imp.objects.emit = imp.assignToWorker
 	lastProgress := time.Now()
@@ -196,7 +205,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 			return imp.errorWithResumeLine(ctx, err)
 		}
 		imp.done = imp.objects.lastFinishedLine(imp.line)
-		if imp.written+imp.expired == 0 && imp.problems >= maxLeadingBadLines {
+		if len(imp.effects) == 0 && imp.problems >= maxLeadingBadLines {
 			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.explainWhyNoLineWasImported())
 		}
 		if time.Since(lastProgress) > importProgressInterval {
@@ -210,16 +219,13 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	if imp.fromLine > imp.line+1 {
 		return usagef("--from-line is %d, but %s ends with line %s", imp.fromLine, imp.name, words.Grouped(imp.line))
 	}
-	fmt.Fprintf(imp.stdout, "%s: %s imported\n", imp.name, words.Counted(imp.written, "line"))
-	if imp.expired > 0 {
-		fmt.Fprintf(imp.stdout, "%s: %s deleted\n", imp.name, formatLineCountWithVerb(imp.expired, "had expired, so its key was", "had expired, so their keys were"))
-	}
+	imp.mode.printSummary(imp.stdout, imp.name, imp.effects)
 	if n := imp.writer.repeated.Load(); n > 0 {
 		fmt.Fprintf(imp.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late, "+
 			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(n, "was written", "were written"))
 	}
 	switch {
-	case imp.skipped > 0 && imp.written+imp.expired == 0:
+	case imp.skipped > 0 && len(imp.effects) == 0:
 		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.explainWhyNoLineWasImported())
 	case imp.skipped > 0:
 		return fmt.Errorf("skipped %s of %s; see above", words.Counted(imp.skipped, "line"), imp.name)
@@ -253,7 +259,7 @@ func (imp *importer) errorWithResumeLine(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
-	if errors.As(err, new(accessDeniedError)) && imp.written+imp.expired == 0 {
+	if imp.mode.dryRun || errors.As(err, new(accessDeniedError)) && len(imp.effects) == 0 {
 		return fmt.Errorf("%w; nothing was imported from %s", err, imp.name)
 	}
 	next := max(imp.done+1, imp.fromLine)
@@ -371,31 +377,36 @@ func (imp *importer) sendBatch(ctx context.Context, cancel context.CancelCauseFu
 	}
 	var sending sync.WaitGroup
 	var counting sync.Mutex
+	var preview []string
 	for worker := range imp.batches {
 		sending.Go(func() {
 			for _, e := range imp.batches[worker] {
-				var stored bool
+				var effect importEffect
 				var err error
-				imp.window.run(len(e.Value), func() { stored, err = imp.writer.write(imp.sessions[worker], e.Entry) })
+				imp.window.run(len(e.Value), func() { effect, err = imp.writer.write(imp.sessions[worker], e.Entry, imp.mode) })
 				if err != nil && !errors.As(err, new(invalidRequestError)) {
 					cancel(err) // only the first error is kept as the cause
 					return
 				}
 				counting.Lock()
-				switch {
-				case err != nil:
+				if err != nil {
 					imp.rejected++
 					imp.skipLine(e.line, err.Error())
-				case stored:
-					imp.written++
-				default:
-					imp.expired++
+				} else {
+					imp.effects[effect]++
+				}
+				if imp.mode.dryRun && effect != effectNone {
+					preview = append(preview, fmt.Sprintf("%s %q\n", effect, e.Key))
 				}
 				counting.Unlock()
 			}
 		})
 	}
 	sending.Wait()
+	slices.Sort(preview)
+	for _, line := range preview {
+		fmt.Fprint(imp.stdout, line)
+	}
 	imp.batches = [importWorkers][]importEntry{}
 	return context.Cause(ctx)
 }

@@ -58,33 +58,30 @@ func (w *importClient) checkReachable(ctx context.Context) error {
 	return nil
 }
 
-// write writes an entry in the session of ctx. If the entry has expired, it deletes the key and reports false, because
-// an earlier line or the cluster may hold an older value that the entry would have replaced.
+// write imports or previews an entry in the session of ctx.
 //
 // The error is an invalidRequestError if the cluster rejects only this entry.
-func (w *importClient) write(ctx context.Context, e httpnode.Entry) (stored bool, err error) {
+func (w *importClient) write(ctx context.Context, e httpnode.Entry, mode importMode) (importEffect, error) {
 	upload := time.Duration(len(e.Value)) * time.Second / importUploadRate
 	ctx, cancel := context.WithTimeout(ctx, w.timeout+upload)
 	defer cancel()
-	entry := client.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}
-	ttl := optionIf(e.TTL > 0, client.TTL(e.TTL))
 	// The option Repeatable would retry too, but would not reveal that an entry may have been applied twice.
 	for wasUnknown := false; ; {
-		stored, err = w.store.PutEntry(ctx, entry, ttl)
+		effect, err := mode.apply(ctx, w.store, &e)
 		switch {
 		case err == nil:
-			if wasUnknown {
+			if wasUnknown && !mode.skipExisting {
 				w.repeated.Add(1)
 			}
-			return stored, nil
+			return effect, nil
 		case errors.Is(err, client.Unknown):
 			wasUnknown = true
 		case !errors.Is(err, client.TookEffect):
-			return false, w.explain(err)
+			return effectNone, w.explain(err)
 		}
 		select {
 		case <-ctx.Done():
-			return false, err
+			return effectNone, err
 		case <-time.After(importRetryDelay):
 		}
 	}

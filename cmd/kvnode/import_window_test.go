@@ -65,8 +65,8 @@ func TestImportAdaptsToTheRoundTrip(t *testing.T) {
 			defer writer.store.Close()
 			imp := &importer{stdout: io.Discard, stderr: io.Discard, writer: writer, window: newImportWindow(test.consistency), fromLine: 1}
 			began := time.Now()
-			if err := imp.run(context.Background(), strings.NewReader(input.String())); err != nil || imp.written != lines {
-				t.Fatalf("%s: imported %d of %d lines: %v", name, imp.written, lines, err)
+			if err := imp.run(context.Background(), strings.NewReader(input.String())); err != nil || imp.effects[effectOverwrite] != lines {
+				t.Fatalf("%s: imported %d of %d lines: %v", name, imp.effects[effectOverwrite], lines, err)
 			}
 			t.Logf("%s: %v with up to %d requests", name, time.Since(began), test.node.most)
 			if time.Since(began) > test.time || test.node.most > test.requests {

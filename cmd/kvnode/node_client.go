@@ -210,12 +210,17 @@ func getOnce(ctx context.Context, web *http.Client, baseURL, path string) ([]byt
 	if response.StatusCode/100 == 2 {
 		return text, nil
 	}
+	return nil, rejectionError(baseURL, response.StatusCode, text)
+}
+
+// rejectionError returns an error with the message in the body of a node's unsuccessful response.
+func rejectionError(baseURL string, status int, body []byte) error {
 	var refusal struct{ Error string }
-	if json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
-		return nil, fmt.Errorf("%s returned HTTP status %d without an error message; check that it is a node", baseURL, response.StatusCode)
+	if json.Unmarshal(body, &refusal) != nil || refusal.Error == "" {
+		return fmt.Errorf("%s returned HTTP status %d without an error message; check that it is a node", baseURL, status)
 	}
-	reason, _ := explainAccessDenial(response.StatusCode, refusal.Error)
-	return nil, errors.New(reason)
+	reason, _ := explainAccessDenial(status, refusal.Error)
+	return errors.New(reason)
 }
 
 // baseURL returns the base URL of the node at address.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -45,9 +46,7 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 	if a := c.request(t, 2, http.MethodGet, keysPath+"deleted", ""); a.Status != http.StatusNotFound {
 		t.Errorf("the deleted key is back: %v", a)
 	}
-	if !c.hasSetAside(2) {
-		t.Error("the node that returned has not kept its old data")
-	}
+	poll.Until(t, "the spare has removed its old data", func() bool { return !c.hasSetAside(2) })
 	terminate(t, c.Nodes[0])
 	wantText(t, c.Nodes[0].Log(), `"WARN","msg":"`+all[2]+" was removed from the view")
 }

@@ -81,8 +81,13 @@ func (w *importWriter) writeFile(ctx context.Context, env environment, f *backup
 	return sorter.writeKeys(ctx, env, func(e *core.BackupEntry) error { return w.add(*e) })
 }
 
-// begin fails, because records cannot be discarded. The backup of a node never starts over.
-func (w *importWriter) begin(backup.Header) error { return backup.ErrRestarted }
+// begin fails for a snapshot, which may start over, because records cannot be discarded.
+func (w *importWriter) begin(header backup.Header) error {
+	if header.Scope == backup.ScopeCluster {
+		return backup.ErrRestarted
+	}
+	return nil
+}
 
 func (w *importWriter) add(e core.BackupEntry) error {
 	switch {

@@ -271,18 +271,16 @@ func drillRestoreIncomplete(t *testing.T, d *drill) {
 // drillDataSetAside lets a node that was rolled back take a write before it meets its siblings.
 func drillDataSetAside(t *testing.T, d *drill) {
 	d.begin(t, 3)
+	d.write(t, 0, "PUT", keysPath+"old?w=all", `{"value":0}`)
 	d.rollBackBehindDeletion(t)
 	d.write(t, 0, "PUT", keysPath+"old", `{"value":1}`)
 	d.start(t, 1)
 	d.start(t, 2)
 	d.wantNoticed(t, "problem (data-set-aside)", "SequiturDataSetAside")
-	d.run(t, exitOK)
-	d.run(t, exitOK)
-	d.startSpare(t)
-	d.client.PollUntil(t, "http://"+d.spare, "/readyz", isOK)
-	d.run(t, exitOK)
-	d.run(t, exitOK)
-	d.until(t, 0, keysPath+"old", isOK)
+	d.run(t, exitOK, `written "old"`)
+	d.run(t, exitOK, "1 line imported")
+	d.run(t, exitOK, "set-aside-incarnation-1 discarded")
+	d.until(t, 0, keysPath+"old", func(r api.Response) bool { return r.Members["value"] == 1.0 })
 	terminate(t, d.Nodes[0])
 	if logged := d.Nodes[0].Log(); !strings.Contains(logged, `"first-keys":["old"]`) || strings.Contains(logged, "rejoins: try again") {
 		t.Errorf("the log must name the key, and must not ask for a retry:\n%s", logged)

@@ -13,19 +13,22 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
 const (
 	sorterMemory      = 32 << 20 // bytes of entries that a snapshot keeps in memory
 	sortEntryOverhead = 80       // approximate bytes of an entry, besides its key and value
+	maxMergedRuns     = 32       // runs that are read at once, each with a buffer of about 0.5 MiB
 )
 
 // entrySorter is an external merge sort that keeps only the last entry of each key. Its temporary file is a sequence of
 // sorted runs. Each is in the backup format, so that its checksums protect the data on the way.
 type entrySorter struct {
-	dir   string // for the temporary file; "" is the system's default
-	limit int    // size of a run in memory, in bytes
+	dir    string // for the temporary file; "" is the system's default
+	limit  int    // size of a run in memory, in bytes
+	byTime bool   // the last entry of a key is the one with the latest timestamp, as in the backups of nodes
 
 	entries []numberedEntry
 	size    int
@@ -38,85 +41,139 @@ type entrySorter struct {
 type numberedEntry struct {
 	core.BackupEntry
 	number int
+	rank   hlc.Time // takes precedence over number
+}
+
+func (s *entrySorter) numbered(e core.BackupEntry, number int) numberedEntry {
+	if s.byTime {
+		return numberedEntry{e, number, e.Time}
+	}
+	return numberedEntry{e, number, 0}
 }
 
 // compareEntries orders entries by key, and puts the last entry of a key first.
 func compareEntries(a, b numberedEntry) int {
-	return cmp.Or(strings.Compare(a.Key, b.Key), b.number-a.number)
+	return cmp.Or(strings.Compare(a.Key, b.Key), cmp.Compare(b.rank, a.rank), b.number-a.number)
 }
 
-func (s *entrySorter) begin(backup.Header) error {
+func (s *entrySorter) begin(header backup.Header) error {
 	s.close()
-	*s = entrySorter{dir: s.dir, limit: s.limit}
+	*s = entrySorter{dir: s.dir, limit: s.limit, byTime: header.Scope == backup.ScopeNode}
 	return nil
 }
 
 func (s *entrySorter) add(e core.BackupEntry) error {
 	s.count++
-	s.entries = append(s.entries, numberedEntry{e, len(s.entries)})
+	s.entries = append(s.entries, s.numbered(e, len(s.entries)))
 	if s.size += len(e.Key) + len(e.Value) + sortEntryOverhead; s.size < s.limit {
 		return nil
 	}
-	if err := s.writeRun(); err != nil {
-		return fmt.Errorf("cannot write a temporary file in %s: %w", cmp.Or(s.dir, "$TMPDIR"), err)
-	}
-	return nil
+	err := s.appendRun([]sortedRun{s.runInMemory()})
+	clear(s.entries)
+	s.entries = s.entries[:0]
+	s.size = 0
+	return err
 }
 
-// writeRun moves the entries in memory to the file.
-func (s *entrySorter) writeRun() (err error) {
+// sortedRun returns the next entry of a run, or io.EOF.
+type sortedRun func() (core.BackupEntry, error)
+
+// appendRun merges runs into one at the end of the file.
+func (s *entrySorter) appendRun(runs []sortedRun) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("cannot write a temporary file in %s: %w", cmp.Or(s.dir, "$TMPDIR"), err)
+		}
+	}()
 	if s.file == nil {
 		if s.file, err = os.CreateTemp(s.dir, ".kvnode-snapshot-"); err != nil {
 			return err
 		}
 		_ = os.Remove(s.file.Name()) // leaves nothing behind after a kill; where this fails, close removes the file
 	}
-	slices.SortFunc(s.entries, compareEntries)
 	buffered := bufio.NewWriter(s.file)
 	w, err := backup.NewWriter(buffered, backup.Header{Expiring: true})
-	for i := 0; i < len(s.entries) && err == nil; i++ {
-		err = w.Add(&s.entries[i].BackupEntry)
-	}
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(w.Close(), buffered.Flush()); err != nil {
+	if err := cmp.Or(s.merge(runs, w.Add), w.Close(), buffered.Flush()); err != nil {
 		return err
 	}
 	end, err := s.file.Seek(0, io.SeekCurrent)
-	clear(s.entries)
-	s.entries, s.size, s.ends = s.entries[:0], 0, append(s.ends, end)
+	s.ends = append(s.ends, end)
 	return err
 }
 
-// openRuns returns a function for each run, oldest first, that returns its next entry or io.EOF.
-func (s *entrySorter) openRuns() (runs []func() (core.BackupEntry, error), err error) {
-	start := int64(0)
-	for _, end := range s.ends {
-		r, err := backup.NewReader(io.NewSectionReader(s.file, start, end-start))
-		if err != nil {
-			return nil, err
-		}
-		runs, start = append(runs, r.NextWithRecords), end
-	}
+func (s *entrySorter) runInMemory() sortedRun {
 	slices.SortFunc(s.entries, compareEntries)
 	rest := s.entries
-	return append(runs, func() (e core.BackupEntry, err error) {
+	return func() (e core.BackupEntry, err error) {
 		if len(rest) == 0 {
 			return e, io.EOF
 		}
 		e, rest = rest[0].BackupEntry, rest[1:]
 		return e, nil
-	}), nil
+	}
+}
+
+// openRuns opens consecutive runs of the file, of which the first begins at the offset start.
+func (s *entrySorter) openRuns(start int64, ends []int64) (runs []sortedRun, err error) {
+	for _, end := range ends {
+		r, err := backup.NewReader(io.NewSectionReader(s.file, start, end-start))
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the temporary file: %w", err)
+		}
+		runs = append(runs, r.NextWithRecords)
+		start = end
+	}
+	return runs, nil
+}
+
+// reduceRuns replaces the file by one that has a run for every maxMergedRuns.
+func (s *entrySorter) reduceRuns() error {
+	old := entrySorter{file: s.file, ends: s.ends}
+	defer old.close()
+	s.file = nil
+	s.ends = nil
+	start := int64(0)
+	for ends := range slices.Chunk(old.ends, maxMergedRuns) {
+		runs, err := old.openRuns(start, ends)
+		if err != nil {
+			return err
+		}
+		if err := s.appendRun(runs); err != nil {
+			return err
+		}
+		start = ends[len(ends)-1]
+	}
+	return nil
 }
 
 // forEach calls yield with the last entry of each key, in byte order, unless that is a deletion.
 func (s *entrySorter) forEach(yield func(*core.BackupEntry) error) error {
-	runs, err := s.openRuns()
+	for len(s.ends) > maxMergedRuns {
+		if err := s.reduceRuns(); err != nil {
+			return err
+		}
+	}
+	runs, err := s.openRuns(0, s.ends)
+	if err != nil {
+		return err
+	}
+	return s.merge(append(runs, s.runInMemory()), func(e *core.BackupEntry) error {
+		if e.Deleted {
+			return nil
+		}
+		return yield(e)
+	})
+}
+
+// merge calls yield with the last entry of each key, in byte order. The oldest run comes first.
+func (s *entrySorter) merge(runs []sortedRun, yield func(*core.BackupEntry) error) (err error) {
 	var heads entryHeap
 	advance := func(run int) {
 		if e, failed := runs[run](); failed == nil {
-			heap.Push(&heads, &numberedEntry{e, run})
+			heap.Push(&heads, new(s.numbered(e, run)))
 		} else if !errors.Is(failed, io.EOF) {
 			err = failed
 		}
@@ -126,7 +183,7 @@ func (s *entrySorter) forEach(yield func(*core.BackupEntry) error) error {
 	}
 	for last := ""; len(heads) > 0 && err == nil; {
 		e := heads[0]
-		if e.Key != last && !e.Deleted {
+		if e.Key != last {
 			if err := yield(&e.BackupEntry); err != nil {
 				return err
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -43,6 +44,37 @@ func TestEntrySorter(t *testing.T) {
 		}
 		if err := s.forEach(collect); !errors.Is(err, backup.ErrDamaged) {
 			t.Errorf("limit %d: a damaged temporary file results in %v", limit, err)
+		}
+	}
+}
+
+// TestSorterMemoryIsBounded measures the live heap during the last merge, for as many runs as it reads at once and for
+// ten times as many.
+func TestSorterMemoryIsBounded(t *testing.T) {
+	liveHeap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	for _, runs := range []int{maxMergedRuns, 10 * maxMergedRuns} {
+		s := entrySorter{dir: t.TempDir(), limit: 1}
+		t.Cleanup(s.close)
+		before := liveHeap()
+		for i := range runs {
+			if err := s.add(core.BackupEntry{Key: fmt.Sprint(i), Time: 1, Value: make([]byte, 4<<10)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var used int64
+		err := s.forEach(func(e *core.BackupEntry) error {
+			if e.Key == "0" {
+				used = liveHeap() - before
+			}
+			return nil
+		})
+		if err != nil || used > 10<<20 {
+			t.Errorf("%d runs need %d bytes, %v", runs, used, err)
 		}
 	}
 }

@@ -18,6 +18,8 @@
 //	set_aside.go          keeping the records of an earlier incarnation until they are replaced
 //	set_aside_content.go  which of these copies are worth keeping
 //	set_aside_compare.go  finding the writes that only such a copy may have
+//	set_aside_evidence.go which of its writes the cluster has had, according to their ids
+//	set_aside_kept.go     reporting, listing and discarding the copies with such writes
 //	set_aside_deletion.go the last configuration of a deleted node, which that comparison needs
 //	synced_watermark.go   the recorded durable position, which detects a truncated log
 //	pebble.go             Pebble's options, fatal errors and error messages

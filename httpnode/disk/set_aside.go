@@ -2,14 +2,17 @@ package disk
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // Before a node discards its records to begin a new incarnation, the log keeps a Pebble checkpoint of them, because
@@ -22,19 +25,27 @@ type setAsideState struct {
 
 	// These fields are guarded by Log.mu.
 	incarnations int           // the number of Append calls with forget
-	waiting      bool          // there are copies, whose replacement has not been checked yet
-	readyAt      core.Position // the position at which this incarnation was first ready with a shard, or 0
-	loggedSpare  bool
+	waiting      bool          // there are copies that have not been compared with the cluster
+	readyAt      core.Position // the position at which this incarnation was first ready, or 0
+	retryAt      time.Time     // no comparison begins earlier
+	checking     bool          // a goroutine is running checkCopies
 	loggedFull   bool
-	kept         string // the name of a copy that has not been replaced, although the node is ready, or ""
-	checking     bool   // a goroutine is checking whether that copy still exists
+	kept         map[string]keptCopy // by name
+	readCluster  versionReader
 }
+
+// compareRetryDelay is the pause after a comparison for which the cluster was unavailable.
+const compareRetryDelay = 2 * time.Second
 
 // beginIncarnation voids everything that is known about the previous incarnation.
 func (s *setAsideState) beginIncarnation() {
 	s.incarnations++
-	s.waiting, s.readyAt, s.loggedSpare, s.loggedFull, s.kept = false, 0, false, false, ""
+	s.waiting = false
+	s.readyAt = 0
+	s.loggedFull = false
 }
+
+func compareCopies(a, b string) int { return cmp.Compare(incarnationNumber(a), incarnationNumber(b)) }
 
 func incarnationNumber(name string) int {
 	digits, found := strings.CutPrefix(name, incarnationPrefix)
@@ -48,7 +59,7 @@ func incarnationNumber(name string) int {
 func (l *Log) listCopies() ([]string, error) {
 	names, err := l.fs.List(l.dir)
 	names = slices.DeleteFunc(names, func(name string) bool { return incarnationNumber(name) == 0 })
-	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(incarnationNumber(a), incarnationNumber(b)) })
+	slices.SortFunc(names, compareCopies)
 	return names, err
 }
 
@@ -101,7 +112,7 @@ func (l *Log) checkpoint() error {
 	return syncDirectory(l.fs, l.dir)
 }
 
-// limitCopies removes the unmarked partial copies between the oldest and the newest copy, and logs the rest.
+// limitCopies removes the unmarked partial copies between the oldest and the newest copy, and reports the rest.
 func (l *Log) limitCopies() {
 	copies, err := l.listCopies()
 	for i := len(copies) - 2; i > 0; i-- {
@@ -113,13 +124,20 @@ func (l *Log) limitCopies() {
 	if err != nil {
 		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
 	}
+	waiting := false
 	for _, name := range copies {
-		l.logger.Warn("the data of an earlier incarnation is set aside until this node has copied its shard again; "+
+		if l.isMarkedUnique(name) {
+			list, err := l.readUniqueKeys(name)
+			l.keepCopy(name, list, err)
+			continue
+		}
+		waiting = true
+		l.logger.Warn("the data of an earlier incarnation is set aside until this node has compared it with the cluster; "+
 			"if the cluster does not recover, stop all nodes and run kvnode recover on their data directories", "directory", l.path(name))
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.aside.waiting = len(copies) > 0 && !l.pending.forget
+	l.aside.waiting = waiting && !l.pending.forget
 }
 
 func (l *Log) removeCopy(name string) error {
@@ -136,31 +154,35 @@ func (l *Log) removeCopy(name string) error {
 	return l.fs.RemoveAll(scratch)
 }
 
+// ReadClusterWith sets the function with which the log reads the keys that this node does not hold. The function returns
+// the value or tombstone of a key with its timestamp, or else the epoch of its owner's watermark. It is called
+// concurrently.
+func (l *Log) ReadClusterWith(read func(ctx context.Context, key string) (v *store.Version, watermarkEpoch uint64, err error)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.aside.readCluster = read
+}
+
 // NoteReady declares that the node is a ready member in the state of the last Append, and whether it serves a shard.
-// If so, and once that state is durable, a later call removes the data that was set aside for earlier incarnations.
-// The node calls it periodically. It does not block.
+// Once that state is durable, a later call compares the data of earlier incarnations with the cluster, and removes it
+// unless it has unique writes. Without a shard, that needs ReadClusterWith. The node calls it periodically. It does not
+// block.
 func (l *Log) NoteReady(servesShard bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch s := &l.aside; {
-	case l.closing:
-	case s.kept != "" && !s.checking:
-		s.checking = true
-		l.reading.Go(l.noticeRemovalOfKeptCopies)
-	case !s.waiting:
-	case !servesShard:
-		if !s.loggedSpare {
-			s.loggedSpare = true
-			l.logger.Warn("this node has no shard, so the data of its earlier incarnation stays set aside; "+
-				"assign the node to a shard, or delete that data if the cluster has all keys", "directory", l.path(incarnationPrefix+"*"))
-		}
-	case s.readyAt == 0:
+	s := &l.aside
+	canCompare := s.waiting && (servesShard || s.readCluster != nil)
+	if canCompare && s.readyAt == 0 {
 		s.readyAt = l.end
-	case s.readyAt <= l.durable:
-		s.waiting = false
-		incarnation := s.incarnations
-		l.reading.Go(func() { l.removeReplacedCopies(incarnation) })
+		return
 	}
+	isDue := canCompare && s.readyAt <= l.durable && !time.Now().Before(s.retryAt)
+	if l.closing || s.checking || !isDue && len(s.kept) == 0 {
+		return
+	}
+	s.checking = true
+	incarnation := s.incarnations
+	l.reading.Go(func() { l.checkCopies(incarnation, isDue) })
 }
 
 // isRunningAs reports whether the log is open, and no incarnation has begun after the given one.
@@ -170,91 +192,49 @@ func (l *Log) isRunningAs(incarnation int) bool {
 	return !l.closing && l.aside.incarnations == incarnation
 }
 
-// removeReplacedCopies removes the copies that the given incarnation has replaced. It stops when another one begins,
-// because the commit loop then needs the lock.
-func (l *Log) removeReplacedCopies(incarnation int) {
+// checkCopies notices the copies that the operator has removed. If compare is set, it also removes or keeps each waiting
+// copy. It stops when the given incarnation ends, because the commit loop then needs the lock.
+func (l *Log) checkCopies(incarnation int, compare bool) {
 	l.aside.files.Lock()
 	defer l.aside.files.Unlock()
+	l.forgetRemovedCopies()
+	isDone := compare && l.compareWaitingCopies(incarnation)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.aside.checking = false
+	switch {
+	case !compare || l.aside.incarnations != incarnation:
+	case isDone:
+		l.aside.waiting = false
+	default:
+		l.aside.retryAt = time.Now().Add(compareRetryDelay)
+	}
+}
+
+// compareWaitingCopies removes each unmarked copy unless it has unique writes, whose keys it then lists in the copy. It
+// reports whether it has decided on all copies.
+func (l *Log) compareWaitingCopies(incarnation int) bool {
 	copies, err := l.listCopies()
 	if err != nil {
 		l.logger.Warn("cannot clean up the data that was set aside", "directory", l.dir, "error", err)
+		return false
 	}
-	for _, name := range copies {
-		removed, err := l.removeOrMarkCopy(name, incarnation)
+	for _, name := range slices.DeleteFunc(copies, l.isMarkedUnique) {
+		unique, err := l.findUniqueWrites(context.Background(), name, incarnation, nil)
 		switch {
-		case errors.Is(err, ErrClosed):
-			return
+		case errors.Is(err, ErrClosed), errors.Is(err, errClusterUnavailable):
+			return false
 		case err != nil:
-			l.logger.Warn("cannot check or remove the data that was set aside; delete it if the cluster has all keys", "directory", l.path(name), "error", err)
-		case removed:
+		case len(unique) > 0:
+			err = writeFileAtomically(l.fs, l.uniqueKeysPath(name), unique.Append(nil))
+		default:
+			err = l.removeCopy(name)
+		}
+		if err != nil || len(unique) > 0 {
+			l.keepCopy(name, unique, err)
+		} else {
 			l.logger.Info("removed the data that was set aside, because the cluster has all of its writes", "directory", l.path(name))
-			continue
-		}
-		l.mu.Lock()
-		if l.aside.incarnations == incarnation {
-			l.aside.kept = name
-		}
-		l.mu.Unlock()
-	}
-}
-
-// removeOrMarkCopy removes the named copy unless it has unique writes, whose keys it then lists in the copy.
-func (l *Log) removeOrMarkCopy(name string, incarnation int) (removed bool, err error) {
-	if l.isMarkedUnique(name) {
-		l.logger.Error(keptCopyText, "directory", l.path(name))
-		return false, nil
-	}
-	unique, err := l.findUniqueWrites(name, incarnation)
-	switch {
-	case err != nil:
-		return false, err
-	case unique.count == 0:
-		return true, l.removeCopy(name)
-	}
-	l.logger.Error(keptCopyText, "directory", l.path(name), "keys", unique.count, "first-keys", unique.keys)
-	return false, writeFileAtomically(l.fs, l.uniqueKeysPath(name), unique.list)
-}
-
-const (
-	keptCopyText = "this node has started over, and the data that it set aside may be the last copy of acknowledged writes, " +
-		"which it had not replicated or its shard has lost; its file " + uniqueKeysName + " lists the keys; save them with " +
-		"kvnode backup --allow-missing-shards --data-dir and this directory, restore that backup, then delete the directory"
-	fullDiskText = "the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, " +
-		"or delete it if the other replicas are healthy"
-)
-
-// noticeRemovalOfKeptCopies ends the problem with a kept copy once the operator has removed all copies.
-func (l *Log) noticeRemovalOfKeptCopies() {
-	copies, err := l.listCopies()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.aside.checking = false; err == nil && !slices.Contains(copies, l.aside.kept) && l.aside.kept != "" {
-		if l.aside.kept = ""; len(copies) > 0 {
-			l.aside.kept = copies[0]
 		}
 	}
-}
-
-// SetAsideProblem describes what the operator has to do about data that is set aside, or returns "". isFull says whether
-// the disk is full. It does not block.
-func (l *Log) SetAsideProblem(isFull bool) string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case l.aside.kept != "":
-		return l.path(l.aside.kept) + ": " + keptCopyText
-	case l.aside.waiting && isFull:
-		return l.path(incarnationPrefix+"*") + ": " + fullDiskText
-	}
-	return ""
-}
-
-// warnIfCopiesFillDisk is called while the disk is full.
-func (l *Log) warnIfCopiesFillDisk() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.aside.waiting && !l.aside.loggedFull {
-		l.aside.loggedFull = true
-		l.logger.Error(fullDiskText, "directory", l.path(incarnationPrefix+"*"))
-	}
+	return true
 }

@@ -2,164 +2,203 @@ package disk
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/base/keylist"
 )
 
-// A ready node can miss writes of its earlier incarnation: those that it had not replicated, and all of them if its
-// shard has started empty. A node that was rolled back reuses sequence numbers, so vectors do not reveal these writes,
-// and each key is compared. A key that is absent counts as deleted only if the cluster is known to have had the write.
+// A write of a copy is unique unless lossEvidence shows that the cluster has had it, or the cluster's version of its key
+// includes or supersedes it.
 
-// maxNamedKeys limits the keys that the log names for a copy.
-const maxNamedKeys = 20
+// compareBatchSize is the number of keys that a comparison reads from the cluster at once.
+const compareBatchSize = 32
 
-// uniqueWrites describes the keys whose latest write may exist only in a copy.
-type uniqueWrites struct {
-	count int
-	keys  []string // the first maxNamedKeys
-	list  []byte   // the content of the file uniqueKeysName
-}
+// errClusterUnavailable means that a comparison must be repeated later.
+var errClusterUnavailable = errors.New("replicas of its keys are unavailable")
 
-func (u *uniqueWrites) add(v *store.Version) {
-	if u.count++; u.count <= maxNamedKeys {
-		u.keys = append(u.keys, v.Key)
-	}
-	change := "written"
-	if v.Deleted {
-		change = "deleted"
-	}
-	u.list = fmt.Appendf(u.list, "%s %q\n", change, v.Key)
-}
+// versionReader is the argument of Log.ReadClusterWith.
+type versionReader = func(ctx context.Context, key string) (v *store.Version, watermarkEpoch uint64, err error)
 
-// copyComparison compares a copy with the records of the current incarnation.
+// copyComparison compares a copy with the cluster.
 type copyComparison struct {
 	records      pebble.Reader // a snapshot of the current records
+	readCluster  versionReader // for the slots that records lacks; may be nil
 	old, current core.StoredState
-	sameCluster  bool
-	membership   *view.Configuration // the last one that lists the old incarnation; nil if unknown or of another cluster
-	survived     shard.Set           // the slots of which another owner has not ended
-	unique       uniqueWrites
+	isForeign    bool // the copy belongs to another cluster
+	evidence     *lossEvidence
+	earlier      keylist.List // if not nil, the result of an earlier comparison, which replaces evidence
+
+	batch  []*store.Version
+	unique keylist.List
 }
 
-// findUniqueWrites returns the writes of the named copy that the cluster may be missing. It returns ErrClosed
-// once the log closes or the given incarnation ends.
-func (l *Log) findUniqueWrites(name string, incarnation int) (uniqueWrites, error) {
+// findUniqueWrites returns the keys of the named copy whose writes the cluster lacks. If earlier is not nil, it checks
+// only those keys again. It returns ErrClosed once the log closes or the given incarnation ends.
+func (l *Log) findUniqueWrites(ctx context.Context, name string, incarnation int, earlier keylist.List) (keylist.List, error) {
 	s, err := openPebbleStore(l, name, forReading)
 	if err != nil {
-		return uniqueWrites{}, err
+		return nil, err
 	}
 	defer func() { _ = s.close() }() // nothing was written
 	snapshot := l.store.db.NewSnapshot()
 	defer func() { _ = snapshot.Close() }()
 	if !l.isRunningAs(incarnation) { // the snapshot may be of the next one
-		return uniqueWrites{}, ErrClosed
+		return nil, ErrClosed
 	}
-	c, err := l.newCopyComparison(s.db, snapshot)
+	c, err := l.newCopyComparison(s.db, snapshot, earlier)
 	if err != nil {
-		return uniqueWrites{}, err
+		return nil, err
 	}
 	for record, err := range recordsFrom(s.db, core.VersionRecordKey("")) {
 		if !l.isRunningAs(incarnation) {
-			return c.unique, ErrClosed
+			return nil, ErrClosed
 		}
 		var v *store.Version
 		if err == nil {
 			v, err = c.old.Add(record)
 		}
 		if v != nil {
-			err = c.compare(v)
+			err = c.add(ctx, v)
 		}
-		if err != nil {
-			return c.unique, err
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
 		}
 	}
-	err = c.compareLogEntries()
-	return c.unique, err
+	if err := c.addLogEntries(ctx); err != nil {
+		return nil, err
+	}
+	return c.unique, c.compareBatch(ctx)
 }
 
-func (l *Log) newCopyComparison(old, current pebble.Reader) (*copyComparison, error) {
-	c := &copyComparison{records: current}
+func (l *Log) newCopyComparison(old, current pebble.Reader, earlier keylist.List) (*copyComparison, error) {
+	l.mu.Lock()
+	c := &copyComparison{records: current, readCluster: l.aside.readCluster, earlier: earlier, unique: keylist.List{}}
+	l.mu.Unlock()
 	var errOld, errCurrent error
 	c.old, errOld = readStateWithWatermark(old)
 	c.current, errCurrent = readStateWithWatermark(current)
 	if err := errors.Join(errOld, errCurrent); err != nil {
 		return nil, err
 	}
-	before, now := c.old.Configuration, c.current.Configuration
-	if c.sameCluster = before != nil && now != nil && before.Cluster == now.Cluster; c.sameCluster {
-		c.membership = l.lastMembership(&c.old)
+	var membership *view.Configuration
+	switch {
+	case c.current.Configuration == nil:
+		return nil, errClusterUnavailable
+	case c.old.Configuration == nil:
+	case c.old.Configuration.Cluster != c.current.Configuration.Cluster:
+		c.isForeign = true
+	default:
+		membership = l.lastMembership(&c.old)
 	}
-	if c.membership != nil {
-		for i := range c.membership.Assignments {
-			if a := &c.membership.Assignments[i]; a.Stage == view.Serving && !c.hasEnded(a.Life) {
-				c.survived = c.survived.Union(&a.Slots)
-			}
-		}
+	c.evidence = newLossEvidence(&c.old, &c.current, membership)
+	if earlier == nil && c.evidence.awaitsFinals() {
+		return nil, errClusterUnavailable
 	}
 	return c, nil
 }
 
-func readStateWithWatermark(r pebble.Reader) (core.StoredState, error) {
-	state, _, err := readState(r)
-	if err == nil {
-		_, err = addRecordTo(&state, r, core.WatermarkRecordKey())
-	}
-	return state, err
-}
-
-// addRecordTo passes the record with the given key, if there is one, to state.Add.
-func addRecordTo(state *core.StoredState, r pebble.Reader, key []byte) (*store.Version, error) {
-	value, closer, err := r.Get(key)
-	switch {
-	case errors.Is(err, pebble.ErrNotFound):
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	v, err := state.Add(core.Record{Key: key, Value: bytes.Clone(value)})
-	return v, errors.Join(err, closer.Close())
-}
-
-// compareLogEntries compares the unapplied entries of the logs that may have lost committed entries.
-func (c *copyComparison) compareLogEntries() (err error) {
+// addLogEntries adds the unapplied entries of the logs that may have lost committed entries.
+func (c *copyComparison) addLogEntries(ctx context.Context) (err error) {
 	for id, entries := range c.old.Entries {
-		if c.membership != nil && c.hasWriterSurvived(id) {
-			continue
-		}
 		for _, e := range entries {
 			for i := 0; i < len(e.Versions) && err == nil; i++ {
-				err = c.compare(&e.Versions[i])
+				if v := &e.Versions[i]; !c.evidence.hasWriterSurvived(id, shard.SlotOf(v.Key)) {
+					err = c.add(ctx, v)
+				}
 			}
 		}
 	}
 	return err
 }
 
-// compare adds the key of v, a version of the copy, to c.unique if the cluster may not have it.
-func (c *copyComparison) compare(v *store.Version) error {
-	if shard.IsSystemKey(v.Key) || v.ExpiredBy(c.current.Expired) || c.wasReplicated(v) {
+// add queues v, a version of the copy, unless the cluster is known to have had it.
+func (c *copyComparison) add(ctx context.Context, v *store.Version) error {
+	if shard.IsSystemKey(v.Key) || c.fateOf(v) == replicated {
 		return nil
 	}
-	if (c.sameCluster || c.old.Configuration == nil) && c.current.Complete.Has(shard.SlotOf(v.Key)) {
-		if now, err := addRecordTo(&c.current, c.records, core.VersionRecordKey(v.Key)); err != nil || includes(now, v) {
-			return err
+	if v.ExpiredBy(c.current.Expired) {
+		v = v.ExpiryTombstone()
+	}
+	c.batch = append(c.batch, v)
+	if len(c.batch) < compareBatchSize {
+		return nil
+	}
+	return c.compareBatch(ctx)
+}
+
+func (c *copyComparison) fateOf(v *store.Version) writeFate {
+	switch label, isListed := c.earlier[v.Key]; {
+	case c.earlier == nil && c.isForeign:
+		return lost
+	case c.earlier == nil:
+		return c.evidence.fateOf(v)
+	case !isListed:
+		return replicated
+	case label == keylist.Written:
+		return lost
+	}
+	return unproven
+}
+
+// clusterKey is the cluster's state of the key of a version of the copy.
+type clusterKey struct {
+	version      *store.Version // nil if there is none
+	mayBeDropped bool           // a later tombstone may have been dropped
+	err          error
+}
+
+// compareBatch adds the queued versions that the cluster lacks to c.unique.
+func (c *copyComparison) compareBatch(ctx context.Context) error {
+	keys := make([]clusterKey, len(c.batch))
+	var reading sync.WaitGroup
+	for i, v := range c.batch {
+		switch {
+		case c.isForeign && c.earlier == nil: // the keys of two clusters are unrelated, so the operator must decide
+		case c.isLocal(v):
+			keys[i].version, keys[i].err = addRecordTo(&c.current, c.records, core.VersionRecordKey(v.Key))
+			keys[i].mayBeDropped = v.Clock() <= c.current.Watermark
+		case c.readCluster != nil:
+			reading.Go(func() { keys[i] = c.readFromOwner(ctx, v) })
 		}
 	}
-	c.unique.add(v)
+	reading.Wait()
+	for i, v := range c.batch {
+		if keys[i].err != nil {
+			return keys[i].err
+		}
+		if !c.includes(keys[i].version, v) {
+			c.unique[v.Key] = c.labelOf(keys[i], v)
+		}
+	}
+	c.batch = c.batch[:0]
 	return nil
 }
 
+func (c *copyComparison) readFromOwner(ctx context.Context, old *store.Version) clusterKey {
+	now, watermarkEpoch, err := c.readCluster(ctx, old.Key)
+	if err != nil {
+		return clusterKey{err: fmt.Errorf("%w: %w", errClusterUnavailable, err)}
+	}
+	// The writer has agreed on the watermarks of its own epoch, so these have not passed an unreplicated write.
+	return clusterKey{version: now, mayBeDropped: watermarkEpoch > old.Context.Unpack().Epoch}
+}
+
+func (c *copyComparison) isLocal(v *store.Version) bool {
+	return c.current.Complete.Has(shard.SlotOf(v.Key))
+}
+
 // includes reports whether now, which may be nil, has or supersedes the writes of old.
-func includes(now, old *store.Version) bool {
+func (c *copyComparison) includes(now, old *store.Version) bool {
 	switch {
 	case now == nil:
 		return old.Deleted
@@ -167,52 +206,22 @@ func includes(now, old *store.Version) bool {
 		return now.Deleted && old.Deleted
 	case now.Deleted && !now.IsCounterOrSet(), !old.IsCounterOrSet():
 		return true
+	case !c.isLocal(old): // a response does not show the updates that a value includes
+		return now.Dot == old.Dot && bytes.Equal(now.Value, old.Value)
 	}
 	// The order matters if the two have different updates with the same sequence number.
 	return bytes.Equal(store.MergeVersions(now, old).Value, now.Value) && bytes.Equal(store.MergeVersions(old, now).Value, now.Value)
 }
 
-// wasReplicated reports whether a surviving owner is known to have had v, so that its key needs no comparison.
-func (c *copyComparison) wasReplicated(v *store.Version) bool {
-	slot, now := shard.SlotOf(v.Key), &c.current
+// labelOf describes old, which now does not include.
+func (c *copyComparison) labelOf(now clusterKey, old *store.Version) keylist.Label {
 	switch {
-	case !c.survived.Has(slot):
-		return false
-	case v.Clock() <= c.old.Watermark, c.wasHandedOver(slot):
-		return true
-	case !now.Complete.Has(slot): // the node serves another shard now
-		return c.hasWriterSurvived(v.Dot.Replica)
-	case v.Clock() > now.Watermark: // a tombstone that replaced it would still exist
-		return false
+	case old.Deleted:
+		return keylist.Deleted
+	case now.version == nil && (now.mayBeDropped || c.fateOf(old) == unproven):
+		return keylist.Unknown
+	case now.version != nil && !now.version.Deleted && old.IsCounterOrSet():
+		return keylist.Updated
 	}
-	// A watermark of a later epoch may have been agreed without the old incarnation, and so proves nothing.
-	return c.hasWriterSurvived(v.Dot.Replica) || now.WatermarkEpoch <= c.membership.Epoch && now.WatermarkVector.Covers(v.Dot)
-}
-
-// wasHandedOver reports whether the old incarnation has completed the handover of the slot. The replica id
-// of a member that is removed without a handover retires too, but at least one epoch after that removal.
-func (c *copyComparison) wasHandedOver(slot shard.Slot) bool {
-	for i := range c.membership.Assignments {
-		if a := &c.membership.Assignments[i]; a.Life == c.old.Incarnation && a.Slots.Has(slot) &&
-			(a.Stage != view.Closed || !c.current.Configuration.Retired(a.Replica, c.membership.Epoch+1)) {
-			return false
-		}
-	}
-	return true
-}
-
-// hasWriterSurvived reports whether the acknowledged writes of a replica id are at a node that has not ended. All owners
-// have the writes of a retired id.
-func (c *copyComparison) hasWriterSurvived(id causal.ReplicaID) bool {
-	if log := c.membership.Log(id); log != nil {
-		return 2*len(slices.DeleteFunc(slices.Clone(log.Voters), c.hasEnded)) >= len(log.Voters)
-	}
-	if a := c.membership.Assignment(id); a != nil {
-		return !c.hasEnded(a.Life)
-	}
-	return c.membership.Retired(id, c.membership.Epoch)
-}
-
-func (c *copyComparison) hasEnded(life view.IncarnationID) bool {
-	return life == c.old.Incarnation || c.current.Configuration.HasEnded(life)
+	return keylist.Written
 }

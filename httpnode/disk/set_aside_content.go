@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -22,6 +24,27 @@ func readState(r pebble.Reader) (state core.StoredState, hasVersions bool, err e
 		}
 	}
 	return state, false, nil
+}
+
+func readStateWithWatermark(r pebble.Reader) (core.StoredState, error) {
+	state, _, err := readState(r)
+	if err == nil {
+		_, err = addRecordTo(&state, r, core.WatermarkRecordKey())
+	}
+	return state, err
+}
+
+// addRecordTo passes the record with the given key, if there is one, to state.Add.
+func addRecordTo(state *core.StoredState, r pebble.Reader, key []byte) (*store.Version, error) {
+	value, closer, err := r.Get(key)
+	switch {
+	case errors.Is(err, pebble.ErrNotFound):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	v, err := state.Add(core.Record{Key: key, Value: bytes.Clone(value)})
+	return v, errors.Join(err, closer.Close())
 }
 
 // mayHoldKeys reports whether s has a version or a log entry, or cannot be read.

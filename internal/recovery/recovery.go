@@ -60,6 +60,8 @@ type Plan struct {
 	Report Report
 	Clock  hlc.Time // a new cluster's timestamps must exceed this time, so that fencing tokens keep increasing
 
+	listsFinished bool // Report.Transactions includes those that have finished
+
 	replicas []*replica
 	newest   *view.Configuration // nil if the disks hold only imports
 
@@ -71,7 +73,18 @@ type Plan struct {
 
 // NewPlan reads all directories twice. It calls progress for each record or key.
 func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Plan, error) {
+	return newPlan(ctx, directories, progress, true)
+}
+
+// NewPlanForKeys is like NewPlan, but its report lists only the transactions that were still open. If a shard is missing,
+// the list of the others can have all keys.
+func NewPlanForKeys(ctx context.Context, directories []Directory, progress func()) (*Plan, error) {
+	return newPlan(ctx, directories, progress, false)
+}
+
+func newPlan(ctx context.Context, directories []Directory, progress func(), listsFinished bool) (*Plan, error) {
 	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]core.BackupEntry{}, reached: map[causal.ReplicaID]uint64{}}
+	p.listsFinished = listsFinished
 	p.Report.MissingShards, p.Report.Warnings = []string{}, []string{} // not null in JSON
 	tick := func() error {
 		progress()
@@ -192,12 +205,20 @@ func (p *Plan) firstMember() *replica {
 }
 
 func (p *Plan) noDataError() error {
-	for _, r := range p.replicas {
-		if r.Damage != nil {
-			return fmt.Errorf("no data can be read: %s is corrupt: %w", r.Path, r.Damage)
-		}
+	if err := p.Damage(); err != nil {
+		return fmt.Errorf("no data can be read: %w", err)
 	}
 	return ErrNoData
+}
+
+// Damage returns an error that names the first corrupt database, if there is one.
+func (p *Plan) Damage() error {
+	for _, r := range p.replicas {
+		if r.Damage != nil {
+			return fmt.Errorf("%s is corrupt: %w", r.Path, r.Damage)
+		}
+	}
+	return nil
 }
 
 // Keys calls yield with each key that has a value, in byte order, and with the idempotency records. It stops at the

@@ -122,6 +122,9 @@ func (t *transactionResolver) inspect(v *store.Version) {
 		t.commit(intent, v.Context.Unpack())
 	}
 	delete(t.undecided, nonce)
+	if !t.plan.listsFinished {
+		return
+	}
 	// Merging drops the nonce from a counter or set, so any command on one may belong to a transaction.
 	if _, missing := t.plan.findMissingDependency(v.Context); missing && (nonce != 0 || v.IsCounterOrSet() && new(v.State()).DecidedAt() != 0) {
 		recovered := &t.committedAt(v.Clock()).Recovered

@@ -68,7 +68,7 @@ var storePolicies = []packagePolicy{
 	},
 	{
 		packages:  "./httpnode/disk",
-		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/logbuf", pebble, xxhash},
+		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf", "./internal/base/words", pebble, xxhash},
 		testAllow: []string{"./core/..."},
 	},
 	{
@@ -80,7 +80,7 @@ var storePolicies = []packagePolicy{
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},
 	{
 		packages: "./cmd/kvnode/...",
-		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
 	},

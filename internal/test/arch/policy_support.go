@@ -19,6 +19,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/cookie"},
 	{packages: "./internal/base/inlinehttp"},
 	{packages: "./internal/base/errno"},
+	{packages: "./internal/base/keylist"},
 	{packages: "./internal/base/lines"},
 	{packages: "./internal/base/timestamp"},
 	{packages: "./internal/base/logbuf"},

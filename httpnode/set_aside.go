@@ -1,0 +1,134 @@
+package httpnode
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+const (
+	setAsidePath = "/sequitur/set-aside"
+
+	// problemDataSetAside is the kind of problem of a node whose earlier data needs the operator's attention.
+	problemDataSetAside core.ProblemKind = "data-set-aside"
+
+	maxKeysInProblem   = 3
+	readVersionTimeout = 5 * time.Second
+)
+
+// setAsideLog is a Log that keeps the records of earlier incarnations until the cluster is known to have their writes.
+// disk.Log documents the methods.
+type setAsideLog interface {
+	ReadClusterWith(func(ctx context.Context, key string) (v *store.Version, watermarkEpoch uint64, err error))
+	NoteReady(servesShard bool)
+	SetAsideProblem(isFull bool) string
+	FirstSetAsideKeys() []string
+	ListSetAsideKeys(context.Context) ([]byte, error)
+	DiscardSetAside(isFull bool) ([]string, error)
+}
+
+// reportReadinessToLog notifies a setAsideLog if the node is ready. It holds the mutex, so no new incarnation can begin
+// in between.
+func (e *engine) reportReadinessToLog() {
+	if log, ok := e.log.(setAsideLog); ok {
+		e.inspectMachine(func(m stateMachine) {
+			if m.Configuration() != nil && e.machineNotReadyReason(m) == "" && e.removedDirectory == "" {
+				log.NoteReady(m.Shard() != 0)
+			}
+		})
+	}
+}
+
+// readVersion returns an owner's value or tombstone of key with its timestamp. If the owner has neither, it returns the
+// epoch of the owner's watermark, which the token then has (SPEC §18).
+func (e *engine) readVersion(ctx context.Context, key string) (v *store.Version, watermarkEpoch uint64, err error) {
+	r := e.submitWithTimeout(ctx, core.Request{Op: wire.OpGet, Key: key}, readVersionTimeout, false)
+	c := e.currentConfiguration()
+	switch {
+	case c == nil, r.Status != wire.StatusFound && r.Status != wire.StatusNotFound:
+		return nil, 0, errors.New(cmp.Or(r.Reason, "no replica has responded"))
+	case r.Clock == 0:
+		var absence causal.Context
+		_, _, err := c.Tokens.Merge(&absence, string(r.Token), nil, nil)
+		return nil, absence.Epoch, err
+	}
+	return &store.Version{
+		Key:     key,
+		Dot:     r.Dot,
+		Context: causal.Pack(causal.Context{Clock: r.Clock}),
+		Value:   r.Value,
+		Deleted: r.Status == wire.StatusNotFound,
+	}, 0, nil
+}
+
+// setAsideProblems returns the problem data-set-aside, if the node has it. The caller holds the mutex.
+func (e *engine) setAsideProblems() []ProblemStatus {
+	log, ok := e.log.(setAsideLog)
+	if !ok {
+		return nil
+	}
+	text := log.SetAsideProblem(e.space.isFull())
+	if text == "" {
+		return nil
+	}
+	if keys := log.FirstSetAsideKeys(); len(keys) > 0 {
+		if !e.hidesCounts { // without a clients file, every observer may also list the keys
+			text += "; the list begins with " + strings.Trim(fmt.Sprintf("%.100q", keys[:min(len(keys), maxKeysInProblem)]), "[]")
+		}
+		text += "; kvnode set-aside keys " + e.address + " lists them, and kvnode set-aside --help shows how to bring them back"
+	}
+	text = fmt.Sprintf("%s has started over: %s; kvnode set-aside discard %[1]s deletes that data", e.address, text)
+	return []ProblemStatus{{Kind: problemDataSetAside, Member: e.address, Text: text}}
+}
+
+// serveSetAsideKeys lists the keys whose latest writes are only in the data that the node has set aside.
+func (n *Node) serveSetAsideKeys(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if err := n.engine.err(); err != nil {
+		rejectWhileNotRunning(w, r, err)
+		return
+	}
+	var list []byte
+	var err error
+	if log, ok := n.config.Log.(setAsideLog); ok {
+		list, err = log.ListSetAsideKeys(r.Context())
+	}
+	if err != nil {
+		writeUnavailable(w, r, "The data that is set aside cannot be compared with the cluster: "+err.Error())
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	setNoStore(w.Header())
+	_, _ = (&deadlineWriter{w, http.NewResponseController(w)}).Write(list) // the client notices a broken connection
+}
+
+// serveDiscardSetAside deletes the data that the problem data-set-aside describes.
+func (n *Node) serveDiscardSetAside(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if err := n.engine.err(); err != nil {
+		rejectWhileNotRunning(w, r, err)
+		return
+	}
+	var removed []string
+	var err error
+	if log, ok := n.config.Log.(setAsideLog); ok {
+		stats := n.engine.snapshotStats()
+		removed, err = log.DiscardSetAside(stats.space.isFull())
+	}
+	if err != nil {
+		writeUnavailable(w, r, "The data that is set aside cannot be discarded: "+err.Error())
+		return
+	}
+	body, _ := json.Marshal(map[string][]string{"discarded": append([]string{}, removed...)}) // strings always encode
+	writeJSON(w, http.StatusOK, body)
+}
