@@ -90,12 +90,28 @@ func writePlan(w http.ResponseWriter, message string, plan *view.Plan, epoch uin
 // isWithinLimits reports whether a change passes checkLimits. If not, it writes the error response.
 func (a *clientAPI) isWithinLimits(w http.ResponseWriter, r *http.Request, change view.Change) bool {
 	var plan view.Plan
-	a.engine.inspectMachine(func(m stateMachine) { plan = m.Preview(change) })
+	a.engine.inspectMachine(func(m stateMachine) { plan = expectedPlan(m, change) })
 	status, refusal := a.checkLimits(r.Context(), change, &plan)
 	if refusal != "" {
 		writeError(w, r, status, refusal)
 	}
 	return refusal == ""
+}
+
+// expectedPlan returns the plan that a change will follow. Unlike the planner, a cluster without a replica count also
+// gives shards to members that are stopping or have a full disk.
+func expectedPlan(m stateMachine, change view.Change) view.Plan {
+	c := m.Configuration()
+	if c == nil || c.ReplicaCount > 0 || change.Kind == view.ChangeReplicaCount {
+		return m.Preview(change)
+	}
+	var seen view.Observations
+	for i, member := range c.Members {
+		if !m.Up(i) {
+			seen.Unavailable = append(seen.Unavailable, member.Life)
+		}
+	}
+	return c.Preview(change, seen)
 }
 
 // checkLimits checks a change against the limits that the planner does not know: the size of cookies, and the memory of

@@ -28,8 +28,8 @@ type adminClient struct {
 	needsPlans bool             // nodes of releases before 0.7.0 are of no use
 	addresses  []string         // the node in use, and then the other endpoints and members
 	unverified map[string]bool  // the endpoints that may belong to another program
-	removed    map[string]bool  // the nodes that have reported their own removal, by member address
 	status     *httpnode.Status // the last status of the node in use
+	isCutOff   bool             // that node has been removed since, and no other is usable, as through a port-forward
 }
 
 func addAdminClientFlags(command *cobra.Command) {
@@ -44,7 +44,7 @@ func connectAdminClient(ctx context.Context, settings settingSource, needsPlans 
 	if err != nil {
 		return nil, err
 	}
-	c := &adminClient{nc: nc, needsPlans: needsPlans, unverified: map[string]bool{}, removed: map[string]bool{}}
+	c := &adminClient{nc: nc, needsPlans: needsPlans, unverified: map[string]bool{}}
 	for _, url := range urls {
 		address, err := nc.parseAddress(url)
 		if err != nil {
@@ -85,13 +85,15 @@ func (c *adminClient) useNode(ctx context.Context, address string) error {
 	case err != nil:
 		return err
 	case len(status.Members) == 0:
-		c.removed[status.Address] = strings.Contains(status.Obstacle, "was deleted from the view")
+		if c.status != nil && status.Address == c.status.Address {
+			c.isCutOff = strings.Contains(status.Obstacle, "was deleted from the view")
+		}
 		return fmt.Errorf("%s is not a member of a cluster: %s", address, printableText(status.Obstacle))
 	case c.status != nil && status.Cluster != c.status.Cluster:
 		return fmt.Errorf("%s belongs to another cluster", address)
 	}
 	c.status = status
-	delete(c.removed, status.Address)
+	c.isCutOff = false
 	for _, m := range status.Members {
 		if m.Up && m.Address != status.Address && !slices.Contains(c.addresses, m.Address) {
 			c.addresses = append(c.addresses, m.Address)

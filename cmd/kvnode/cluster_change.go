@@ -69,8 +69,9 @@ func asChangeCommand(command *cobra.Command, env environment, change changeFunc)
 func (c *clusterChange) await(ctx context.Context, advice string, check func() (waiting string, err error)) error {
 	printed := ""
 	seen := map[string]bool{}
-	changedAt := time.Now()
-	printedAt := changedAt
+	began := time.Now()
+	changedAt := began
+	printedAt := began
 	for {
 		waiting, err := check()
 		if err != nil || waiting == "" {
@@ -94,7 +95,7 @@ func (c *clusterChange) await(ctx context.Context, advice string, check func() (
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(changePollInterval):
+		case <-time.After(min(changePollInterval+time.Since(began)/10, changeProgressInterval)): // each poll makes the node plan
 		}
 	}
 }
@@ -161,6 +162,9 @@ func (c *clusterChange) send(ctx context.Context, method, path string, body map[
 	return c.await(ctx, adviceBegun, func() (string, error) {
 		select {
 		case err := <-result:
+			if status, err := fetchNodeStatus(ctx, c.nc, address); err == nil {
+				c.epoch = max(c.epoch, status.Epoch)
+			}
 			return "", changeResult(err)
 		case <-time.After(changePollInterval):
 		}

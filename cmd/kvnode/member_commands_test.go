@@ -87,7 +87,7 @@ func TestGrowAndShrinkWithCommands(t *testing.T) {
 	c.command(t, 0, "shard reshard 2", exitOK, "shard 2: $3, $4, $5")
 	c.wantMembers(t, 0, "serving:6")
 	c.command(t, 0, "member remove $0 $1 $2", exitFailed, "refused: ", "--merge")
-	c.command(t, 0, "member remove --merge $0 $1 mistyped", exitUsage, "no member matches mistyped")
+	c.command(t, 0, "member remove --merge $0 $1 mistyped", exitUsage, "no member matches mistyped", "remove $0 $1 --merge")
 	c.command(t, 0, "member remove --merge --dry-run $0 $1 $2", exitOK, "shard 1: $3, $4, $5")
 	c.wantMembers(t, 0, "serving:6")
 
@@ -133,6 +133,18 @@ func TestCommandsWithoutReplicaCount(t *testing.T) {
 	c.command(t, 1, "member remove $4 --force", exitOK)
 	c.wantMembers(t, 1, "serving:2")
 	c.wantKeys(t, 3, token)
+}
+
+// TestReshardWaitsForLocations reshards while the new nodes are starting. One of them never reports a host.
+func TestReshardWaitsForLocations(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := newCluster(t, 2, "REPLICA_COUNT=2", "PHYSICAL_HOST=a")
+	c.Addresses = append(c.Addresses, loopbackAddresses(t, 2)...)
+	c.start(t, 2, "PHYSICAL_HOST=b")
+	c.start(t, 3, "PHYSICAL_HOST=")
+	c.command(t, 0, "shard reshard 2", exitOK, "has not reported its zone or host")
+	c.wantMembers(t, 0, "serving:4")
 }
 
 // TestCommandsWithTheRelease begins with an earlier release, and upgrades one node, and then the others.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -97,10 +98,46 @@ func (c *clusterChange) beginReshard(ctx context.Context, count int) error {
 		c.printPlan(plan)
 		return nil
 	}
-	if _, err := c.showPlan(ctx, planapi.Change{Action: planapi.Reshard, Count: count}); err != nil || c.dryRun {
+	change := planapi.Change{Action: planapi.Reshard, Count: count}
+	if err := c.awaitNewNodes(ctx, change); err != nil {
+		return err
+	}
+	if _, err := c.showPlan(ctx, change); err != nil || c.dryRun {
 		return err
 	}
 	return c.send(ctx, http.MethodPut, shardsPath+"reshard", map[string]any{"shard-count": count})
+}
+
+// locationPatience limits the wait for the location of a new member, which may have none.
+const locationPatience = 5 * time.Second
+
+// awaitNewNodes waits until enough nodes have joined for a reshard. They report their locations only afterwards, and
+// the reshard needs those to spread the shards.
+func (c *clusterChange) awaitNewNodes(ctx context.Context, reshard planapi.Change) error {
+	if _, err := c.preview(ctx, reshard); err != nil || c.dryRun {
+		return err
+	}
+	end := time.Now().Add(min(locationPatience, c.timeout))
+	return c.await(ctx, adviceNotBegun, func() (string, error) {
+		err := c.refresh(ctx)
+		if address := spareWithoutLocation(c.status.Members); address != "" && time.Now().Before(end) {
+			return address + " has not reported its zone or host", err
+		}
+		return "", err
+	})
+}
+
+// spareWithoutLocation returns a spare that is up, and lacks a zone, region or host although another member has one.
+func spareWithoutLocation(members []httpnode.MemberStatus) (address string) {
+	for _, spare := range members {
+		knowsMore := func(m httpnode.MemberStatus) bool {
+			return spare.Zone+spare.Region == "" && m.Zone+m.Region != "" || spare.PhysicalHost == "" && m.PhysicalHost != ""
+		}
+		if spare.Up && spare.State == "unassigned" && slices.ContainsFunc(members, knowsMore) {
+			return spare.Address
+		}
+	}
+	return ""
 }
 
 func newReplicasCommand(env environment) *cobra.Command {
