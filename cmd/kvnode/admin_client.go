@@ -88,7 +88,7 @@ func (c *adminClient) useNode(ctx context.Context, address string) error {
 		if c.status != nil && status.Address == c.status.Address {
 			c.isCutOff = strings.Contains(status.Obstacle, "was deleted from the view")
 		}
-		return fmt.Errorf("%s is not a member of a cluster: %s", address, printableText(status.Obstacle))
+		return fmt.Errorf("%s is not a member, so name one in --endpoints (%s)", address, printableText(status.Obstacle))
 	case c.status != nil && status.Cluster != c.status.Cluster:
 		return fmt.Errorf("%s belongs to another cluster", address)
 	}

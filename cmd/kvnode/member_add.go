@@ -38,7 +38,15 @@ func (c *clusterChange) addMembers(ctx context.Context, names []string, home str
 	if err != nil {
 		return err
 	}
-	hasNewcomer := slices.ContainsFunc(addresses, func(address string) bool { return c.member(address) == nil })
+	hasNewcomer := false
+	for _, address := range addresses { // the plan has no steps for these
+		if m := c.member(address); m == nil {
+			hasNewcomer = true
+			fmt.Fprintf(c.env.stdout, "add %s; the plan includes it only once it has joined\n", printableText(address))
+		} else if m.Draining {
+			fmt.Fprintln(c.env.stdout, "cancel the removal of", printableText(address))
+		}
+	}
 	if hasNewcomer && home != "" && !c.dryRun { // the cluster can plan to assign only its members
 		if err := c.admit(ctx, addresses); err != nil {
 			return err

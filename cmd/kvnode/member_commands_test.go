@@ -97,11 +97,11 @@ func TestGrowAndShrinkWithCommands(t *testing.T) {
 	c.wantKeys(t, 3, token)
 	c.command(t, 0, "member remove --merge $0 $1 $2 --endpoints $0,$1,$3", exitNotMet, "nothing to remove")
 
-	c.command(t, 3, "member add $0", exitOK)
+	c.command(t, 3, "member add $0", exitOK, "add $0")
 	c.wantMembers(t, 3, "serving:3 spare:1")
 	c.command(t, 3, "member remove $5", exitOK)
 	c.wantMembers(t, 3, "serving:3")
-	c.command(t, 3, "shard replicas 2", exitOK)
+	c.command(t, 3, "shard replicas 2", exitOK, "warning: with fewer than 3 replicas")
 	c.wantMembers(t, 3, "serving:2 spare:1")
 	wantStatus(t, c.Addresses[3], exitOK, "1 shard of 2 replicas", "spare", "--replica-count 3 has no effect")
 	c.wantKeys(t, 3, token)

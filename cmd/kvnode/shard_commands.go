@@ -151,6 +151,12 @@ replicas, and surplus replicas become spares. All members must run release 0.7.0
 	}
 	command.Flags().BoolVar(&change.Force, "force", false, "set the count even if the cluster cannot reach it now")
 	return asChangeCommand(command, env, func(ctx context.Context, c *clusterChange, _ []string) error {
+		if change.Count < 3 {
+			fmt.Fprintln(env.stderr, "warning: with fewer than 3 replicas, the failure of one node ends the quorum of its shard")
+		}
+		if change.Count == 1 {
+			fmt.Fprintln(env.stderr, "warning: with 1 replica, the loss of one disk loses all keys of its shard")
+		}
 		plan, err := c.showPlan(ctx, change)
 		if err != nil || c.dryRun {
 			return err
