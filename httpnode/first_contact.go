@@ -1,12 +1,21 @@
 package httpnode
 
-import "github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+)
+
+// staleAddressTime is how long a new process waits for a sibling that is up, but with which it has no connection in either
+// direction. Each may have the other's previous address from a DNS cache. After that, the link counts as broken.
+const staleAddressTime = time.Minute
 
 // firstContact keeps a new process from being ready while it can send to members but does not hear them, for example
 // because they have cached its previous IP address. The state machine takes their silence for a failure, and would let a
 // rolling restart stop the next node. The engine's mutex guards it.
 type firstContact struct {
 	address   string           // of this node
+	started   time.Time        // when this node was created
 	transport *peers.Transport // nil once the node has been ready among its peers
 	wasLate   bool             // a member was unheard for so long that the machine stopped waiting for its writes
 	reason    string           // why the node is not ready, or ""
@@ -43,14 +52,14 @@ func (f *firstContact) update(m stateMachine) {
 		f.reason = "This node is catching up on the writes that it missed"
 	case isAlone || m.NotReadyReason() != "":
 	case indirect > 0:
-		f.reason = "This node has reached a replica of its shard, but receives nothing directly from it. Check that this node's " +
-			"address leads to it, in DNS and through firewalls"
+		f.reason = "A replica of this node's shard is up, but this node receives nothing directly from it. Check that their " +
+			"addresses lead to them, in DNS and through firewalls"
 	default:
 		f.transport = nil // a node that loses its links later stays ready, since it can still serve plain requests
 	}
 }
 
-// awaitsDirectMessage reports whether a member is a sibling that this process reaches, and still has to hear directly.
+// awaitsDirectMessage reports whether a member is a sibling that this process still has to hear directly.
 // Relayed messages do not count, because the relay may be the next node to restart. The node must have a configuration.
 func (f *firstContact) awaitsDirectMessage(m stateMachine, member int) bool {
 	if f.transport == nil {
@@ -59,5 +68,6 @@ func (f *firstContact) awaitsDirectMessage(m stateMachine, member int) bool {
 	c := m.Configuration()
 	self, other := c.MemberAt(f.address), &c.Members[member]
 	isSibling := self >= 0 && other.Shard != 0 && other.Shard == c.Members[self].Shard
-	return isSibling && f.transport.IsOneWay(other.Address)
+	silent, connected := f.transport.IsSilent(other.Address)
+	return isSibling && silent && (connected || time.Since(f.started) < staleAddressTime)
 }

@@ -169,3 +169,23 @@ func TestRelayedMessagesDoNotMakeNodeReady(t *testing.T) {
 		wantReadyWithMissedWrites(t, n)
 	})
 }
+
+// Two nodes that restart in turn can each have the other's previous address, so neither can offer a connection.
+func TestNodeWaitsForLinkToRelayedSibling(t *testing.T) {
+	t.Parallel()
+	for _, heals := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			n, network := restartUnreachable(t, faultnet.Link{StallsDials: true})
+			network.SetLink(n.Address(), n.config.Machine.View[1], faultnet.Link{})
+			if becomesReady(n, 35*time.Second) {
+				t.Fatal("the node is ready")
+			}
+			if heals {
+				network.Heal()
+			} else {
+				time.Sleep(staleAddressTime - 35*time.Second)
+			}
+			wantReadyWithMissedWrites(t, n)
+		})
+	}
+}

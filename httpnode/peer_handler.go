@@ -27,7 +27,7 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine.checkPlacement, n.engine.setIncarnation = n.placement.update, n.transport.SetIncarnation
 	n.transport.OnClone = n.engine.haltAsClone
 	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
-	n.engine.contact = firstContact{address: n.Address(), transport: n.transport}
+	n.engine.contact = firstContact{address: n.Address(), started: n.created, transport: n.transport}
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }

@@ -9,13 +9,16 @@ func (t *Transport) IsUnheard(address string) bool {
 	return p != nil && p.reached.Load() && !p.heard.Load()
 }
 
-// IsOneWay reports whether this process has a connection to the peer at address, but has received no message from it.
-// Unlike IsUnheard, it does not wait for a confirmed delivery, so it is also true for a peer that hangs.
-func (t *Transport) IsOneWay(address string) bool {
+// IsSilent reports whether this process has received no message from the peer at address, and whether it has a connection
+// to it. Unlike IsUnheard, it does not wait for a confirmed delivery, so it is also true for a peer that hangs.
+func (t *Transport) IsSilent(address string) (silent, connected bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
-	return p != nil && p.connected.Load() && !p.contacted
+	if p == nil {
+		return false, false
+	}
+	return !p.contacted, p.connected.Load()
 }
 
 // markHeard records that the state machine has handled a message from the peer at address.
