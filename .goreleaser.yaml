@@ -37,6 +37,7 @@ archives:
       - {src: bin/THIRD_PARTY_LICENSES, strip_parent: true, info: *reproducible}
       - {src: docs, info: *reproducible}
       - {src: "deploy/*.{yaml,json}", info: *reproducible}
+      - {src: deploy/chart, info: *reproducible}
       - {src: deploy/proxies, info: *reproducible}
       - {src: httpnode/openapi.yaml, info: *reproducible}
       - {src: netsim/program/found/README.md, info: *reproducible}

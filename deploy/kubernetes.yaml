@@ -1,14 +1,14 @@
 # Six nodes in two shards on Kubernetes:
 #   kubectl apply -f kubernetes.yaml
 # Push the image to a registry that Kubernetes can pull from, and set its name below.
-# Clients inside Kubernetes use http://sequitur:8085. docs/store/deploy.md explains
-# this manifest and how to add nodes.
+# Clients inside Kubernetes use http://sequitur:8085. docs/store/kubernetes.md explains
+# how to add and remove pods, and describes the Helm chart.
 #
 # Anyone who can reach the ports has full access. To start with TLS and authentication:
-#   kvnode certs certs sequitur '*.sequitur-nodes' '*.sequitur-nodes.default.svc'
+#   kvnode certs certs localhost 127.0.0.1 ::1 {sequitur,'*.sequitur-nodes'}{,.default,.default.svc,.default.svc.cluster.local}
 #   mv certs/ca.key .          # needed only for renewal
 #   kubectl create secret generic sequitur-doors --from-file=certs --from-literal=directory=/doors
-# Replace "default" with your namespace. Clients not written in Go need that longer name to reach a specific node.
+# Replace "default" with your namespace. The braces need bash or zsh.
 
 # Peer discovery. The cluster bootstraps only when all initial members have reached
 # each other, so their names must resolve before they are ready.
@@ -53,6 +53,7 @@ metadata:
   labels: {app.kubernetes.io/name: sequitur}
 spec:
   serviceName: sequitur-nodes
+  # Applying this file undoes "kubectl scale", so keep this number current. Run "kvnode member remove" before you lower it.
   replicas: 6
   # An ordered start would deadlock: the first pod is not ready until the others run.
   podManagementPolicy: Parallel
@@ -84,6 +85,15 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: sequitur}
+      # The scheduler ignores both constraints on hosts without a zone label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: sequitur}
       containers:
         - name: kvnode
           image: kv-img
@@ -93,16 +103,21 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - name: SOCKET_ADDRESS
               value: $(POD_NAME).sequitur-nodes:8085
-            # The initial members. Additional pods join without being listed.
+            # The initial members. Leave them and the next two values unchanged when you scale.
             - name: VIEW
               value: "sequitur-0.sequitur-nodes:8085,sequitur-1.sequitur-nodes:8085,sequitur-2.sequitur-nodes:8085,\
                 sequitur-3.sequitur-nodes:8085,sequitur-4.sequitur-nodes:8085,sequitur-5.sequitur-nodes:8085"
             - name: SHARD_COUNT
               value: "2"
+            - name: REPLICA_COUNT
+              value: "3"
             # Kubernetes 1.35 and later copy this label from the pod's node. Without it, ZONE is empty.
             - name: ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            - name: PHYSICAL_HOST
+              valueFrom:
+                fieldRef: {fieldPath: spec.nodeName}
             # Enables TLS and authentication if the secret described at the top exists. DOORS is the older
             # name of CERTS_DIR. Every image understands it, so a rollback cannot turn security off.
             - name: DOORS

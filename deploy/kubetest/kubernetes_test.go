@@ -1,9 +1,6 @@
-// Package kubetest validates the Kubernetes manifests against the Kubernetes API types. It is a separate module,
-// because those types need more modules than the whole store.
 package kubetest
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"regexp"
@@ -12,57 +9,13 @@ import (
 
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
-	policy "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"sigs.k8s.io/yaml"
 )
-
-// manifest holds the objects of kubernetes.yaml, by kind and name.
-type manifest struct {
-	services map[string]*core.Service
-	budget   policy.PodDisruptionBudget
-	set      apps.StatefulSet
-}
-
-// read decodes every document into the type for its kind, and rejects unknown fields.
-func read(t *testing.T) manifest {
-	t.Helper()
-	text, err := os.ReadFile("../kubernetes.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := manifest{services: map[string]*core.Service{}}
-	for i, document := range bytes.Split(text, []byte("\n---\n")) {
-		var kind struct{ APIVersion, Kind string }
-		if err := yaml.Unmarshal(document, &kind); err != nil {
-			t.Fatal(err)
-		}
-		var object any
-		service := new(core.Service)
-		switch kind.APIVersion + " " + kind.Kind {
-		case "v1 Service":
-			object = service
-		case "policy/v1 PodDisruptionBudget":
-			object = &m.budget
-		case "apps/v1 StatefulSet":
-			object = &m.set
-		default:
-			t.Fatalf("document %d is a %s of %s", i+1, kind.Kind, kind.APIVersion)
-		}
-		if err := yaml.UnmarshalStrict(document, object); err != nil {
-			t.Fatalf("%s: %v", kind.Kind, err)
-		}
-		if service.Name != "" {
-			m.services[service.Name] = service
-		}
-	}
-	return m
-}
 
 // TestNodesFindEachOther checks that the cluster can bootstrap: all pods start in parallel, their names resolve
 // before they are ready, and VIEW lists all of them.
 func TestNodesFindEachOther(t *testing.T) {
-	m := read(t)
+	m := readManifest(t, manifestFile)
 	spec := m.set.Spec
 	if spec.PodManagementPolicy != apps.ParallelPodManagement {
 		t.Errorf("pods start %q", spec.PodManagementPolicy)
@@ -79,13 +32,13 @@ func TestNodesFindEachOther(t *testing.T) {
 	var addresses []string
 	for i := range *spec.Replicas {
 		pod := fmt.Sprintf("%s-%d", m.set.Name, i)
-		address := environment(t, container.Env, pod)["SOCKET_ADDRESS"]
+		address := m.environment(t, pod, "host")["SOCKET_ADDRESS"]
 		if want := fmt.Sprintf("%s.%s:%d", pod, nodes.Name, port.ContainerPort); address != want {
 			t.Errorf("%s is at %s, want %s", pod, address, want)
 		}
 		addresses = append(addresses, address)
 	}
-	variables := environment(t, container.Env, "x")
+	variables := m.environment(t, "x", "host")
 	if variables["VIEW"] != strings.Join(addresses, ",") {
 		t.Errorf("VIEW is %s, the nodes are %v", variables["VIEW"], addresses)
 	}
@@ -106,36 +59,9 @@ func TestNodesFindEachOther(t *testing.T) {
 	}
 }
 
-// environment returns the values of the variables in the named pod.
-func environment(t *testing.T, variables []core.EnvVar, pod string) map[string]string {
-	t.Helper()
-	known := map[string]string{}
-	for _, v := range variables {
-		if v.ValueFrom != nil && v.ValueFrom.SecretKeyRef != nil {
-			continue // comes from an optional secret
-		}
-		if v.ValueFrom != nil {
-			fields := map[string]string{"metadata.name": pod, "metadata.labels['" + core.LabelTopologyZone + "']": "zone-a"}
-			if v.ValueFrom.FieldRef == nil || fields[v.ValueFrom.FieldRef.FieldPath] == "" {
-				t.Fatalf("%s comes from %+v", v.Name, v.ValueFrom)
-			}
-			known[v.Name] = fields[v.ValueFrom.FieldRef.FieldPath]
-			continue
-		}
-		known[v.Name] = regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(v.Value, func(reference string) string {
-			value, ok := known[strings.Trim(reference, "$()")]
-			if !ok {
-				t.Errorf("%s refers to %s, which is not set before it", v.Name, reference)
-			}
-			return value
-		})
-	}
-	return known
-}
-
 // TestPods checks that pods have persistent data, health probes and no privileges.
 func TestPods(t *testing.T) {
-	m := read(t)
+	m := readManifest(t, manifestFile)
 	pod := m.set.Spec.Template.Spec
 	container := pod.Containers[0]
 	if most := m.budget.Spec.MaxUnavailable; most == nil || most.IntValue() != 1 {
@@ -165,7 +91,8 @@ func TestPods(t *testing.T) {
 
 // TestSecurity checks that the Kubernetes secret is optional, and secures the cluster if it exists.
 func TestSecurity(t *testing.T) {
-	pod := read(t).set.Spec.Template.Spec
+	m := readManifest(t, manifestFile)
+	pod := m.set.Spec.Template.Spec
 	container := pod.Containers[0]
 	var name string
 	for _, v := range container.Env {
@@ -176,7 +103,7 @@ func TestSecurity(t *testing.T) {
 			}
 		}
 	}
-	if policy := environment(t, container.Env, "x")["SECURITY_DOWNGRADE"]; policy != "refuse" {
+	if policy := m.environment(t, "x", "host")["SECURITY_DOWNGRADE"]; policy != "refuse" {
 		t.Errorf("SECURITY_DOWNGRADE is %q, so a secured pod would start open without the secret", policy)
 	}
 	mount := container.VolumeMounts[1]
