@@ -64,6 +64,45 @@ func TestExpiriesArriveInParts(t *testing.T) {
 	}
 }
 
+// The watcher's next position is past the expiry, so it must get either the expiry or the write that has replaced it.
+func TestExpiredKeyIsWrittenBetweenParts(t *testing.T) {
+	const keys = 200
+	for _, writeAfter := range []int{1, 10} {
+		c := newCluster(t, 1, 1, func(c *core.Config) {
+			c.KeepTombstones = true
+			c.Limits.Changes = 4
+		})
+		c.advance(time.Second)
+		c.putMany(keys, 1)
+		_, r := c.readParts("n1", wire.Listing{Epoch: 1, Since: &wire.ChangesSince{}})
+		since := wire.ChangesSince{Epoch: 1, Vector: causal.ReadVector(new(codec.NewReader(r.Have)), nil), Expired: r.Clock}
+		c.advance(1100 * time.Millisecond)
+		for i := range keys {
+			c.put("n1", fmt.Sprint("other", i), "1", "")
+		}
+		l := wire.Listing{Epoch: 1, Since: &since}
+		reported := map[string]bool{}
+		for parts, last := 0, false; !last; parts++ {
+			if parts == writeAfter {
+				c.putMany(keys, 0)
+			}
+			id := c.do("n1", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &l)})
+			part, err := wire.ReadPart(c.replies[id].Value)
+			if err != nil {
+				t.Fatalf("part %d: %v, %v", parts, c.replies[id].Status, err)
+			}
+			for e, ok := part.Next(); ok; e, ok = part.Next() {
+				reported[string(e.Key)] = true
+			}
+			l.After = part.Up
+			last = part.Last
+		}
+		if len(reported) != 2*keys {
+			t.Errorf("with writes after part %d, the watcher gets %d keys, want %d", writeAfter, len(reported), 2*keys)
+		}
+	}
+}
+
 // Each part costs a round trip.
 func TestPartsForAnotherRegionAreLarge(t *testing.T) {
 	c := newCluster(t, 2, 1, func(c *core.Config) { c.ChunkBytes, c.Limits = 200, core.Limits{Changes: 8, Listed: 8} })

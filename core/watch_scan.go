@@ -9,9 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// An owner has two ways to find a watcher's changes: it examines the selected keys, or the writes and expiries that the
+// An owner has two ways to find a watcher's changes: it examines the selected keys, or the expiries and writes that the
 // watcher has not seen. It takes the cheaper one, so the cost of a query is bounded by the number of its own keys. Both
 // end with the deletions whose tombstones are gone.
+//
+// Expiries precede writes, because a write between two parts erases its key's expiry, and must be reported in its place.
 
 // scanPhase is the source of the next changes.
 type scanPhase uint8
@@ -73,14 +75,18 @@ func (l *keyLister) scanChanges(a *watchResponseBuilder, s scanCursor, scale int
 	if s.phase == scanKeys {
 		s = l.addSelectedKeys(a, s, limit)
 	}
-	if s.phase == scanArrivals {
-		s = l.addArrivals(a, s, limit)
-	}
-	if a.q.Since.Epoch == 0 && (s.phase == scanExpiries || s.phase == scanDeletions) {
-		return scanCursor{phase: scanDone}
+	isResumed := a.q.Since.Epoch != 0
+	if s.phase == scanExpiries && !isResumed {
+		s = scanCursor{phase: scanArrivals}
 	}
 	if s.phase == scanExpiries {
 		s = l.addExpiries(a, s)
+	}
+	if s.phase == scanArrivals {
+		s = l.addArrivals(a, s, limit)
+	}
+	if s.phase == scanDeletions && !isResumed {
+		return scanCursor{phase: scanDone}
 	}
 	if s.phase == scanDeletions {
 		s = l.addDeletions(a, s)
@@ -92,7 +98,7 @@ func (l *keyLister) scanChanges(a *watchResponseBuilder, s scanCursor, scale int
 func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 	filter := q.Selection()
 	if q.Records || filter.Includes(wire.Selector{}) {
-		return scanArrivals
+		return scanExpiries
 	}
 	unseen, own := -1, 0
 	for _, s := range filter {
@@ -103,11 +109,11 @@ func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 			unseen = l.store.CountChanges(l.firstUnseenArrival(q.Since), q.Since.Expired)
 		}
 		if unseen <= min(l.config.Limits.Listed, l.config.Limits.Changes) {
-			return scanArrivals
+			return scanExpiries
 		}
 		own += l.store.CountPrefix(s.Prefix)
 		if arrivalsPreference*own >= unseen {
-			return scanArrivals
+			return scanExpiries
 		}
 	}
 	return scanKeys
@@ -158,7 +164,7 @@ func (l *keyLister) addArrivals(a *watchResponseBuilder, s scanCursor, limit int
 		return !v.HasWrite(a.isUnseen) || a.addVersion(v)
 	})
 	if last {
-		return scanCursor{phase: scanExpiries}
+		return scanCursor{phase: scanDeletions}
 	}
 	return scanCursor{phase: scanArrivals, number: next}
 }
@@ -177,7 +183,7 @@ func (l *keyLister) addExpiries(a *watchResponseBuilder, s scanCursor) scanCurso
 	slot, last := l.store.ScanExpired(from, &l.servedShard.Slots, a.q.Since.Expired, a.now, limits.PartScale*limits.Changes, add)
 	a.unlimited = false
 	if last {
-		return scanCursor{phase: scanDeletions}
+		return scanCursor{phase: scanArrivals}
 	}
 	return scanCursor{phase: scanExpiries, number: uint64(slot)}
 }

@@ -21,9 +21,10 @@ const (
 // therefore proceed in several ranges of slots at once. Any other query has a single range.
 //
 // The parts of different ranges may be added in any order, since they have no keys in common. The exception is the
-// expired keys and dropped tombstones, which the last range lists for all slots. They are accepted only once the other
-// ranges are finished, or an expiry could follow a newer write of its key. The last part of a resumed scan is even
-// requested after them, since the owner may drop a tombstone before it serves the range of its key.
+// dropped tombstones, or the expired keys of an owner of release 0.6.0, which the last range lists for all slots. They
+// are accepted only once the other ranges are finished, or a deletion could follow a newer write of its key. The last
+// part of a resumed scan is even requested after them, since the owner may drop a tombstone before it serves the range
+// of its key.
 type scan struct {
 	ranges       []*slotRange // those that are unfinished
 	parts, slots int          // received and completed so far
@@ -33,7 +34,7 @@ type scan struct {
 type slotRange struct {
 	slots  shard.Set // those that are not complete
 	after  string    // the cursor of the next part
-	isLast bool      // it ends with the owner's last part, and so includes the expired keys of all slots
+	isLast bool      // it ends with the owner's last part, and so includes deletions from all slots
 	charge int       // the cost of the query in flight, or zero if there is none
 
 	overlaps bool // other ranges were unfinished when the query was sent
