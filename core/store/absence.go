@@ -41,19 +41,34 @@ func (e *entry) isAbsentAt(now hlc.Time) bool {
 	return e.isDeleted() || e.expires() && new(e.version()).Expires() <= now
 }
 
+// setSummarizedSlots makes the summaries ignore the keys of all other slots, such as those that a reshard brings in. A
+// change of slots discards the summaries.
+func (x *keyIndex) setSummarizedSlots(slots *shard.Set) {
+	if x.summarized == *slots {
+		return
+	}
+	x.summarized = *slots
+	x.root.nodes(func(n *treeNode) bool {
+		n.absence = nil
+		return true
+	})
+}
+
+// hasValue reports whether n is a leaf with a key of the summarized slots that exists at the time now.
+func (x *keyIndex) hasValue(n *treeNode, now hlc.Time) bool {
+	return slices.ContainsFunc(n.entries, func(e *entry) bool {
+		return !e.isAbsentAt(now) && x.summarized.Has(shard.SlotOf(string(e.key())))
+	})
+}
+
 // summarize reports whether all keys of the subtree n are known to be absent at the time now, and then leaves their
 // summary in n.absence. It subtracts the cost of new summaries from budget, and begins none once that is spent.
 func (s *Store) summarize(n *treeNode, now hlc.Time, budget *int) bool {
 	if n.absence != nil {
 		return n.absence.since <= now
 	}
-	if *budget <= 0 {
+	if *budget <= 0 || s.index.hasValue(n, now) {
 		return false
-	}
-	for _, e := range n.entries {
-		if !e.isAbsentAt(now) {
-			return false
-		}
 	}
 	for _, child := range n.children {
 		if !s.summarize(child, now, budget) {
@@ -70,8 +85,11 @@ func (s *Store) computeAbsence(n *treeNode) *Absence {
 	a := new(Absence)
 	var u slabAllocator
 	for _, e := range n.entries {
-		v := e.version()
-		a.Add(&v, s.tables.at(shard.SlotOf(u.copyKey(e))).durableAt(e))
+		slot := shard.SlotOf(u.copyKey(e))
+		if s.index.summarized.Has(slot) {
+			v := e.version()
+			a.Add(&v, s.tables.at(slot).durableAt(e))
+		}
 	}
 	for _, child := range n.children {
 		a.merge(child.absence)
@@ -85,8 +103,7 @@ func (s *Store) checkAbsence(n *treeNode) error {
 	if got == nil {
 		return nil
 	}
-	hasValue := slices.ContainsFunc(n.entries, func(e *entry) bool { return !e.isAbsentAt(got.since) })
-	if hasValue || slices.ContainsFunc(n.children, func(child *treeNode) bool { return child.absence == nil }) {
+	if s.index.hasValue(n, got.since) || slices.ContainsFunc(n.children, func(child *treeNode) bool { return child.absence == nil }) {
 		return fmt.Errorf("key index marks the keys from %q on as absent, but one has changed", n.edge(false).key())
 	}
 	want := s.computeAbsence(n)

@@ -17,6 +17,8 @@ type keyIndex struct {
 	unsorted shard.Set  // those with keys that the tree lacks
 	loading  shard.Slot // the one that SortKeys attached last
 	pending  []arrival  // its entries from before then that have yet to be inserted
+
+	summarized shard.Set // the slots whose keys the summaries in the tree describe
 }
 
 const (

@@ -161,6 +161,27 @@ func TestListValuesSkipsAbsentKeys(t *testing.T) {
 	}
 }
 
+// During a reshard, a store also has keys of slots that it does not list.
+func TestListValuesSkipsOtherSlots(t *testing.T) {
+	w := &writer{Store: full()}
+	listed := new(shard.All()).Lowest(shard.Slots / 2)
+	for i := range 20_000 {
+		key := fmt.Sprintf("job/%05d", i)
+		w.write(key, listed.Has(shard.SlotOf(key)))
+	}
+	countParts := func() (parts int) {
+		r := store.Range{Prefix: "job/"}
+		for last := false; !last; parts++ {
+			r.After, last = w.ListValues(&listed, r, 0, new(store.Absence), func(*store.Version, uint64) bool { return true })
+		}
+		return parts
+	}
+	countParts()
+	if parts := countParts(); parts > 2 {
+		t.Errorf("the second listing takes %d parts, want at most 2", parts)
+	}
+}
+
 // Writes keep the keys sorted. A full transfer and the removal of slots leave work, which is done in batches.
 func TestKeysStaySorted(t *testing.T) {
 	const keys, batch = 5000, 100

@@ -64,12 +64,15 @@ func (s *Store) ListRange(slots *shard.Set, r Range, yield func(*Version, uint64
 
 // ListValues is like ListRange, but adds the tombstones that it passes, and the values that have expired at the time
 // now, to absent instead of yielding them. It passes a run of such keys in logarithmic time once a listing has examined
-// them. If absent is nil, it yields all versions.
+// them with the same slots. If absent is nil, it yields all versions.
 func (s *Store) ListValues(
 	slots *shard.Set, r Range, now hlc.Time, absent *Absence, yield func(*Version, uint64) bool,
 ) (up string, last bool) {
 	if !s.SortKeys(slots) {
 		return r.cursor(), false
+	}
+	if absent != nil {
+		s.index.setSummarizedSlots(slots)
 	}
 	w := keyWalk{
 		store:         s,
@@ -77,7 +80,6 @@ func (s *Store) ListValues(
 		reverse:       r.Reverse,
 		now:           now,
 		absent:        absent,
-		skips:         absent != nil && slots.Contains(&s.index.slots),
 		budget:        s.limits.Listed,
 		summaryBudget: s.limits.Sorted,
 	}
@@ -95,7 +97,6 @@ type keyWalk struct {
 	reverse bool
 	now     hlc.Time
 	absent  *Absence
-	skips   bool // summaries may be used; they cover all slots of the index
 
 	budget        int    // entries and summaries that may still be passed
 	summaryBudget int    // see Store.summarize
@@ -129,7 +130,7 @@ func (w *keyWalk) visit(n *treeNode, keys interval, yield func(*Version, uint64)
 
 // skip passes the whole subtree n if all its keys are absent, and reports whether it did.
 func (w *keyWalk) skip(n *treeNode) bool {
-	if !w.skips || w.budget == 0 || !w.store.summarize(n, w.now, &w.summaryBudget) {
+	if w.absent == nil || w.budget == 0 || !w.store.summarize(n, w.now, &w.summaryBudget) {
 		return false
 	}
 	w.absent.merge(n.absence)
