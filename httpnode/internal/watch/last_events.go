@@ -8,8 +8,10 @@ import (
 )
 
 const (
-	maxLastEvents   = 4096 // limits the size of lastEvents
-	maxRecentEvents = 4    // of one stream; those in flight are lost when its connection breaks
+	maxRecentEvents = 4 // of one stream; those in flight are lost when its connection breaks
+
+	// maxLastEvents limits each map of lastEvents. It has room for 1,024 streams, with two tokens for each event.
+	maxLastEvents = 1024 * 2 * maxRecentEvents
 )
 
 // recentEvents holds the last events of a stream, oldest first.
@@ -40,6 +42,7 @@ func (r recentEvents) add(e *Event, position *page.WatchPosition) recentEvents {
 type lastEvents struct {
 	mu        sync.Mutex
 	positions map[prefixAndToken]page.WatchPosition
+	older     map[prefixAndToken]page.WatchPosition // positions when it was last full
 }
 
 type prefixAndToken struct{ prefix, token string }
@@ -63,6 +66,7 @@ func (l *lastEvents) add(prefix, token string, position *page.WatchPosition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.positions)%maxLastEvents == 0 {
+		l.older = l.positions
 		l.positions = make(map[prefixAndToken]page.WatchPosition)
 	}
 	l.positions[prefixAndToken{prefix, token}] = *position
@@ -73,7 +77,12 @@ func (l *lastEvents) add(prefix, token string, position *page.WatchPosition) {
 func (l *lastEvents) advance(prefix, token string, position *page.WatchPosition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if last, ok := l.positions[prefixAndToken{prefix, token}]; ok {
+	key := prefixAndToken{prefix, token}
+	last, ok := l.positions[key]
+	if !ok {
+		last, ok = l.older[key]
+	}
+	if ok {
 		position.Merge(last.Context)
 		position.OpenKnown = true
 	}
