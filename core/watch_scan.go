@@ -111,12 +111,23 @@ func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 		if unseen <= min(l.config.Limits.Listed, l.config.Limits.Changes) {
 			return scanExpiries
 		}
+		if l.outrunsSorting(unseen) {
+			return scanExpiries
+		}
 		own += l.store.CountPrefix(s.Prefix)
 		if arrivalsPreference*own >= unseen {
 			return scanExpiries
 		}
 	}
 	return scanKeys
+}
+
+// outrunsSorting reports whether a scan of keys would have to wait for the key index, and a scan of the unseen changes
+// takes fewer steps than sorting the store.
+func (l *keyLister) outrunsSorting(unseen int) bool {
+	limits := &l.config.Limits
+	needsFewerSteps := uint64(unseen)*uint64(limits.Sorted) < l.store.Len()*uint64(limits.Changes)
+	return needsFewerSteps && !l.store.SortKeys(&l.servedShard.Slots)
 }
 
 func (l *keyLister) firstUnseenArrival(since *wire.ChangesSince) uint64 {
