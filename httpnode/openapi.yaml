@@ -908,7 +908,10 @@ paths:
       tags: [node]
       summary: Delete the data that the problem data-set-aside names.
       security: [{secret: [administer]}, {}]
+      parameters:
+        - {name: force, in: query, description: Delete it even if the cluster may be missing its writes., schema: {type: boolean}}
       responses:
+        "409": {$ref: "#/components/responses/Conflict"}
         "200":
           description: The directories that were deleted.
           content:

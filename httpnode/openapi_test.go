@@ -128,6 +128,10 @@ func queryReaders(t *testing.T) map[string]func(query string) bool {
 			name, _, _ := strings.Cut(query, "=")
 			return onKey(wire.OpChange)(query) && optionKindOf(name) != optTTL && optionKindOf(name) != optKeepTTL
 		},
+		"discardSetAside": func(query string) bool {
+			values, err := url.ParseQuery(query)
+			return err == nil && forceParameter(values) != ""
+		},
 		"getSnapshot": func(query string) bool {
 			return snapshotKeyPrefix(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody), nil) != ""
 		},
@@ -161,7 +165,7 @@ func TestDescribedParameters(t *testing.T) {
 	candidates := map[string]bool{"name[]": true} // promhttp has this literal
 	inspectSource(t, func(file string, n ast.Node) {
 		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "read_handler.go", "snapshot_handler.go", "watch_handler.go"}, file) {
+		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "read_handler.go", "set_aside.go", "snapshot_handler.go", "watch_handler.go"}, file) {
 			ofURL, _ := s.X.(*ast.SelectorExpr)
 			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
 				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -57,8 +58,8 @@ func (e *engine) readVersion(ctx context.Context, key string) (v *store.Version,
 	r := e.submitWithTimeout(ctx, core.Request{Op: wire.OpGet, Key: key}, readVersionTimeout, false)
 	c := e.currentConfiguration()
 	switch {
-	case c == nil, r.Status != wire.StatusFound && r.Status != wire.StatusNotFound:
-		return nil, 0, errors.New(cmp.Or(r.Reason, "no replica has responded"))
+	case c == nil, r.NoQuorum, r.Status != wire.StatusFound && r.Status != wire.StatusNotFound:
+		return nil, 0, errors.New(cmp.Or(r.Reason, "a shard has no quorum"))
 	case r.Clock == 0:
 		var absence causal.Context
 		_, _, err := c.Tokens.Merge(&absence, string(r.Token), nil, nil)
@@ -93,17 +94,25 @@ func (e *engine) setAsideProblems() []ProblemStatus {
 	return []ProblemStatus{{Kind: problemDataSetAside, Member: e.address, Text: text}}
 }
 
+// listSetAsideKeys fails if the node may be outdated, because the list could then have keys with newer writes.
+func (n *Node) listSetAsideKeys(ctx context.Context) ([]byte, error) {
+	log, ok := n.config.Log.(setAsideLog)
+	if !ok || log.SetAsideProblem(false) == "" {
+		return nil, nil
+	}
+	if n.notReadyReason(false) != "" || lacksQuorum(n.engine.snapshotStats().problems) {
+		return nil, errors.New("the node is not ready, or has no quorum; kvnode status shows why")
+	}
+	return log.ListSetAsideKeys(ctx)
+}
+
 // serveSetAsideKeys lists the keys whose latest writes are only in the data that the node has set aside.
 func (n *Node) serveSetAsideKeys(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	if err := n.engine.err(); err != nil {
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
-	var list []byte
-	var err error
-	if log, ok := n.config.Log.(setAsideLog); ok {
-		list, err = log.ListSetAsideKeys(r.Context())
-	}
+	list, err := n.listSetAsideKeys(r.Context())
 	if err != nil {
 		writeUnavailable(w, r, "The data that is set aside cannot be compared with the cluster: "+err.Error())
 		return
@@ -113,17 +122,27 @@ func (n *Node) serveSetAsideKeys(w http.ResponseWriter, r *http.Request, _ httpr
 	_, _ = (&deadlineWriter{w, http.NewResponseController(w)}).Write(list) // the client notices a broken connection
 }
 
+func forceParameter(query url.Values) string { return query.Get("force") }
+
 // serveDiscardSetAside deletes the data that the problem data-set-aside describes.
 func (n *Node) serveDiscardSetAside(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	if err := n.engine.err(); err != nil {
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
+	force := forceParameter(r.URL.Query()) == "true"
+	if !force {
+		if list, err := n.listSetAsideKeys(r.Context()); err != nil || len(list) > 0 {
+			writeError(w, r, http.StatusConflict, "The cluster may still be missing writes, which kvnode set-aside keys lists; "+
+				"bring them back, or give them up with --force")
+			return
+		}
+	}
 	var removed []string
 	var err error
 	if log, ok := n.config.Log.(setAsideLog); ok {
 		stats := n.engine.snapshotStats()
-		removed, err = log.DiscardSetAside(stats.space.isFull())
+		removed, err = log.DiscardSetAside(force && stats.space.isFull())
 	}
 	if err != nil {
 		writeUnavailable(w, r, "The data that is set aside cannot be discarded: "+err.Error())

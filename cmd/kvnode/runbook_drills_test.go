@@ -279,8 +279,8 @@ func drillDataSetAside(t *testing.T, d *drill) {
 	d.wantNoticed(t, "problem (data-set-aside)", "SequiturDataSetAside")
 	d.run(t, exitOK, `written "old"`)
 	d.run(t, exitOK, "1 line imported")
-	d.run(t, exitOK, "set-aside-incarnation-1 discarded")
 	d.until(t, 0, keysPath+"old", func(r api.Response) bool { return r.Members["value"] == 1.0 })
+	d.run(t, exitOK, "set-aside-incarnation-1 discarded")
 	terminate(t, d.Nodes[0])
 	if logged := d.Nodes[0].Log(); !strings.Contains(logged, `"first-keys":["old"]`) || strings.Contains(logged, "rejoins: try again") {
 		t.Errorf("the log must name the key, and must not ask for a retry:\n%s", logged)

@@ -39,12 +39,14 @@ func newSetAsideCommand(env environment) *cobra.Command {
 		Args:  exactArgs(1, "set-aside keys requires the address of the node (host:port)"),
 		RunE:  func(cmd *cobra.Command, args []string) error { return listSetAsideKeys(cmd, env, args[0]) },
 	}
+	var force bool
 	discard := &cobra.Command{
 		Use:   "discard ADDRESS",
 		Short: "Permanently delete the data that the problem data-set-aside names",
 		Args:  exactArgs(1, "set-aside discard requires the address of the node (host:port)"),
-		RunE:  func(cmd *cobra.Command, args []string) error { return discardSetAside(cmd, env, args[0]) },
+		RunE:  func(cmd *cobra.Command, args []string) error { return discardSetAside(cmd, env, args[0], force) },
 	}
+	discard.Flags().BoolVar(&force, "force", false, "delete it even if the cluster may be missing its writes")
 	addClientFlags(keys)
 	addClientFlags(discard)
 	command.AddCommand(keys, discard)
@@ -52,7 +54,7 @@ func newSetAsideCommand(env environment) *cobra.Command {
 }
 
 func listSetAsideKeys(cmd *cobra.Command, env environment, address string) error {
-	body, err := requestSetAside(cmd, env, http.MethodGet, address)
+	body, err := requestSetAside(cmd, env, http.MethodGet, address, "")
 	if err != nil {
 		return err
 	}
@@ -67,8 +69,8 @@ func listSetAsideKeys(cmd *cobra.Command, env environment, address string) error
 	return nil
 }
 
-func discardSetAside(cmd *cobra.Command, env environment, address string) error {
-	body, err := requestSetAside(cmd, env, http.MethodDelete, address)
+func discardSetAside(cmd *cobra.Command, env environment, address string, force bool) error {
+	body, err := requestSetAside(cmd, env, http.MethodDelete, address, fmt.Sprint("?force=", force))
 	if err != nil {
 		return err
 	}
@@ -77,7 +79,7 @@ func discardSetAside(cmd *cobra.Command, env environment, address string) error 
 		return fmt.Errorf("%s sent an invalid response; check that it is a node", address)
 	}
 	if len(response.Discarded) == 0 {
-		fmt.Fprintf(env.stdout, "%s reports no data that is set aside\n", address)
+		fmt.Fprintf(env.stdout, "%s has discarded nothing\n", address)
 	}
 	for _, dir := range response.Discarded {
 		fmt.Fprintf(env.stdout, "%s: %s discarded\n", address, printableText(dir))
@@ -86,13 +88,13 @@ func discardSetAside(cmd *cobra.Command, env environment, address string) error 
 }
 
 // requestSetAside returns the body of a successful response. It has no time limit, because the node may read a whole shard.
-func requestSetAside(cmd *cobra.Command, env environment, method, address string) ([]byte, error) {
+func requestSetAside(cmd *cobra.Command, env environment, method, address, query string) ([]byte, error) {
 	web, url, err := settingSource{cmd, env.getenv}.newClientForNode(address, 1)
 	if err != nil {
 		return nil, err
 	}
 	defer web.CloseIdleConnections()
-	response, body, err := sendRequest(cmd.Context(), web, method, url+"/sequitur/set-aside", "", "", math.MaxInt64)
+	response, body, err := sendRequest(cmd.Context(), web, method, url+"/sequitur/set-aside"+query, "", "", math.MaxInt64)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s %w", url, err)

@@ -129,7 +129,8 @@ func TestSpareReportsLostWrites(t *testing.T) {
 	wantLines(t, lost, `{"key":"overwritten","value":2}`)
 	lost, _ = command(t, exitOK, append(export, "--include-unknown")...)
 	wantLines(t, lost, `{"key":"created","value":2}`, `{"key":"overwritten","value":2}`)
-	command(t, exitOK, "set-aside", "discard", node)
+	command(t, exitFailed, "set-aside", "discard", node)
+	command(t, exitOK, "set-aside", "discard", node, "--force")
 	wantStatus(t, node, exitOK)
 	if c.hasSetAside(0) {
 		t.Error("the copy was not discarded")

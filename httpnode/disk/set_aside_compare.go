@@ -38,6 +38,7 @@ type copyComparison struct {
 	evidence     *lossEvidence
 	earlier      keylist.List // if not nil, the result of an earlier comparison, which replaces evidence
 
+	probed shard.Set // the slots of the shards from which a key is read
 	batch  []*store.Version
 	unique keylist.List
 }
@@ -123,7 +124,7 @@ func (c *copyComparison) addLogEntries(ctx context.Context) (err error) {
 
 // add queues v, a version of the copy, unless the cluster is known to have had it.
 func (c *copyComparison) add(ctx context.Context, v *store.Version) error {
-	if shard.IsSystemKey(v.Key) || c.fateOf(v) == replicated {
+	if shard.IsSystemKey(v.Key) || c.fateOf(v) == replicated && !c.needsProbe(v) {
 		return nil
 	}
 	if v.ExpiredBy(c.current.Expired) {
@@ -134,6 +135,36 @@ func (c *copyComparison) add(ctx context.Context, v *store.Version) error {
 		return nil
 	}
 	return c.compareBatch(ctx)
+}
+
+// needsProbe reports whether v is the first version of its shard. Its key is read in any case, because the copy may be
+// the last one of a shard that does not respond.
+func (c *copyComparison) needsProbe(v *store.Version) bool {
+	slot := shard.SlotOf(v.Key)
+	if c.probed.Has(slot) {
+		return false
+	}
+	for i := range c.current.Configuration.Shards {
+		if slots := &c.current.Configuration.Shards[i].Slots; slots.Has(slot) {
+			c.probed = c.probed.Union(slots)
+		}
+	}
+	return true
+}
+
+// isMissing reports whether the cluster is missing old, given the state of its key.
+func (c *copyComparison) isMissing(now clusterKey, old *store.Version) bool {
+	switch fate := c.fateOf(old); {
+	case fate == replicated:
+		return false
+	case c.isForeign && now.version != nil: // the timestamps of two clusters are unrelated
+		return !bytes.Equal(now.version.Value, old.Value)
+	case fate == presumed && now.version == nil && now.mayBeDropped:
+		return false
+	case fate == presumed && now.version != nil && now.version.Clock() >= old.Clock():
+		return false
+	}
+	return !c.includes(now.version, old)
 }
 
 func (c *copyComparison) fateOf(v *store.Version) writeFate {
@@ -176,7 +207,7 @@ func (c *copyComparison) compareBatch(ctx context.Context) error {
 		if keys[i].err != nil {
 			return keys[i].err
 		}
-		if !c.includes(keys[i].version, v) {
+		if c.isMissing(keys[i], v) {
 			c.unique[v.Key] = c.labelOf(keys[i], v)
 		}
 	}
@@ -218,7 +249,7 @@ func (c *copyComparison) labelOf(now clusterKey, old *store.Version) keylist.Lab
 	switch {
 	case old.Deleted:
 		return keylist.Deleted
-	case now.version == nil && (now.mayBeDropped || c.fateOf(old) == unproven):
+	case c.isForeign, now.version == nil && (now.mayBeDropped || c.fateOf(old) == unproven):
 		return keylist.Unknown
 	case now.version != nil && !now.version.Deleted && old.IsCounterOrSet():
 		return keylist.Updated

@@ -16,6 +16,7 @@ type writeFate int
 
 const (
 	replicated writeFate = iota // the cluster has had the write, so a key that is absent was deleted
+	presumed                    // replicated, unless its key shows that an undetected rollback has reused its dot
 	unproven
 	lost
 )
@@ -51,14 +52,15 @@ func newLossEvidence(old, current *core.StoredState, membership *view.Configurat
 	return e
 }
 
-// awaitsFinals reports whether the cluster has yet to determine a final that concerns the copy.
+// awaitsFinals reports whether the cluster has yet to determine a final that concerns the copy, or to bring the
+// old incarnation's own writes to all owners.
 func (e *lossEvidence) awaitsFinals() bool {
 	if e.membership == nil {
 		return false
 	}
 	held := e.old.Applied.Slots()
 	for a := range e.current.Configuration.Writers {
-		if a.Dead && !a.Fixed && a.Slots.Intersects(&held) {
+		if a.Dead && (!a.Fixed || a.Life == e.old.Incarnation) && a.Slots.Intersects(&held) {
 			return true
 		}
 	}
@@ -103,6 +105,8 @@ func (e *lossEvidence) fateOfDot(dot causal.Dot, slot shard.Slot) writeFate {
 		return lost
 	case mayBeReused:
 		return unproven
+	case wasWriting:
+		return presumed
 	case isDead, e.hasWriterSurvived(dot.Replica, slot):
 		return replicated
 	}

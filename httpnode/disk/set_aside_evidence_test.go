@@ -105,7 +105,8 @@ func TestSpareFindsLostWrites(t *testing.T) {
 		"replicated and deleted":  {first, whole, nil, ""},
 		"handed over and deleted": {leaving, settle(t, leaving, 4), nil, ""},
 		"owners replaced in turn": {first, settle(t, settle(t, whole, 0, wipeN), 0, wipeO), nil, ""},
-		"owners lost together":    {first, settle(t, whole, 0, wipeN, wipeO), nil, `written "a" written "b"`},
+		"owners lost together":    {first, settle(t, whole, 0, wipeN, wipeO), nil, `unknown "a" written "b"`},
+		"undetected rollback":     {first, whole, keys{"a": ownWrite("a", 1, "0")}, `written "a" written "b"`},
 		"beyond the final":        {first, partial, nil, `written "b"`},
 		"older values":            {first, partial, keys{"b": ownWrite("b", 1, "0"), "c": ownWrite("c", 1, "0")}, `written "b" deleted "c"`},
 		"superseded":              {first, partial, keys{"b": ownWrite("b", 7, ""), "c": ownWrite("c", 8, "0")}, ""},
@@ -114,7 +115,12 @@ func TestSpareFindsLostWrites(t *testing.T) {
 		"removed under 0.6.0":     {released, settle(t, released, 4, removeWhileDown), keys{"a": ownWrite("a", 2, "1")}, `unknown "b"`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			read := func(_ context.Context, key string) (*store.Version, uint64, error) { return test.cluster[key], 0, nil }
+			read := func(_ context.Context, key string) (*store.Version, uint64, error) {
+				if key == "a" || test.want == "" { // their tombstones are dropped
+					return test.cluster[key], test.current.Epoch, nil
+				}
+				return test.cluster[key], 0, nil
+			}
 			log := returnAsSpare(t, test.old, test.current, read)
 			list, err := log.ListSetAsideKeys(t.Context())
 			if got := strings.Join(strings.Fields(string(list)), " "); err != nil || got != test.want {
@@ -155,7 +161,15 @@ func TestComparisonWaitsForCluster(t *testing.T) {
 
 	failure = nil
 	log.becomeReady(false)
-	if problem := log.SetAsideProblem(false); !strings.HasSuffix(problem, " 1 key") {
+	if problem := log.SetAsideProblem(false); !strings.HasSuffix(problem, " 2 keys") {
 		t.Errorf("the problem is %q", problem)
 	}
+}
+
+func TestCopyStaysWhileItsShardIsDown(t *testing.T) {
+	leaving := applyEntries(threeOwners(release.V070), view.Request{By: 2, Number: 1, Operation: view.Remove{Address: "m"}})
+	read := func(context.Context, string) (*store.Version, uint64, error) {
+		return nil, 0, errors.New("the shard is down")
+	}
+	wantAside(t, returnAsSpare(t, leaving, settle(t, leaving, 4), read), "[[a b c]]")
 }

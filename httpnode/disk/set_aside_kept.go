@@ -19,7 +19,7 @@ const (
 	keptCopyText = "this node has started over, and the data that it set aside may be the last copy of acknowledged writes; " +
 		"kvnode set-aside keys lists their keys"
 	fullDiskText = "the disk is full, and holds data that was set aside; enlarge the disk, move that data to another one, " +
-		"or discard it if the other replicas are healthy"
+		"or discard it with --force if the other replicas are healthy"
 )
 
 // keptCopy describes a copy that only the operator may remove.
