@@ -109,7 +109,7 @@ spec:
                 sequitur-3.sequitur-nodes:8085,sequitur-4.sequitur-nodes:8085,sequitur-5.sequitur-nodes:8085"
             - name: SHARD_COUNT
               value: "2"
-            - name: REPLICA_COUNT
+            - name: SHARD_REPLICAS
               value: "3"
             # Kubernetes 1.35 and later copy this label from the pod's node. Without it, ZONE is empty.
             - name: ZONE

@@ -143,7 +143,7 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 	status.AcceptsDeletions = s.acceptsOnlyDeletions()
 	status.Warnings = n.settingWarnings()
 	if own := n.config.Machine.ReplicaCount; own != 0 && s.replicas != 0 && own != s.replicas {
-		const format = "--replica-count %d has no effect, because the cluster's count is %d; correct it, or run kvnode shard replicas %[1]d"
+		const format = "--shard-replicas %d has no effect, because the cluster's count is %d; correct it, or run kvnode shard replicas %[1]d"
 		status.Warnings = append(status.Warnings, fmt.Sprintf(format, own, s.replicas))
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}

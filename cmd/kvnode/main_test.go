@@ -102,7 +102,7 @@ func TestUsageErrors(t *testing.T) {
 		{"replace", address + " REPLACE_CORRUPT=1x", "", `REPLACE_CORRUPT is "1x"; true or false is expected`},
 		{"replace after without a unit", "REPLACE_AFTER=10", "", `REPLACE_AFTER is "10"; a duration with a unit is expected, such as 10m or 1h, or 0`},
 		{"replace after", "REPLACE_AFTER=10ms", "", "the time after which a member is replaced must be at least one second, or 0 for never, got 10ms"},
-		{"replica count", "REPLICA_COUNT=16", "", "the replica count must be from 1 to 15, got 16"},
+		{"replica count", "SHARD_REPLICAS=16", "", "the replica count must be from 1 to 15, got 16"},
 		{"unknown member command", "", "member delete a:1", `member has the commands list, add and remove; got "delete a:1"`},
 		{"removal without a member", "", "member remove", "member remove needs at least one address; kvnode member list shows the members"},
 		{"member with a bad port", "", "member add a:b", `an address must be host:port with a port from 1 to 65535; got "a:b"`},

@@ -72,7 +72,7 @@ func TestGrowAndShrinkWithCommands(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	recordings := t.TempDir()
-	c, token := startThreeOf(t, 6, "REPLICA_COUNT=3", "RECORD="+recordings)
+	c, token := startThreeOf(t, 6, "SHARD_REPLICAS=3", "RECORD="+recordings)
 	wantStatus(t, c.Addresses[0], exitOK, "1 shard of 3 replicas")
 	if got := c.metrics(t, 0)["sequitur_replica_count"]; got != 3 {
 		t.Errorf("replica_count is %v, want 3", got)
@@ -103,7 +103,7 @@ func TestGrowAndShrinkWithCommands(t *testing.T) {
 	c.wantMembers(t, 3, "serving:3")
 	c.command(t, 3, "shard replicas 2", exitOK, "warning: with fewer than 3 replicas")
 	c.wantMembers(t, 3, "serving:2 spare:1")
-	wantStatus(t, c.Addresses[3], exitOK, "1 shard of 2 replicas", "spare", "--replica-count 3 has no effect")
+	wantStatus(t, c.Addresses[3], exitOK, "1 shard of 2 replicas", "spare", "--shard-replicas 3 has no effect")
 	c.wantKeys(t, 3, token)
 
 	terminate(t, c.Nodes[0])
@@ -139,7 +139,7 @@ func TestCommandsWithoutReplicaCount(t *testing.T) {
 func TestReshardWaitsForLocations(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
-	c := newCluster(t, 2, "REPLICA_COUNT=2", "PHYSICAL_HOST=a")
+	c := newCluster(t, 2, "SHARD_REPLICAS=2", "PHYSICAL_HOST=a")
 	c.Addresses = append(c.Addresses, loopbackAddresses(t, 2)...)
 	c.start(t, 2, "PHYSICAL_HOST=b")
 	c.start(t, 3, "PHYSICAL_HOST=")
@@ -154,7 +154,7 @@ func TestCommandsWithTheRelease(t *testing.T) {
 		t.Skip("this test is for the last release without plans")
 	}
 	t.Parallel()
-	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 4), "SHARD_COUNT=2", "REPLICA_COUNT=3")
+	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 4), "SHARD_COUNT=2", "SHARD_REPLICAS=3")
 	c.launch = released
 	c.startAll(t)
 	c.launch = nil

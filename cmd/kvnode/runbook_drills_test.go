@@ -59,7 +59,7 @@ func drillNodeDown(t *testing.T, d *drill) {
 
 func drillMissingReplica(t *testing.T, d *drill) {
 	commands := d.commands
-	d.begin(t, 2, "REPLICA_COUNT=3")
+	d.begin(t, 2, "SHARD_REPLICAS=3")
 	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
 	d.run(t, exitFailed, "shard 1 has 2 of 3 replicas")
 	d.Addresses = append(d.Addresses, d.spare)
@@ -79,7 +79,7 @@ func drillMissingReplica(t *testing.T, d *drill) {
 
 // drillRemovalBlocked forces a removal although the shard does not fit into the memory of the only spare.
 func drillRemovalBlocked(t *testing.T, d *drill) {
-	d.begin(t, 3, "REPLICA_COUNT=3")
+	d.begin(t, 3, "SHARD_REPLICAS=3")
 	for i := range 120 {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"w":"all","value":"`+strings.Repeat("v", 500_000)+`"}`)
 	}

@@ -51,7 +51,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{listenAddress, &o.ListenAddress, "listen on `HOST[:PORT]` (default all interfaces, or only the loopback if the node's address is on it)"},
 			{viewFlag, &o.Machine.View, "comma-separated `ADDRESSES` of the initial members, including this node; to join a cluster, of existing members (default this node)"},
 			{"shard-count", &o.Machine.ShardCount, "bootstrap with `N` shards (default: join an existing cluster without a shard, or else bootstrap one shard)"},
-			{"replica-count", &o.Machine.ReplicaCount, "keep `N` replicas of each shard, and refuse removals that would cost one; " +
+			{"shard-replicas", &o.Machine.ReplicaCount, "keep `N` replicas of each shard, and refuse removals that would cost one; " +
 				"once the cluster has a count, only kvnode shard replicas changes it (default none)"},
 			{"physical-host", &o.Machine.PhysicalHost, "`NAME` of the machine that runs this node; each shard is spread over the hosts"},
 			{"zone", &o.Machine.Location.Zone, "`NAME` of this node's availability zone or rack; each shard is spread over the zones"},

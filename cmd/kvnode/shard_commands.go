@@ -145,7 +145,7 @@ func newReplicasCommand(env environment) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replicas COUNT",
 		Short: "Keep COUNT replicas of each shard",
-		Long: `replicas sets the cluster's replica count, which overrides --replica-count. Spares then copy the shards that have fewer
+		Long: `replicas sets the cluster's replica count, which overrides --shard-replicas. Spares then copy the shards that have fewer
 replicas, and surplus replicas become spares. All members must run release 0.7.0 or later.`,
 		Args: countArgument(&change.Count, view.MaxReplicaCount),
 	}

@@ -79,7 +79,7 @@ func TestValues(t *testing.T) {
 	for name, want := range map[string]string{
 		"VIEW":           "kv-0.kv-nodes.store.svc:8085,kv-1.kv-nodes.store.svc:8085",
 		"SHARD_COUNT":    "2",
-		"REPLICA_COUNT":  "1",
+		"SHARD_REPLICAS": "1",
 		"EXPECT_CLUSTER": "0123456789012345",
 		"ZONE":           "north",
 	} {

@@ -11,7 +11,7 @@
   {{- if and .Values.prometheus.rules (not .Values.prometheus.podMonitor) -}}
     {{- fail "prometheus.rules apply to the job of the chart's PodMonitor; set prometheus.podMonitor=true" -}}
   {{- end -}}
-  {{- $sources := dict "SOCKET_ADDRESS" "name" "VIEW" "initial" "SHARD_COUNT" "initial.shards" "REPLICA_COUNT" "initial.replicas"
+  {{- $sources := dict "SOCKET_ADDRESS" "name" "VIEW" "initial" "SHARD_COUNT" "initial.shards" "SHARD_REPLICAS" "initial.replicas"
     "EXPECT_CLUSTER" "clusterID" "CERTS_DIR" "tls" "DATA_DIR" "storage" -}}
   {{- range .Values.extraEnv -}}
     {{- if hasKey $sources .name -}}

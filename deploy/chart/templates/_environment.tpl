@@ -14,7 +14,7 @@
   value: {{ join "," $view }}
 - name: SHARD_COUNT
   value: {{ quote .Values.initial.shards }}
-- name: REPLICA_COUNT
+- name: SHARD_REPLICAS
   value: {{ quote .Values.initial.replicas }}
 {{- with .Values.clusterID }}
 - name: EXPECT_CLUSTER
