@@ -211,5 +211,5 @@ func TestAlertRules(t *testing.T) {
 	}
 	var want alertRules
 	must(t, yaml.UnmarshalStrict(readFile(t, "../prometheus-alerts.yaml"), &want))
-	checkEqual(t, "rules", m.rules.Spec, want)
+	checkEqual(t, "rules in the chart's copy of deploy/prometheus-alerts.yaml", m.rules.Spec, want)
 }

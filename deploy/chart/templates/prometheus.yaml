@@ -29,8 +29,7 @@ spec:
       {{- end }}
 {{- end }}
 {{- if .Values.prometheus.rules }}
-{{- $groups := (.Files.Get "prometheus-alerts.yaml" | fromYaml).groups
-  | required "prometheus-alerts.yaml in the chart has no rules; replace it with a copy of deploy/prometheus-alerts.yaml" }}
+{{- $groups := (.Files.Get "prometheus-alerts.yaml" | fromYaml).groups }}
 {{- /* Each release has its own rules, so restrict every metric to its job. */}}
 {{- $matcher := printf "job=%q" $job }}
 {{- range $groups }}
