@@ -120,6 +120,7 @@ func TestCommandsWithoutReplicaCount(t *testing.T) {
 	c.stop(2)
 	c.command(t, 0, "member list", exitOK, "$2  1      serving, down")
 	c.command(t, 0, "member remove $1", exitFailed, "refused: ", "quorum")
+	c.command(t, 0, "shard replicas 2 --dry-run", exitOK, "warning: shard 1 keeps 3 replicas")
 
 	c.start(t, 3)
 	c.start(t, 4)

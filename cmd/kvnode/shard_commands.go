@@ -158,8 +158,16 @@ replicas, and surplus replicas become spares. All members must run release 0.7.0
 			fmt.Fprintln(env.stderr, "warning: with 1 replica, the loss of one disk loses all keys of its shard")
 		}
 		plan, err := c.showPlan(ctx, change)
-		if err != nil || c.dryRun {
+		if err != nil {
 			return err
+		}
+		for i, members := range plan.Shards {
+			if len(members) > change.Count {
+				fmt.Fprintf(env.stderr, "warning: shard %d keeps %d replicas until more of them are available\n", i+1, len(members))
+			}
+		}
+		if c.dryRun {
+			return nil
 		}
 		if err := c.start(ctx, change); err != nil {
 			return err
