@@ -88,7 +88,9 @@ func (r *Run) scalingRequest(o AdminRequest) (request core.Request, ok bool) {
 // dead one is dispensable.
 func (r *Run) hasLogWithoutHalf() bool {
 	c := r.Known.Newest
-	isGone := func(life view.IncarnationID) bool { return c.HasEnded(life) || r.IsMemberLost(&c.Members[c.MemberOf(life)]) }
+	isGone := func(life view.IncarnationID) bool {
+		return c.HasEnded(life) || r.IsMemberLost(&c.Members[c.MemberOf(life)])
+	}
 	return slices.ContainsFunc(c.Logs, func(l view.ShardLog) bool {
 		return 2*len(slices.DeleteFunc(slices.Clone(l.Voters), isGone)) < len(l.Voters)
 	})

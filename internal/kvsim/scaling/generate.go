@@ -105,7 +105,8 @@ func (g *generator) removeWrongNode() {
 	g.send(g.operator(), g.removal(only((down+1)%g.cluster.Founders)))
 }
 
-// scaleDown removes any number of the last nodes. Sometimes they are stopped, whatever the response.
+// scaleDown removes any number of the last nodes. Sometimes they are stopped, whatever the response, and another
+// node fails meanwhile.
 func (g *generator) scaleDown() {
 	kept := 1 + int(g.Below(uint64(g.cluster.Servers-1)))
 	nodes := netsim.FirstNodes(g.cluster.Servers) &^ netsim.FirstNodes(kept)
@@ -113,6 +114,10 @@ func (g *generator) scaleDown() {
 	if g.Below(3) == 0 {
 		stop := netsim.Fault{Kind: netsim.Stop, Nodes: nodes, At: g.now + g.Between(0, second), For: g.Between(second, 3*second)}
 		g.faults = append(g.faults, stop)
+		if g.Below(2) == 0 {
+			g.now = stop.At + g.Between(0, stop.For)
+			g.fail(int(g.Below(uint64(kept))))
+		}
 	}
 }
 

@@ -212,7 +212,9 @@ var leavesEnough = harness.Rule{
 			return nil
 		}
 		c := o.After
-		isRemoved := func(m view.Member) bool { return m.Draining && !o.Before.Members[o.Before.MemberAt(m.Address)].Draining }
+		isRemoved := func(m view.Member) bool {
+			return m.Draining && !o.Before.Members[o.Before.MemberAt(m.Address)].Draining
+		}
 		remaining := make([]int, 1+len(c.Shards)) // by shard id
 		available := 0                            // spares, and the surplus of shards
 		for _, m := range c.Members {
