@@ -192,7 +192,7 @@ func (r *Run) adminSubjectAddress(o *AdminOperation) (address string, ok bool) {
 		if len(dead) == 0 {
 			return "", false
 		}
-		return r.Names[dead[(o.Number-firstRepairNumber)%len(dead)]], true // in turns, since the cluster may decline to remove one
+		return r.Names[dead[(o.Number-firstRepairNumber)%len(dead)]], true // in turns, since the cluster may decline one
 	}
 	if o.Op == wire.OpRemove && !(r.canRemoveServer(o.Member) && r.admitRemoval(o.Member)) {
 		return "", false

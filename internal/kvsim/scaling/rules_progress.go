@@ -83,7 +83,8 @@ var isComplete = harness.Rule{
 			staying := len(slices.DeleteFunc(owners(c, i), func(m view.Member) bool { return m.Draining }))
 			switch {
 			case staying < want && spare != "":
-				return fmt.Errorf("shard %s has %d of %s that stay, although %s is a spare", s.ID, staying, words.Counted(want, "owner"), spare)
+				return fmt.Errorf("shard %s has %d of %s that stay, although %s is a spare",
+					s.ID, staying, words.Counted(want, "owner"), spare)
 			case staying >= want && len(s.Serving) > want:
 				return fmt.Errorf("shard %s still has %d owners, although the replica count is %d", s.ID, len(s.Serving), want)
 			}

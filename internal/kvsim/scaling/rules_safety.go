@@ -53,11 +53,11 @@ var keepsQuorums = harness.Rule{
 		isAbsent := absentSince(r, causeTime(r, o))
 		for i := range o.After.Shards {
 			if hasMajority(owners(o.Before, i), isAbsent) && !hasMajority(owners(o.After, i), isAbsent) {
-				return fmt.Errorf("log entry %d ends the quorum of shard %d: too many of its remaining owners were down", o.After.Index, i+1)
+				return fmt.Errorf("log entry %d ends the quorum of shard %d: too many owners were down", o.After.Index, i+1)
 			}
 		}
 		if hasMajority(voters(o.Before, o.Server, isAbsent), isAbsent) && !hasMajority(voters(o.After, o.Server, isAbsent), isAbsent) {
-			return fmt.Errorf("log entry %d ends the quorum of the configuration log: too many of its remaining voters were down", o.After.Index)
+			return fmt.Errorf("log entry %d ends the quorum of the configuration log: too many voters were down", o.After.Index)
 		}
 		return nil
 	},
@@ -197,7 +197,7 @@ var evictsForGain = harness.Rule{
 		m := &o.Before.Members[o.Before.MemberOf(evict.Life)]
 		isReplaced := m.Shard == 0 || len(o.After.Shard(m.Shard).Serving) >= replicaCount(r, o.Before)
 		if !isReplaced || len(o.Before.AssignmentsOf(m.Life)) == 0 {
-			return fmt.Errorf("log entry %d evicts %s, although no member has taken over from it, and none needs space", o.After.Index, m.Address)
+			return fmt.Errorf("log entry %d evicts %s, although no member has taken over or needs space", o.After.Index, m.Address)
 		}
 		return nil
 	},
@@ -230,7 +230,7 @@ var leavesEnough = harness.Rule{
 			for _, m := range owners(c, i) {
 				left := remaining[m.Shard] + available
 				if isRemoved(m) && left < c.ReplicaCount && !(*harness.RunState[overdueMembers](r))[m.Life] {
-					return fmt.Errorf("log entry %d accepts the removal of %s, which leaves %s for shard %s, although the replica count is %d",
+					return fmt.Errorf("log entry %d accepts the removal of %s, which leaves %s for shard %s instead of %d",
 						c.Index, m.Address, words.Counted(left, "member"), m.Shard, c.ReplicaCount)
 				}
 			}
