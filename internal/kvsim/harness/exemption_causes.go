@@ -81,7 +81,7 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 func (r *Run) removalRequestedAt(m *view.Member) (first netsim.Time) {
 	for _, f := range r.AdminCalls {
 		finished := f.Request.Op == wire.OpRemove && f.Outcome == Succeeded && f.Returned < r.World.Now()-r.RecoveryPeriod()
-		outdated := f.Request.Op == wire.OpReconfigure && f.Index != 0 && f.Index < m.Joined
+		outdated := f.Request.Op == wire.OpReconfigure && f.Index != 0 && (f.Index < m.Joined || !m.Draining && !m.Leaving)
 		over := finished || outdated || f.Outcome == Refused && f.Status != wire.StatusRolledBack
 		if slices.Contains(f.Change().Addresses, m.Address) && !over && (first == 0 || f.Invoked < first) {
 			first = f.Invoked

@@ -115,7 +115,9 @@ func (r *Run) StayingServers() (staying netsim.NodeSet) {
 // mayShrink reports whether an entry that takes an owner or a voter away may already be on its way.
 func (r *Run) mayShrink() bool {
 	c := r.Known.Newest
-	isOpen := func(call *Call) bool { return call.Index == 0 && call.Outcome != Refused }
+	isOpen := func(call *Call) bool {
+		return call.Request.Op != wire.OpInvite && call.Index == 0 && call.Outcome != Refused
+	}
 	return c.ReplicaCount == 0 || c.Target != nil || slices.ContainsFunc(r.AdminCalls, isOpen) ||
 		slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Draining || m.Leaving }) ||
 		slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return len(s.Members) > c.ReplicaCount })

@@ -100,7 +100,8 @@ func TestScalingReachesItsRules(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		for _, o := range written.Operations {
-			if o.Client >= firstOperator && !slices.ContainsFunc(c.Operations, func(p lab.Operation) bool { return reflect.DeepEqual(o, p) }) {
+			isSame := func(p lab.Operation) bool { return reflect.DeepEqual(o, p) }
+			if o.Client >= firstOperator && !slices.ContainsFunc(c.Operations, isSame) {
 				t.Errorf("seed %d: the capsule has lost %+v", seed, o)
 			}
 		}

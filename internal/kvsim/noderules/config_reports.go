@@ -76,12 +76,13 @@ func coversAllValidWrites(applied causal.Coverage, a *view.Assignment, slots *sh
 // so that it can retire.
 func checkSafeToRetire(o *harness.Observation, a *view.Assignment) error {
 	isLog := o.Before.Log(a.Replica) != nil
-	dead := a.Dead || isLog || isEndedByEntry(o.Entry, a.Life, o.Before) // no incarnation hands over
+	dead := a.Dead || isLog || isEndedByEntry(o.Entry, a.Life, o.Before)               // no incarnation hands over
+	endsBeforeServing := dead && a.Stage == view.Prepared && o.Before.ReplicaCount > 0 // the only target of a shard retires at once
 	epoch, left := lastReportedProgress(o, a.Life)
 	switch {
 	case !dead && a.Stage == view.Closed && epoch < a.Round:
 		return errors.New("the replica's incarnation has not reported its applied vector since the id was closed")
-	case a.Stage != view.Closed && a.Stage != view.Learning && !(dead && a.Stage == view.Prepared): // these make no writes
+	case a.Stage != view.Closed && a.Stage != view.Learning && !endsBeforeServing:
 		return errors.New("the replica was still active")
 	}
 	unserved := a.Slots
@@ -149,7 +150,8 @@ func isEndedByEntry(entry view.Entry, incarnation view.IncarnationID, c *view.Co
 	case view.Expel:
 		return e.Life == incarnation
 	case view.Advance:
-		return at >= 0 && e.Step.Member == c.Members[at].Address && slices.Contains(e.Seen.Unavailable, incarnation)
+		isSilent := slices.Contains(e.Seen.Silent, incarnation) || slices.Contains(e.Seen.Overdue, incarnation)
+		return at >= 0 && e.Step.Kind == view.StepLeave && e.Step.Member == c.Members[at].Address && isSilent
 	case view.Request:
 		if op, ok := e.Operation.(view.Reconfigure); ok {
 			isNamed := at >= 0 && slices.Contains(op.Change.Addresses, c.Members[at].Address)

@@ -1,6 +1,6 @@
 // Package scaling has the operators and the rules for a cluster with a replica count. The operators add and remove
 // nodes, reshard and change the count, without regard for the state of the cluster, which must refuse whatever is unsafe.
-// The rules compare configurations with the faults of the run. They use neither the planner nor its observations.
+// The rules compare configurations with the faults of the run. They never call the planner.
 //
 // # Reading order
 //

@@ -21,10 +21,12 @@ func replicaCount(r *harness.Run, c *view.Configuration) int {
 }
 
 // changeOf returns the change that an entry requests, or the zero value.
-func changeOf(entry view.Entry) view.Change {
+func changeOf(entry view.Entry) view.Change { return reconfigurationOf(entry).Change }
+
+func reconfigurationOf(entry view.Entry) view.Reconfigure {
 	request, _ := entry.(view.Request)
 	reconfigure, _ := request.Operation.(view.Reconfigure)
-	return reconfigure.Change
+	return reconfigure
 }
 
 // mustBeSafe reports whether an entry is real, has an effect, is not forced, and finds a replica count.
@@ -32,20 +34,46 @@ func mustBeSafe(r *harness.Run, o *harness.Observation) bool {
 	return o.Server != nil && o.Before.Epoch != o.After.Epoch && !changeOf(o.Entry).Force && replicaCount(r, o.Before) > 0
 }
 
-// epochStarts holds the time at which a node first adopted each epoch.
-type epochStarts map[uint64]netsim.Time
+// pollStarts holds, for each epoch, the earliest time at which a leader can have begun the poll for a step.
+type pollStarts map[uint64]pollStart
+
+type pollStart struct {
+	at       netsim.Time
+	proposed bool
+}
+
+func recordEpoch(r *harness.Run, o *harness.Observation) {
+	for epoch := o.Before.Epoch + 1; epoch <= r.Known.Newest.Epoch; epoch++ {
+		harness.SetMapEntry(harness.RunState[pollStarts](r), epoch, pollStart{at: r.World.Now()})
+	}
+}
+
+// recordProposal advances the start of an epoch's poll at its first proposal, since a poll is open for SuspectAfter.
+func recordProposal(r *harness.Run, o *harness.Observation) {
+	s := o.Server
+	starts := harness.RunState[pollStarts](r)
+	for index := s.Log.Applied + 1; s.Leads && index <= s.Log.Last; index++ {
+		var epoch uint64
+		switch entry, _ := s.Machine.LogEntry(index); entry := entry.(type) {
+		case view.Advance:
+			epoch = entry.Epoch
+		case view.Evict:
+			epoch = entry.Epoch
+		}
+		if start, ok := (*starts)[epoch]; ok && !start.proposed {
+			opened := r.World.Now() - netsim.Time(s.Settings.SuspectAfter+s.Settings.HeartbeatInterval)
+			(*starts)[epoch] = pollStart{at: max(start.at, opened), proposed: true}
+		}
+	}
+}
 
 // A node may fail while an entry is on its way, so only the failures before its cause count: the request of an operator,
-// or the epoch for which the leader has planned a step.
+// or the leader's poll.
 var keepsQuorums = harness.Rule{
 	Name: "step.keeps_quorums", At: harness.AtEntry,
 	Description: "No unforced request and no step of the planner leaves a shard or the configuration log without the running " +
-		"majority that it had, however recently the other members have failed.",
-	Updates: harness.StateUpdates{harness.AtNewestConfig: func(r *harness.Run, o *harness.Observation) {
-		for epoch := o.Before.Epoch + 1; epoch <= r.Known.Newest.Epoch; epoch++ {
-			harness.SetMapEntry(harness.RunState[epochStarts](r), epoch, r.World.Now())
-		}
-	}},
+		"majority that it had, counting all members that had failed before the request or the poll.",
+	Updates: harness.StateUpdates{harness.AtNewestConfig: recordEpoch, harness.AtRecord: recordProposal},
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		if !mustBeSafe(r, o) || causeTime(r, o) == 0 {
 			return nil
@@ -56,7 +84,9 @@ var keepsQuorums = harness.Rule{
 				return fmt.Errorf("log entry %d ends the quorum of shard %d: too many owners were down", o.After.Index, i+1)
 			}
 		}
-		if hasMajority(voters(o.Before, o.Server, isAbsent), isAbsent) && !hasMajority(voters(o.After, o.Server, isAbsent), isAbsent) {
+		endsNow := canDecide(o.Before, o.Server, isAbsent) && !canDecide(o.After, o.Server, isAbsent)
+		endsLater := hasMajority(voters(o.Before, o.Server, isAbsent), isAbsent) && !hasMajority(voters(o.After, o.Server, isAbsent), isAbsent)
+		if endsNow || endsLater {
 			return fmt.Errorf("log entry %d ends the quorum of the configuration log: too many voters were down", o.After.Index)
 		}
 		return nil
@@ -67,11 +97,12 @@ var keepsQuorums = harness.Rule{
 func causeTime(r *harness.Run, o *harness.Observation) (first netsim.Time) {
 	switch entry := o.Entry.(type) {
 	case view.Advance, view.Evict:
-		return (*harness.RunState[epochStarts](r))[o.Before.Epoch]
+		return (*harness.RunState[pollStarts](r))[o.Before.Epoch].at
 	case view.Request:
 		for _, call := range r.AdminCalls {
 			isOpen := call.Life == entry.By && call.Index == 0 && call.Outcome != harness.Refused
-			if isOpen && (first == 0 || call.Invoked < first) {
+			matches := changeOf(entry).Kind == view.NoChange || slices.Equal(call.Change().Addresses, changeOf(entry).Addresses)
+			if isOpen && matches && (first == 0 || call.Invoked < first) {
 				first = call.Invoked
 			}
 		}
@@ -91,7 +122,9 @@ func absentSince(r *harness.Run, since netsim.Time) func(view.Member) bool {
 	}
 	return func(m view.Member) bool {
 		isLost := slices.ContainsFunc(r.Losses, func(l harness.Loss) bool { return l.Life == m.Life && l.At < since })
-		return isLost || absent.Has(r.ServerAt(m.Address))
+		s := r.Servers[r.ServerAt(m.Address)]
+		hasExited := !r.World.Up(s.ID()) && s.LastStepAt() < since
+		return isLost || hasExited || absent.Has(r.ServerAt(m.Address))
 	}
 }
 
@@ -105,6 +138,17 @@ func owners(c *view.Configuration, index int) (members []view.Member) {
 		members = append(members, c.Members[i])
 	}
 	return members
+}
+
+// canDecide reports whether a majority of the voters that s knows are members of c, and present.
+func canDecide(c *view.Configuration, s *harness.Server, isAbsent func(view.Member) bool) bool {
+	present := 0
+	for _, m := range c.Members {
+		if slices.Contains(s.Log.Voters, consensus.ID(m.Life)) && !isAbsent(m) {
+			present++
+		}
+	}
+	return 2*present > len(s.Log.Voters)
 }
 
 // voters returns the members that keep the vote which they have according to s, or are present and so can get one.
@@ -146,6 +190,9 @@ var keepsCopies = harness.Rule{
 		if _, evicts := o.Entry.(view.Evict); evicts || !mustBeSafe(r, o) { // see evictsForGain
 			return nil
 		}
+		if advance, _ := o.Entry.(view.Advance); advance.Step.Kind == view.StepRelease {
+			return checkRelease(r, o, advance.Step)
+		}
 		isWrittenOff := func(m view.Member) bool {
 			_, replaces := o.Entry.(view.Enter)
 			return o.After.HasEnded(m.Life) && (replaces || (*harness.RunState[overdueMembers](r))[m.Life])
@@ -165,6 +212,17 @@ var keepsCopies = harness.Rule{
 		}
 		return nil
 	},
+}
+
+// checkRelease returns an error if an owner gives up a replica that the shard needs. Owners that are down may be lost.
+func checkRelease(r *harness.Run, o *harness.Observation, step view.Step) error {
+	isAbsent := absentSince(r, causeTime(r, o))
+	running := func(c *view.Configuration) int { return len(slices.DeleteFunc(owners(c, int(step.Shard)-1), isAbsent)) }
+	if left := running(o.After); left < min(running(o.Before), o.Before.ReplicaCount) {
+		return fmt.Errorf("log entry %d leaves shard %s with %s, although the replica count is %d",
+			o.After.Index, step.Shard, words.Counted(left, "running owner"), o.Before.ReplicaCount)
+	}
+	return nil
 }
 
 // shortages records the latest epoch in which a node has been short of memory or disk space, or has been so recently
@@ -215,10 +273,12 @@ var leavesEnough = harness.Rule{
 		isRemoved := func(m view.Member) bool {
 			return m.Draining && !o.Before.Members[o.Before.MemberAt(m.Address)].Draining
 		}
+		// The removal of a member that is down may overtake earlier ones, whose members then keep their replicas.
+		overtakes := len(reconfigurationOf(o.Entry).Seen.Unavailable) > 0
 		remaining := make([]int, 1+len(c.Shards)) // by shard id
 		available := 0                            // spares, and the surplus of shards
 		for _, m := range c.Members {
-			if m.Life == 0 || m.Leaving || isRemoved(m) {
+			if m.Life == 0 || m.Leaving || isRemoved(m) || m.Draining && !overtakes {
 				continue
 			}
 			remaining[m.Shard]++
