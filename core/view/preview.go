@@ -19,6 +19,9 @@ type Plan struct {
 // count. It is the lowest with which a quorum survives a failure.
 const assumedReplicaCount = 3
 
+// maxStepsPerMember bounds the length of a plan. Apply computes plans, so a cycle would stop all nodes.
+const maxStepsPerMember = 8
+
 // Preview runs the planner to its end on a copy of c to which change is applied.
 func (c *Configuration) Preview(change Change, seen Observations) Plan {
 	plan, _ := observed{c, seen}.judge(change)
@@ -65,7 +68,7 @@ func (c observed) runToEnd(begun observed) (plan Plan, end observed) {
 	end = begun.settle()
 	plan = Plan{Result: Done, Steps: c.stepsInProgress(begun, end)}
 	next := end.PlanNext(c.seen)
-	for ; next.Entry != nil; next = end.PlanNext(c.seen) {
+	for ; next.Entry != nil && len(plan.Steps) < maxStepsPerMember*len(begun.Members); next = end.PlanNext(c.seen) {
 		advanced := end.after(func(draft *pendingConfig) { next.Entry.apply(draft) })
 		if advanced.Epoch == end.Epoch {
 			break // the observations contradict each other

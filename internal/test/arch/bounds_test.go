@@ -72,6 +72,7 @@ var fixedNumbers = []struct {
 	}},
 	{"counts the steps of a back-off whose times are multiples of RetryInterval", []string{"internal/shardlog/election.go longestBackOff *"}},
 	{"the fewest owners whose quorum survives a failure", []string{"view/preview.go assumedReplicaCount"}},
+	{"far more steps than any plan needs", []string{"view/preview.go maxStepsPerMember"}},
 	{"the most voters of which two are a majority", []string{"internal/shardlog/leader.go replicate 3"}},
 	{"a share of the window of a transfer, whose size is a limit", []string{"internal/transfer/pull.go partsPerWindow", "internal/transfer/window.go measure 8"}},
 	{"the precision of a figure for the operator, on which no decision depends", []string{"lag.go lagResolution", "lag.go describe *", "progress.go *"}},
