@@ -7,7 +7,9 @@ import (
 )
 
 // foreignVariables are close to the name of a setting, but have a meaning of their own in other programs.
-var foreignVariables = []string{"CLIENT", "CLIENT_OS", "NO_PAGER", "NOPAGER", "SOCKS_ADDR", "SOCKS_ADDRESS", "SOCKS5_ADDR", "SOCKS5_ADDRESS"}
+var foreignVariables = []string{
+	"CLIENT", "CLIENT_OS", "NO_PAGER", "NOPAGER", "PHYSICAL_PORT", "SOCKS_ADDR", "SOCKS_ADDRESS", "SOCKS5_ADDR", "SOCKS5_ADDRESS",
+}
 
 // wordVariants maps other forms of a word to the one in the names of settings.
 var wordVariants = map[string]string{

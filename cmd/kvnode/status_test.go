@@ -76,7 +76,7 @@ func TestTable(t *testing.T) {
   2      i:1             yes  –        –                –        –        leaving; no answer
   10     k:1             yes  0        1                0        earlier  learning; clock 2 d behind the newest write
   –      j:1             no   –        –                –        –        never seen
-  –      h:1             yes  0        0                0        earlier  it lost its memory; keeping 1,500 tombstones: 10.10.0.5:8085 is down
+  –      h:1             yes  0        0                0        earlier  spare; it lost its memory; keeping 1,500 tombstones: 10.10.0.5:8085 is down
 `
 	var plain, coloured bytes.Buffer
 	if err := printStatus(&plain, s, false); err != nil || plain.String() != want {
