@@ -18,7 +18,7 @@ func TestEveryProbeIsDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	declared := map[string]bool{}
-	for _, file := range append(files, "../shell/page.go") {
+	for _, file := range append(files, "../shell/page.go", "../scaling/rules_progress.go") {
 		for _, found := range declaredSituation.FindAllStringSubmatch(read(t, file), -1) {
 			declared[found[1]] = true
 		}

@@ -68,7 +68,7 @@ var storePolicies = []packagePolicy{
 	},
 	{
 		packages:  "./httpnode/disk",
-		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf", "./internal/base/words", pebble, xxhash},
+		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/release", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf", "./internal/base/words", pebble, xxhash},
 		testAllow: []string{"./core/..."},
 	},
 	{
