@@ -246,6 +246,15 @@ func (c *clockTracker) latestMillis() int64 {
 	return max(c.wall, c.local+c.mono.Milliseconds())
 }
 
+// startMillis is like latestMillis, but returns the local time if that is slightly later. After the members' clocks have
+// been corrected, their bounds may lag by clockSlack, and those of this node by as much again.
+func (c *clockTracker) startMillis() int64 {
+	if lag := c.local - c.bounds.latest; lag > 0 && lag <= 2*clockSlack {
+		return c.local + c.mono.Milliseconds()
+	}
+	return c.latestMillis()
+}
+
 // isTimeUnknown reports whether a minority of wrong clocks could make latestMillis too early. Of two members, one is no
 // minority. Before the upgrade to 0.7.0, every clock is trusted.
 func (c *clockTracker) isTimeUnknown() bool {

@@ -49,7 +49,7 @@ func (e *expiryClock) commandTimes(c *call) (now, start hlc.Time) {
 		return e.minTimestamp(c), e.minTimestamp(c)
 	}
 	now = e.nowFor(&c.context)
-	return now, max(now, hlc.At(e.clocks.latestMillis()))
+	return now, max(now, hlc.At(e.clocks.startMillis()))
 }
 
 // reveal records, at this node and in context, that a key has been found expired whose expiry time is at. A response
