@@ -161,17 +161,22 @@ func (r *Run) adminDeadline(o *AdminOperation, now netsim.Time) netsim.Time {
 	return deadline
 }
 
-// addSurvivorIfViewIsEmptied returns the VIEW setting of a starting node. If all nodes in view have lost their data, it
+// addSurvivorIfViewIsEmptied returns the VIEW setting of a starting node. If no node in view has the cluster's data, it
 // adds a surviving member, as the manual instructs operators to do. The nodes would otherwise bootstrap a new cluster.
 func (r *Run) addSurvivorIfViewIsEmptied(boot *netsim.Boot[shell.Packet], view []string) []string {
 	if boot.Wiped {
 		r.Impact.emptied |= netsim.Nodes(boot.ID)
 	}
-	if slices.ContainsFunc(view, func(address string) bool { return !r.Impact.emptied.Has(r.ServerAt(address)) }) {
+	hasData := func(address string) bool {
+		node := r.ServerAt(address)
+		missedBootstrap := r.Impact.emptied.Has(boot.ID) && r.IsMember(int(node)) && r.Servers[node].Machine.Configuration() == nil
+		return !r.Impact.emptied.Has(node) && !missedBootstrap
+	}
+	if slices.ContainsFunc(view, hasData) {
 		return view
 	}
 	for i, s := range r.Servers {
-		if r.IsMember(i) && !s.IsWiped() && !r.Impact.emptied.Has(s.ID()) {
+		if r.IsMember(i) && !s.IsWiped() && hasData(r.Names[i]) {
 			return append(slices.Clone(view), r.Names[i])
 		}
 	}
