@@ -94,17 +94,34 @@ func (r *Run) planRepairs(client int) (plan []AdminOperation) {
 	if !r.Cluster.NeedsRepairs(r.Schedule) {
 		return nil
 	}
-	for number := range numRepairs {
-		at := r.Cluster.ChaosEnd + repairEvery*netsim.Time(number) + 2*netsim.Second
-		if at+repairTimeout > r.Cluster.Settled {
-			break
-		}
+	for number, at := range r.repairTimes() {
 		plan = append(plan, AdminOperation{
 			Client: client, Number: firstRepairNumber + number, At: at, Node: number % r.Cluster.Servers, Timeout: repairTimeout,
 			AdminRequest: AdminRequest{Op: wire.OpRemove, Member: deadNode},
 		})
 	}
 	return plan
+}
+
+// repairTimes returns the times at which the repairs are due. If there are more killed nodes than rounds, the first round
+// removes several.
+func (r *Run) repairTimes() (times []netsim.Time) {
+	for round := range numRepairs {
+		at := r.Cluster.ChaosEnd + repairEvery*netsim.Time(round) + 2*netsim.Second
+		if at+repairTimeout <= r.Cluster.Settled {
+			times = append(times, at)
+		}
+	}
+	var killed netsim.NodeSet
+	for _, f := range r.Schedule {
+		if f.Kind == netsim.Kill {
+			killed |= f.Nodes
+		}
+	}
+	for len(times) > 0 && len(times) < killed.Len() {
+		times = slices.Insert(times, 0, times[0])
+	}
+	return times
 }
 
 // NeedsRepairs reports whether a run with the given faults has an operator who removes the permanently dead nodes.
