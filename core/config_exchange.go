@@ -48,7 +48,8 @@ func (cx *configExchange) requestConfiguration() {
 	cx.nextConfigRequest = cx.mono + cx.config.HeartbeatInterval/8
 	b := cx.announcer.currentHeartbeat()
 	for _, i := range cx.others {
-		if cx.detector.Up(i) {
+		repeatsAddress := cx.configuration.HasStandIn(i) && i+1 != cx.self && cx.detector.Up(i+1)
+		if cx.detector.Up(i) && !repeatsAddress {
 			cx.sendToMember(i, 0, b)
 		}
 	}
