@@ -66,7 +66,7 @@ var fixedNumbers = []struct {
 		"background_pacer.go maxHalvings",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
-		"clock_skew.go maxClockSkew", "clock_skew.go clockSlack", "clock_skew.go maxUncertainty", "clock_skew.go driftPeriod",
+		"clock_skew.go maxClockSkew", "clock_skew.go clockSlack", "clock_skew.go startMillis 500", "clock_skew.go maxUncertainty", "clock_skew.go driftPeriod",
 		"clock_alarms.go maxClockLead", "clock_alarms.go alarmIfHybridClockAhead *",
 		"pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/position.go expiryOverlap",
 	}},
