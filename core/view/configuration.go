@@ -124,6 +124,9 @@ type Configuration struct {
 	settled   bool             // all assignments and logs are Serving
 }
 
+// Enables reports whether the cluster may use f. A nil configuration enables nothing.
+func (c *Configuration) Enables(f release.Feature) bool { return c != nil && c.MinRelease.Enables(f) }
+
 // maxReplicaTableSize limits the length of Configuration.byReplica. Replica ids beyond it are found by binary search.
 const maxReplicaTableSize = 1 << 14
 
