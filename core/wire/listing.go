@@ -40,6 +40,10 @@ type Listing struct {
 	// Shared marks the query with a Filter that all watchers of a node share. Its entries have contexts, and it ends the
 	// node's previous query of this kind, if that is still waiting.
 	Shared bool
+
+	// Delimiter, if not empty, makes the query a directory listing. Keys that agree up to the first Delimiter after Prefix
+	// form a child, of which a part may list only one key. It does not apply to Keys or Since, and needs release 0.7.0.
+	Delimiter string
 }
 
 // ChangesSince turns a Listing into a query for changes: it selects the current versions, including deletions, that the
@@ -60,7 +64,7 @@ const (
 	listingRecords
 	listingScale
 	listingFilter
-	listingEnd
+	listingDelimiter
 )
 
 // AppendListing appends the encoding of l, which is never empty.
@@ -92,6 +96,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	if len(l.Filter) > 0 {
 		more |= listingFilter
 	}
+	if l.Delimiter != "" {
+		more |= listingDelimiter
+	}
 	if more == 0 {
 		return buf
 	}
@@ -112,6 +119,9 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	if len(l.Filter) > 0 {
 		buf = codec.AppendBool(appendFilter(buf, l.Filter), l.Shared)
 	}
+	if l.Delimiter != "" {
+		buf = codec.AppendString(buf, l.Delimiter)
+	}
 	return buf
 }
 
@@ -123,7 +133,7 @@ func ReadListing(data []byte) (l Listing, err error) {
 		return l, r.Close()
 	}
 	more := r.Byte()
-	if more == 0 || more >= listingEnd {
+	if more == 0 {
 		r.Fail()
 	}
 	l.Decisions, l.Records = more&listingDecisions != 0, more&listingRecords != 0
@@ -148,6 +158,12 @@ func ReadListing(data []byte) (l Listing, err error) {
 	if more&listingFilter != 0 {
 		l.Filter = readFilter(&r)
 		l.Shared = r.Bool()
+	}
+	if more&listingDelimiter != 0 {
+		l.Delimiter = r.String()
+		if l.Delimiter == "" {
+			r.Fail()
+		}
 	}
 	return l, r.Close()
 }

@@ -56,7 +56,7 @@ var storePolicies = []packagePolicy{
 	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./internal/base/errno", "./httpnode/internal/socket"}},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/planapi", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/bytesvalue", "./internal/base/cookie", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/planapi", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
@@ -73,14 +73,14 @@ var storePolicies = []packagePolicy{
 	},
 	{
 		packages:  "./client",
-		allow:     []string{"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie", "./internal/base/inlinehttp"},
+		allow:     []string{"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/bytesvalue", "./internal/base/cookie", "./internal/base/inlinehttp"},
 		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token", "./internal/test/nodeproc"},
 	},
 	{packages: "./client/internal/policy", never: []string{"net", "os"}},
 	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},
 	{
 		packages: "./cmd/kvnode/...",
-		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/bytesvalue", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
 	},

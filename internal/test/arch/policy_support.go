@@ -16,6 +16,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/ginkgo"},
 	{packages: "./internal/base/steptime", allow: []string{"golang.org/x/sys/unix"}},
 	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
+	{packages: "./internal/base/bytesvalue"},
 	{packages: "./internal/base/cookie"},
 	{packages: "./internal/base/inlinehttp"},
 	{packages: "./internal/base/errno"},
