@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -12,18 +13,18 @@ import (
 // A strong page waits for a vector from each leader, which then becomes part of the client's token (§22). A quorum holds
 // the entries of a log, but a plain write may be on one node only. The vector therefore omits plain writes of other keys.
 
-// narrowToPrefix returns applied without the plain writes that the keys under prefix do not depend on. It returns all
-// of applied if it cannot examine these keys in one step.
+// narrowToPrefix returns applied without the plain writes that the keys under prefix do not depend on, as far as one
+// step can find that out.
 func (l *keyLister) narrowToPrefix(applied causal.Vector, slots *shard.Set, prefix string) (narrowed causal.Vector) {
 	mayBeStranded := func(dot causal.Dot) bool {
 		return l.configuration.Log(dot.Replica) == nil && !l.collector.watermark.Vector.Covers(dot)
 	}
-	if prefix == "" || !slices.ContainsFunc(applied, mayBeStranded) {
+	if !slices.ContainsFunc(applied, mayBeStranded) {
 		return applied
 	}
 	needed, ok := l.contextOfPrefix(slots, prefix)
 	if !ok {
-		return applied
+		return l.withoutPartialWrites(applied, slots, prefix)
 	}
 	for _, dot := range applied {
 		if mayBeStranded(dot) {
@@ -37,10 +38,11 @@ func (l *keyLister) narrowToPrefix(applied causal.Vector, slots *shard.Set, pref
 }
 
 // contextOfPrefix returns the union of the contexts of the versions under prefix, with the watermark in place of dropped
-// tombstones. ok is false if they are too many or not sorted yet, or if a transaction without a quorum is open on them.
+// tombstones. ok is false for the empty prefix, if the keys are too many or not sorted yet, or if a transaction without
+// a quorum is open on them.
 func (l *keyLister) contextOfPrefix(slots *shard.Set, prefix string) (union causal.Context, ok bool) {
 	limit := l.config.Limits.PartScale * l.config.Limits.Listed
-	if !l.store.SortKeys(slots) || l.store.CountPrefix(prefix) > limit {
+	if prefix == "" || !l.store.SortKeys(slots) || l.store.CountPrefix(prefix) > limit {
 		return union, false
 	}
 	keys := store.Range{Prefix: prefix}
@@ -59,4 +61,52 @@ func (l *keyLister) contextOfPrefix(slots *shard.Set, prefix string) (union caus
 		})
 	}
 	return union, true
+}
+
+// withoutPartialWrites returns applied without the plain writes that a state transfer has brought to only some of the
+// slots, unless they have written a current version under prefix. A page waits for its vector in every slot, so not even
+// this node could serve it without the source of that transfer.
+func (l *keyLister) withoutPartialWrites(applied causal.Vector, slots *shard.Set, prefix string) causal.Vector {
+	var needed causal.Vector
+	for _, dot := range applied {
+		if l.configuration.Log(dot.Replica) == nil {
+			dot.Seq = l.seqInAllSlots(dot, slots)
+		}
+		if dot.Seq != 0 {
+			needed = needed.Raise(dot)
+		}
+	}
+	if needed.CoversAll(applied) {
+		return applied
+	}
+	limit := l.config.Limits.PartScale * l.config.Limits.Listed
+	_, examinedAll := l.store.Changes(0, slots, l.store.FirstUnseenArrival(needed), limit, func(v *store.Version) bool {
+		kind := store.SystemKeyKind(v.Key)
+		isListed := kind == 0 && strings.HasPrefix(v.Key, prefix)
+		if isListed || kind == store.KindIntent || kind == store.KindDecision {
+			for _, dot := range v.Writes(nil) {
+				if applied.Covers(dot) { // its replica id has not retired
+					needed = needed.Raise(dot)
+				}
+			}
+		}
+		return true
+	})
+	if !examinedAll {
+		return applied
+	}
+	return needed
+}
+
+// seqInAllSlots returns the latest write of dot.Replica, up to dot, for which none of the slots would wait here.
+func (l *keyLister) seqInAllSlots(dot causal.Dot, slots *shard.Set) uint64 {
+	for _, group := range l.store.Applied() {
+		held := group.Vector.Get(dot.Replica)
+		for slot := shard.Slot(0); held < dot.Seq && slot < shard.Slots; slot++ {
+			if group.Slots.Has(slot) && slots.Has(slot) && l.configuration.RequiredSeq(slot, dot) > held {
+				dot.Seq = held
+			}
+		}
+	}
+	return dot.Seq
 }
