@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -39,7 +40,7 @@ func (an *announcer) currentHeartbeat() *wire.Heartbeat {
 
 // healthTimer is the timer of announceHealth.
 func (an *announcer) healthTimer() timer {
-	return timerIf(an.monitor != nil && an.ownHealth() != an.announcedHealth, an.nextHealthAt)
+	return timerIf(an.configuration.Enables(release.HealthReports) && an.ownHealth() != an.announcedHealth, an.nextHealthAt)
 }
 
 // announceHealth sends this node's new report to the neighbors that may be reachable.

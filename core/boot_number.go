@@ -1,6 +1,9 @@
 package core
 
-import "github.com/sequitur-kv/sequitur/core/wire"
+import (
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
 
 // Heartbeats, notices and durability reports describe the state of their sender, so a delayed one must not replace a
 // newer one. Each carries a wire.Serial: the sender's boot number and a counter. The boot number comes from the wall
@@ -12,7 +15,7 @@ func (pl *placement) nextSerial() wire.Serial {
 	if pl.serial.Boot == 0 {
 		pl.raiseBootNumber(0)
 	}
-	if !pl.configuration.HasShardLogs() {
+	if !pl.configuration.Enables(release.BootNumbers) {
 		return wire.Serial{}
 	}
 	pl.serial.Counter++

@@ -180,7 +180,7 @@ func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, me
 // of Hello messages, since the other responses to the first one usually open the gate.
 func (cs *clusterSeeker) mayStandIn(c *view.Configuration) bool {
 	hasWaited := cs.mono-cs.gate.since >= cs.config.HeartbeatInterval/2
-	return hasWaited && c.MinRelease >= release.V070 && !c.AwaitsRestore() && !cs.imports.inProgress
+	return hasWaited && c.Enables(release.StandIns) && !c.AwaitsRestore() && !cs.imports.inProgress
 }
 
 // sendHellos sends Hello to the other initial members, and to the other nodes that may know its cluster.

@@ -148,6 +148,8 @@ type callResult struct {
 	after   Position // position of all state that the result reveals
 	reason  string
 	lateAt  time.Duration // for an internal task: call.lateAt
+
+	overBudget bool // with wire.StatusFull: there is no room for the idempotency record
 }
 
 func (r *callResult) isWrite() bool { return isWriteStatus(r.status) }

@@ -309,7 +309,7 @@ func (q *commandQueue) giveUp(c *call) {
 		q.responder.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
 		q.responder.respond(c, c.rejection(wire.StatusBusy, keyLocked))
-	case c.lagging && q.configuration.MinRelease >= release.V060: // an earlier coordinator would not retry
+	case c.lagging && q.configuration.Enables(release.CoordinatorWaits): // an earlier coordinator would not retry
 		q.responder.respond(c, callResult{status: wire.StatusUnsatisfied})
 	case q.isDelayedByLoad(c):
 		q.rejectForOverload(c)
@@ -355,7 +355,8 @@ func (c *Config) commandTimeout() time.Duration { return c.ForwardTimeout * 3 / 
 // reports whether it did. Those writes are probably out of reach too, and another node may serve the client at once.
 func (q *commandQueue) rejectIfNoQuorum(c *call) bool {
 	l := q.logs.Open()
-	if !c.condition.Asked || l == nil || !q.servesSlot(c.slot) || q.configuration.MinRelease < release.V060 || q.logs.IsQuorumAvailable(l.ShardLog) {
+	if !c.condition.Asked || l == nil || !q.servesSlot(c.slot) || !q.configuration.Enables(release.EarlyRejections) ||
+		q.logs.IsQuorumAvailable(l.ShardLog) {
 		return false
 	}
 	q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.obstacle(c)))

@@ -25,14 +25,14 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.restartAsNewIncarnation(next)
 		return // without persisting next, which would hide the loss after a crash
 	}
-	if m.expiresByTimestamps() && next.MinRelease >= release.V070 {
+	if m.expiresByTimestamps() && next.Enables(release.ReachedTime) {
 		m.expiry.upgrade()
 		m.collector.noteUnknownTombstones()
 	}
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	isRestored := next == m.seeker.restored
 	if !isRestored {
-		if next.MinRelease >= release.V060 {
+		if next.Enables(release.SenderNames) {
 			m.requireSchema(namesSchema)
 		} else if next.HasShardLogs() {
 			m.requireSchema(shardLogSchema)

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -100,7 +101,7 @@ func (l *configLog) owesLeavingReport(member int) bool {
 
 // reportLocation proposes this node's region, zone and host to the configuration log, if the configuration has others.
 func (l *configLog) reportLocation() {
-	if l.configuration.HasShardLogs() && !l.isLocationReported() {
+	if l.configuration.Enables(release.Locations) && !l.isLocationReported() {
 		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: l.config.hostIn(l.configuration.MinRelease)})
 	}
 }

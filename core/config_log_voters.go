@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -55,7 +56,7 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 // lasts only as long as a forwarded write can, since the member may not be receiving any messages.
 func (l *configLog) mayHaveUnfinishedWrites(leaver view.IncarnationID) bool {
 	i := l.configuration.MemberOf(leaver)
-	return l.owesLeavingReport(i) && l.configuration.HasShardLogs() && l.detector.Up(i) && !l.peers[i].diskFull &&
+	return l.owesLeavingReport(i) && l.configuration.Enables(release.LeavingReports) && l.detector.Up(i) && !l.peers[i].diskFull &&
 		l.mono-l.epochSince < l.config.DependencyWait+l.config.ForwardTimeout
 }
 

@@ -68,7 +68,7 @@ func (ld *lossDetector) detectLostDependency(known causal.Dot) bool {
 // writes and the epoch is unchanged, because the vectors then reveal any lost deletion.
 func (ld *lossDetector) detectLostPromise(watermark causal.Context) bool {
 	if watermark.Clock <= max(ld.promises.upTo, ld.collector.watermark.Clock) || ld.promises.epoch > watermark.Epoch ||
-		ld.configuration.MinRelease < release.V060 {
+		!ld.configuration.Enables(release.PromiseBounds) {
 		return false
 	}
 	if len(ld.sources) == 0 || ld.configuration.Epoch == ld.promises.epoch && watermark.Vector.Get(ld.replica) <= ld.promises.ownSeq {

@@ -79,7 +79,7 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 // leavesWaitToCoordinator reports whether c is part of a transaction that may have locked keys in other shards. Such a
 // call does not wait long for a dependency, and its coordinator then waits without any lock.
 func (c *call) leavesWaitToCoordinator(in *view.Configuration) bool {
-	return (c.takesLocks() || c.commitsAtHome()) && in.MinRelease >= release.V060
+	return (c.takesLocks() || c.commitsAtHome()) && in.Enables(release.CoordinatorWaits)
 }
 
 // dependencyWaitOf returns how long c may wait for its dependencies.

@@ -61,7 +61,7 @@ func (fw *callForwarder) forwardToMember(c *call, target int, final bool) {
 		c.deadline = fw.mono + fw.config.ForwardTimeout
 	}
 	retryAfter := fw.config.RetryInterval
-	if c.op.Writes() && fw.monitor != nil {
+	if c.op.Writes() && fw.configuration.Enables(release.ForwardRetries) {
 		retryAfter = fw.resendInterval()
 	}
 	if c = fw.responder.suspendCall(c, callForwarded, fw.config.ForwardTimeout, retryAfter); c != nil {
@@ -108,7 +108,7 @@ func (fw *callForwarder) resendForwardedWrite(c *call) {
 	if c.isFromLocalRestore() {
 		return // imports have their own retries
 	}
-	if fw.monitor != nil {
+	if fw.configuration.Enables(release.ForwardRetries) {
 		fw.waiting.reschedule(c, fw.mono+fw.resendInterval()+time.Duration(len(c.forward.Value))*fw.config.Limits.ResendPerByte)
 	}
 	if target := fw.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && fw.detector.Up(target) && fw.catchUp.isWriteDelayAfterPauseOver() {
@@ -267,7 +267,7 @@ func (fw *callForwarder) forwardsToLeader(c *call) bool {
 	case leader != 0:
 		fw.probe(ProbeConditionHandedOn)
 		isFromOtherShard := c.isForwardedByMember() && fw.configuration.MemberOf(c.forwarder) >= 0 && !slices.Contains(l.Voters, c.forwarder)
-		if isFromOtherShard && fw.configuration.MinRelease >= release.V060 {
+		if isFromOtherShard && fw.configuration.Enables(release.LeaderHints) {
 			l.NameLeader(c.forwarder)
 		}
 		fw.forwardToMember(c, fw.configuration.MemberOf(leader), true)

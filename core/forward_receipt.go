@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -70,7 +71,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusWaiting && c.state == callParked: // the call is also parked here, with its own deadline
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(rt.mono+rt.config.DependencyWait+rt.config.ForwardTimeout, c.maxDeadline)
-		if !c.isWritingCommand() || rt.monitor == nil { // a command is still resent, in case its reply is lost
+		if !c.isWritingCommand() || !rt.configuration.Enables(release.ForwardRetries) { // a command is still resent, in case its reply is lost
 			rt.waiting.reschedule(c, c.deadline)
 		}
 		c.waitsAtOwner = true
@@ -98,6 +99,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		r := callResult{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
 			dot: reply.Dot, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
+			overBudget: reply.IsOverBudget(rt.configuration),
 		}
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count

@@ -12,7 +12,7 @@ import (
 
 // rebuildMonitor gives the monitor the members of a new configuration.
 func (pl *placement) rebuildMonitor() {
-	if pl.configuration.MinRelease < release.V060 {
+	if !pl.configuration.Enables(release.HealthReports) {
 		return
 	}
 	if pl.monitor == nil {

@@ -53,6 +53,6 @@ func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup fun
 	if record.Number != 0 || isBarrier || level == RecordsShort && (step.Call.Exists() || !hasID) {
 		return r, false
 	}
-	return callResult{status: wire.StatusFull, reason: coordinator.OverBudget + ev.config.Address + whose +
+	return callResult{status: wire.StatusFull, overBudget: true, reason: coordinator.OverBudget + ev.config.Address + whose +
 		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"}, true
 }

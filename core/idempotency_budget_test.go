@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -51,17 +52,21 @@ func TestBudgetOfRecords(t *testing.T) {
 
 // The clients of release 0.5.0 resend a PUT without its key after this status.
 func TestBudgetAsksOldClientsToOmitKey(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	c.setPressure(core.RecordsFull, core.MemoryFree)
-	w := putOnStream(1)
-	for _, w.Alone = range []bool{true, false} {
-		for id, want := range map[string]wire.Status{wire.GeneratedIDPrefix + "7": wire.StatusTooOld, streamKey(1): wire.StatusFull, "chosen": wire.StatusFull} {
-			w.ID = id
-			c.wantWriteStatus("n2", w, want)
+	statuses := map[string]wire.Status{wire.GeneratedIDPrefix + "7": wire.StatusTooOld, streamKey(1): wire.StatusFull, "chosen": wire.StatusFull}
+	for _, formats := range []release.Number{release.V060, release.Formats} {
+		c := newCluster(t, 3, 1, func(config *core.Config) { config.MaxRelease = formats })
+		c.advance(3 * time.Second)
+		c.setPressure(core.RecordsFull, core.MemoryFree)
+		w := putOnStream(1)
+		for _, w.Alone = range []bool{true, false} {
+			for id, want := range statuses {
+				w.ID = id
+				c.wantWriteStatus("n1", w, want)
+				c.wantWriteStatus("n2", w, want) // one of the two gets the rejection from the leader
+			}
 		}
+		c.wantValues([]string{"k"}, "")
 	}
-	c.wantValues([]string{"k"}, "")
 }
 
 func TestStatsCountRecords(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 // hostIn returns this node's host, or "" if the formats of the given release have no hosts.
 func (c *Config) hostIn(formats release.Number) string {
-	if formats < release.V070 {
+	if !formats.Enables(release.Hosts) {
 		return ""
 	}
 	return c.PhysicalHost

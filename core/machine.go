@@ -270,8 +270,7 @@ func (m *Machine) updateSpace(input *Input) {
 	m.memory, m.lowDisk = max(input.Memory, MemoryPressure(input.Disk)), input.Disk != DiskFree
 	full := input.Full
 	if m.lowDisk && !full {
-		c := cmp.Or(m.configuration, m.seeker.restored)
-		full = c == nil || c.MinRelease < release.V060
+		full = !cmp.Or(m.configuration, m.seeker.restored).Enables(release.LowDiskDeletions)
 	}
 	m.updateReadOnlyState(full)
 }

@@ -17,7 +17,9 @@ import (
 // been replaced never returns, so a node replaces one only if the shard is known to keep its commands without it (§12).
 
 // checksVolumes reports whether this node must allow for a data directory that is missing or outdated.
-func (c *Config) checksVolumes() bool { return !c.Volatile && c.MaxRelease >= release.V070 }
+func (c *Config) checksVolumes() bool {
+	return !c.Volatile && c.MaxRelease.Enables(release.VolumeChecks)
+}
 
 // acceptsLossOf reports whether the data of an incarnation may be given up, even if it is the only copy.
 func (c *Config) acceptsLossOf(incarnation view.IncarnationID) bool {

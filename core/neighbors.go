@@ -3,6 +3,7 @@ package core
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -12,7 +13,7 @@ import (
 
 // isSparse reports whether the cluster is too large for heartbeats between all members.
 func (pl *placement) isSparse() bool {
-	return len(pl.others) >= pl.config.Limits.FullMesh && pl.configuration.HasShardLogs()
+	return len(pl.others) >= pl.config.Limits.FullMesh && pl.configuration.Enables(release.SparseHeartbeats)
 }
 
 // isDistant reports whether this node and another member send each other no regular heartbeats.

@@ -57,7 +57,7 @@ func (nx *noticeExchange) sendNotice(member int, peerTime wire.Stamp, wantReply 
 		Parted: nx.peers[member].stopping && !nx.needsStoppingMember(member),
 		Serial: nx.nextSerial(), SeenBoot: nx.peers[member].boot,
 	}
-	if nx.configuration.MinRelease >= release.V060 {
+	if nx.configuration.Enables(release.SeenForwards) {
 		notice.SeenForward = nx.dedup.highestAccepted(nx.incarnationOf(member))
 	}
 	nx.sendToMember(member, 0, notice)

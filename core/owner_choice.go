@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -35,7 +36,8 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 			if full < 0 && owner < 0 {
 				full = member
 			}
-		case owner < 0 || tries == 0 && pl.isWorseThan(owner, member) || tries > 0 && pl.monitor != nil && pl.incarnationOf(owner) == c.lastForwardTarget():
+		case owner < 0 || tries == 0 && pl.isWorseThan(owner, member),
+			tries > 0 && pl.configuration.Enables(release.ForwardRetries) && pl.incarnationOf(owner) == c.lastForwardTarget():
 			owner = member
 		}
 	}

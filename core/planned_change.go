@@ -23,7 +23,7 @@ func (m *Machine) Preview(change view.Change) view.Plan {
 
 // owesReplicaCount reports whether the cluster should adopt Config.ReplicaCount.
 func (l *configLog) owesReplicaCount() bool {
-	return l.config.ReplicaCount > 0 && l.configuration.ReplicaCount == 0 && l.configuration.MinRelease >= release.V070
+	return l.config.ReplicaCount > 0 && l.configuration.ReplicaCount == 0 && l.configuration.Enables(release.ReplicaCounts)
 }
 
 func (l *configLog) declareReplicaCount() {
@@ -56,7 +56,7 @@ func isReconfiguration(change view.Change) bool {
 // obstacleToReconfiguration returns the reason why this cluster cannot execute wire.OpReconfigure for a change, or "".
 func (ad *adminHandler) obstacleToReconfiguration(change view.Change) string {
 	switch {
-	case ad.configuration.MinRelease < release.V070:
+	case !ad.configuration.Enables(release.ReplicaCounts):
 		return "this change needs release 0.7.0 on all members; finish the upgrade first"
 	case change.Kind == view.RemoveMembers && ad.configuration.ReplicaCount == 0 && !ad.raft.owesReplicaCount():
 		return "the cluster has no replica count; set one with kvnode shard replicas, or delete one member at a time from the view"

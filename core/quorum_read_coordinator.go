@@ -22,7 +22,7 @@ const reasonReadsUpgrading = "Reads with a quorum begin when all members are up 
 
 // startQuorumRead starts a client's read with Request.Quorum.
 func (rt *callRouter) startQuorumRead(c *call) {
-	if rt.configuration.MinRelease < release.V060 {
+	if !rt.configuration.Enables(release.QuorumReads) {
 		rt.responder.respond(c, callResult{status: wire.StatusTooOld, reason: reasonReadsUpgrading})
 		return
 	}

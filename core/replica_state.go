@@ -209,7 +209,7 @@ type promiseBound struct {
 
 // savePromiseBound must be called whenever the hybrid clock is persisted.
 func (rs *replicaState) savePromiseBound() {
-	if p := &rs.promises; !p.made && !p.saved && rs.configuration != nil && rs.configuration.MinRelease >= release.V060 {
+	if p := &rs.promises; !p.made && !p.saved && rs.configuration.Enables(release.PromiseBounds) {
 		p.saved = true
 		rs.addRecord(recordPromiseBound, nil, codec.AppendUint(codec.AppendUint(codec.AppendUint(nil, uint64(p.upTo)), p.epoch), p.ownSeq))
 	}

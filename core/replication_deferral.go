@@ -33,7 +33,7 @@ type deferral struct {
 // sendDeferrals renews this node's deferrals. It names only slots in which a writer's stream is stalled, so that a
 // transfer of other writes does not delay the stream.
 func (sr *streamReceiver) sendDeferrals() {
-	if sr.configuration.MinRelease < release.V060 || sr.transfers.receiver.IsIdle() {
+	if !sr.configuration.Enables(release.ReplicationDeferral) || sr.transfers.receiver.IsIdle() {
 		return
 	}
 	later := sr.transfers.receiver.NotDueWithin(deferralLead*sr.config.HeartbeatInterval, sr.mono, sr.store.Applied())

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -164,6 +165,9 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 		Counter: c.counter, Status: r.status, Value: r.value, Clock: r.clock, Dot: r.dot, Count: r.count, Reason: r.reason, Have: r.have,
 		Expires: r.expires,
 	}
+	if r.overBudget {
+		reply.MarkOverBudget(rp.configuration)
+	}
 	switch {
 	case !r.status.RevealsState():
 	case r.includesCausalContextOf(c):
@@ -172,7 +176,7 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 		rp.mergeContexts(c, &r)
 		reply.Context = causal.Pack(rp.reply)
 	}
-	if c.op.Writes() && rp.monitor != nil {
+	if c.op.Writes() && rp.configuration.Enables(release.ForwardRetries) {
 		rp.dedup.keepReply(c, reply, r.after)
 	}
 	rp.sendReplyToForwarder(c, reply, r.after)

@@ -104,7 +104,7 @@ func (tm *transferManager) input() transfer.Input {
 		unsynced += tm.unsynced[i].bytes
 	}
 	return transfer.Input{
-		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.MinRelease >= release.V060,
+		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.Enables(release.SizedParts),
 		Busy: unsynced > tm.config.Limits.WindowBytes, Fragmented: len(tm.store.Applied()) > tm.holdThreshold(),
 	}
 }

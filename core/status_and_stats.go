@@ -195,7 +195,7 @@ func (m *Machine) Stats() Stats {
 }
 
 func (m *Machine) addLogStats(f *Stats) {
-	f.Progress, f.MinRelease = m.transfers.reshardStatus(), max(m.configuration.MinRelease, release.V040)
+	f.Progress, f.MinRelease = m.transfers.reshardStatus(), max(m.configuration.MinRelease, release.OldestPeer)
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.IncarnationID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)

@@ -1,6 +1,10 @@
 package core
 
-import "time"
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+)
 
 // runDueTimers runs the timers that are due.
 func (m *Machine) runDueTimers() {
@@ -61,7 +65,7 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if runsLog && m.raft.HasReady() { // a shard log has proposed its seal
 		next = now
 	}
-	if m.monitor != nil && !m.diskHangs {
+	if m.configuration.Enables(release.HealthReports) && !m.diskHangs {
 		next = min(next, m.disk.hangTimer(m.config.SuspectAfter))
 	}
 	next = min(next, m.announcer.healthTimer(), m.backgroundTimer(), m.tasks.timer())

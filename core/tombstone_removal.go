@@ -84,7 +84,7 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 // mayMissDeletions reports whether the query for changes q could miss a deletion that this node has forgotten.
 func (c *tombstoneCollector) mayMissDeletions(q *wire.Listing) bool {
 	// The deletion log lacks records. A requester of release 0.6.0 may have received it before this part.
-	if q.Records || q.After != "" && c.configuration.MinRelease < release.V070 {
+	if q.Records || q.After != "" && !c.configuration.Enables(release.PagedDeletions) {
 		return c.precedes(q.Since, new(c.boundOfDropped()))
 	}
 	return c.precedes(q.Since, &c.deletions.forgotten)

@@ -49,7 +49,7 @@ func (l *configLog) proposeUpgradeIfReady() {
 			return
 		}
 	}
-	if oldest <= max(l.configuration.MinRelease, release.V040) {
+	if oldest <= max(l.configuration.MinRelease, release.OldestPeer) {
 		return
 	}
 	entry := view.Upgrade{Release: oldest, Epoch: l.configuration.Epoch, Time: l.configuration.UpgradedAt}

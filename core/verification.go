@@ -61,7 +61,7 @@ func newVerifier(e *nodeEnv) *antientropy.Verifier {
 // longer a member. The passes are urgent after a restart, and if an incarnation has ended, as after a loss of data.
 func (v *replicaVerifier) beginEpoch(old *view.Configuration) {
 	var siblings []antientropy.Sibling
-	if v.configuration != nil && v.serving != nil && v.configuration.MinRelease >= release.V060 {
+	if v.serving != nil && v.configuration.Enables(release.AntiEntropy) {
 		for i := range v.sources {
 			if slots := v.sources[i].serves.Intersect(&v.serving.Slots); !slots.IsEmpty() {
 				siblings = append(siblings, antientropy.Sibling{Member: v.sources[i].member, Slots: slots})
@@ -154,7 +154,7 @@ func (v *replicaVerifier) status() Verification {
 	case v.configuration == nil:
 		s.Obstacle = "it belongs to no cluster"
 		return s
-	case v.configuration.MinRelease < release.V060:
+	case !v.configuration.Enables(release.AntiEntropy):
 		s.Obstacle = "not all members run release 0.6.0 or later"
 	case v.serving == nil && v.configuration.Members[v.self].Shard != 0:
 		s.Obstacle = "it is still copying its shard"

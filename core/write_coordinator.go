@@ -29,11 +29,11 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		ch.responder.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
-	if ch.configuration.MinRelease < release.V060 && slices.ContainsFunc(write.Changes, func(c wire.Change) bool { return c.KeepsValueOrExpiry() }) {
+	if !ch.configuration.Enables(release.TouchAndKeepTTL) && slices.ContainsFunc(write.Changes, func(c wire.Change) bool { return c.KeepsValueOrExpiry() }) {
 		ch.responder.respond(c, callResult{status: wire.StatusTooOld, reason: "touch and keep-ttl require that all members run release 0.6.0 or later" + nothingWritten})
 		return
 	}
-	if ch.configuration.MinRelease < release.V070 && (write.Deadline != 0 || hidden.StreamCallOf(write.ID).End != 0) {
+	if !ch.configuration.Enables(release.RecordDeadlines) && (write.Deadline != 0 || hidden.StreamCallOf(write.ID).End != 0) {
 		ch.responder.respond(c, callResult{status: wire.StatusLate, reason: "Deadlines require that all members run release 0.7.0 or later"})
 		return
 	}

@@ -220,7 +220,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 // servePage responds to a listing or a read of several keys. texts holds the client's tokens.
 func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQuery, texts string, session *cookieSession) {
 	q.tags, q.quorum = prefersTags(r), q.quorum || h.engine.requireQuorum
-	if c := h.engine.currentConfiguration(); (q.End != "" || q.Reverse) && c != nil && c.MinRelease < release.V060 {
+	if c := h.engine.currentConfiguration(); (q.End != "" || q.Reverse) && c != nil && !c.Enables(release.RangeListings) {
 		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: "end and reverse require that all members run release 0.6.0 or later"})
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -59,7 +60,7 @@ func (p *placementMonitor) close() { p.update(nil) }
 // locatedMembers returns the members that are not leaving. It returns nil if c may omit a location, because a member is
 // still joining, this node has just been moved, or the members may run a release without locations.
 func (p *placementMonitor) locatedMembers(c *view.Configuration) (members []locatedMember) {
-	if c == nil || !c.HasShardLogs() {
+	if !c.Enables(release.Locations) {
 		return nil
 	}
 	for i := range c.Members {

@@ -60,7 +60,7 @@ func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems
 
 // acceptsOnlyDeletions reports whether the disk is full, but the node is not read-only.
 func (s *statsSnapshot) acceptsOnlyDeletions() bool {
-	return s.space.isFull() && s.space.level < diskExhausted && s.MinRelease >= release.V060
+	return s.space.isFull() && s.space.level < diskExhausted && s.MinRelease.Enables(release.LowDiskDeletions)
 }
 
 // problemsOf returns the problems that m observes.

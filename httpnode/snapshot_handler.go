@@ -71,7 +71,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
 		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true,
 		// A record does not name its key, so it needs the permission to read all of them.
-		WithRecords: prefix == "" && c.MinRelease >= release.V060 && prefers(r, backup.PreferRecords),
+		WithRecords: prefix == "" && c.Enables(release.BackupRecords) && prefers(r, backup.PreferRecords),
 	}
 	stats := e.snapshotStats()
 	keys := stats.Keys * uint64(len(c.Shards))

@@ -79,7 +79,7 @@ func (h *listHandler) admitWatchedKeys(w http.ResponseWriter, r *http.Request, k
 	if !h.authorizeKeys(w, r, keys) {
 		return false
 	}
-	if c := h.engine.currentConfiguration(); c != nil && c.MinRelease < release.V070 {
+	if c := h.engine.currentConfiguration(); c != nil && !c.Enables(release.FilteredWatches) {
 		const reason = "A watch of named keys requires that all members run release 0.7.0 or later"
 		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: reason})
 		return false

@@ -99,7 +99,7 @@ func (c *adminClient) useNode(ctx context.Context, address string) error {
 			c.addresses = append(c.addresses, m.Address)
 		}
 	}
-	if c.needsPlans && release.Parse(status.Release) < release.V070 {
+	if c.needsPlans && !release.Parse(status.Release).Enables(release.ReplicaCounts) {
 		return fmt.Errorf("%s runs a release before 0.7.0, which cannot plan changes: upgrade a member, or use the HTTP API", address)
 	}
 	return nil

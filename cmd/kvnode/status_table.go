@@ -89,7 +89,7 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 	if len(s.UpgradeWaitsFor) > 0 {
 		consequence := ""
-		if release.Parse(s.MinRelease) < release.V050 {
+		if !release.Parse(s.MinRelease).Enables(release.ShardLogs) {
 			consequence = ", so writes that need a quorum can fail"
 		}
 		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete%s; start %s with release %v",

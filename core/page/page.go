@@ -176,7 +176,7 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	}
 	if s.pollsChanges {
 		question.After, question.Since = cursor, p.changeQueryStart(s)
-		if p.query.OwnKeys && len(s.keys) > 0 && p.configuration.MinRelease >= release.V070 {
+		if p.query.OwnKeys && len(s.keys) > 0 && p.configuration.Enables(release.FilteredWatches) {
 			question.Filter = wire.NewFilter("", s.keys) // the owner then states its whole vector
 			question.Keys = nil
 		}

@@ -172,7 +172,7 @@ func joinOptionalVersions(here, v *store.Version) *store.Version {
 // addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
-	hasReachedTime := p.configuration.MinRelease >= release.V070
+	hasReachedTime := p.configuration.Enables(release.ReachedTime)
 	committed := v.Clock()
 	if hasReachedTime {
 		committed = p.seen.ReachedTime()

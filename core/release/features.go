@@ -10,8 +10,9 @@ const (
 	BootNumbers      = Feature(V050) // heartbeats and notices have a serial
 	SparseHeartbeats = Feature(V050) // the members of a large cluster send heartbeats only to their neighbors
 	Locations        = Feature(V050) // members have a region and a zone
+	LeavingReports   = Feature(V050) // every leaving member reports that its writes are finished
 	RecordDigests    = Feature(V050) // an idempotency record belongs to a client, and has a digest of its request
-	SetTombstones    = Feature(V050) // the tombstone of a set can name the removed members
+	SetTombstones    = Feature(V050) // the insertions of a set have times, and a removal reports how many members it found
 
 	HealthReports       = Feature(V060) // members measure their links and disks, and relay messages
 	LeaderTransfers     = Feature(V060) // the leader of a shard log can hand over to a voter
@@ -47,6 +48,7 @@ const (
 	HomeCounters      = Feature(V070) // a transaction avoids locks on the counters of its home shard
 	FilteredWatches   = Feature(V070) // a query for changes has a filter, and can wait at the owner
 	PagedDeletions    = Feature(V070) // each part of a query for changes has its own share of the deletion log
+	RejectionCauses   = Feature(V070) // a reply marks a rejection for the budget of idempotency records
 	Revisions         = Feature(V070) // revisions in responses, and as conditions
 	PreviousValues    = Feature(V070) // a put or deletion can return the value that it replaces
 	Bytes             = Feature(V070) // values of bytes, whose limit applies to their decoded size

@@ -23,10 +23,12 @@ const (
 	V070 Number = 7_000
 
 	// Current is the release number of this source tree. It changes with every release, so a format or a protocol
-	// must name the release that introduced it instead.
+	// must name a Feature instead.
 	Current = V070
 	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
 	Formats = V070
+	// OldestPeer is the oldest release that can share a cluster with Current.
+	OldestPeer = V040
 )
 
 // Release describes one release of Sequitur: its number, its git commit and its date.

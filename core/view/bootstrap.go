@@ -96,7 +96,7 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 	f := BootstrapProposal{ShardCount: int(r.UintMax(shard.MaxShards))}
 	if f.ShardCount == 0 {
-		if f.MinRelease, f.ShardCount = readRelease(r), int(r.UintMax(shard.MaxShards)); f.MinRelease < release.V050 {
+		if f.MinRelease, f.ShardCount = readRelease(r), int(r.UintMax(shard.MaxShards)); !f.MinRelease.Enables(release.ShardLogs) {
 			r.Fail()
 		}
 	}
@@ -129,7 +129,7 @@ func (f BootstrapProposal) readOptionalLists(r *codec.Reader) {
 	for i := 0; restores && i < len(f.Founders); i++ {
 		f.Founders[i].Restoring = r.Bool()
 	}
-	hosts := f.MinRelease >= release.V070 && r.Remaining() > 0
+	hosts := f.MinRelease.Enables(release.Hosts) && r.Remaining() > 0
 	for i := 0; hosts && i < len(f.Founders); i++ {
 		f.Founders[i].Host = r.String()
 	}

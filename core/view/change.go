@@ -120,7 +120,7 @@ func (c *pendingConfig) begin(change Change, seen Observations, abruptly bool) *
 
 func (c *pendingConfig) setReplicaCount(count int) *refusal {
 	switch {
-	case c.MinRelease < release.V070:
+	case !c.Enables(release.ReplicaCounts):
 		return refuse(Unsafe, "a replica count needs release 0.7.0 on all members; finish the upgrade first")
 	case count < 1 || count > MaxReplicaCount:
 		return refuse(Unsafe, "the replica count must be from 1 to %d, got %d", MaxReplicaCount, count)

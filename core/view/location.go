@@ -64,7 +64,7 @@ type Locate struct {
 func (e Locate) apply(c *pendingConfig) Outcome {
 	i := c.MemberOf(e.Life)
 	isNew := i >= 0 && (c.Members[i].Location != e.Location || c.Members[i].Host != e.Host)
-	canAllDecode := c.HasShardLogs() && (e.Host == "" || c.MinRelease >= release.V070)
+	canAllDecode := c.Enables(release.Locations) && (e.Host == "" || c.Enables(release.Hosts))
 	if !isNew || !canAllDecode {
 		return Outcome{}
 	}

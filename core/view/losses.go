@@ -37,7 +37,7 @@ func (h *lossHistory) search(replica causal.ReplicaID) (at int, found bool) {
 
 // keepFinals records the finals of a retiring assignment, if it is dead.
 func (c *pendingConfig) keepFinals(a *Assignment) {
-	if !a.Dead || c.MinRelease < release.V070 {
+	if !a.Dead || !c.Enables(release.LossHistory) {
 		return
 	}
 	kept := retiredFinals{replica: a.Replica, finals: a.Finals}
@@ -50,7 +50,7 @@ func (c *pendingConfig) keepFinals(a *Assignment) {
 
 // noteOrphanedSlots records that slots without an owner get one in the next epoch.
 func (c *pendingConfig) noteOrphanedSlots(slots *shard.Set) {
-	if slots.IsEmpty() || c.MinRelease < release.V070 {
+	if slots.IsEmpty() || !c.Enables(release.LossHistory) {
 		return
 	}
 	var orphaned []orphanedSlots

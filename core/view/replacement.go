@@ -50,7 +50,7 @@ func (c *Configuration) WasEvicted(incarnation IncarnationID) bool {
 func (c *Configuration) planEviction(incarnation IncarnationID, down []IncarnationID) (next Entry, obstacle string) {
 	isAvailable := func(other IncarnationID) bool { return other != incarnation && !slices.Contains(down, other) }
 	switch {
-	case c.MinRelease < release.V060:
+	case !c.Enables(release.AutoReplacement):
 		return nil, "the cluster has not been upgraded to release 0.6.0"
 	case c.Reshard.Phase == Copying:
 		return nil, "a reshard is in progress"

@@ -157,7 +157,7 @@ func cloneRestores(restores []restore) []restore {
 func (c *Configuration) HasRestore() bool { return len(c.restores) > 0 }
 
 // TracksRestores reports whether all members know the entries PartReport and AcceptRestore.
-func (c *Configuration) TracksRestores() bool { return c.MinRelease >= release.V060 }
+func (c *Configuration) TracksRestores() bool { return c.Enables(release.RestoreTracking) }
 
 // AwaitsRestore reports whether the cluster was created from backups, and serves no keys yet. Once it is false, it stays
 // false.

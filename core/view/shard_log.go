@@ -45,7 +45,7 @@ type Upgrade struct {
 }
 
 // HasShardLogs reports whether the cluster has shard logs. It has none until all members have left release 0.4.0.
-func (c *Configuration) HasShardLogs() bool { return c.MinRelease >= release.V050 }
+func (c *Configuration) HasShardLogs() bool { return c.Enables(release.ShardLogs) }
 
 // Log returns the shard log with the given replica id, or nil if there is none or it has retired.
 func (c *Configuration) Log(id causal.ReplicaID) *ShardLog {
@@ -85,7 +85,7 @@ func (c *Configuration) Writers(yield func(*Assignment) bool) {
 }
 
 func (e Upgrade) apply(c *pendingConfig) Outcome {
-	if e.Release <= c.MinRelease || e.Release < release.V050 || e.Epoch != c.Epoch || !c.settled {
+	if e.Release <= c.MinRelease || !e.Release.Enables(release.ShardLogs) || e.Epoch != c.Epoch || !c.settled {
 		return Outcome{}
 	}
 	hadLogs := c.HasShardLogs()

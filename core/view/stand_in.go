@@ -39,7 +39,7 @@ func (c *Configuration) LatestAt(address string) IncarnationID {
 
 func (e StandIn) apply(c *pendingConfig) Outcome {
 	isNew := e.Life != 0 && !c.HasEnded(e.Life) && c.MemberOf(e.Life) < 0
-	if !isNew || e.After == 0 || e.After != c.LatestAt(e.Address) || c.MinRelease < release.V070 {
+	if !isNew || e.After == 0 || e.After != c.LatestAt(e.Address) || !c.Enables(release.StandIns) {
 		return Outcome{}
 	}
 	i := c.MemberAt(e.Address)
@@ -117,7 +117,7 @@ func (c *pendingConfig) updateInterimAssignments() (changed bool) {
 func (c *Configuration) areMembersOrdered() bool {
 	for i := 1; i < len(c.Members); i++ {
 		previous, m := &c.Members[i-1], &c.Members[i]
-		mayStandIn := previous.Life != 0 && m.Life != 0 && !c.IsStandIn(i-1) && c.MinRelease >= release.V070
+		mayStandIn := previous.Life != 0 && m.Life != 0 && !c.IsStandIn(i-1) && c.Enables(release.StandIns)
 		if previous.Address > m.Address || c.IsStandIn(i) && !mayStandIn {
 			return false
 		}

@@ -3,10 +3,12 @@ package wire
 import (
 	"bytes"
 	"math"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -216,10 +218,28 @@ type Reply struct {
 	Context causal.Packed // causal context of the request and the version read or written, without retired replicas
 	Clock   hlc.Time      // timestamp of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount; the encoding of 0.3.0 also uses it for Expires
+	Count   uint64   // OpKeyCount, or see MarkOverBudget; the encoding of 0.3.0 also uses it for Expires
 	Reason  string   // empty for StatusAnswered
 	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // expiry time of the version; zero if it does not expire
+}
+
+// MarkOverBudget marks a reply with StatusFull as a rejection for the budget of idempotency records, if c allows that.
+func (b *Reply) MarkOverBudget(c *view.Configuration) {
+	if c.Enables(release.RejectionCauses) {
+		b.Count = 1
+	}
+}
+
+// IsOverBudget reports whether the reply is a rejection for the budget of idempotency records.
+func (b *Reply) IsOverBudget(c *view.Configuration) bool {
+	if b.Status != StatusFull {
+		return false
+	}
+	if c.Enables(release.RejectionCauses) {
+		return b.Count == 1
+	}
+	return strings.HasPrefix(b.Reason, "Idempotency records have used up") // release 0.6.0 sends no other sign
 }
 
 func (*Reply) kind() kind { return kindReply }

@@ -39,7 +39,7 @@ func newLossEvidence(old, current *core.StoredState, membership *view.Configurat
 	e.wasReplaced = slices.ContainsFunc(current.Configuration.Members, func(m view.Member) bool {
 		return m.Address == was.Address && m.Joined == was.Joined
 	})
-	e.hasHistory = membership.MinRelease >= release.V070
+	e.hasHistory = membership.Enables(release.LossHistory)
 	if e.hasHistory {
 		e.survived = current.Configuration.SlotsOwnedSince(membership.Epoch)
 		return e

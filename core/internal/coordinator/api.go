@@ -39,10 +39,7 @@ type Input struct {
 	HomeHasSpareVoter bool             // a quorum of its owners would be available even without any one of them
 }
 
-// isAtLeast reports whether the cluster's minimum release is r or later.
-func (in *Input) isAtLeast(r release.Number) bool {
-	return in.Configuration != nil && in.Configuration.MinRelease >= r
-}
+func (in *Input) enables(f release.Feature) bool { return in.Configuration.Enables(f) }
 
 // Output holds the results of a call.
 type Output struct {
@@ -101,6 +98,8 @@ type Result struct {
 	Context causal.Packed
 	Merged  bool // Context includes that of the request
 
+	OverBudget bool // with wire.StatusFull: there is no room for the idempotency record
+
 	Dot     causal.Dot // of the version that was read or written
 	Clock   hlc.Time   // its timestamp
 	Expires hlc.Time   // its expiry time, or zero
@@ -130,7 +129,7 @@ const (
 	Fenced                     // its attempt was aborted
 )
 
-// The reasons for a rejection that both coordinators and owners give or recognize.
+// The reasons for a rejection that coordinators and owners give.
 const (
 	NothingWritten = ". Nothing was written"
 	Reused         = "The idempotency key was already used for a different write; use a new one" + NothingWritten

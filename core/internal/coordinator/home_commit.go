@@ -18,13 +18,13 @@ import (
 // an arbiter, and one failed node must not leave the outcome unknown, or the other shard would stay locked.
 func (t *transaction) canCommitAtHome() bool {
 	mayTry := !t.locksHome && (t.tries == 1 || t.addsOnlyAtHome())
-	return len(t.groups) == 2 && mayTry && t.NeedsQuorum() && t.in.HomeHasSpareVoter && t.in.isAtLeast(release.V060)
+	return len(t.groups) == 2 && mayTry && t.NeedsQuorum() && t.in.HomeHasSpareVoter && t.in.enables(release.HomeCommits)
 }
 
 // addsOnlyAtHome reports whether the transaction has counters, and all are in the home shard. It then waits for locks
 // rather than lock these: each lock on a shared counter would make other transactions lock it too, without end.
 func (t *transaction) addsOnlyAtHome() bool {
-	if !t.in.isAtLeast(release.V070) {
+	if !t.in.enables(release.HomeCounters) {
 		return false
 	}
 	c := t.in.Configuration

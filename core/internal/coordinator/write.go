@@ -97,21 +97,21 @@ func (w *write) sendSingleKeyWrite() {
 // identify sets the fields of step that the write's record needs. home is the write's home key. It sets only
 // those that the cluster's minimum release knows.
 func (w *write) identify(step *hidden.Step, home string) {
-	c, client := w.in.Configuration, ""
-	if c != nil && c.HasShardLogs() {
+	client := ""
+	if w.in.enables(release.RecordDigests) {
 		client, step.Digest, step.Brief = w.Client, w.digest, w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
 	}
 	if w.ID != "" {
 		step.ID, step.Print = hidden.ClientIDOf(client, home, w.ID), w.print
 	}
-	if step.KnowsStreams = step.Brief && w.in.isAtLeast(release.V060); step.KnowsStreams {
+	if step.KnowsStreams = step.Brief && w.in.enables(release.IdempotencyStreams); step.KnowsStreams {
 		step.Call = hidden.StreamCallOf(w.ID)
 	}
 	step.Deadline = min(step.Call.End, cmp.Or(w.Deadline, step.Call.End))
-	if w.in.isAtLeast(release.V070) {
+	if w.in.enables(release.RecordAccounts) {
 		step.Account = store.AccountOf(w.Client)
 	}
-	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() && w.in.isAtLeast(release.V060) {
+	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() && w.in.enables(release.SenderNames) {
 		step.Sender = hidden.Sender{Credential: w.Credential, Name: client, Home: home, Key: w.ID}
 	}
 }
@@ -175,15 +175,16 @@ func (w *write) handleSingleKeyResult(r Result) {
 // streams, unless the cluster has none yet.
 func (w *write) canOmitKey(r *Result) bool {
 	action := w.Changes[0].Action
-	return r.Status == wire.StatusFull && strings.HasPrefix(r.Reason, OverBudget) && !w.doubt && (action == wire.Put || action == wire.Delete) &&
-		strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) && !hidden.StreamCallOf(w.ID).Exists() && (!w.decided || w.in.isAtLeast(release.V060))
+	isGenerated := strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) && !hidden.StreamCallOf(w.ID).Exists()
+	return r.OverBudget && !w.doubt && (action == wire.Put || action == wire.Delete) && isGenerated &&
+		(!w.decided || w.in.enables(release.IdempotencyStreams))
 }
 
 // leavesRetryToClient reports whether the write should end with the rejection r, although its outcome is unknown. A
 // client library retries by itself, and may reach the quorum that this node lacks.
 func (w *write) leavesRetryToClient(r *Result) bool {
 	return (r.Status == wire.StatusNoMajority || r.Status == wire.StatusShardDown) && strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) &&
-		w.in.isAtLeast(release.V060)
+		w.in.enables(release.EarlyRejections)
 }
 
 // foundExpiringValue reports whether an owner has rejected a plain update because its key has a time to live. Only a

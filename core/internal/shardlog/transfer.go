@@ -27,7 +27,7 @@ type transfer struct {
 }
 
 // canTransfer reports whether all voters run a release that transfers leadership.
-func (n *node) canTransfer() bool { return n.configuration.MinRelease >= release.V060 }
+func (n *node) canTransfer() bool { return n.configuration.Enables(release.LeaderTransfers) }
 
 // isUnfit reports whether a voter should not lead, because a quorum of available voters is clearly less impaired. The
 // least impaired quorum is never unfit, and can elect one of its own. So unfit voters need not campaign. A node that

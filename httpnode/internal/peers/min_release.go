@@ -14,7 +14,7 @@ import (
 func (t *Transport) SetMinRelease(n release.Number) { t.minRelease.Store(uint32(n)) }
 
 func (t *Transport) oldestAccepted() release.Number {
-	return max(release.V040, release.Number(t.minRelease.Load()))
+	return max(release.OldestPeer, release.Number(t.minRelease.Load()))
 }
 
 func (t *Transport) isOutdated(n release.Number) bool { return n < t.oldestAccepted() }
@@ -25,7 +25,7 @@ type outdatedError struct{ runs, needs release.Number }
 func (e *outdatedError) Error() string {
 	if e.runs == 0 {
 		return fmt.Sprintf("a node of a release before %v is incompatible with %v; stop all nodes and start them with %[2]v, or upgrade them to %[1]v first",
-			release.V040, release.Current)
+			release.OldestPeer, release.Current)
 	}
 	return fmt.Sprintf("a node of release %v cannot be a member of this cluster, whose minimum release is %v; start it with %[2]v or later", e.runs, e.needs)
 }

@@ -114,7 +114,7 @@ func (f *feed) run(ctx context.Context) {
 // whether that is a failure.
 func (f *feed) awaitChanges(ctx, patient context.Context) fetchResult {
 	began := time.Now()
-	for outcome := fetchDone; outcome == fetchDone && patient.Err() == nil && f.configuration.MinRelease >= release.V070; {
+	for outcome := fetchDone; outcome == fetchDone && patient.Err() == nil && f.configuration.Enables(release.FilteredWatches); {
 		outcome = f.advance(ctx, patient, true)
 		if outcome == fetchCompacted {
 			return outcome
@@ -166,7 +166,7 @@ func (f *feed) query(filter wire.Filter, wait bool) wire.Listing {
 	}
 	q.Limit = feedPartScale
 	q.Since = &wire.ChangesSince{Epoch: q.Epoch, Vector: f.state.Vector, Expired: f.state.Expired, Wait: wait}
-	if f.configuration.MinRelease < release.V070 {
+	if !f.configuration.Enables(release.FilteredWatches) {
 		q.Prefix = commonPrefix(filter)
 		return q
 	}
