@@ -45,7 +45,15 @@ type Intent struct {
 	Attempt
 	Writes bool          // false if the key is only checked
 	Next   store.Version // the key's next version, without dot and context
+
+	ChecksRevision bool // the key is only checked, and not even a renewal may write it; needs release 0.7.0
 }
+
+// The flags of an encoded Intent.
+const (
+	intentWrites = 1 << iota
+	intentChecksRevision
+)
 
 const nonceBytes = 8
 
@@ -66,6 +74,9 @@ func KeyOf(intentKey string) (key string, ok bool) {
 // Encode returns the value to store under the intent's key.
 func (i *Intent) Encode() []byte {
 	buf := codec.AppendBool(appendAttempt(nil, &i.Attempt), i.Writes)
+	if i.ChecksRevision {
+		buf[len(buf)-1] |= intentChecksRevision
+	}
 	buf = store.AppendDeletedAndTTL(buf, i.Next.Deleted, i.Next.TTL)
 	return codec.AppendBytes(codec.AppendBytes(buf, i.Next.Notes), i.Next.Value)
 }
@@ -73,7 +84,10 @@ func (i *Intent) Encode() []byte {
 // IntentOf decodes the version of an intent's key. The result aliases v.
 func IntentOf(v *store.Version) Intent {
 	r := codec.NewReader(v.Value)
-	i := Intent{Attempt: readAttempt(&r), Writes: r.Bool()}
+	i := Intent{Attempt: readAttempt(&r)}
+	flags := r.Byte()
+	i.Writes = flags&intentWrites != 0
+	i.ChecksRevision = flags&intentChecksRevision != 0
 	i.Next.Key, _ = KeyOf(v.Key)
 	i.Next.Deleted, i.Next.TTL = store.ReadDeletedAndTTL(&r)
 	if notes := r.Bytes(); len(notes) > 0 {

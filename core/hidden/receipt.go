@@ -57,7 +57,11 @@ func AppendReceipt(buf []byte, r *Receipt) []byte {
 // appendReceiptBody appends all fields of r except its ID.
 func appendReceiptBody(buf []byte, r *Receipt) []byte {
 	buf = codec.AppendUint(appendFingerprint(buf, r.Print, r.Digest, false), uint64(r.Clock))
-	return codec.AppendBool(wire.AppendEffect(buf, &r.Effect), r.Large)
+	buf = codec.AppendBool(wire.AppendEffect(buf, &r.Effect), r.Large)
+	if r.Effect.Revision != 0 { // release 0.6.0 ignores it in a record from a backup
+		buf = codec.AppendUint(buf, uint64(r.Effect.Revision))
+	}
+	return buf
 }
 
 // readBody decodes the output of appendReceiptBody.
@@ -65,6 +69,9 @@ func (r *Receipt) readBody(body []byte) {
 	in := codec.NewReader(body)
 	r.Print, r.Digest, _ = readFingerprint(&in)
 	r.Clock, r.Effect, r.Large = hlc.Time(in.Uint()), wire.ReadEffect(&in), in.Bool()
+	if in.Remaining() > 0 {
+		r.Effect.Revision = hlc.Time(in.Uint())
+	}
 }
 
 // Next splits a list of receipts into the first one and the rest. first is empty if the list is empty or malformed.

@@ -53,6 +53,12 @@ const MaxGeneratedIDWindow = 5 * time.Minute
 // MaxChanges is the maximum number of keys in one atomic write.
 const MaxChanges = 128
 
+// Limits for Change.Previous. They are small because the idempotency record of a write holds its previous values.
+const (
+	MaxPreviousBytes   = 4 << 10 // of the JSON text of one value
+	MaxPreviousChanges = 16      // in one write
+)
+
 // MaxCount limits the absolute value of a counter and of an increment. All JSON parsers represent integers up to it
 // exactly.
 const MaxCount = 1<<53 - 1
@@ -98,6 +104,10 @@ type Change struct {
 
 	If    Condition
 	Lease uint64 // if not 0, the key must be a lease with this fencing token
+
+	// The following fields need release 0.7.0.
+	Revision hlc.Time // if not 0, the key must exist, and its version must have this timestamp
+	Previous bool     // Put, Delete: return the replaced value, or fail with StatusUnfit if it exceeds MaxPreviousBytes
 }
 
 // Bounds is the inclusive range in which a counter must lie after an increment.
@@ -115,8 +125,8 @@ func (c *Change) KeepsValueOrExpiry() bool { return c.Action == Touch || c.KeepT
 // NeedsQuorum reports whether the change depends on the key's current value, so that only the shard's log can
 // decide it.
 func (c *Change) NeedsQuorum() bool {
-	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire || c.IsUpdate() && c.TTL != 0 || c.IsQueueing() ||
-		c.KeepsValueOrExpiry()
+	hasCondition := c.If.Asked || c.Lease != 0 || c.Revision != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire
+	return hasCondition || c.Previous || c.IsUpdate() && c.TTL != 0 || c.IsQueueing() || c.KeepsValueOrExpiry()
 }
 
 // NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
@@ -146,7 +156,7 @@ func leaseValuePrefix(number uint64) []byte {
 }
 
 // ConditionsHold reports whether the conditions of the change hold for a key in the given state. It does not check
-// Bounds.
+// Bounds or Revision.
 func (c *Change) ConditionsHold(exists bool, value []byte) bool {
 	if c.Lease != 0 {
 		prefix := leaseValuePrefix(c.Lease)
@@ -157,9 +167,18 @@ func (c *Change) ConditionsHold(exists bool, value []byte) bool {
 	return (c.Action != Acquire || !exists) && (!c.If.Asked || c.If.Holds(exists, value))
 }
 
+// AcceptsRevision reports whether the change may be applied to a key with the given revision, which is zero if the key
+// does not exist.
+func (c *Change) AcceptsRevision(current hlc.Time) bool {
+	return c.Revision == 0 || c.Revision == current
+}
+
 // UnfitReason explains why the change has failed with StatusUnfit on value, which is nil if the key does not exist.
 func (c *Change) UnfitReason(value []byte, maxSetBytes int) string {
 	switch {
+	case c.Previous:
+		return "Cannot return the previous value: its JSON text exceeds the limit of " + strconv.Itoa(MaxPreviousBytes) +
+			" bytes. Read the key, and then write it with if-revision"
 	case c.Action == Add:
 		return "Cannot add: the current value must be an integer, and the sum must be within ±9007199254740991"
 	case len(value) > 0 && value[0] != '[':
@@ -232,6 +251,15 @@ func ReadWrite(data []byte) (w Write, err error) {
 	return w, r.Close()
 }
 
+// The flags of an encoded Change.
+const (
+	changeHasCondition = 1 << iota
+	changeExpires      // Put: KeepTTL. Add, Amend: TTL and Refresh follow
+	changeHasRevision
+	changePrevious
+	changeFlagsEnd
+)
+
 // AppendChangeOfKey appends the canonical encoding of c.
 func AppendChangeOfKey(buf []byte, c *Change) []byte {
 	buf = append(codec.AppendString(buf, c.Key), byte(c.Action))
@@ -251,7 +279,15 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 	case Check, Delete, actionEnd:
 	}
 	expires := c.IsUpdate() && c.TTL != 0 // release 0.4.0 cannot read it, but is sent no commands
-	if buf = appendFlags(buf, c.If.Asked, expires || c.Action == Put && c.KeepTTL); c.If.Asked {
+	buf = appendFlags(buf, c.If.Asked, expires || c.Action == Put && c.KeepTTL)
+	if c.Previous {
+		buf[len(buf)-1] |= changePrevious
+	}
+	if c.Revision != 0 {
+		buf[len(buf)-1] |= changeHasRevision
+		buf = codec.AppendUint(buf, uint64(c.Revision))
+	}
+	if c.If.Asked {
 		buf = AppendCondition(buf, &c.If)
 	}
 	if expires {
@@ -285,10 +321,18 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 	default:
 		r.Fail()
 	}
-	conditional, expires := readFlags(r)
-	if conditional {
+	flags := r.UintMax(changeFlagsEnd - 1)
+	c.Previous = flags&changePrevious != 0
+	if c.Previous && c.Action != Put && c.Action != Delete {
+		r.Fail()
+	}
+	if flags&changeHasRevision != 0 {
+		c.Revision = readRevision(r)
+	}
+	if flags&changeHasCondition != 0 {
 		c.If = ReadCondition(r)
 	}
+	expires := flags&changeExpires != 0
 	if c.Action == Put {
 		c.KeepTTL = expires
 	} else if expires {
@@ -298,6 +342,15 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 	}
 	c.Lease = r.Uint()
 	return c
+}
+
+// readRevision reads a timestamp that must not be zero.
+func readRevision(r *codec.Reader) hlc.Time {
+	revision := hlc.Time(r.Uint())
+	if revision == 0 {
+		r.Fail()
+	}
+	return revision
 }
 
 func appendElements(buf []byte, elements [][]byte) []byte {
@@ -338,20 +391,33 @@ type Effect struct {
 	Status Status
 	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is
 	// none. It is a decimal number after Wait (the ticket) and after an Amend with Remove (how many of those elements
-	// were in the set; nil until the cluster is upgraded from release 0.4.0).
+	// were in the set; nil until the cluster is upgraded from release 0.4.0). With Change.Previous, it is the
+	// value that was replaced or deleted.
 	Value   []byte
 	Expires hlc.Time // expiry of the value that was written or found; zero: never
+	// Revision is the timestamp of the version that was written, or of the value that a Check or a failed change has found.
+	// It is zero if there is neither, and until the minimum release is 0.7.0. Only the response to a client has that of a
+	// write: replies and idempotency records have a timestamp already.
+	Revision hlc.Time
 }
+
+func hasRevision(e Effect) bool { return e.Revision != 0 }
 
 // Failed reports whether the change failed.
 func (e *Effect) Failed() bool { return e.Status == StatusUnmet || e.Status == StatusUnfit }
 
-// AppendOutcome appends the encoding of o.
+// AppendOutcome appends the encoding of o. Any revisions come last, where release 0.6.0 ignores them if it replays a
+// record from a backup.
 func AppendOutcome(buf []byte, o *Outcome) []byte {
 	buf = codec.AppendUint(appendFlags(buf, o.Repeated, o.Committed), uint64(o.Failed))
 	buf = codec.AppendUint(buf, uint64(len(o.Effects)))
 	for i := range o.Effects {
 		buf = AppendEffect(buf, &o.Effects[i])
+	}
+	if slices.ContainsFunc(o.Effects, hasRevision) {
+		for i := range o.Effects {
+			buf = codec.AppendUint(buf, uint64(o.Effects[i].Revision))
+		}
 	}
 	return buf
 }
@@ -364,10 +430,18 @@ func ReadOutcome(data []byte) (o Outcome, err error) {
 	for n := r.UintMax(MaxChanges); n > 0; n-- {
 		o.Effects = append(o.Effects, ReadEffect(&r))
 	}
+	if r.Remaining() > 0 {
+		for i := range o.Effects {
+			o.Effects[i].Revision = hlc.Time(r.Uint())
+		}
+		if !slices.ContainsFunc(o.Effects, hasRevision) {
+			r.Fail()
+		}
+	}
 	return o, r.Close()
 }
 
-// AppendEffect appends the encoding of e.
+// AppendEffect appends the encoding of e, without its Revision.
 func AppendEffect(buf []byte, e *Effect) []byte {
 	return codec.AppendUint(codec.AppendBytes(append(buf, byte(e.Status)), e.Value), uint64(e.Expires))
 }

@@ -116,7 +116,7 @@ const (
 
 	// The following statuses also guarantee that the request had no effect. They apply only to an OpChange and to the
 	// OpStep requests that carry it out. Reason has the details.
-	StatusUnfit   // the key's value has the wrong type or size for Add or Amend. Never between nodes
+	StatusUnfit   // the key's value has the wrong type or size for Add, Amend or Previous. Never between nodes
 	StatusReused  // the idempotency key belongs to a different write
 	StatusTooOld  // the request needs a later release than the cluster's minimum; never sent between nodes
 	StatusBusy    // another transaction has locked a key

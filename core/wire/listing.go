@@ -219,9 +219,10 @@ type Entry struct {
 	Key, Value []byte   // Value is JSON text, or empty
 	Expires    hlc.Time // when the key expires; zero: it does not
 
-	// The following fields are set only in the response to a query for changes (Listing.Since).
+	// The following fields are set only in the response to a query for changes (Listing.Since). Once the minimum
+	// release is 0.7.0, every key that is listed with its value has a Clock too.
 	Deleted bool       // deleted or expired
-	Clock   hlc.Time   // timestamp of the write
+	Clock   hlc.Time   // timestamp of the write, which is its revision
 	Dot     causal.Dot // identifies the write
 
 	// Context is the context of the version, for a query with Listing.Shared. Expires is then also set for an expired key.
@@ -233,12 +234,13 @@ type Entry struct {
 const (
 	entryNone byte = iota // the end of the part
 	entryPlain
-	entryExpires // expiry
-	entryChanged // timestamp, dot and expiry
-	entryDeleted // timestamp and dot
-	entryPending // no key: an item of ListingPart.Pending. This kind and the next follow all keys
-	entryTraces  // no key: ListingPart.Traces
-	entryShared  // whether it is deleted, timestamp, dot, expiry and context
+	entryExpires  // expiry
+	entryChanged  // timestamp, dot and expiry
+	entryDeleted  // timestamp and dot
+	entryPending  // no key: an item of ListingPart.Pending. This kind and the next follow all keys
+	entryTraces   // no key: ListingPart.Traces
+	entryShared   // whether it is deleted, timestamp, dot, expiry and context
+	entryRevision // timestamp and expiry
 )
 
 // AppendEntry appends the encoding of one key and its value to a listing response. value is JSON text, or empty.
@@ -248,6 +250,16 @@ func AppendEntry(buf []byte, key string, value []byte, expires hlc.Time) []byte 
 	} else {
 		buf = codec.AppendUint(append(buf, entryExpires), uint64(expires))
 	}
+	return codec.AppendBytes(codec.AppendString(buf, key), value)
+}
+
+// AppendEntryWithRevision is like AppendEntry, and adds Entry.Clock unless revision is zero. That needs release 0.7.0.
+func AppendEntryWithRevision(buf []byte, key string, value []byte, expires, revision hlc.Time) []byte {
+	if revision == 0 {
+		return AppendEntry(buf, key, value, expires)
+	}
+	buf = codec.AppendUint(append(buf, entryRevision), uint64(revision))
+	buf = codec.AppendUint(buf, uint64(expires))
 	return codec.AppendBytes(codec.AppendString(buf, key), value)
 }
 
@@ -329,6 +341,9 @@ func readEntry(r *codec.Reader) (e Entry, ok bool) {
 		e.Dot = readDot(r)
 		e.Expires = hlc.Time(r.Uint())
 		e.Context = causal.BorrowPacked(r)
+	case entryRevision:
+		e.Clock = readRevision(r)
+		e.Expires = hlc.Time(r.Uint())
 	case entryPlain:
 	case entryExpires:
 		if e.Expires = hlc.Time(r.Uint()); e.Expires == 0 {

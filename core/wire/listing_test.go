@@ -54,8 +54,9 @@ func TestListingRoundTrip(t *testing.T) {
 		var part []byte
 		for range rapid.IntRange(0, 4).Draw(t, "keys") {
 			e := wire.Entry{Key: drawBytes(t), Value: drawBytes(t), Expires: hlc.Time(rapid.Uint64().Draw(t, "expires"))}
+			e.Clock = hlc.Time(rapid.Uint64().Draw(t, "revision"))
 			want = append(want, e)
-			part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
+			part = wire.AppendEntryWithRevision(part, string(e.Key), e.Value, e.Expires, e.Clock)
 		}
 		for range rapid.IntRange(0, 4).Draw(t, "changes") {
 			e := wire.Entry{Key: drawBytes(t), Clock: hlc.Time(rapid.Uint64().Draw(t, "clock")), Dot: causal.Dot{Replica: 1, Seq: 7}}

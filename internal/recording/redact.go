@@ -78,10 +78,10 @@ func redactListingPart(value []byte) []byte {
 	var masked []byte
 	for entry, ok := part.Next(); ok; entry, ok = part.Next() {
 		entry.Value = redactValue(entry.Value)
-		if entry.Deleted || entry.Clock != 0 {
+		if entry.Deleted || entry.Dot.Seq != 0 {
 			masked = wire.AppendChange(masked, &entry)
 		} else {
-			masked = wire.AppendEntry(masked, string(entry.Key), entry.Value, entry.Expires)
+			masked = wire.AppendEntryWithRevision(masked, string(entry.Key), entry.Value, entry.Expires, entry.Clock)
 		}
 	}
 	for _, pending := range part.Pending {

@@ -16,6 +16,7 @@ func TestHiddenPartsKeepAllButValues(t *testing.T) {
 	part := func(value string) []byte {
 		dot := causal.Dot{Replica: 1, Seq: 2}
 		buf := wire.AppendEntry(nil, "listed", []byte(value), 7)
+		buf = wire.AppendEntryWithRevision(buf, "with a revision", []byte(value), 7, 5)
 		buf = wire.AppendChange(buf, &wire.Entry{Key: []byte("changed"), Value: []byte(value), Clock: 5, Dot: dot, Expires: 7})
 		buf = wire.AppendChange(buf, &wire.Entry{Key: []byte("deleted"), Deleted: true, Clock: 5, Dot: dot})
 		current := store.Version{Key: "pending", Value: []byte(value), Dot: dot, Context: causal.Pack(causal.Context{Clock: 5, Vector: causal.Vector{dot}})}
