@@ -23,6 +23,9 @@ func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Op
 	var anyPlain atomic.Bool
 	err := forEachKey(slices.Collect(maps.Keys(values)), func(key string) error {
 		w := newSingleKeyWrite(newPutChange(key, values[key]), options)
+		if w.returnsToOptions() {
+			w.markInvalid(key, "PutAll accepts neither Previous nor ReturnRevision; use Put or Write")
+		}
 		w.bulk, w.committed = w.idSource == randomIdempotencyKey, new(bool)
 		_, err := s.sendWrite(ctx, w)
 		if !*w.committed {

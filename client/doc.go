@@ -67,7 +67,13 @@
 //
 // [TTL] makes a key expire, [Store.Touch] restarts its time to live, and [KeepTTL] preserves it. [Store.Keys] and
 // [Store.Entries] list a prefix, [Store.RangeKeys] and [Store.RangeEntries] list a [Range], and [Store.DeletePrefix]
-// deletes a prefix.
+// deletes a prefix. [Store.List] can list a prefix like a directory.
+//
+// # Revisions, previous values and bytes
+//
+// [Store.GetItem], [Store.ReadItems], [Store.List], [Watcher.StepRevisions] and [ReturnRevision] return a [Revision],
+// and [IfRevision] makes it a condition. [Previous] and [Store.Take] return the value that a write replaces. [Bytes] is
+// a binary value with a content type.
 //
 // # Testing
 //
@@ -85,7 +91,9 @@
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival
 //	lease_abandoned.go                   releasing a lease whose acquisition had an unknown outcome
 //	list.go, batch.go                    listings, Snapshot and ETags; PutAll, GetAll and DeletePrefix
-//	binary_string.go                     values that are not valid UTF-8
+//	list_items.go                        List
+//	revision.go, previous.go             revisions and Item; Previous and Take
+//	bytes.go, binary_string.go           Bytes; strings that are not valid UTF-8
 //	put_entry.go                         PutEntry
 //	internal/policy                      choosing nodes, abandoning requests and bounding retries, without IO
 //	route.go, probe.go                   the clock, the waiting and the probes for that policy

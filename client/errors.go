@@ -16,7 +16,7 @@ const (
 	Denied      Code = "denied"      // not applied: the client lacks permission
 	NotMet      Code = "not-met"     // not applied: a condition, a bound or a lease does not hold
 	Unavailable Code = "unavailable" // not applied: no node could serve the request in time
-	TookEffect  Code = "took-effect" // applied, but confirmed by fewer replicas than requested
+	TookEffect  Code = "took-effect" // applied, but confirmed by fewer replicas than requested; see also Previous
 	Unknown     Code = "unknown"     // possibly applied, and retries could not find out: read the key before writing again
 )
 

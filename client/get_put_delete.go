@@ -56,14 +56,11 @@ func decodeValue(key string, value json.RawMessage, into any) error {
 // GetEntry is like [Store.Get], but returns an [Entry], which also provides the key's expiry time and the ETag of its
 // value.
 func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists bool, err error) {
-	a, err := s.get(ctx, key, false)
-	if err != nil || !a.Exists {
-		return Entry{}, false, err
-	}
-	return Entry{Key: key, Value: a.Value, Expires: a.Expires}, true, nil
+	item, exists, err := s.GetItem(ctx, key)
+	return item.Entry, exists, err
 }
 
-// Put sets a key to the JSON encoding of value.
+// Put sets a key to the JSON encoding of value. Use [Bytes] for a file.
 //
 // A value of a string type without its own marshaler is read back unchanged, even if it is not valid UTF-8. In any
 // other string, such as a field of a struct, package json replaces invalid bytes with U+FFFD, so use []byte there.

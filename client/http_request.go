@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,7 @@ type request struct {
 	severalKeys bool // it is a transaction whose keys may be in different shards
 	longPoll    bool // it waits for a lease, and writes nothing
 	verifies    bool // it is a read that checks whether an earlier one was current
+	revisions   bool // send preferRevisions
 
 	// The remaining fields apply to writes only.
 	condition     [2]string // name and value of a conditional header; empty if unconditional
@@ -64,24 +66,28 @@ func (r *request) isWrite() bool {
 
 // nodeResponse is the decoded response of a node.
 type nodeResponse struct {
-	Value   json.RawMessage
-	Exists  bool   `json:"doesExist"`
-	Shard   string `json:"shard-id"`
-	Token   string `json:"causal-metadata"`
-	Expires time.Time
-	Next    string
-	Torn    bool
-	Keys    []listedKey
-	Entries []Entry
-	Reason  string `json:"error"`
-	Code    Code
-	Needs   string    // the missing requirement: needsQuorum or needsRelease
-	Key     listedKey // the key of the change that failed
-	Results []struct {
-		Existed bool
-		Removed int
-		Value   json.RawMessage
-		Expires time.Time
+	Value    json.RawMessage
+	Exists   bool   `json:"doesExist"`
+	Shard    string `json:"shard-id"`
+	Token    string `json:"causal-metadata"`
+	Expires  time.Time
+	Next     string
+	Torn     bool
+	Keys     []listedKey
+	Prefixes []listedKey
+	Entries  []listedEntry
+	Revision Revision // from the header, or of the change that failed
+	Reason   string   `json:"error"`
+	Code     Code
+	Needs    string    // the missing requirement: needsQuorum or needsRelease
+	Key      listedKey // the key of the change that failed
+	Results  []struct {
+		Existed  bool
+		Removed  int
+		Value    json.RawMessage
+		Expires  time.Time
+		Revision Revision
+		Previous json.RawMessage
 	}
 	Committed bool   // a quorum committed the write, or confirmed the read
 	Ready     bool   // it is the caller's turn to acquire the lease
@@ -225,6 +231,9 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	if r.isWrite() {
 		traced, dialing = traceDialing(ctx)
 	}
+	if r.revisions {
+		headers = append(headers, preferRevisions)
+	}
 	begin := time.Now()
 	response, err := s.sendHTTP(traced, n, r.method, path, r.body, tokens, headers...)
 	var text []byte
@@ -240,6 +249,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	}
 	s.nodes.markResponsive(n, response.Header)
 	resp := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != "", noQuorum: response.Header.Get(quorumHeader) == "none"}
+	resp.Revision = Revision(response.Header.Get(revisionHeader))
 	if parseErr := resp.decode(text); parseErr != nil && resp.status < http.StatusBadRequest {
 		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}
@@ -300,10 +310,16 @@ func noResponseError(ctx context.Context, n *node, key string, err error) *Error
 	return failure
 }
 
+// namesOfRelease7 are the fields and parameters that nodes before release 0.7.0 reject, as they quote them.
+var namesOfRelease7 = []string{`"if-revision"`, `"previous"`, `"delimiter"`}
+
 // errorReason returns the error message of the response, or a description of its status if it has none.
 func (a *nodeResponse) errorReason() string {
 	if a.Reason == "" {
 		return fmt.Sprintf("unexpected HTTP status %d %s", a.status, http.StatusText(a.status))
+	}
+	if name, _, unknown := strings.Cut(a.Reason, " is not a "); unknown && slices.Contains(namesOfRelease7, name) {
+		return name + " needs release 0.7.0 on every node; complete the upgrade"
 	}
 	return a.Reason
 }

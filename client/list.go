@@ -67,6 +67,30 @@ func (k *listedKey) UnmarshalJSON(text []byte) error {
 	return err
 }
 
+// listedEntry is an entry as it is encoded in a listing or a watch event.
+type listedEntry struct {
+	Key      listedKey
+	Value    json.RawMessage
+	Expires  time.Time
+	Revision Revision
+	Deleted  bool
+}
+
+func (l *listedEntry) entry() Entry {
+	return Entry{Key: string(l.Key), Value: l.Value, Expires: l.Expires}
+}
+
+func (l *listedEntry) item() Item { return Item{Entry: l.entry(), Revision: l.Revision} }
+
+// entries returns the entries of a page.
+func (a *nodeResponse) entries() []Entry {
+	entries := make([]Entry, len(a.Entries))
+	for i := range entries {
+		entries[i] = a.Entries[i].entry()
+	}
+	return entries
+}
+
 // UnmarshalJSON decodes an entry of a listing.
 func (e *Entry) UnmarshalJSON(text []byte) error {
 	var listed struct {
@@ -119,8 +143,8 @@ func (s *Store) RangeEntries(ctx context.Context, r Range) iter.Seq2[Entry, erro
 				yield(Entry{}, err)
 				return
 			}
-			for _, entry := range a.Entries {
-				if !yield(entry, nil) {
+			for _, listed := range a.Entries {
+				if !yield(listed.entry(), nil) {
 					return
 				}
 			}
@@ -142,7 +166,7 @@ func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error]
 				yield(Page{}, err)
 				return
 			}
-			if !yield(Page{Entries: a.Entries, Torn: a.Torn}, nil) {
+			if !yield(Page{Entries: a.entries(), Torn: a.Torn}, nil) {
 				return
 			}
 		}
@@ -160,7 +184,7 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 		if a.Next != "" || a.Torn {
 			break
 		}
-		return a.Entries, nil
+		return a.entries(), nil
 	}
 	// Use a watch to get the snapshot: the first batch of a watch is a consistent snapshot of any size.
 	w := &watchIteration{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)}
@@ -173,14 +197,16 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 // listing describes the requests for the pages of a range.
 type listing struct {
 	Range
-	values   bool // the pages include the values
-	verifies bool // the setting Default makes the pages linearizable if it can
+	delimiter string
+	values    bool // the pages include the values
+	revisions bool // they also include the revisions
+	verifies  bool // the setting Default makes the pages linearizable if it can
 }
 
 // firstQuery returns the query for the first page, without its limit.
 func (l *listing) firstQuery() url.Values {
 	query := url.Values{"prefix": {l.Prefix}}
-	for name, value := range map[string]string{"after": l.After, "end": l.End} {
+	for name, value := range map[string]string{"after": l.After, "end": l.End, "delimiter": l.delimiter} {
 		if value != "" {
 			query.Set(name, value)
 		}
@@ -204,9 +230,16 @@ func (s *Store) listPages(ctx context.Context, l listing) iter.Seq2[*nodeRespons
 			if l.Limit > 0 {
 				query.Set("limit", strconv.Itoa(min(left, maxPageKeys)))
 			}
-			a, err := s.callWithFailover(ctx, &request{method: http.MethodGet, path: listPath + "?" + query.Encode(), scope: l.Prefix, slot: -1, verifies: l.verifies})
+			a, err := s.callWithFailover(ctx, &request{
+				method:    http.MethodGet,
+				path:      listPath + "?" + query.Encode(),
+				scope:     l.Prefix,
+				slot:      -1,
+				verifies:  l.verifies,
+				revisions: l.revisions,
+			})
 			if err == nil {
-				left -= len(a.Keys) + len(a.Entries)
+				left -= a.itemCount()
 			}
 			if !yield(a, err) || err != nil || a.Next == "" {
 				return

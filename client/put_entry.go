@@ -59,6 +59,9 @@ func (s *Store) sendEntryWrite(ctx context.Context, w *writeBuilder) (*nodeRespo
 	if slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.isConditional() || c.KeepTTL }) {
 		w.markInvalid("", "PutEntry accepts neither a condition nor KeepTTL; use Put")
 	}
+	if w.returnsToOptions() {
+		w.markInvalid("", "PutEntry accepts neither Previous nor ReturnRevision; use Put")
+	}
 	w.bulk = w.idSource == randomIdempotencyKey
 	return s.sendWrite(ctx, w)
 }

@@ -33,25 +33,28 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 // read implements Read, and also reports whether the read was linearizable. With verify, the setting Default makes it
 // so if it can.
 func (s *Store) read(ctx context.Context, keys []string, verify bool) (entries map[string]Entry, current bool, err error) {
-	entries = make(map[string]Entry, len(keys))
-	if len(keys) == 0 {
-		return entries, true, nil
-	}
-	if slices.Contains(keys, "") {
-		return nil, false, &Error{Code: Invalid, Reason: emptyKeyReason}
-	}
-	a, err := s.sendRead(ctx, request{scope: keys[0], slot: -1, verifies: verify}, slices.Compact(slices.Sorted(slices.Values(keys))))
+	a, err := s.sendRead(ctx, request{verifies: verify}, keys)
 	if err != nil {
 		return nil, false, err
 	}
-	for _, entry := range a.Entries {
-		entries[entry.Key] = entry
+	entries = make(map[string]Entry, len(a.Entries))
+	for _, listed := range a.Entries {
+		entries[string(listed.Key)] = listed.entry()
 	}
 	return entries, a.Committed, nil
 }
 
 // sendRead completes r as a read of keys, and sends it. It puts the keys into the body if they are too long for a URL.
 func (s *Store) sendRead(ctx context.Context, r request, keys []string) (*nodeResponse, error) {
+	if len(keys) == 0 {
+		return &nodeResponse{Committed: true}, nil
+	}
+	if slices.Contains(keys, "") {
+		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}
+	}
+	r.scope = keys[0]
+	r.slot = -1
+	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	query := url.Values{"key": keys}.Encode()
 	if len(query) > maxShortQueryBytes {
 		post := r

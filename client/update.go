@@ -30,6 +30,9 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 	if template.rejectCallerIdempotencyKey("Update"); template.changes[0].condition[0] != "" {
 		template.markInvalid(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
 	}
+	if template.changes[0].previousInto != nil {
+		template.markInvalid(key, "Update passes the previous value to its function; use Previous with Put or Delete instead")
+	}
 	if template.err != nil {
 		return template.err
 	}

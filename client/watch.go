@@ -35,6 +35,23 @@ type Step struct {
 	Changes []Change
 }
 
+// pendingStep collects the events of a step.
+type pendingStep struct {
+	Step
+	revisions []Revision // one for each change
+}
+
+func (s *pendingStep) add(e *watchEvent) {
+	if e.All {
+		*s = pendingStep{Step: Step{All: true}}
+	}
+	s.Changes = slices.Grow(s.Changes, len(e.Entries))
+	for _, listed := range e.Entries {
+		s.Changes = append(s.Changes, Change{Entry: listed.entry(), Deleted: listed.Deleted})
+		s.revisions = append(s.revisions, listed.Revision)
+	}
+}
+
 // entriesAfterChanges returns the entries that remain after the changes are applied, sorted by key.
 func (s Step) entriesAfterChanges() []Entry {
 	left := make(map[string]Entry, len(s.Changes))
@@ -71,6 +88,8 @@ type WatchConfig struct {
 	// the position is too old, damaged or from another watch, the first step has all keys instead.
 	Position string
 
+	Revisions bool // fetch the revision of each change, for [Watcher.StepRevisions]
+
 	// OnStall, if set, is called with the reason once the watch has not been up to date with a quorum for 5 s, and with
 	// nil when it has recovered. The watch continues meanwhile. The calls come from one other goroutine, and end before
 	// the iteration does.
@@ -80,17 +99,19 @@ type WatchConfig struct {
 // Watcher is a watch that also reports its staleness and its position. See [Store.Watch].
 type Watcher struct {
 	*watchSettings
-	yielded  atomic.Pointer[string]    // the event ID for StepPosition; nil before the first step
-	consumed atomic.Pointer[string]    // the event ID for Position; nil before the first event
-	asOf     atomic.Pointer[time.Time] // nil before the first event
+	yielded   atomic.Pointer[string]     // the event ID for StepPosition; nil before the first step
+	revisions atomic.Pointer[[]Revision] // for StepRevisions; nil before the first step
+	consumed  atomic.Pointer[string]     // the event ID for Position; nil before the first event
+	asOf      atomic.Pointer[time.Time]  // nil before the first event
 }
 
 // watchSettings is the constant part of a Watcher.
 type watchSettings struct {
-	store        *Store
-	scope        watchScope
-	firstEventID string // each iteration resumes after it
-	onStall      func(*Error)
+	store         *Store
+	scope         watchScope
+	firstEventID  string // each iteration resumes after it
+	withRevisions bool
+	onStall       func(*Error)
 }
 
 // NewWatcher returns a [Watcher]. It contacts no node until [Watcher.Steps] is iterated, which also reports an invalid
@@ -98,10 +119,11 @@ type watchSettings struct {
 func (s *Store) NewWatcher(config WatchConfig) *Watcher {
 	scope := newWatchScope(config.Prefix, config.Keys)
 	return &Watcher{watchSettings: &watchSettings{
-		store:        s,
-		scope:        scope,
-		firstEventID: scope.eventID(config.Position),
-		onStall:      config.OnStall,
+		store:         s,
+		scope:         scope,
+		firstEventID:  scope.eventID(config.Position),
+		withRevisions: config.Revisions,
+		onStall:       config.OnStall,
 	}}
 }
 
@@ -127,6 +149,15 @@ func (w *Watcher) Age() time.Duration {
 // StepPosition returns the position after the step that was yielded last, for [WatchConfig]. Call it in the loop's body,
 // and save the result together with the state after that step.
 func (w *Watcher) StepPosition() string { return w.positionAfter(w.yielded.Load()) }
+
+// StepRevisions returns the revision of each change of the step that was yielded last, in the same order. Call it in the
+// loop's body. The revisions are empty without [WatchConfig].Revisions, and that of a deletion may be empty.
+func (w *Watcher) StepRevisions() []Revision {
+	if revisions := w.revisions.Load(); revisions != nil {
+		return *revisions
+	}
+	return nil
+}
 
 // Position returns the position after the last step for which the loop's body has finished without leaving the loop.
 // Unlike [Watcher.StepPosition], it advances while nothing changes, so it does not become too old to resume from. It

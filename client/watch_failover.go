@@ -114,7 +114,7 @@ func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed boo
 // with More set, and is delivered only when it is complete.
 func (w *watchIteration) follow(ctx context.Context, stream *eventStream) (*eventStream, *Error) {
 	defer stream.close()
-	var step Step
+	var step pendingStep
 	var pause time.Duration
 	var searched time.Time
 	for {
@@ -133,14 +133,11 @@ func (w *watchIteration) follow(ctx context.Context, stream *eventStream) (*even
 			searched = time.Now()
 			pause = min(max(minQuorumSearchPause, 2*pause), maxQuorumSearchPause)
 		}
-		if e.All {
-			step = Step{All: true}
-		}
-		step.Changes = append(step.Changes, e.Entries...)
+		step.add(e)
 		if !e.More {
 			w.stall.recordEvent(stream.node, e)
 			w.deliverStep(ctx, step, e)
-			step = Step{}
+			step = pendingStep{}
 		}
 		if w.done {
 			return nil, nil
@@ -185,7 +182,7 @@ func (w *watchIteration) yieldError(err *Error) {
 
 // deliverStep passes a step to the caller's loop, unless it is only a heartbeat, and advances the position. last is the
 // event that completes the step.
-func (w *watchIteration) deliverStep(ctx context.Context, step Step, last *watchEvent) {
+func (w *watchIteration) deliverStep(ctx context.Context, step pendingStep, last *watchEvent) {
 	id := cmp.Or(last.id, last.Token)
 	hasChanges := step.All || len(step.Changes) > 0
 	if last.Token != "" && (hasChanges || w.applied == 0) { // the first event covers the state at a saved position
@@ -196,7 +193,8 @@ func (w *watchIteration) deliverStep(ctx context.Context, step Step, last *watch
 	}
 	if hasChanges {
 		w.yielded.Store(&id)
-		w.done = !w.yield(step, nil)
+		w.revisions.Store(&step.revisions)
+		w.done = !w.yield(step.Step, nil)
 	}
 	if !w.done {
 		w.consumed.Store(&id)

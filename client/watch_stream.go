@@ -69,6 +69,9 @@ func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
 		return failure
 	}
 	headers := [][2]string{{"Accept", "text/event-stream"}}
+	if w.withRevisions {
+		headers = append(headers, preferRevisions)
+	}
 	if w.lastEventID != "" {
 		headers = append(headers, [2]string{"Last-Event-Id", w.lastEventID})
 	}
@@ -110,7 +113,7 @@ func (w *watchIteration) tokensForHeader(ctx context.Context, n *node) ([]string
 // watchEvent is the data of one server-sent watch event.
 type watchEvent struct {
 	All, More bool
-	Entries   []Change
+	Entries   []listedEntry
 	Token     string   `json:"causal-metadata"`
 	Age       *int64   `json:"age-ms"` // nil if the node runs an older release
 	Elapsed   int64    `json:"elapsed-ms"`

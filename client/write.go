@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -133,9 +134,20 @@ func (w *writeBuilder) changeForKey(key string) *keyChange {
 	return nil
 }
 
-// sendWrite validates and sends the write w. The response describes the first key of the write or, if a change failed,
-// the key of that change.
+// returnsToOptions reports whether a change has the option Previous or ReturnRevision.
+func (w *writeBuilder) returnsToOptions() bool {
+	return slices.ContainsFunc(w.changes, func(c keyChange) bool { return c.previousInto != nil || c.revisionInto != nil })
+}
+
+// sendWrite performs the write w, and sets the variables of its options. The response describes the first key of the
+// write or, if a change failed, the key of that change.
 func (s *Store) sendWrite(ctx context.Context, w *writeBuilder) (*nodeResponse, error) {
+	resp, err := s.validateAndSend(ctx, w)
+	w.storeRevisions(resp, err)
+	return resp, cmp.Or(w.storePreviousValues(resp), err)
+}
+
+func (s *Store) validateAndSend(ctx context.Context, w *writeBuilder) (*nodeResponse, error) {
 	if len(w.changes) == 0 {
 		w.markInvalid("", "a write must have at least one change")
 	}
@@ -192,12 +204,13 @@ func (w *writeBuilder) buildRequest() *request {
 	r.homeSlot = shard.SlotOf(slices.MinFunc(w.changes, compareCountersFirst).key)
 	r.plainByOption = w.replicas == localReplicas || w.idSource == noIdempotencyKey && first.isUpdate()
 	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool {
-		return c.isConditional() || c.dependsOnExpiry() || len(w.changes) > 1 && !c.isPutOrDelete()
+		return c.isConditional() || c.dependsOnExpiry() || c.previousInto != nil || len(w.changes) > 1 && !c.isPutOrDelete()
 	})
-	if w.asTransaction || len(w.changes) > 1 || first.lease != nil || first.condition[0] == ifValue || first.KeepTTL { // a PUT of 0.5.0 ignores keep-ttl
+	if w.asTransaction || len(w.changes) > 1 || first.needsTransaction() {
 		changes := make([]transactionChange, len(w.changes))
 		for i := range changes {
 			changes[i] = w.changes[i].toTransactionChange()
+			r.revisions = r.revisions || w.changes[i].revisionInto != nil
 		}
 		r.path, r.key = listPath, ""
 		r.body, _ = marshalUnescaped(map[string]any{"changes": changes}) // cannot fail: the values are already JSON

@@ -8,9 +8,10 @@ import (
 
 // Option configures a write. The zero Option has no effect.
 //
-// [TTL], [SlidingTTL], [KeepTTL], [AtLeast], [AtMost] and conditions such as [IfAbsent] and [IfMatch] apply to one key.
-// All other options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and
-// the second kind to Write itself. A key has at most one condition: if its options have several, only the last applies.
+// [TTL], [SlidingTTL], [KeepTTL], [AtLeast], [AtMost], [Previous], [ReturnRevision] and conditions such as [IfAbsent]
+// and [IfMatch] apply to one key. All other options apply to the write as a whole. In [Store.Write], pass the first kind
+// to a part such as [Put], and the second kind to Write itself. A key has at most one condition: if its options have
+// several, only the last applies.
 type Option struct {
 	applyKey   func(*keyChange)
 	applyWrite func(*writeBuilder)
@@ -20,7 +21,8 @@ type Option struct {
 // one that applies to a single key, such as TTL.
 func (o Option) addToWrite(w *writeBuilder) {
 	if o.applyKey != nil {
-		w.markInvalid("", "TTL, bounds and conditions apply to one key; pass them to Put, Delete, Add, Insert, Remove or Check")
+		w.markInvalid("", "Previous, ReturnRevision, TTL, bounds and conditions apply to one key; "+
+			"pass them to Put, Delete, Add, Insert, Remove or Check")
 	}
 	if o.applyWrite != nil {
 		o.applyWrite(w)
@@ -61,7 +63,7 @@ func IfExists() Option { return IfMatch("*") }
 // IfMatch makes a write fail with [NotMet] unless the key's value has the given ETag, as returned by [Entry.Tag].
 func IfMatch(tag string) Option { return conditionOption("If-Match", tag) }
 
-// ifValue is the name of the one condition that has no HTTP header, and must be sent in a transaction.
+// ifValue is the name of a condition that has no HTTP header, and must be sent in a transaction.
 const ifValue = "if-value"
 
 // IfValue makes a write fail with [NotMet] unless the key has the given value. Values are compared as JSON values, so

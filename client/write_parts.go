@@ -70,6 +70,9 @@ type keyChange struct {
 	condition [2]string // name and value of a conditional header; empty if unconditional
 	lease     *Lease    // the lease that the key must hold; nil if none
 	err       *Error    // set if the change is invalid
+
+	previousInto any       // set by the option Previous
+	revisionInto *Revision // set by the option ReturnRevision
 }
 
 func newPutChange(key string, value any) keyChange {
@@ -113,7 +116,10 @@ func (c *keyChange) encodeOrRecordError(marshal func(any) ([]byte, error), value
 // marshalValue is like json.Marshal, but adds no escapes to a value that the caller has already encoded, and
 // preserves a string that is not valid UTF-8.
 func marshalValue(value any) ([]byte, error) {
-	if _, encoded := value.(json.RawMessage); encoded {
+	switch value := value.(type) {
+	case Bytes:
+		return value.MarshalJSON()
+	case json.RawMessage, *Bytes:
 		return marshalUnescaped(value)
 	}
 	return marshalLossless(value)
@@ -176,6 +182,12 @@ func (c *keyChange) isConditional() bool {
 	return c.condition[0] != "" || c.lease != nil || c.hasBounds() || c.Holder != nil || c.TTL != "" && c.isUpdate()
 }
 
+// needsTransaction reports whether the route for one key cannot express the change, or an older release would ignore a
+// part of it there. In a transaction, all releases reject what they do not know.
+func (c *keyChange) needsTransaction() bool {
+	return c.lease != nil || c.condition[0] == ifValue || c.condition[0] == ifRevision || c.KeepTTL || c.previousInto != nil
+}
+
 // invalidReason returns why the change is invalid, or "" if it is valid.
 func (c *keyChange) invalidReason() string {
 	switch {
@@ -189,6 +201,8 @@ func (c *keyChange) invalidReason() string {
 		return "SlidingTTL applies only to Add, Insert and Remove"
 	case c.KeepTTL && !c.isPutOrDelete():
 		return "KeepTTL applies only to Put and Update; counters and sets keep their expiry time anyway"
+	case c.previousInto != nil && !c.isPutOrDelete():
+		return "Previous applies only to Put and Delete"
 	case !c.modifiesKey() && !c.isConditional():
 		return "Check requires a condition, such as IfExists"
 	}
@@ -216,7 +230,10 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 		w.markInvalid(c.key, "the write has two different conditions for this key; use only one")
 	case c.TTL != "" && other.TTL != "" && (c.TTL != other.TTL || c.Refresh != other.Refresh):
 		w.markInvalid(c.key, "the write has two different times to live for this key; use only one")
+	case c.revisionInto != nil && other.revisionInto != nil && c.revisionInto != other.revisionInto:
+		w.markInvalid(c.key, "the write has two options ReturnRevision for this key; use only one")
 	}
+	other.revisionInto = cmp.Or(c.revisionInto, other.revisionInto)
 	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
 	if other.modifiesKey() {
 		other.Insert, other.Remove = concatElements(other.Insert, c.Insert), concatElements(other.Remove, c.Remove)
@@ -238,6 +255,8 @@ type transactionChange struct {
 	IfNoneMatch string          `json:"if-none-match,omitempty"`
 	IfValue     json.RawMessage `json:"if-value,omitempty"`
 	IfLease     int64           `json:"if-lease,omitempty"`
+	IfRevision  string          `json:"if-revision,omitempty"`
+	Previous    bool            `json:"previous,omitempty"`
 }
 
 // encodeKey returns the form that a key has in a JSON body: a string, or an object if it is not valid UTF-8.
@@ -250,10 +269,12 @@ func encodeKey(key string) any {
 
 // toTransactionChange returns the JSON form that the change has within a transaction.
 func (c *keyChange) toTransactionChange() transactionChange {
-	l := transactionChange{Key: encodeKey(c.key), keyChange: c}
+	l := transactionChange{Key: encodeKey(c.key), keyChange: c, Previous: c.previousInto != nil}
 	switch header, tags := c.condition[0], c.condition[1]; {
 	case header == ifValue:
 		l.IfValue = json.RawMessage(tags)
+	case header == ifRevision:
+		l.IfRevision = tags
 	case header == "If-None-Match":
 		l.IfNoneMatch = tags
 	case strings.Contains(tags, ","):
