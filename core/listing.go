@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -71,7 +72,11 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 		if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > scale*l.config.ChunkBytes) {
 			return false
 		}
-		part = wire.AppendEntry(part, v.Key, value, v.Expires())
+		var revision hlc.Time
+		if q.Values && l.configuration.Enables(release.Revisions) {
+			revision = v.Clock()
+		}
+		part = wire.AppendEntryWithRevision(part, v.Key, value, v.Expires(), revision)
 		count++
 		v.Context.MergeInto(&observed)
 		after = max(after, Position(position))

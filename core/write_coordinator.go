@@ -29,8 +29,8 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		ch.responder.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
-	if !ch.configuration.Enables(release.TouchAndKeepTTL) && slices.ContainsFunc(write.Changes, func(c wire.Change) bool { return c.KeepsValueOrExpiry() }) {
-		ch.responder.respond(c, callResult{status: wire.StatusTooOld, reason: "touch and keep-ttl require that all members run release 0.6.0 or later" + nothingWritten})
+	if reason := ch.missingFeatureReason(write.Changes); reason != "" {
+		ch.responder.respond(c, callResult{status: wire.StatusTooOld, reason: reason + nothingWritten})
 		return
 	}
 	if !ch.configuration.Enables(release.RecordDeadlines) && (write.Deadline != 0 || hidden.StreamCallOf(write.ID).End != 0) {
@@ -51,13 +51,32 @@ func (ch *writeCoordinator) startWrite(c *call) {
 	ch.tasks.enqueue(func() { ch.start(t) })
 }
 
+// missingFeatureReason returns the reason why changes must wait for an upgrade, or "" if they need not.
+func (ch *writeCoordinator) missingFeatureReason(changes []wire.Change) string {
+	for i := range changes {
+		switch c := &changes[i]; {
+		case c.KeepsValueOrExpiry() && !ch.configuration.Enables(release.TouchAndKeepTTL):
+			return "touch and keep-ttl require that all members run release 0.6.0 or later"
+		case c.Revision != 0 && !ch.configuration.Enables(release.Revisions):
+			return "if-revision requires that all members run release 0.7.0 or later"
+		case c.Previous && !ch.configuration.Enables(release.PreviousValues):
+			return "previous requires that all members run release 0.7.0 or later"
+		}
+	}
+	return ""
+}
+
 // invalidWriteReason returns the reason why the write w is invalid, or "" if it is valid. err is the error from
 // decoding w.
 func invalidWriteReason(w *wire.Write, err error) string {
 	if err != nil {
 		return "The write is malformed"
 	}
+	previous := 0
 	for i := range w.Changes {
+		if w.Changes[i].Previous {
+			previous++
+		}
 		key := w.Changes[i].Key
 		if shard.IsSystemKey(key) {
 			return reservedKey
@@ -68,6 +87,9 @@ func invalidWriteReason(w *wire.Write, err error) string {
 		if slices.ContainsFunc(w.Changes[:i], func(c wire.Change) bool { return c.Key == key }) {
 			return fmt.Sprintf("The key %q appears in more than one change", key)
 		}
+	}
+	if previous > wire.MaxPreviousChanges {
+		return fmt.Sprintf("%d changes request their previous value; the limit is %d", previous, wire.MaxPreviousChanges)
 	}
 	if len(w.Releases) == 0 && w.Alone && w.NeedsQuorum() {
 		return "The write needs a quorum, so it cannot use w=1"

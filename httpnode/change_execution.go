@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -17,7 +18,7 @@ const replayedHeader = "Idempotent-Replayed"
 var replayedHeaderValue = []string{"true"}
 
 // submitWrite submits req.Write to the state machine, and returns the call and the decoded outcome. For a write on a
-// single key, it also copies that key's status, value and expiry into c.response, so that the caller can treat it like
+// single key, it also copies that key's status, value, expiry and revision into c, so that the caller can treat it like
 // the response to a PUT or DELETE. outcome.Effects is empty if the write was rejected. The caller must release the
 // call.
 func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *keyRequest) (c *machineCall, outcome wire.Outcome) {
@@ -38,6 +39,7 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	}
 	if len(outcome.Effects) == 1 {
 		effect := &outcome.Effects[0]
+		c.revision = effect.Revision
 		if response.Value, response.Expires = effect.Value, effect.Expires; response.Status == wire.StatusAnswered && !req.isTransaction() {
 			response.Status = effect.Status
 		}
@@ -74,7 +76,7 @@ func (k *keyHandler) executeChange(w http.ResponseWriter, r *http.Request, req *
 	case len(outcome.Effects) == 0:
 		k.writeRejection(w, r, req.request.Op, c)
 	case outcome.Effects[0].Failed():
-		k.writeFailedChangeResponse(w, r, &req.Changes[outcome.Failed], &c.response, req.isTransaction())
+		k.writeFailedChangeResponse(w, r, &req.Changes[outcome.Failed], c, req.isTransaction())
 	case req.isTransaction():
 		writeTransactionResponse(w, r, req.Changes, &c.response, &outcome)
 	default:
@@ -90,7 +92,7 @@ func valueAfterChange(change *wire.Change, effect *wire.Effect) []byte {
 	switch change.Action {
 	case wire.Put:
 		return change.Value
-	case wire.Amend:
+	case wire.Amend, wire.Delete:
 		return nil
 	default:
 		return effect.Value
@@ -102,6 +104,8 @@ func appendResultField(buf []byte, change *wire.Change, value []byte) []byte {
 	switch {
 	case value == nil:
 		return buf
+	case change.Previous:
+		return append(append(buf, `,"previous":`...), value...)
 	case change.Action == wire.Amend:
 		return append(append(buf, `,"removed":`...), value...)
 	default:
@@ -118,18 +122,19 @@ func writeTransactionResponse(w http.ResponseWriter, r *http.Request, changes []
 		status, out = http.StatusServiceUnavailable, appendError(out[:0], r.Method, codeTookEffect, response.Reason)
 	}
 	out = append(appendCommittedField(out, outcome), `,"results":[`...)
+	withRevisions := prefersRevisions(r)
 	for i := range changes {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = appendChangeResult(out, &changes[i], &outcome.Effects[i])
+		out = appendChangeResult(out, &changes[i], &outcome.Effects[i], withRevisions)
 	}
 	*buf = append(appendCausalTokenField(append(out, ']'), response), '}')
 	setCausalTokenHeader(w, response)
 	writeJSON(w, status, *buf)
 }
 
-func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
+func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect, withRevision bool) []byte {
 	buf = appendKey(append(buf, `{"key":`...), []byte(change.Key))
 	buf = strconv.AppendBool(append(buf, `,"existed":`...), effect.Status != wire.StatusCreated && effect.Status != wire.StatusNotFound)
 	buf = appendResultField(buf, change, effect.Value)
@@ -138,6 +143,9 @@ func appendChangeResult(buf []byte, change *wire.Change, effect *wire.Effect) []
 	}
 	if effect.Expires != 0 {
 		buf = appendExpires(buf, hybridToWallTime(effect.Expires))
+	}
+	if withRevision {
+		buf = appendRevisionField(buf, effect.Revision)
 	}
 	return append(buf, '}')
 }
@@ -156,7 +164,7 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 	if !exists {
 		response.Value, response.Expires = nil, 0
 	}
-	if read && req.oversized.ConditionsHold(exists, response.Value) {
+	if read && req.oversized.ConditionsHold(exists, response.Value) && req.oversized.AcceptsRevision(c.revision) {
 		response.Status, response.Reason = wire.StatusUnfit, req.oversized.UnfitReason(response.Value, k.maxSetSize)+". Nothing was written"
 	} else if read {
 		response.Status = wire.StatusUnmet
@@ -168,17 +176,18 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 		k.writeRejection(w, r, wire.OpGet, c)
 		return
 	}
-	k.writeFailedChangeResponse(w, r, req.oversized, response, req.isTransaction())
+	k.writeFailedChangeResponse(w, r, req.oversized, c, req.isTransaction())
 }
 
 // writeFailedChangeResponse writes the 409 or 412 response to a change that could not be applied, including the key's
 // current value.
-func (k *keyHandler) writeFailedChangeResponse(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, inTransaction bool) {
+func (k *keyHandler) writeFailedChangeResponse(w http.ResponseWriter, r *http.Request, change *wire.Change, c *machineCall, inTransaction bool) {
+	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)
 	status, code, text := http.StatusConflict, codeInvalid, response.Reason
 	if response.Status != wire.StatusUnfit {
-		status, code, text = http.StatusPreconditionFailed, codeNotMet, explainFailedChange(change, response.Value)
+		status, code, text = http.StatusPreconditionFailed, codeNotMet, explainFailedChange(change, response.Value, c.revision)
 	}
 	out := appendError((*buf)[:0], r.Method, code, text)
 	if inTransaction {
@@ -189,21 +198,29 @@ func (k *keyHandler) writeFailedChangeResponse(w http.ResponseWriter, r *http.Re
 		if response.Expires != 0 {
 			out = appendExpires(out, hybridToWallTime(response.Expires))
 		}
+		if prefersRevisions(r) {
+			out = appendRevisionField(out, c.revision)
+		}
 		out = appendCausalTokenField(out, response)
 	} else if out = appendCurrentKeyState(out, response); response.Value != nil {
 		setETag(w, response.Value)
+		setRevisionHeader(w, c.revision)
 	}
 	*buf = append(out, '}')
 	setCausalTokenHeader(w, response)
 	k.writeJSONWithValue(w, r, status, *buf, response, true)
 }
 
-// explainFailedChange explains why a change failed on value, which is nil if the key does not exist.
-func explainFailedChange(change *wire.Change, value []byte) string {
+// explainFailedChange explains why a change failed on a value and its revision. value is nil if the key does not exist.
+func explainFailedChange(change *wire.Change, value []byte, revision hlc.Time) string {
 	exists := value != nil
 	switch {
 	case change.If.Asked && !change.If.Holds(exists, value):
 		return explainFailedCondition(&change.If, value)
+	case change.Revision != 0 && !exists:
+		return "Condition does not hold: the key does not exist"
+	case !change.AcceptsRevision(revision):
+		return "Condition does not hold: the key has another revision"
 	case change.ConditionsHold(exists, value) && change.Bounds != nil:
 		return "Condition does not hold: the sum would be out of bounds"
 	case change.ConditionsHold(exists, value): // a retry gets the stored failure, although the condition holds now

@@ -125,6 +125,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 		{`"if-match":"*"`, " r/ rw/", false}, {`"if-lease":1`, " r/ rw/", false},
 		{`"value":1,"if-value":1`, " rw/", false}, {`"delete":true,"if-lease":1`, " rw/", false},
 		{`"value":1,"keep-ttl":true`, " rw/", false}, {`"touch":true,"ttl":1`, " rw/", true},
+		{`"if-revision":"1"`, " r/ rw/", false}, {`"value":1,"if-revision":"1"`, " rw/", false}, {`"delete":true,"previous":true`, " rw/", false},
 		{`"add":1`, " rw/", true}, {`"remove":[1]`, " rw/", true}, {`"lease":1,"ttl":1`, " rw/", true},
 	} {
 		for _, key := range []string{"r/", "w/", "rw/", "other/"} {
@@ -141,6 +142,11 @@ func TestPermissionsOfChanges(t *testing.T) {
 	for key, status := range map[string]int{"w/": http.StatusForbidden, "rw/": admitted} {
 		if w := do(h, "PUT", keyPathPrefix+key, `{"value":1,"keep-ttl":true}`, "Authorization", "Bearer "+secret); w.Code != status {
 			t.Errorf("PUT %s with keep-ttl: %d %s, want %d", key, w.Code, w.Body, status)
+		}
+		for _, query := range []string{"?previous=true", "?if-revision=1"} {
+			if w := do(h, "DELETE", keyPathPrefix+key+query, "", "Authorization", "Bearer "+secret); w.Code != status {
+				t.Errorf("DELETE %s%s: %d %s, want %d", key, query, w.Code, w.Body, status)
+			}
 		}
 	}
 	public := `{"key":"public/a","add":1}`

@@ -101,12 +101,16 @@ func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 		d.setCondition("if-none-match", d.parseETagCondition("if-none-match", value, true))
 	case "if-value":
 		d.setCondition("if-value", wire.ValueCondition(value.text))
+	case "if-revision":
+		d.opts.parseRevisionField(value)
+	case "previous":
+		d.Previous = d.parseBool("previous", value)
 	case "if-lease":
 		d.Lease = uint64(d.parseInteger("if-lease", value, 1))
 	default:
 		if !d.parseOperationField(string(name), value) {
 			d.opts.recordError("%.100q is not a field of a change; the fields are key, value, ttl, keep-ttl, refresh, touch, delete, add, min, max, insert, remove, lease, "+
-				"if-match, if-none-match, if-value and if-lease", name)
+				"previous, if-match, if-none-match, if-value, if-revision and if-lease", name)
 		}
 	}
 }
@@ -212,6 +216,7 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		maxKeyLength = LargestMaxKeyLength
 	}
 	d.KeepTTL = d.opts.keepTTL && d.Action == wire.Put // an update keeps the expiry time anyway
+	d.Revision = d.opts.revision
 	switch d.TTL = ttl; {
 	case d.Key == "":
 		d.opts.recordError("key is missing")
@@ -219,7 +224,7 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		d.opts.recordError("Key is too long")
 	case shard.IsSystemKey(d.Key):
 		d.opts.recordError(reservedKeyMessage)
-	case d.IsQueueing() && (ttl != 0 || d.If.Asked):
+	case d.IsQueueing() && (ttl != 0 || d.If.Asked || d.Revision != 0):
 		d.opts.recordError("%s cannot be combined with ttl or a condition; send those with the request that acquires the lease", d.action)
 	case d.Bounds != nil && d.Action != wire.Add:
 		d.opts.recordError("min and max require add")
@@ -227,7 +232,7 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		d.opts.recordError("min (%d) must not exceed max (%d)", d.Bounds.Min, d.Bounds.Max)
 	case d.Action == wire.Acquire && ttl == 0:
 		d.opts.recordError("ttl is missing: a lease requires a time to live in seconds")
-	case d.Action == wire.Acquire && (d.Lease != 0 || d.If.Asked && !d.If.Not):
+	case d.Action == wire.Acquire && (d.Lease != 0 || d.Revision != 0 || d.If.Asked && !d.If.Not):
 		d.opts.recordError("The condition can never hold, because a lease is acquired only if its key does not exist; to renew a lease, write its value")
 	case ttl != 0 && (d.Action == wire.Delete || d.Action == wire.Check):
 		d.opts.recordError("ttl requires value, add, insert, remove, lease or touch")
@@ -237,7 +242,9 @@ func (d *parsedChange) validate(ttl uint32, maxKeyLength int) {
 		d.opts.recordError("keep-ttl requires value, add, insert or remove, and cannot be combined with refresh")
 	case d.Refresh && (ttl == 0 || !d.IsUpdate()):
 		d.opts.recordError("refresh requires ttl, and one of add, insert and remove")
-	case d.Action == wire.Check && !d.If.Asked && d.Lease == 0:
+	case d.Previous && d.Action != wire.Put && d.Action != wire.Delete:
+		d.opts.recordError("previous requires value or delete")
+	case d.Action == wire.Check && !d.If.Asked && d.Lease == 0 && d.Revision == 0:
 		d.opts.recordError("A change requires an action or a condition")
 	}
 }

@@ -65,6 +65,7 @@
 //	record_deadlines.go      deadlines in the time of the cluster, and releasing idempotency records
 //	read_options.go          the options that make a read use a quorum
 //	conditional_headers.go   If-Match, If-None-Match and ETag; 304 and 412
+//	revision.go              Sequitur-Revision, "revision" and if-revision
 //	leader_hint.go           the header that tells clients where to send commands
 //	cookie_session.go        sessions in cookies; package internal/base/cookie has their names and limits
 //	response.go              writing responses, Retry-After and Cache-Control; errorcode.go has the error codes

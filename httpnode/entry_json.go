@@ -37,17 +37,28 @@ func AppendEntry(buf []byte, e *Entry) []byte {
 	return append(buf, '}')
 }
 
+// entryFields selects the optional fields of the entries in a listing or an event.
+type entryFields struct{ tag, revision bool }
+
+// appendEnd appends the last fields of the entry e, and its closing brace.
+func (f entryFields) appendEnd(buf []byte, e *wire.Entry) []byte {
+	if f.revision {
+		buf = appendRevisionField(buf, e.Clock)
+	}
+	return append(buf, '}')
+}
+
 // bufferOrWriteEntry appends an entry to buf as JSON, like AppendEntry. To avoid copying a large value, it writes buf
-// and the value directly to w instead; see bufferOrWriteValue. If withTag is true, it adds the value's ETag.
-func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, withTag bool) []byte {
+// and the value directly to w instead; see bufferOrWriteValue.
+func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, fields entryFields) []byte {
 	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
 	if buf = bufferOrWriteValue(w, buf, e.Value); e.Expires != 0 {
 		buf = appendExpires(buf, hybridToWallTime(e.Expires).Truncate(time.Second))
 	}
-	if withTag {
+	if fields.tag {
 		buf = appendJSONString(append(buf, `,"tag":`...), entityTag(e.Value))
 	}
-	return append(buf, '}')
+	return fields.appendEnd(buf, e)
 }
 
 // prefersTags reports whether r has the header "Prefer: tags" (RFC 7240). It is not a query parameter because release

@@ -61,7 +61,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 		return
 	}
 	if len(req.Changes) > 0 {
-		if !req.Changes[0].KeepTTL || k.authorizeChanges(w, r, req.Changes) { // the response reveals the expiry time
+		if !req.Changes[0].NeedsQuorum() || k.authorizeChanges(w, r, req.Changes) { // the response reveals the key's state
 			k.executeChange(w, r, &req)
 		}
 		return
@@ -115,11 +115,21 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if request.Op == wire.OpPut {
 		action, request.Value = wire.Put, opts.value.compactCopy()
 	}
-	if opts.id != "" || opts.quorum && !request.Quorum || opts.keepTTL {
-		req.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: opts.ttl, KeepTTL: opts.keepTTL, If: opts.cond}}
+	isCommand := opts.quorum && !request.Quorum || opts.readsKey()
+	if opts.id != "" || isCommand {
+		req.Changes = []wire.Change{{
+			Key:      request.Key,
+			Action:   action,
+			Value:    request.Value,
+			TTL:      opts.ttl,
+			KeepTTL:  opts.keepTTL,
+			If:       opts.cond,
+			Revision: opts.revision,
+			Previous: opts.previous,
+		}}
 		opts.applyToWrite(&req.Write)
 	}
-	if opts.quorum && !request.Quorum || opts.keepTTL { // unlike an idempotency key, these options are not known before the body is read
+	if isCommand { // unlike an idempotency key, these options are not known before the body is read
 		if f = changeEstimator; !req.memory.TryGrow(f.estimateRequest(req)) {
 			writeBodyError(w, r, errBodyBusy)
 			return false
@@ -159,6 +169,7 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, re
 	defer putBuffer(buf)
 	setCausalTokenHeader(w, response)
 	setNoQuorumHeader(w, response.NoQuorum)
+	setRevisionHeader(w, c.revision)
 	status := http.StatusOK
 	out := (*buf)[:0]
 	switch response.Status {

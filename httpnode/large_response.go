@@ -50,6 +50,7 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	defer memory.Release()
 	if copied && !memory.TryGrow(budget.BytesToReserve(len(value))) {
 		delete(w.Header(), "Etag")
+		delete(w.Header(), revisionHeader)
 		writeBodyError(w, r, errBodyBusy)
 		return
 	}

@@ -74,7 +74,7 @@ type pageQuery struct {
 
 	cookie bool // session=cookie was given
 	quorum bool // the read must be linearizable
-	tags   bool // entries include their ETags
+	fields entryFields
 }
 
 const malformedQueryFormat = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
@@ -219,7 +219,9 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 
 // servePage responds to a listing or a read of several keys. texts holds the client's tokens.
 func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQuery, texts string, session *cookieSession) {
-	q.tags, q.quorum = prefersTags(r), q.quorum || h.engine.requireQuorum
+	q.quorum = q.quorum || h.engine.requireQuorum
+	q.fields.tag = prefersTags(r)
+	q.fields.revision = prefersRevisions(r) && h.engine.currentConfiguration().Enables(release.Revisions)
 	if c := h.engine.currentConfiguration(); (q.End != "" || q.Reverse) && c != nil && !c.Enables(release.RangeListings) {
 		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: "end and reverse require that all members run release 0.6.0 or later"})
 		return
@@ -305,7 +307,7 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 			out = append(out, ',')
 		}
 		if e := &b.entries[i]; b.query.Values {
-			out = bufferOrWriteEntry(body, out, e, b.query.tags)
+			out = bufferOrWriteEntry(body, out, e, b.query.fields)
 		} else {
 			out = bufferOrWriteValue(body, appendKey(out, e.Key), nil)
 		}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
 // machineCall is a request that was submitted to the state machine, with its response once there is one. The engine's
@@ -17,6 +18,8 @@ type machineCall struct {
 	response  core.Response // response.Token points into the token buffer below
 	token     []byte
 	done      chan struct{} // capacity 1; signalled if the response arrives, or the engine halts, while engine.submit waits
+
+	revision hlc.Time // for a request on one key: the revision that it has found or written, or zero
 
 	wantsLeader bool     // see mayNeedLeader
 	leader      []string // the value of leaderHeader; nil if there is none

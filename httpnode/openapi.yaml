@@ -64,6 +64,7 @@ paths:
           headers:
             X-Causal-Metadata: {$ref: "#/components/headers/Token"}
             ETag: {$ref: "#/components/headers/ETag"}
+            Sequitur-Revision: {$ref: "#/components/headers/Revision"}
             Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
@@ -88,6 +89,8 @@ paths:
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Deadline"
+        - $ref: "#/components/parameters/IfRevision"
+        - $ref: "#/components/parameters/Previous"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
         - {name: keep-ttl, in: query, schema: {$ref: "#/components/schemas/KeepTTL"}}
       requestBody:
@@ -104,6 +107,7 @@ paths:
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
+                if-revision: {$ref: "#/components/schemas/IfRevision"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
         "200": {$ref: "#/components/responses/Written"}
@@ -112,6 +116,7 @@ paths:
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Unfit"}
         "412": {$ref: "#/components/responses/NotMet"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Compressed"}
@@ -128,6 +133,8 @@ paths:
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Deadline"
+        - $ref: "#/components/parameters/IfRevision"
+        - $ref: "#/components/parameters/Previous"
       requestBody:
         content:
           application/json:
@@ -137,6 +144,7 @@ paths:
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
+                if-revision: {$ref: "#/components/schemas/IfRevision"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
         "200": {$ref: "#/components/responses/Deleted"}
@@ -144,6 +152,7 @@ paths:
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "404": {$ref: "#/components/responses/NoKey"}
+        "409": {$ref: "#/components/responses/Unfit"}
         "412": {$ref: "#/components/responses/NotMet"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/Compressed"}
@@ -164,6 +173,7 @@ paths:
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Deadline"
+        - $ref: "#/components/parameters/IfRevision"
         - {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}}
         - {name: keep-ttl, in: query, schema: {$ref: "#/components/schemas/KeepTTL"}}
       requestBody:
@@ -187,6 +197,7 @@ paths:
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
+                if-revision: {$ref: "#/components/schemas/IfRevision"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
       responses:
         "200": {$ref: "#/components/responses/Changed"}
@@ -269,7 +280,7 @@ paths:
           schema: {type: string}
         - name: Prefer
           in: header
-          description: With `tags`, each entry that has a value also has its entity tag. Release 0.4.0 ignores this.
+          description: With `tags`, each entry that has a value also has its entity tag. With `revisions`, each entry has its revision.
           schema: {type: string}
         - name: Last-Event-ID
           in: header
@@ -320,6 +331,7 @@ paths:
         - $ref: "#/components/parameters/Until"
         - $ref: "#/components/parameters/IdempotencyKey"
         - $ref: "#/components/parameters/Deadline"
+        - {name: Prefer, in: header, description: "With `revisions`, each result or failure has its revision.", schema: {type: string}}
         - $ref: "#/components/parameters/TokenHeader"
         - $ref: "#/components/parameters/TokenQuery"
         - $ref: "#/components/parameters/Session"
@@ -362,7 +374,7 @@ paths:
       security: [{secret: [read]}, {}]
       parameters:
         - $ref: "#/components/parameters/Quorum"
-        - {name: Prefer, in: header, description: "With `tags`, each entry also has its entity tag.", schema: {type: string}}
+        - {name: Prefer, in: header, description: "With `tags`, each entry also has its entity tag, and with `revisions` its revision.", schema: {type: string}}
         - $ref: "#/components/parameters/TokenHeader"
         - $ref: "#/components/parameters/TokenQuery"
         - $ref: "#/components/parameters/Session"
@@ -408,7 +420,7 @@ paths:
         - {name: pulse, in: query, description: The heartbeat interval in seconds., schema: {type: integer, minimum: 1, maximum: 15}}
         - {name: last-event-id, in: query, description: An alternative to the header `Last-Event-ID`., schema: {type: string}}
         - {name: Last-Event-ID, in: header, description: Resumes a stream of the same keys., schema: {type: string}}
-        - {name: Prefer, in: header, description: "With `tags`, each entry also has its entity tag.", schema: {type: string}}
+        - {name: Prefer, in: header, description: "With `tags`, each entry also has its entity tag, and with `revisions` its revision.", schema: {type: string}}
         - $ref: "#/components/parameters/TokenHeader"
         - $ref: "#/components/parameters/TokenQuery"
         - $ref: "#/components/parameters/SessionMarker"
@@ -1069,6 +1081,8 @@ components:
     W: {name: w, in: query, schema: {$ref: "#/components/schemas/W"}}
     Quorum: {name: quorum, in: query, schema: {$ref: "#/components/schemas/Quorum"}}
     Until: {name: until, in: query, schema: {$ref: "#/components/schemas/Until"}}
+    IfRevision: {name: if-revision, in: query, schema: {$ref: "#/components/schemas/IfRevision"}}
+    Previous: {name: previous, in: query, schema: {$ref: "#/components/schemas/ReturnPrevious"}}
     ShardId: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/ShardId"}}
 
   headers:
@@ -1084,6 +1098,9 @@ components:
     ETag:
       description: The entity tag of the value, in quotes.
       schema: {type: string}
+    Revision:
+      description: The revision of the value that was found, or of the write. Absent until all members run release 0.7.0.
+      schema: {type: string, pattern: "^[0-9]{20}$"}
     SetCookie:
       description: Adds the response's token to the session cookies, and removes the tokens that it covers.
       schema: {type: string}
@@ -1158,6 +1175,7 @@ components:
         Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Found"}}}
@@ -1166,6 +1184,7 @@ components:
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
@@ -1175,6 +1194,7 @@ components:
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
@@ -1184,6 +1204,7 @@ components:
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
@@ -1237,16 +1258,18 @@ components:
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     Unfit:
-      description: The value is not a counter or not a set, or would become too large. The response includes it.
+      description: The value is not a counter or not a set, would become too large, or is too large for `previous`. The response includes it.
       x-codes: [invalid]
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
         Sequitur-Leader: {$ref: "#/components/headers/Leader"}
@@ -1278,6 +1301,7 @@ components:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
+        Sequitur-Revision: {$ref: "#/components/headers/Revision"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
         Sequitur-Time: {$ref: "#/components/headers/Time"}
@@ -1313,8 +1337,8 @@ components:
       type: boolean
       description: >-
         Whether a quorum committed the write. If false, it is only as durable as a plain write. A PUT
-        or DELETE has this field only if it has an `Idempotency-Key` or `quorum=true`. A read has it only
-        with `quorum=true`.
+        or DELETE has this field only if it has an `Idempotency-Key`, `quorum=true`, `keep-ttl`,
+        `if-revision` or `previous`. A read has it only with `quorum=true`.
     Until: {type: string, format: date-time, description: "A deadline. A write whose last byte arrives later is rejected with 503 and has no effect."}
     Amount:
       type: integer
@@ -1333,6 +1357,17 @@ components:
     KeepTTL: {type: boolean, description: "The key keeps its expiry time, and `ttl` applies only if it has none. Requires a quorum."}
     Touch: {type: boolean, description: "Makes an existing key expire after `ttl`, and keeps its value. Requires a quorum."}
     Refresh: {type: boolean, description: "Restarts the `ttl` of a counter or set, which otherwise applies only if the key has none."}
+    Revision:
+      type: string
+      pattern: "^[0-9]{20}$"
+      description: "Identifies a write of a key, and rises with each of its commands. Requires `Prefer: revisions`, and release 0.7.0 on all members."
+    IfRevision: {type: string, description: The key must exist and have this revision. Requires a quorum and the read permission.}
+    ReturnPrevious:
+      type: boolean
+      description: >-
+        Returns the value that is replaced or deleted. If that exceeds 4 KiB, the response is 409, and nothing is
+        written. At most 16 changes of a transaction can have it. Requires a quorum and the read permission.
+    Previous: {description: "The value that was replaced or deleted, if it was requested and the key existed."}
     Holder: {description: Any JSON value that identifies the holder. The lease is acquired if the key does not exist.}
     Tags:
       description: "`*`, a tag, or a list of tags. Tags are values of `ETag`, with or without quotes."
@@ -1349,7 +1384,7 @@ components:
       type: object
       description: >-
         One change of a transaction. It has at most one action, and at most one condition in addition
-        to `if-lease`. A change without an action only checks its conditions.
+        to `if-lease` and `if-revision`. A change without an action only checks its conditions.
       required: [key]
       properties:
         key: {$ref: "#/components/schemas/Key"}
@@ -1365,9 +1400,11 @@ components:
         refresh: {$ref: "#/components/schemas/Refresh"}
         keep-ttl: {$ref: "#/components/schemas/KeepTTL"}
         touch: {$ref: "#/components/schemas/Touch"}
+        previous: {$ref: "#/components/schemas/ReturnPrevious"}
         if-match: {$ref: "#/components/schemas/Tags"}
         if-none-match: {$ref: "#/components/schemas/Tags"}
         if-value: {$ref: "#/components/schemas/Value"}
+        if-revision: {$ref: "#/components/schemas/IfRevision"}
         if-lease: {type: integer, format: int64, minimum: 1, description: The key must be a lease with this fencing token.}
     Results:
       type: object
@@ -1386,8 +1423,10 @@ components:
         existed: {type: boolean}
         value: {description: The new value of a counter or a lease.}
         removed: {$ref: "#/components/schemas/Removed"}
+        previous: {$ref: "#/components/schemas/Previous"}
         tag: {type: string, description: "The entity tag of the written value, counter or lease, in quotes."}
         expires: {$ref: "#/components/schemas/Expires"}
+        revision: {$ref: "#/components/schemas/Revision"}
     Code:
       type: string
       enum: [invalid, denied, not-found, conflict, not-met, drop-metadata, unavailable, took-effect, unknown]
@@ -1426,10 +1465,12 @@ components:
         committed: {$ref: "#/components/schemas/Committed"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         removed: {$ref: "#/components/schemas/Removed"}
+        previous: {$ref: "#/components/schemas/Previous"}
         doesExist: {type: boolean}
         value: {$ref: "#/components/schemas/Value"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
+        revision: {$ref: "#/components/schemas/Revision"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Found:
       type: object
@@ -1451,6 +1492,7 @@ components:
         committed: {$ref: "#/components/schemas/Committed"}
         value: {description: The new value of a counter or a lease.}
         removed: {$ref: "#/components/schemas/Removed"}
+        previous: {$ref: "#/components/schemas/Previous"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
@@ -1475,6 +1517,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         doesExist: {type: boolean, const: true}
         committed: {$ref: "#/components/schemas/Committed"}
+        previous: {$ref: "#/components/schemas/Previous"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Page:
@@ -1496,6 +1539,7 @@ components:
         key: {$ref: "#/components/schemas/Key"}
         value: {$ref: "#/components/schemas/Value"}
         expires: {$ref: "#/components/schemas/Expires"}
+        revision: {$ref: "#/components/schemas/Revision"}
         tag: {type: string, description: "The entity tag of the value, in quotes. Requires `Prefer: tags`."}
     Event:
       type: object
@@ -1519,6 +1563,7 @@ components:
         key: {$ref: "#/components/schemas/Key"}
         value: {$ref: "#/components/schemas/Value"}
         expires: {$ref: "#/components/schemas/Expires"}
+        revision: {$ref: "#/components/schemas/Revision"}
         tag: {type: string, description: "The entity tag of the value, in quotes. Requires `Prefer: tags`."}
         deleted: {type: boolean, description: The key was deleted or has expired.}
     Nodes:

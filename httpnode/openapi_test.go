@@ -124,9 +124,9 @@ func queryReaders(t *testing.T) map[string]func(query string) bool {
 	return map[string]func(string) bool{
 		"getKey": onKey(wire.OpGet), "putKey": onKey(wire.OpPut), "deleteKey": onKey(wire.OpDelete),
 		"changeKey": onKey(wire.OpChange),
-		"changeKeys": func(query string) bool { // each change has a ttl of its own
+		"changeKeys": func(query string) bool { // each change has its own ttl and conditions
 			name, _, _ := strings.Cut(query, "=")
-			return onKey(wire.OpChange)(query) && optionKindOf(name) != optTTL && optionKindOf(name) != optKeepTTL
+			return onKey(wire.OpChange)(query) && !slices.Contains([]optionKind{optTTL, optKeepTTL, optRevision}, optionKindOf(name))
 		},
 		"discardSetAside": func(query string) bool {
 			values, err := url.ParseQuery(query)
@@ -182,6 +182,9 @@ func TestDescribedParameters(t *testing.T) {
 		for _, form := range forms {
 			what := strings.TrimSpace(id + " " + form)
 			understands := func(name string) bool {
+				if name == "previous" { // it has no other value
+					return readers[what] != nil && readers[what]("previous=true")
+				}
 				return readers[what] != nil && readers[what](url.QueryEscape(name)+"="+sessionAsCookie)
 			}
 			var described, actual []string

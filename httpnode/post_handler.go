@@ -11,8 +11,8 @@ import (
 )
 
 // keyRequest is a parsed HTTP request on one key, or a parsed transaction. The embedded Write holds the changes of a
-// POST, a transaction, or a write with an idempotency key, quorum=true or keep-ttl. Any other request is held in the
-// request field.
+// POST, a transaction, or a write with an idempotency key, quorum=true, keep-ttl, if-revision or previous. Any other
+// request is held in the request field.
 type keyRequest struct {
 	wire.Write
 	request core.Request // Op follows the HTTP method; a transaction has no Key
@@ -110,6 +110,8 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 		opts.recordError("ttl does not apply to a whole transaction; set it on a change")
 	} else if opts.keepTTL {
 		opts.recordError("keep-ttl does not apply to a whole transaction; set it on a change")
+	} else if opts.revision != 0 {
+		opts.recordError("if-revision does not apply to a whole transaction; set it on a change")
 	}
 	return k.validateAndCopyChanges(w, r, &opts, req, parseChanges(&opts, list, k.maxKeyLength))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -28,6 +29,7 @@ const (
 	optWriteConcern                   // w
 	optUntil                          // until
 	optQuorum                         // quorum
+	optRevision                       // if-revision
 	optTTL                            // ttl
 	optKeepTTL                        // keep-ttl
 	optCondition                      // another store's name for a condition
@@ -39,6 +41,7 @@ const (
 // such as Redis, only if their meaning is unambiguous.
 var optionKinds = map[string]optionKind{
 	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "keepttl": optKeepTTL, "until": optUntil, "quorum": optQuorum,
+	"ifrevision": optRevision,
 
 	"nx": optCondition, "xx": optCondition, "cas": optCondition, "acquire": optCondition,
 	"ifabsent": optCondition, "ifnotexists": optCondition, "ifnotexist": optCondition, "putifabsent": optCondition, "onlyifabsent": optCondition,
@@ -101,10 +104,12 @@ type requestOptions struct {
 	ttl       uint32
 	keepTTL   bool
 	cond      core.Condition
-	id        string // the idempotency key, or ""
-	deadline  int64  // see wire.Write
-	late      bool   // the deadline in the until option has passed
-	problem   string // the first error, or ""
+	revision  hlc.Time // if-revision, or zero
+	previous  bool     // return the replaced value
+	id        string   // the idempotency key, or ""
+	deadline  int64    // see wire.Write
+	late      bool     // the deadline in the until option has passed
+	problem   string   // the first error, or ""
 }
 
 func (opts *requestOptions) recordError(format string, args ...any) {
@@ -127,6 +132,8 @@ func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 	case m == optMetadata:
 		opts.token = value
 	case value.isNull(), m > optTTL && string(value.text) == "false":
+	case m == optRevision && opts.op.Writes():
+		opts.parseRevisionField(value)
 	case (m == optWriteConcern || m == optUntil || m == optQuorum || m == optKeepTTL || !opts.op.Writes()) && value.isString():
 		opts.setOption(m, string(name), value.stringValue())
 	default:
@@ -144,10 +151,13 @@ func (opts *requestOptions) parseQuery(raw string) {
 		opts.findQuorumInMalformedQuery(raw)
 	}
 	opts.cookie = parameters.Get(sessionParameter) == sessionAsCookie
+	// Applications use this name for other purposes too, so a body field and any other value are ignored.
+	opts.previous = opts.op.Writes() && strings.EqualFold(parameters.Get("previous"), "true")
 	for name, texts := range parameters {
 		m := optionKindOf(name)
 		if m == optUnknown && opts.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
-			opts.recordError("%.100q is not a parameter of a POST; the parameters are w, quorum, until, ttl, causal-metadata and session", name)
+			opts.recordError("%.100q is not a parameter of a POST; the parameters are w, quorum, until, ttl, if-revision, "+
+				"causal-metadata and session", name)
 		}
 		for _, text := range texts {
 			if m == optMetadata {
@@ -207,6 +217,12 @@ func (opts *requestOptions) readTokens(e *engine, r *http.Request, session *cook
 		tokens += string(opts.tokens) + session.commaPrefixedTokens()
 	}
 	return tokens
+}
+
+// readsKey reports whether a PUT or DELETE has an option, other than a header, that depends on the key's state. The
+// response then reveals that state.
+func (opts *requestOptions) readsKey() bool {
+	return opts.keepTTL || opts.revision != 0 || opts.previous
 }
 
 // applyToWrite copies the idempotency key, the quorum option and the write concern w=1 (one replica suffices) from the
@@ -278,8 +294,11 @@ func (opts *requestOptions) setOption(kind optionKind, name, text string) {
 		opts.setQuorum(text)
 	case kind == optUntil:
 		opts.checkDeadline(text)
+	case kind == optRevision:
+		opts.setRevision(text)
 	case kind == optCondition:
-		opts.recordError("%.100s is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written", name)
+		opts.recordError("%.100s is not supported; use the header If-Match or If-None-Match, or if-revision, for a conditional write, "+
+			"and previous=true for the replaced value. Nothing was written", name)
 	case kind == optForeignW:
 		opts.recordError("%.100s is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written", name)
 	case opts.op == wire.OpDelete:

@@ -13,9 +13,10 @@ import (
 func TestRequestOptions(t *testing.T) {
 	const (
 		one, half, all = core.CopiesOne, core.CopiesMajority, core.CopiesAll
-		noCondition    = " is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written"
-		useW           = " is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written"
-		useTTL         = " is not supported; use ttl to set a time to live in seconds. Nothing was written"
+		noCondition    = " is not supported; use the header If-Match or If-None-Match, or if-revision, for a conditional write, " +
+			"and previous=true for the replaced value. Nothing was written"
+		useW   = " is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written"
+		useTTL = " is not supported; use ttl to set a time to live in seconds. Nothing was written"
 	)
 	for _, test := range []struct {
 		method, query, body string

@@ -36,7 +36,8 @@ func isEventSource(r *http.Request) bool {
 type watchQuery struct {
 	watch.Query
 
-	tags            bool   // entries include their ETags
+	fields          entryFields
+	wantsRevisions  bool   // fields.revision is set once the cluster has revisions
 	heartbeatEvents bool   // send heartbeats as events; a browser's EventSource hides SSE comments
 	seen            string // the causal-metadata parameter
 	idPrefix        string // begins each event ID; see setKeys
@@ -47,7 +48,10 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 	if err != nil {
 		return q, fmt.Sprintf(malformedQueryFormat, err)
 	}
-	q.Values, q.tags, q.Heartbeat = true, prefersTags(r), watchHeartbeat
+	q.Values = true
+	q.Heartbeat = watchHeartbeat
+	q.fields.tag = prefersTags(r)
+	q.wantsRevisions = prefersRevisions(r)
 	for name, texts := range given {
 		switch text := texts[0]; {
 		case name == "causal-metadata":

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 )
@@ -72,6 +73,9 @@ func (s *eventStream) reject(r *http.Request, reason string) {
 // Send sends e as one server-sent event. A heartbeat is only an SSE comment and the current event ID, unless the client
 // has requested events.
 func (s *eventStream) Send(e watch.Event) bool {
+	if s.wantsRevisions && !s.fields.revision { // a stream can outlast the upgrade
+		s.fields.revision = s.quorums.engine.currentConfiguration().Enables(release.Revisions)
+	}
 	buffer := getBuffer() // an idle stream holds none
 	defer putBuffer(buffer)
 	*buffer = s.appendEvent(*buffer, &e)
@@ -120,11 +124,12 @@ func (s *eventStream) appendEvent(out []byte, e *watch.Event) []byte {
 func (s *eventStream) appendEntry(out []byte, e *wire.Entry) []byte {
 	switch {
 	case e.Deleted:
-		return append(appendKey(append(out, `{"key":`...), e.Key), `,"deleted":true}`...)
+		out = appendKey(append(out, `{"key":`...), e.Key)
+		return s.fields.appendEnd(append(out, `,"deleted":true`...), e)
 	case !s.Values:
-		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
+		return s.fields.appendEnd(appendKey(append(out, `{"key":`...), e.Key), e)
 	}
-	return bufferOrWriteEntry(s, out, e, s.tags)
+	return bufferOrWriteEntry(s, out, e, s.fields)
 }
 
 // writeHeader sends the response header.

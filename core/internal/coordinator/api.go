@@ -113,9 +113,9 @@ func (r *Result) rejectsKey() bool {
 	return r.Status == wire.StatusReused || r.Status == wire.StatusLate
 }
 
-func (r *Result) isWrite() bool {
-	return r.Status >= wire.StatusCreated && r.Status <= wire.StatusDeleted
-}
+func (r *Result) isWrite() bool { return isWriteStatus(r.Status) }
+
+func isWriteStatus(s wire.Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
 
 // Event is a rare event in a task.
 type Event uint8

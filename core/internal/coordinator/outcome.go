@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -73,6 +74,16 @@ func outcomeOf(d *hidden.Decision, changes []wire.Change) wire.Outcome {
 	return outcome
 }
 
+// setWrittenRevisions sets the revision of each effect that has written its key. All writes of a request have one
+// timestamp, which its idempotency record keeps.
+func setWrittenRevisions(effects []wire.Effect, timestamp hlc.Time) {
+	for i := range effects {
+		if isWriteStatus(effects[i].Status) {
+			effects[i].Revision = timestamp
+		}
+	}
+}
+
 // WithoutLargeValue returns d as it is stored: a failure omits the key's current value if that is large.
 func WithoutLargeValue(d hidden.Decision) hidden.Decision {
 	if outcome, _ := wire.ReadOutcome(d.Outcome); d.Verdict == hidden.Failed && len(outcome.Effects[0].Value) > hidden.MaxShown {
@@ -120,7 +131,12 @@ func (t *transaction) respondWithDecision(d *hidden.Decision, r Result) {
 		t.complete(d, r, Result{Value: wire.AppendOutcome(nil, &outcome), Dot: r.Dot, Clock: d.Context.Clock})
 	case d.Large && outcome.Failed < len(t.Changes):
 		t.send(Request{Key: t.Changes[outcome.Failed].Key, Context: t.seen}, func(now Result) {
-			outcome.Effects[0].Value = now.Value
+			failure := &outcome.Effects[0]
+			failure.Value = now.Value
+			failure.Revision = 0
+			if now.Status == wire.StatusFound && t.in.Configuration.Enables(release.Revisions) {
+				failure.Revision = now.Clock
+			}
 			t.respondWithOutcome(Result{Value: wire.AppendOutcome(nil, &outcome)})
 		})
 	default:

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
 	"time"
@@ -201,11 +202,17 @@ func foundExpiringValue(r *Result) bool {
 // the response from that outcome.
 func (w *write) respondWithOutcome(r Result) {
 	outcome, _ := wire.ReadOutcome(r.Value)
-	if outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone; outcome.Committed {
-		r.Value = wire.AppendOutcome(nil, &outcome)
+	outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone
+	failed := len(outcome.Effects) > 0 && outcome.Effects[0].Failed()
+	hasRevisions := !failed && w.in.Configuration.Enables(release.Revisions)
+	if hasRevisions {
+		setWrittenRevisions(outcome.Effects, r.Clock)
+	}
+	if outcome.Committed || hasRevisions {
+		r.Value = wire.AppendOutcome(make([]byte, 0, len(r.Value)+len(outcome.Effects)*binary.MaxVarintLen64), &outcome)
 	}
 	switch {
-	case len(outcome.Effects) > 0 && outcome.Effects[0].Failed():
+	case failed:
 		r.Status, r.Reason = outcome.Effects[0].Status, ""
 		if r.Status == wire.StatusUnfit {
 			r.Reason = w.Changes[min(outcome.Failed, len(w.Changes)-1)].UnfitReason(outcome.Effects[0].Value, w.config.MaxSetBytes) + NothingWritten

@@ -7,8 +7,8 @@ import (
 
 // headerStorage holds short header values until their response has been sent.
 type headerStorage struct {
-	text       [192]byte
-	values     [2]string
+	text       [212]byte
+	values     [3]string
 	size, used int // of text and values
 }
 
