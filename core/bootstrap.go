@@ -44,7 +44,8 @@ func (cs *clusterSeeker) startSeekingCluster(earlierVote view.BootstrapProposal)
 	self := cs.identity
 	self.Location, self.Restoring = cs.config.Location, cs.imports.inProgress && cs.imports.snapshot
 	self.Host = cs.config.hostIn(cs.config.MaxRelease)
-	cs.stage, cs.bootstrapper = stageSeeking, forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
+	cs.enterStage(stageSeeking)
+	cs.bootstrapper = forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
 }
 
 // stop ends the search, because this node has adopted a configuration.
@@ -56,16 +57,17 @@ func (cs *clusterSeeker) markFormerMember() { cs.wasMember = true }
 // markDeleted records that this node is not a member of c, and reports whether that is news.
 func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
 	again := cs.stage == stageDeleted
-	cs.stage, cs.deletion = stageDeleted, c
+	cs.enterStage(stageDeleted)
+	cs.deletion = c
 	if again {
 		return false
 	}
 	cs.probe(ProbeExcluded)
-	cs.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with kvnode member add", cs.identity.Address)
+	remedy := "put it back with kvnode member add"
 	if c.ReplicaCount > 0 {
-		cs.refusal = cs.identity.Address +
-			" was deleted from the view of the store; to make it a spare, restart it or run kvnode member add"
+		remedy = "to make it a spare, restart it or run kvnode member add"
 	}
+	cs.setRefusal(fmt.Sprintf("%s was deleted from the view of the store; %s", cs.identity.Address, remedy))
 	cs.log("%s", cs.refusal)
 	cs.loggedNotServingReason = cs.refusal
 	return true

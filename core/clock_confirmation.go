@@ -79,7 +79,7 @@ func (nx *noticeExchange) requestClocks(since time.Duration) {
 		isMissing := nx.detector.Up(i) && !nx.clocks.hasReadingSince(i, since)
 		isInFlight := p.clockRequestedAt >= since && p.clockRequestedAt > overdue
 		if isMissing && !isInFlight && (since <= overdue || !nx.isDistant(i)) {
-			p.clockRequestedAt = nx.mono
+			p.markClockRequested(nx.mono)
 			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), true)
 		}
 	}

@@ -168,7 +168,7 @@ func (c *clockTracker) chooseWallTime() {
 	if !clocksDisagree(c.local, c.inUse) {
 		c.inUse = c.local
 	}
-	c.wall = c.inUse + c.mono.Milliseconds()
+	c.setWallOffset(c.inUse)
 }
 
 // isLocalClockWrong reports whether this node uses the time of other members instead of its own wall clock.
@@ -232,7 +232,7 @@ func (c *clockTracker) raiseUpperBound(millis int64) {
 		c.bounds.latest = offset
 		c.adoptedFrom = 0
 		for _, i := range c.others {
-			c.peers[i].wallKnown = false // these readings are just as far behind
+			c.peers[i].forgetWallClock() // these readings are just as far behind
 		}
 		c.next = c.mono
 	}
@@ -304,4 +304,7 @@ func (c *clockTracker) needsDistantClocks() bool {
 }
 
 // hastenReports makes the heartbeats and the reports of the clock due at once.
-func (c *clockTracker) hastenReports() { c.next, c.nextHeartbeat = c.mono, c.mono }
+func (c *clockTracker) hastenReports() {
+	c.next = c.mono
+	c.hastenHeartbeat()
+}

@@ -37,7 +37,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		} else if next.HasShardLogs() {
 			m.requireSchema(shardLogSchema)
 		}
-		m.adoptedAt = m.addRecord(recordConfiguration, nil, m.scratch)
+		m.markAdoptedAt(m.addRecord(recordConfiguration, nil, m.scratch))
 		if old == nil {
 			m.counters.reserveBlock() // reserve request numbers now, in case the disk hangs later
 		}
@@ -47,22 +47,21 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.handleOwnDeletion(next)
 		return
 	}
-	m.configuration, m.encoded = next, bytes.Clone(m.scratch)
+	m.setConfiguration(next, bytes.Clone(m.scratch))
 	m.seeker.stop()
 	if m.stage.hasEnded() {
-		m.stage = stageEnding // a deleted incarnation never serves again
+		m.enterStage(stageEnding) // a deleted incarnation never serves again
 	} else {
-		m.stage = stageMember
+		m.enterStage(stageMember)
 	}
 	if old != nil {
 		m.logConfigurationChanges(old, next)
 	}
-	m.self = next.MemberOf(m.identity.Life)
 	m.discovery.notifyRemovedMembers(old)
 	m.rebuildPeers(old)
 	m.updateOwnAssignments()
-	if old == nil && !m.promises.saved {
-		m.promises.epoch, m.promises.ownSeq = next.Epoch, m.lastOwnWriteSeq()
+	if old == nil {
+		m.boundPromisesByConfiguration()
 	}
 	m.updateHeldSlots(old)
 	m.updateReplicationPeers(m.store.Applied().Slots())
@@ -138,7 +137,6 @@ func (m *Machine) hasLostReportedState(old, next *view.Configuration) bool {
 // previous one.
 func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	var held, kept, ready, stale shard.Set
-	m.active = shard.Set{}
 	for _, a := range m.own {
 		held = held.Union(&a.Slots)
 		if old == nil || a.Born <= old.Epoch {
@@ -151,13 +149,10 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 			if old != nil && !isTransferStillValid(old, a) {
 				stale = stale.Union(&a.Slots)
 			}
-		case view.Interim:
-		case view.Closed:
-			continue
+		case view.Interim, view.Closed:
 		}
-		m.active = m.active.Union(&a.Slots)
 	}
-	m.active = m.active.Union(new(m.unsealedLogSlots()))
+	m.updateActiveSlots()
 	had, complete := m.store.Applied().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
@@ -179,10 +174,9 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	if old != nil && len(old.Retirements) != len(m.configuration.Retirements) {
 		m.markDirty()
 	}
-	m.complete = m.complete.Minus(&stale)
-	m.complete = m.complete.Intersect(&kept)
-	m.complete = m.complete.Union(&ready)
-	m.lastWriteSeq = m.lastOwnWriteSeq()
+	m.keepComplete(new(kept.Minus(&stale)))
+	m.markComplete(&ready)
+	m.resumeOwnWrites()
 	if !had.Contains(&held) || m.complete != complete || m.dirty {
 		m.persistReplicaState()
 	}

@@ -25,15 +25,12 @@ type configExchange struct {
 func (cx *configExchange) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
 	p := &cx.peers[from]
 	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == cx.configuration.Epoch
-	if epoch > p.epoch || epoch >= cx.configuration.Epoch || cx.durable < cx.adoptedAt || p.diskFull || cx.mono-p.nextConfigAt > cx.config.SuspectAfter {
-		p.behindSince = cx.mono
-	}
-	p.epoch = max(p.epoch, epoch)
+	wasNotSent := cx.durable < cx.adoptedAt || cx.mono-p.configs.next > cx.config.SuspectAfter
+	p.observeEpoch(epoch, cx.mono, epoch >= cx.configuration.Epoch || wasNotSent || p.diskFull)
 	switch {
 	case epoch > cx.configuration.Epoch:
 		cx.requestConfiguration()
-	case epoch < cx.configuration.Epoch && cx.mono >= p.nextConfigAt:
-		p.nextConfigAt = cx.mono + cx.config.HeartbeatInterval/8
+	case epoch < cx.configuration.Epoch && p.configs.allow(cx.mono, cx.config.HeartbeatInterval/8):
 		cx.sendConfiguration(from)
 	}
 	return caughtUp
@@ -72,8 +69,7 @@ func (cx *configExchange) shareFinalsOfLogs() {
 		return
 	}
 	for _, member := range cx.others {
-		if p := &cx.peers[member]; cx.detector.Up(member) && cx.mono >= p.nextFinalsAt {
-			p.nextFinalsAt = cx.mono + cx.config.SuspectAfter
+		if cx.detector.Up(member) && cx.peers[member].finals.allow(cx.mono, cx.config.SuspectAfter) {
 			cx.sendConfiguration(member)
 		}
 	}

@@ -95,7 +95,8 @@ func (ld *lossDetector) abandonIdentity(cause string) {
 	if ld.stage.hasEnded() {
 		return
 	}
-	ld.stage, ld.refusal = stageEnding, cause+"; it starts over and rejoins: try again"
+	ld.enterStage(stageEnding)
+	ld.setRefusal(cause + "; it starts over and rejoins: try again")
 	ld.probe(ProbeRollback)
 	ld.alarmOfDataLoss(cause)
 	ld.rejectParkedCalls()

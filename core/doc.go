@@ -62,6 +62,9 @@
 //	stored_state.go         reading the records of a stopped node
 //	placement.go            the current configuration and this node's slots
 //	peer_state.go           what this node knows about each other member
+//	peer_heartbeats.go      the part from its heartbeats and pings
+//	peer_notices.go         the part from its notices: its boot, shutdown and clocks
+//	peer_reports.go         the part from its durability reports and state transfers
 //	neighbors.go            the members that exchange heartbeats in a large cluster
 //	quorums.go              whether enough voters of a shard are available
 //	owner_choice.go         choosing the owner or the leader for a call

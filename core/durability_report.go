@@ -68,7 +68,7 @@ func (c *tombstoneCollector) respondToReport(member int, request *wire.Durabilit
 // requestDurabilityReport exchanges durability reports with a member, and marks the request as pending until the member
 // responds.
 func (c *tombstoneCollector) requestDurabilityReport(member int) {
-	c.peers[member].reportRequestedAt, c.peers[member].reportPending = c.mono, true
+	c.peers[member].markReportRequested(c.mono)
 	c.sendDurabilityReport(member, true)
 }
 
@@ -106,8 +106,8 @@ func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull)
 		}
 	}
 	c.probe(ProbeCopyWithheld)
-	if c.mono >= p.withheldUntil || p.withheldFor != c.watermark.Clock { // delayed pulls arrive in a burst; respond once
-		p.withheldUntil, p.withheldFor = c.mono+min(c.config.HeartbeatInterval/8, c.config.RetryInterval/2), c.watermark.Clock
+	interval := min(c.config.HeartbeatInterval/8, c.config.RetryInterval/2)
+	if p.allowWatermark(c.watermark.Clock, c.mono, interval) { // delayed pulls arrive in a burst; respond once
 		c.sendDurabilityReport(from, true)
 	}
 	return true

@@ -122,9 +122,9 @@ func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
 	e.advanceReached(message.Times.Reached)
 	switch message.Body.(type) {
 	case *wire.DurabilityReport:
-		e.peers[from].reached = max(e.peers[from].reached, message.Times.Reached)
+		e.peers[from].observeReached(message.Times.Reached)
 	case *wire.State:
-		e.peers[from].sourceClock = max(e.peers[from].sourceClock, message.Times.Clock)
+		e.peers[from].observeSourceClock(message.Times.Clock)
 	case *wire.LogAck:
 		e.clocks.raiseUpperBound(message.Times.Passed)
 	case *wire.Notice:

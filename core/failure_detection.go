@@ -30,7 +30,7 @@ func (fd *failureDetector) markHeardFrom(from int, message *wire.Message) {
 	}
 	p := &fd.peers[from]
 	if fd.monitor == nil {
-		p.awaited = false
+		p.endWait()
 		fd.markUp(from)
 		return
 	}
@@ -41,7 +41,9 @@ func (fd *failureDetector) markHeardFrom(from int, message *wire.Message) {
 			return
 		}
 	}
-	p.awaited = p.awaited && message.Route != nil
+	if message.Route == nil {
+		p.endWait()
+	}
 	fd.monitor.Hear(fd.mono, from, message.Route, isHeartbeat)
 	fd.updateHealth()
 	fd.markUp(from)
@@ -54,8 +56,9 @@ func (fd *failureDetector) markUp(from int) {
 	if fd.monitor != nil && fd.monitor.IsDeaf(from) {
 		return
 	}
-	if p := &fd.peers[from]; fd.detector.MarkHeardFrom(from, fd.mono) {
-		p.unverified, p.ackedStop = p.stopping && p.boot == 0, false
+	if fd.detector.MarkHeardFrom(from, fd.mono) {
+		p := &fd.peers[from]
+		p.markReturned()
 		fd.probe(ProbePeerReturned)
 		fd.confirmer.requestScan() // it may be the only owner that has an import
 		fd.log("%s is up again", fd.addressOf(from))
@@ -124,8 +127,7 @@ func (fd *failureDetector) updateHealth() {
 
 // receiveHealth records a member's report from its current boot, unless a newer one has arrived.
 func (fd *failureDetector) receiveHealth(from int, serial wire.Serial, report *wire.Health) {
-	if p := &fd.peers[from]; fd.monitor != nil && serial.Counter >= p.healthCounter {
-		p.healthCounter = serial.Counter
+	if fd.monitor != nil && fd.peers[from].acceptHealth(serial) {
 		wasLow := fd.hasLowDisk(from)
 		fd.monitor.SetReport(fd.mono, from, report)
 		if fd.hasLowDisk(from) != wasLow {

@@ -97,7 +97,7 @@ func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 	if c.step != nil {
 		c.forward.Value, c.lateAt = c.step.Encode(), fw.whenLate(c.forward)
 	}
-	fw.peers[target].awaited = true
+	fw.peers[target].await()
 	fw.sendToMember(target, after, c.forward)
 }
 

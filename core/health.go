@@ -92,7 +92,7 @@ func (pl *placement) relay(message *wire.Message) bool {
 	}
 	if to := pl.configuration.MemberOf(message.NextHop(pl.identity.Life)); to >= 0 {
 		pl.probe(ProbeRelayed)
-		pl.peers[to].awaited = true // if it is distant, this node must find out whether the link works
+		pl.peers[to].await() // if it is distant, this node must find out whether the link works
 		pl.out.Sends = append(pl.out.Sends, OutgoingMessage{To: pl.addressOf(to), Message: new(*message)})
 	}
 	return true

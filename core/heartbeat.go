@@ -11,9 +11,9 @@ import (
 // sends heartbeats and runs the periodic maintenance.
 func (m *Machine) sendHeartbeats() {
 	jitter := time.Duration(m.random.Uint64() % uint64(m.config.HeartbeatInterval/8+1))
-	m.nextHeartbeat = m.mono + m.config.HeartbeatInterval - jitter
+	m.scheduleHeartbeat(m.config.HeartbeatInterval - jitter)
 	if m.stopping {
-		m.nextHeartbeat = m.mono + m.config.HeartbeatInterval/8
+		m.scheduleHeartbeat(m.config.HeartbeatInterval / 8)
 	}
 	if m.configuration == nil {
 		if !m.readOnly {

@@ -85,7 +85,8 @@ func (cs *clusterSeeker) restoreVote(r *codec.Reader) {
 }
 
 func (cs *clusterSeeker) restoreConfiguration(r *codec.Reader) {
-	cs.restored, cs.adoptedAt = view.ReadConfiguration(r), cs.position
+	cs.restored = view.ReadConfiguration(r)
+	cs.markAdoptedAt(cs.position)
 }
 
 // forgetRestored drops the configuration of the earlier boot, once this boot has adopted one.

@@ -145,8 +145,14 @@ func (m *Machine) checkRestoredImports(restarted *Machine) error {
 // the cluster configuration implies.
 func (rs *replicaState) checkPlacement() error {
 	has := rs.store.Applied().Slots()
-	again := placement{nodeEnv: rs.nodeEnv, configuration: rs.configuration, self: rs.configuration.MemberOf(rs.identity.Life)}
-	again.others, again.recipients, again.sources = make([]int, 0, len(rs.others)), make([]siblingReplica, 0, len(rs.recipients)), make([]siblingReplica, 0, len(rs.sources))
+	again := placement{
+		nodeEnv:       rs.nodeEnv,
+		configuration: rs.configuration,
+		self:          rs.configuration.MemberOf(rs.identity.Life),
+		others:        make([]int, 0, len(rs.others)),
+		recipients:    make([]siblingReplica, 0, len(rs.recipients)),
+		sources:       make([]siblingReplica, 0, len(rs.sources)),
+	}
 	again.updateOwnAssignments()
 	again.updateReplicationPeers(has)
 	held, growing := shard.Set{}, again.unsealedLogSlots()

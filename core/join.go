@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -110,12 +109,12 @@ func (m *Machine) handleOwnDeletion(c *view.Configuration) {
 	}
 	m.config.addToView(memberAddresses(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
 	m.seeker.awaitInvitation()
-	m.configuration, m.monitor = nil, nil
+	m.forgetConfiguration()
 	m.discovery.forgetForeignPeers()
 	m.raft.close()
 	m.verifier.beginEpoch(nil)
 	m.transfers.abortAll()
-	m.nextHeartbeat = m.mono
+	m.hastenHeartbeat()
 }
 
 // abandonWaitingRequests finishes all waiting requests when this node has left the cluster.
@@ -146,18 +145,18 @@ func (m *Machine) abandonWaitingRequests() {
 // unfinished backup imports carry over.
 func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	if !m.stage.hasEnded() {
-		m.refusal = fmt.Sprintf("%s has started over and is rejoining: try again", m.identity.Address)
+		m.setRefusal(m.identity.Address + " has started over and is rejoining: try again")
 	}
 	m.abandonWaitingRequests()
 	m.config.addToView(memberAddresses(c))
 	if len(m.out.Accepted) > 0 { // these writes belong to the data that is set aside, so the next step starts over
-		m.stage = stageEnding
+		m.enterStage(stageEnding)
 		return
 	}
-	position, dirty, imports := m.position, m.dirty, m.imports
-	m.reset(m.nodeEnv)
-	m.position, m.dirty, m.imports = position, dirty, imports
-	m.nextHeartbeat = m.mono
+	imports := m.imports
+	m.reset(m.nodeEnv, m.position)
+	m.imports = imports
+	m.hastenHeartbeat()
 	m.seeker.markFormerMember()
 	m.generateIncarnation()
 	m.probe(ProbeStartedOver)
@@ -242,7 +241,7 @@ func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.We
 	case message.Cluster == m.configuration.Cluster:
 		m.discovery.markClusterReached(welcome.Address)
 		if i := m.configuration.MemberOf(message.From); i >= 0 && m.peers[i].unverified {
-			m.peers[i].stopping, m.peers[i].unverified = false, false
+			m.peers[i].confirmRestart()
 		}
 		m.handleWelcomeConfiguration(message, welcome)
 		if m.configuration != nil {
@@ -266,6 +265,6 @@ func (m *Machine) bootstrapIfAgreed(proposal view.BootstrapProposal, agreed bool
 	m.raft.openEmpty(proposal.Founders)
 	m.log("cluster %016x bootstrapped with %s and %s; this node serves shard %v",
 		uint64(m.configuration.Cluster), formatCount(len(m.configuration.Members), "node"), formatCount(len(m.configuration.Shards), "shard"), m.servedShard.ID)
-	m.nextHeartbeat = m.mono
+	m.hastenHeartbeat()
 	m.sendHeartbeats()
 }

@@ -30,6 +30,12 @@ func (j *journal) latestPosition() Position {
 	return j.position
 }
 
+// advancePosition ends a Step.
+func (j *journal) advancePosition() {
+	j.position = j.latestPosition()
+	j.dirty = false
+}
+
 // addRecord adds a disk record to the output of the current Step, and returns the log position at which it will be
 // durable. It copies id and value.
 func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
@@ -50,6 +56,8 @@ func (j *journal) requireSchema(version uint64) {
 		j.addRecord(recordFormat, nil, codec.AppendUint(nil, version))
 	}
 }
+
+func (j *journal) restoreSchema(r *codec.Reader) { j.schema = r.Uint() }
 
 func (j *journal) persistVersion(v *store.Version) {
 	if j.config.Volatile {

@@ -34,9 +34,5 @@ func (l *configLog) awaitsPromotion(leaving int, voters []consensus.ID) bool {
 	if len(voters) >= consensus.MaxVoters || !slices.ContainsFunc(l.others, isCandidate) {
 		return false
 	}
-	p := &l.peers[leaving]
-	if p.keepsVoteUntil == 0 {
-		p.keepsVoteUntil = l.mono + 5*l.config.SuspectAfter
-	}
-	return l.mono < p.keepsVoteUntil
+	return l.peers[leaving].keepsVote(l.mono, 5*l.config.SuspectAfter)
 }

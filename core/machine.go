@@ -26,7 +26,7 @@ var (
 
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
-	// The state that the components share. Its methods never call a component.
+	// The state that the components share. Only its own methods assign it, and they never call a component.
 	nodeEnv
 	journal
 	placement
@@ -104,14 +104,11 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	}
 	config = config.WithDefaults()
 	m := new(Machine)
-	m.reset(nodeEnv{config: config, random: rand.NewChaCha8(config.Entropy)})
-	m.position = position
+	m.reset(nodeEnv{config: config, random: rand.NewChaCha8(config.Entropy)}, position)
 	if err := m.restoreFromRecords(records); err != nil {
 		return nil, err
 	}
-	if !m.promises.saved {
-		m.promises.upTo = m.clock.Highest()
-	}
+	m.boundPromisesByClock()
 	if m.seeker.incarnationUnsaved {
 		m.generateIncarnation()
 	}
@@ -122,9 +119,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 // parts of the message, and the request's strings and value.
 func (m *Machine) Step(input Input, output *Output) {
 	output.reset()
-	m.out, m.mono, m.durable, m.records, m.snapshotting = output, input.Mono, input.Durable, input.Records, input.Snapshotting
-	m.overShare = input.OverShare
-	m.unsentReplyBytes = input.UnsentReplyBytes
+	m.readInput(&input, output)
 	m.router.beginStep()
 	m.resumeIfPaused(input.Wall)
 	m.clocks.updateWallTime(input.Wall)
@@ -135,11 +130,8 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.stepComponents(&input)
 	}
 	m.persistQuarantine()
-	m.lastStepAt = m.mono
-	if m.dirty {
-		m.position++
-		m.dirty = false
-	}
+	m.markStepped()
+	m.advancePosition()
 	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
 	output.WakeAt = max(m.nextWakeTime(), Immediately)
 	m.catchUp.expectStepAt(output.WakeAt)
@@ -170,9 +162,9 @@ func (m *Machine) stepComponents(input *Input) {
 	case InputMessage:
 		m.receiveMessage(input.Message)
 	case InputStop:
-		m.stopRequested = true
+		m.requestStop()
 	case InputStartImports:
-		m.config.HoldImports = false
+		m.releaseImports()
 	case InputVerify:
 		m.verifier.startOnRequest()
 	}
@@ -267,7 +259,7 @@ func (m *Machine) updateSpace(input *Input) {
 	if m.lowDisk != (input.Disk != DiskFree) {
 		m.confirmer.requestScan() // imports do not wait for a low disk
 	}
-	m.memory, m.lowDisk = max(input.Memory, MemoryPressure(input.Disk)), input.Disk != DiskFree
+	m.readSpace(input)
 	full := input.Full
 	if m.lowDisk && !full {
 		full = !cmp.Or(m.configuration, m.seeker.restored).Enables(release.LowDiskDeletions)
@@ -277,16 +269,16 @@ func (m *Machine) updateSpace(input *Input) {
 
 // updateReadOnlyState makes this node read-only while its disk is full or hangs. A change triggers a heartbeat at once.
 func (m *Machine) updateReadOnlyState(full bool) {
-	m.diskHangs = m.disk.detectHang(m.position, m.durable, m.mono, m.config.SuspectAfter)
-	if full = full || m.diskHangs; full == m.readOnly {
+	hangs := m.disk.detectHang(m.position, m.durable, m.mono, m.config.SuspectAfter)
+	if !m.setDiskState(full, hangs) {
 		return
 	}
-	m.readOnly, m.nextHeartbeat = full, m.mono
+	m.hastenHeartbeat()
 	m.confirmer.requestScan()
 	if m.diskHangs {
 		m.probe(ProbeDiskHangs)
 	}
-	if full {
+	if m.readOnly {
 		m.probe(ProbeFull)
 		m.transfers.abortAll() // their data could not be persisted
 	}
@@ -301,6 +293,6 @@ func (m *Machine) resumeIfPaused(wall int64) {
 	}
 	if wasAway { // contact the other members at once
 		m.discovery.markAway()
-		m.nextHeartbeat = m.mono
+		m.hastenHeartbeat()
 	}
 }

@@ -29,8 +29,12 @@ func (c *Config) acceptsLossOf(incarnation view.IncarnationID) bool {
 // AcceptLoss adds an incarnation to Config.AcceptedLosses. It lets a simulator do so without a restart. Recordings do
 // not include its effect.
 func (m *Machine) AcceptLoss(incarnation view.IncarnationID) {
-	if !m.config.acceptsLossOf(incarnation) {
-		m.config.AcceptedLosses = append(slices.Clip(m.config.AcceptedLosses), uint64(incarnation))
+	m.acceptLoss(incarnation)
+}
+
+func (e *nodeEnv) acceptLoss(incarnation view.IncarnationID) {
+	if !e.config.acceptsLossOf(incarnation) {
+		e.config.AcceptedLosses = append(slices.Clip(e.config.AcceptedLosses), uint64(incarnation))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -43,6 +44,61 @@ type nodeEnv struct {
 	unsentReplyBytes int // see Input
 }
 
+// beginIncarnation forgets the identity of the node, and starts a boot.
+func (e *nodeEnv) beginIncarnation() {
+	e.identity = view.InitialMember{Address: e.config.Address}
+	e.stage = stageStarting
+	e.refusal = ""
+	e.quarantine = quarantine{}
+	e.boot = e.random.Uint64() | 1
+}
+
+func (e *nodeEnv) restoreIdentity(r *codec.Reader) {
+	e.identity.Life = view.IncarnationID(r.Fixed64())
+	copy(e.identity.Key[:], r.Raw(len(e.identity.Key)))
+}
+
+// readInput records the circumstances of a Step that need no reaction.
+func (e *nodeEnv) readInput(input *Input, output *Output) {
+	e.out = output
+	e.mono = input.Mono
+	e.durable = input.Durable
+	e.records = input.Records
+	e.overShare = input.OverShare
+	e.snapshotting = input.Snapshotting
+	e.unsentReplyBytes = input.UnsentReplyBytes
+}
+
+func (e *nodeEnv) readSpace(input *Input) {
+	e.memory = max(input.Memory, MemoryPressure(input.Disk))
+	e.lowDisk = input.Disk != DiskFree
+}
+
+// setDiskState reports whether the given state of the disk has changed readOnly.
+func (e *nodeEnv) setDiskState(full, hangs bool) (changed bool) {
+	was := e.readOnly
+	e.diskHangs = hangs
+	e.readOnly = full || hangs
+	return e.readOnly != was
+}
+
+// setWallOffset sets the wall time to the monotonic time plus millis.
+func (e *nodeEnv) setWallOffset(millis int64) { e.wall = millis + e.mono.Milliseconds() }
+
+func (e *nodeEnv) markStepped() { e.lastStepAt = e.mono }
+
+func (e *nodeEnv) enterStage(stage lifecycleStage) { e.stage = stage }
+
+func (e *nodeEnv) setRefusal(message string) { e.refusal = message }
+
+func (e *nodeEnv) requestStop() { e.stopRequested = true }
+
+func (e *nodeEnv) markStopping() { e.stopping = true }
+
+func (e *nodeEnv) releaseImports() { e.config.HoldImports = false }
+
+func (e *nodeEnv) expectCluster(id uint64) { e.config.ExpectedCluster = id }
+
 // probe records that the rare code path p was reached, by adding p to the output of this Step.
 func (e *nodeEnv) probe(p Probe) { e.out.Probes = append(e.out.Probes, p) }
 
@@ -78,6 +134,10 @@ func (e *nodeEnv) sendWithClusterHeader(c *view.Configuration, address string, r
 func (e *nodeEnv) isOutOfSpace() bool { return e.readOnly || e.memory == MemoryFull }
 
 func (e *nodeEnv) heartbeatTimer() timer { return timer(e.nextHeartbeat) }
+
+func (e *nodeEnv) scheduleHeartbeat(delay time.Duration) { e.nextHeartbeat = e.mono + delay }
+
+func (e *nodeEnv) hastenHeartbeat() { e.scheduleHeartbeat(0) }
 
 // lifecycleStage is the lifecycle stage of an incarnation. It determines how requests and messages are handled.
 //

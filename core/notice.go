@@ -95,19 +95,16 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 		return
 	}
 	wasStopping := p.stopping
-	overtaken := !p.applyNotice(n)
-	if !overtaken {
-		p.ackedStop = n.Parted && (p.ackedStop || nx.wasSentAfterShutdownBegan(n.Sent))
-	}
-	if p.stopping != wasStopping {
-		if p.stopsAt = nx.mono; nx.monitor != nil {
-			nx.monitor.SetStopping(from, p.stopping)
-		}
+	overtaken := !p.applyNotice(n, nx.mono, nx.wasSentAfterShutdownBegan(n.Sent))
+	if p.stopping != wasStopping && nx.monitor != nil {
+		nx.monitor.SetStopping(from, p.stopping)
 	}
 	if p.stopping && !wasStopping {
 		nx.raft.ExpectShutdown(consensus.ID(nx.incarnationOf(from)))
 	}
-	p.knowsUs = p.knowsUs || nx.isTimestampFromThisProcess(n.Sent)
+	if nx.isTimestampFromThisProcess(n.Sent) {
+		p.markKnowsUs()
+	}
 	if n.Asked {
 		nx.sendNotice(from, n.Stamp, !p.isCurrentClockKnown() && p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval))
 	}

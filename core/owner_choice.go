@@ -85,7 +85,7 @@ func (pl *placement) learnLeader(message shardlog.Message) bool {
 	}
 	for voter := range l.Voters {
 		if member := pl.configuration.MemberOf(l.Voters[voter]); member >= 0 {
-			pl.peers[member].leads = l.Voters[voter] == ack.Leader
+			pl.peers[member].setLeads(l.Voters[voter] == ack.Leader)
 		}
 	}
 	return true

@@ -21,7 +21,7 @@ func (cu *catchUpTracker) detectPause(wall int64) (paused, wasAway bool) {
 	if wasAway = max(late, gap) > cu.config.SuspectAfter && cu.configuration != nil; wasAway {
 		cu.resumedAt = cu.serial.Counter
 		for i := range cu.peers {
-			cu.peers[i].fresh = false
+			cu.peers[i].markReportStale()
 		}
 		cu.beginCatchUp(cu.mono + cu.config.HeartbeatInterval)
 	}

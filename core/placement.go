@@ -36,6 +36,19 @@ type placement struct {
 	serial        wire.Serial     // this node's boot number, and the last counter that it used
 }
 
+func (pl *placement) setConfiguration(c *view.Configuration, encoded []byte) {
+	pl.configuration = c
+	pl.encoded = encoded
+	pl.self = c.MemberOf(pl.identity.Life)
+}
+
+func (pl *placement) markAdoptedAt(position Position) { pl.adoptedAt = position }
+
+func (pl *placement) forgetConfiguration() {
+	pl.configuration = nil
+	pl.monitor = nil
+}
+
 func (pl *placement) addressOf(member int) string { return pl.configuration.Members[member].Address }
 
 func (pl *placement) incarnationOf(member int) view.IncarnationID {
@@ -64,6 +77,15 @@ func (pl *placement) updateOwnAssignments() {
 	for _, a := range pl.own {
 		if a.Stage == view.Serving || a.Stage == view.Interim {
 			pl.serving, pl.servedShard, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
+		}
+	}
+}
+
+func (pl *placement) updateActiveSlots() {
+	pl.active = pl.unsealedLogSlots()
+	for _, a := range pl.own {
+		if a.Stage != view.Closed {
+			pl.active = pl.active.Union(&a.Slots)
 		}
 	}
 }
@@ -135,9 +157,8 @@ func (pl *placement) rebuildPeers(old *view.Configuration) {
 		}
 		if before[i] = old.MemberOf(members[i].Life); before[i] >= 0 {
 			peers[i] = pl.peers[before[i]]
-			if old.Epoch != pl.configuration.Epoch { // reports and transfers are valid only within one epoch
-				peers[i].report, peers[i].transferred = nil, shard.Set{}
-				peers[i].leads = false
+			if old.Epoch != pl.configuration.Epoch {
+				peers[i].beginEpoch()
 			}
 		}
 	}

@@ -47,8 +47,10 @@ func (j *journal) persistQuarantine() {
 		value = codec.AppendString(codec.AppendString(nil, string(q.kind)), q.text)
 	}
 	j.addRecord(recordQuarantine, nil, value)
-	q.saved = j.isQuarantined()
+	j.markQuarantineSaved()
 }
+
+func (e *nodeEnv) markQuarantineSaved() { e.quarantine.saved = e.isQuarantined() }
 
 // stepInQuarantine handles an input in place of all components.
 func (m *Machine) stepInQuarantine(input *Input) {
@@ -65,8 +67,10 @@ func (m *Machine) stepInQuarantine(input *Input) {
 			m.sendToAddress(hello.Address, 0, 0, &wire.Welcome{Address: m.identity.Address})
 		}
 	}
-	m.stopRequested = m.stopRequested || input.Kind == InputStop
-	m.stopping = m.stopRequested
+	if m.stopRequested || input.Kind == InputStop {
+		m.requestStop()
+		m.markStopping()
+	}
 	if m.quarantine.kind != ProblemVolumeOutdated || m.configuration == nil || m.readOnly {
 		return
 	}

@@ -7,8 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -46,7 +44,7 @@ func (m *Machine) restoreFromRecords(records []Record) error {
 	}
 	m.store.FinishRestore(have)
 	m.collector.noteUnknownTombstones()
-	m.advertised.have, m.advertised.at = have.Clone(), m.position
+	m.advertised.restore(have, m.position)
 	if err := m.seeker.restoreIncarnation(onlyImports && m.imports.inProgress); err != nil || m.seeker.restored == nil {
 		return err
 	}
@@ -80,12 +78,12 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	r := codec.NewReader(record.Value)
 	switch record.Key[0] {
 	case recordFormat:
-		if m.schema = r.Uint(); m.schema < firstSchema || m.schema > newestSchema {
+		m.restoreSchema(&r)
+		if m.schema < firstSchema || m.schema > newestSchema {
 			return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, m.schema, newestSchema)
 		}
 	case recordIncarnation:
-		m.identity.Life = view.IncarnationID(r.Fixed64())
-		copy(m.identity.Key[:], r.Raw(len(m.identity.Key)))
+		m.restoreIdentity(&r)
 	case recordAddresses:
 		m.config.addToView(r.Strings())
 	case recordBootstrapVote:
@@ -96,14 +94,11 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		*log = append(*log, consensus.Record{Key: record.Key[1:], Value: record.Value})
 		r, id = codec.NewReader(nil), codec.NewReader(nil)
 	case recordReplicaState:
-		m.clock.Observe(hlc.Time(r.Uint()))
-		m.complete = shard.ReadSet(&r)
-		*have = causal.ReadCoverage(&r)
-		m.reached = readReached(&r)
+		*have = m.restoreReplicaState(&r)
 	case recordWatermark:
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
 	case recordPromiseBound:
-		m.promises = promiseBound{upTo: hlc.Time(r.Uint()), epoch: r.Uint(), ownSeq: r.Uint(), saved: true}
+		m.restorePromiseBound(&r)
 	case recordQuarantine:
 		m.restoreQuarantine(&r)
 	case recordLeaseVote:

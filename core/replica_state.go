@@ -46,6 +46,15 @@ func (rs *replicaState) persistReplicaState() {
 	rs.addRecord(recordReplicaState, nil, rs.scratch)
 }
 
+// restoreReplicaState reads the record that persistReplicaState writes, and returns its applied vector.
+func (rs *replicaState) restoreReplicaState(r *codec.Reader) causal.Coverage {
+	rs.clock.Observe(hlc.Time(r.Uint()))
+	rs.complete = shard.ReadSet(r)
+	have := causal.ReadCoverage(r)
+	rs.reached = readReached(r)
+	return have
+}
+
 // readReached decodes the optional last field of the record that persistReplicaState writes.
 func readReached(r *codec.Reader) int64 {
 	if r.Remaining() == 0 {
@@ -90,6 +99,20 @@ func (rs *replicaState) lastOwnWriteSeq() uint64 {
 	slot, _ := rs.serving.Slots.First()
 	return rs.store.Applied().At(slot).Get(rs.replica)
 }
+
+// resumeOwnWrites continues the sequence of the replica id that this node has in a new configuration.
+func (rs *replicaState) resumeOwnWrites() { rs.lastWriteSeq = rs.lastOwnWriteSeq() }
+
+// nextDot returns the dot for a new write of this node.
+func (rs *replicaState) nextDot() causal.Dot {
+	rs.lastWriteSeq++
+	return causal.Dot{Replica: rs.replica, Seq: rs.lastWriteSeq}
+}
+
+func (rs *replicaState) markComplete(slots *shard.Set) { rs.complete = rs.complete.Union(slots) }
+
+// keepComplete marks all other slots as incomplete.
+func (rs *replicaState) keepComplete(slots *shard.Set) { rs.complete = rs.complete.Intersect(slots) }
 
 // findMissingPeerWrite returns a write that a peer has applied and this node lacks. It considers only slots that are
 // assigned to this node and that it has copied completely.
@@ -156,6 +179,11 @@ type advertisedVector struct {
 	nextAt Position        // position of next; zero if there is none
 }
 
+func (av *advertisedVector) restore(have causal.Coverage, position Position) {
+	av.have = have.Clone()
+	av.at = position
+}
+
 // update advances the version vector that this node reports to its peers: to the current vector have if that is
 // durable, or else to an earlier snapshot once that is durable. It reports whether the advertised vector was updated.
 func (av *advertisedVector) update(have causal.Coverage, position, durable Position) (updated bool) {
@@ -205,6 +233,30 @@ type promiseBound struct {
 	ownSeq uint64 // of this node's last write at that time
 	made   bool   // this process makes promises
 	saved  bool   // the record exists
+}
+
+func (rs *replicaState) restorePromiseBound(r *codec.Reader) {
+	rs.promises = promiseBound{upTo: hlc.Time(r.Uint()), epoch: r.Uint(), ownSeq: r.Uint(), saved: true}
+}
+
+// boundPromisesByClock derives the bound from the restored clock, unless it has a record.
+func (rs *replicaState) boundPromisesByClock() {
+	if !rs.promises.saved {
+		rs.promises.upTo = rs.clock.Highest()
+	}
+}
+
+// boundPromisesByConfiguration completes such a bound from the first configuration of this process.
+func (rs *replicaState) boundPromisesByConfiguration() {
+	if !rs.promises.saved {
+		rs.promises.epoch = rs.configuration.Epoch
+		rs.promises.ownSeq = rs.lastOwnWriteSeq()
+	}
+}
+
+// raisePromiseBound must be called for each promise.
+func (rs *replicaState) raisePromiseBound() {
+	rs.promises = promiseBound{upTo: rs.clock.Highest(), epoch: rs.configuration.Epoch, ownSeq: rs.lastOwnWriteSeq(), made: true}
 }
 
 // savePromiseBound must be called whenever the hybrid clock is persisted.

@@ -99,7 +99,7 @@ func (m *Machine) yieldIfClaimed(welcome *wire.Welcome) bool {
 		return true
 	}
 	m.alarm("%s; it holds no data, and rejoins that cluster", cause)
-	m.config.ExpectedCluster = other // the other initial members may not have yielded yet
+	m.expectCluster(other) // the other initial members may not have yielded yet
 	m.restartAsNewIncarnation(c)
 	return true
 }

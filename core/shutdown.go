@@ -18,7 +18,8 @@ func (m *Machine) beginShutdownIfRequested() {
 	if !m.stopRequested || m.stopping || m.commands.hasUncommittedWrites() {
 		return
 	}
-	m.stopping, m.nextHeartbeat = true, m.mono
+	m.markStopping()
+	m.hastenHeartbeat()
 	m.notices.announceShutdown()
 	m.lister.pollWatches()
 	for _, c := range m.waiting.all() {

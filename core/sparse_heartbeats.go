@@ -38,7 +38,10 @@ func (fd *failureDetector) sendSparseHeartbeats() {
 		if hasTurn {
 			fd.notices.sendNotice(i, p.estimatePeerClockAt(fd.mono), !p.isCurrentClockKnown())
 		}
-		p.awaited = p.awaited || watched || hasTurn || rollCall || !fd.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < fd.configuration.Epoch
+		isUnsettled := !fd.canPeerAcceptWrites(i) || p.restoring || !p.restoreStateKnown || p.epoch < fd.configuration.Epoch
+		if watched || hasTurn || rollCall || isUnsettled {
+			p.await()
+		}
 		switch {
 		case !p.awaited:
 			if fd.detector.MarkHeardFrom(i, fd.mono) {
@@ -72,8 +75,10 @@ func (fd *failureDetector) searchPathTo(neighbor int, heartbeat *wire.Heartbeat)
 // ping at once. If the message was relayed, the direct link needs a check.
 func (fd *failureDetector) checkDistantMember(from int, message *wire.Message) {
 	p := &fd.peers[from]
-	if p.awaited = p.awaited || message.Route != nil; !fd.detector.Up(from) && fd.mono >= p.nextPingAt {
-		p.nextPingAt = fd.mono + fd.config.HeartbeatInterval
+	if message.Route != nil {
+		p.await()
+	}
+	if !fd.detector.Up(from) && p.pings.allow(fd.mono, fd.config.HeartbeatInterval) {
 		fd.sendProbe(from, &wire.Ping{})
 	}
 }
@@ -88,10 +93,9 @@ func (fd *failureDetector) reportSilentNeighbor() {
 func (fd *failureDetector) receivePing(from int, ping *wire.Ping) {
 	fd.distant.rollCall = fd.distant.rollCall || ping.RollCall
 	p := &fd.peers[from]
-	if fd.mono < p.nextPongAt { // delayed pings arrive in a burst
+	if !p.pongs.allow(fd.mono, fd.config.HeartbeatInterval/2) { // delayed pings arrive in a burst
 		return
 	}
-	p.nextPongAt = fd.mono + fd.config.HeartbeatInterval/2
 	if fd.needsWatching(from) { // regular heartbeats measure the direct link, and more would hide its losses
 		fd.sendToMember(from, 0, fd.announcer.currentHeartbeat())
 	} else {

@@ -167,10 +167,10 @@ func (tm *transferManager) install(r *transfer.Range) bool {
 	tm.unsynced = append(tm.unsynced, installedRange{position: position, slots: r.Slots, bytes: r.Staged.Bytes()})
 	tm.clock.Observe(max(r.Staged.Clock(), tm.peers[r.Source].sourceClock))
 	if full {
-		tm.complete, tm.voided = tm.complete.Union(&r.Whole), tm.voided.RemoveSlots(&r.Whole)
+		tm.markComplete(&r.Whole)
+		tm.voided = tm.voided.RemoveSlots(&r.Whole)
 		tm.collector.noteFullTransfer()
-		gave := &tm.peers[r.Source].transferred
-		*gave = gave.Union(&r.Slots)
+		tm.peers[r.Source].markTransferred(&r.Slots)
 	}
 	n := tm.store.Install(r.Staged, tm.isRetired, full, uint64(position), tm.versionPersister())
 	tm.persistReplicaState()
@@ -205,8 +205,7 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 	if tm.collector.withholdTransferIfBehind(from, p) {
 		return
 	}
-	deferred := &tm.peers[from].deferred.slots // the batches must continue where this part ends
-	*deferred = deferred.Minus(&p.Slots)
+	tm.peers[from].resumeReplication(&p.Slots) // the batches must continue where this part ends
 	request := store.TransferRequest{Slots: p.Slots, Have: p.Have, Limit: tm.config.Limits.Scanned}
 	if !p.Full {
 		request.Gone = tm.isRetired

@@ -73,7 +73,7 @@ func (tm *transferManager) startFullTransfer() {
 	}
 	tm.alarmAboutUnreachableData(down, awaited.Len())
 	if left := orphans.Minus(&awaited); !left.IsEmpty() {
-		tm.complete = tm.complete.Union(&left)
+		tm.markComplete(&left)
 		tm.persistReplicaState()
 		tm.probe(ProbeStartedEmpty)
 		tm.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains", formatCount(left.Len(), "slot"))

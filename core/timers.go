@@ -9,7 +9,7 @@ import (
 // runDueTimers runs the timers that are due.
 func (m *Machine) runDueTimers() {
 	if m.stage == stageStarting {
-		m.nextHeartbeat = m.mono
+		m.hastenHeartbeat()
 		if m.seeker.restored != nil {
 			m.discovery.markAway()
 			m.adoptConfiguration(m.seeker.restored)

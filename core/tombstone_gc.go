@@ -92,7 +92,7 @@ func (c *tombstoneCollector) awaitsComparison() bool {
 // promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
 // every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
-	c.promises = promiseBound{upTo: c.clock.Highest(), epoch: c.configuration.Epoch, ownSeq: c.lastOwnWriteSeq(), made: true}
+	c.raisePromiseBound()
 	if first := c.firstIntent(); first != 0 {
 		return c.logs.PromisedTime(first - 1)
 	}

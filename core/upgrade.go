@@ -20,7 +20,7 @@ func (l *configLog) awaitsUpgrade() bool {
 // requestReleases forgets the releases that the members have announced, and requests them again.
 func (l *configLog) requestReleases() {
 	for _, i := range l.others {
-		l.peers[i].release = 0
+		l.peers[i].setRelease(0)
 		if l.awaitsUpgrade() {
 			l.sendToMember(i, 0, &wire.Release{Number: l.config.MaxRelease, Asked: true})
 		}
@@ -30,7 +30,7 @@ func (l *configLog) requestReleases() {
 
 // receiveRelease records a member's release, and responds with this node's if requested.
 func (l *configLog) receiveRelease(from int, announced *wire.Release) {
-	l.peers[from].release = announced.Number
+	l.peers[from].setRelease(announced.Number)
 	if announced.Asked {
 		l.sendToMember(from, 0, &wire.Release{Number: l.config.MaxRelease})
 	}

@@ -25,8 +25,7 @@ type versionWriter struct {
 // createVersion gives v this replica's next dot (replica id and sequence number), a timestamp and the causal context of
 // c. It then stores v and replicates it.
 func (vw *versionWriter) createVersion(c *call, v store.Version) (store.Version, Position) {
-	vw.lastWriteSeq++
-	dot := causal.Dot{Replica: vw.replica, Seq: vw.lastWriteSeq}
+	dot := vw.nextDot()
 	floor := max(vw.clock.Highest(), c.context.Clock)
 	context := &vw.newVersionContext
 	context.Epoch, context.Vector = vw.configuration.Epoch, append(context.Vector[:0], c.context.Vector...)
@@ -115,5 +114,5 @@ func (vw *versionWriter) slotsToReplicate(to *siblingReplica) shard.Set {
 }
 
 func (vw *versionWriter) receiveDeferral(from int, d *wire.Deferral) {
-	vw.peers[from].deferred = deferral{slots: d.Slots, until: vw.mono + deferralLifetime*vw.config.HeartbeatInterval}
+	vw.peers[from].deferReplication(deferral{slots: d.Slots, until: vw.mono + deferralLifetime*vw.config.HeartbeatInterval})
 }

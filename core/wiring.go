@@ -4,7 +4,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
 	"github.com/sequitur-kv/sequitur/core/internal/transfer"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 // A component points to the shared state and to the lower components that it uses. It reaches a higher one only through
@@ -12,13 +11,12 @@ import (
 
 // reset clears all state of m, including its incarnation id, and connects its components. It works in place because the
 // components point to each other. It keeps the fields of e that describe the process rather than the incarnation.
-func (m *Machine) reset(e nodeEnv) {
-	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, stageStarting, ""
-	e.quarantine = quarantine{}
-	e.boot = e.random.Uint64() | 1
+func (m *Machine) reset(e nodeEnv, position Position) {
+	e.beginIncarnation()
 	*m = Machine{nodeEnv: e, waiting: newWaitingCalls()}
 	env := &m.nodeEnv
-	m.journal.nodeEnv, m.placement.nodeEnv = env, env
+	m.journal = journal{nodeEnv: env, position: position}
+	m.placement = placement{nodeEnv: env}
 	m.replicaState = replicaState{nodeEnv: env, journal: &m.journal, placement: &m.placement, store: store.New(), pacer: backgroundPacer{journal: &m.journal}}
 	m.store.SetLimits(m.config.Limits.storeLimits())
 	m.tasks = newTaskRunner(env, m.router.submitInternalCall)

@@ -275,7 +275,8 @@ func (cf *writeConcernTracker) setPeerDiskFull(from int, full bool) {
 	if full == p.diskFull {
 		return
 	}
-	p.diskFull, cf.recheck = full, true
+	p.setDiskFull(full)
+	cf.recheck = true
 	if full {
 		cf.log("%s; sending writes to other replicas until it recovers", cf.describeOutOfSpace(from))
 	} else {

@@ -25,7 +25,7 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"part of an encoding, which must be the same in all releases", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer_state.go updateWallOffset *", "record_format.go *Schema", "view/log_entry.go kind*", "view/configuration_encoding.go *Version", "view/bootstrap.go InitialConfiguration 16",
+		"codec/codec.go *", "hlc/hlc.go *", "peer_notices.go updateWallOffset *", "record_format.go *Schema", "view/log_entry.go kind*", "view/configuration_encoding.go *Version", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch_scan.go numberBytes", "watch_scan.go decodeScanCursor *", "page/scan.go *Length",
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
@@ -53,7 +53,7 @@ var fixedNumbers = []struct {
 	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "watch_scan.go arrivalsPreference"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
-		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
+		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
 		"store/slot_table.go moveToEndOfArrivals 16",
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *", "store/key_index.go *Fanout"}},

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"path/filepath"
 	"runtime"
@@ -15,10 +16,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
-// TestCoreStateHasOneOwner checks the boundaries of the components of core.Machine, which are its named struct fields.
+// TestCoreStateHasOneOwner checks the boundaries of the components of core.Machine, of the state that they share, and of
+// the parts of peerState.
 func TestCoreStateHasOneOwner(t *testing.T) {
 	core := checkedPackage(t, filepath.Join("..", "..", "..", "core"))
-	for _, fault := range ownershipErrors(core, namedType(core, "Machine")) {
+	for _, fault := range ownershipErrors(core, namedType(core, "Machine"), namedType(core, "peerState")) {
 		t.Error(fault)
 	}
 }
@@ -29,9 +31,11 @@ func TestOwnershipErrors(t *testing.T) {
 		"counter.go: Machine escapes to the field parent",
 		"machine.go: step assigns counter.count",
 		"machine.go: step assigns counter.seen",
+		"machine.go: step assigns heartbeats.count",
+		"machine.go: step assigns shared.now",
 		"machine.go: step passes the Machine on",
 	}
-	if got := ownershipErrors(p, namedType(p, "Machine")); !slices.Equal(got, want) {
+	if got := ownershipErrors(p, namedType(p, "Machine"), namedType(p, "peer")); !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q", got, want)
 	}
 }
@@ -63,10 +67,10 @@ func namedOf(t types.Type) *types.Named {
 	return named
 }
 
-// ownershipErrors returns the places where a component could reach the machine, or where a field of a component is
-// assigned outside the methods of that component.
-func ownershipErrors(p *gosource.CheckedPackage, machine *types.Named) (faults []string) {
-	owners := componentFields(machine)
+// ownershipErrors returns the places where a component could reach the machine, or where a field of a part of the
+// machine or of peer is assigned outside the methods of that part.
+func ownershipErrors(p *gosource.CheckedPackage, machine, peer *types.Named) (faults []string) {
+	owners := fieldOwners(machine, peer)
 	for _, file := range p.Files {
 		report := func(format string, args ...any) {
 			faults = append(faults, filepath.Base(p.Fset.File(file.Pos()).Name())+": "+fmt.Sprintf(format, args...))
@@ -91,26 +95,31 @@ func ownershipErrors(p *gosource.CheckedPackage, machine *types.Named) (faults [
 	return slices.Compact(faults)
 }
 
-// componentFields maps the fields of the machine's components, and of the structs that they embed, to the component.
-func componentFields(machine *types.Named) map[types.Object]*types.Named {
+// fieldOwners maps each field of the parts of the given structs to its part. A part also owns the structs that it embeds.
+func fieldOwners(wholes ...*types.Named) map[types.Object]*types.Named {
 	owners := map[types.Object]*types.Named{}
-	var add func(t types.Type, component *types.Named)
-	add = func(t types.Type, component *types.Named) {
+	var add func(t types.Type, part *types.Named)
+	add = func(t types.Type, part *types.Named) {
 		if s, ok := t.Underlying().(*types.Struct); ok {
 			for field := range s.Fields() {
-				if owners[field] = component; field.Embedded() {
-					add(field.Type(), component)
+				owners[field] = part
+				if field.Embedded() {
+					add(field.Type(), part)
 				}
 			}
 		}
 	}
-	for field := range machine.Underlying().(*types.Struct).Fields() {
-		if !field.Embedded() {
+	for _, whole := range wholes {
+		for field := range whole.Underlying().(*types.Struct).Fields() {
+			owners[field] = whole
 			add(field.Type(), namedOf(field.Type()))
 		}
 	}
 	return owners
 }
+
+// buffers are the fields that all components write. They carry nothing from one step to the next.
+var buffers = []string{"nodeEnv.out", "journal.scratch"}
 
 // checkAssignments reports the fields of other components that f assigns, as a whole or in part.
 func checkAssignments(p *gosource.CheckedPackage, f *ast.FuncDecl, owners map[types.Object]*types.Named, report func(string, ...any)) {
@@ -118,15 +127,24 @@ func checkAssignments(p *gosource.CheckedPackage, f *ast.FuncDecl, owners map[ty
 	if f.Recv != nil {
 		receiver = namedOf(p.Info.TypeOf(f.Recv.List[0].Type))
 	}
+	pointees := map[types.Object]ast.Expr{} // of the variables that f declares as the address of something
 	check := func(target ast.Expr) {
+		if _, isVariable := target.(*ast.Ident); isVariable {
+			return
+		}
 		for {
 			switch e := ast.Unparen(target).(type) {
+			case *ast.Ident:
+				target = pointees[p.Info.Uses[e]]
+			case *ast.StarExpr:
+				target = e.X
 			case *ast.IndexExpr:
 				target = e.X
 			case *ast.SelectorExpr:
 				if owner := owners[p.Info.Uses[e.Sel]]; owner != nil {
-					if owner != receiver {
-						report("%s assigns %s.%s", f.Name.Name, owner.Obj().Name(), e.Sel.Name)
+					field := owner.Obj().Name() + "." + e.Sel.Name
+					if owner != receiver && !slices.Contains(buffers, field) {
+						report("%s assigns %s", f.Name.Name, field)
 					}
 					return
 				}
@@ -141,6 +159,11 @@ func checkAssignments(p *gosource.CheckedPackage, f *ast.FuncDecl, owners map[ty
 		case *ast.AssignStmt:
 			for _, target := range n.Lhs {
 				check(target)
+			}
+			for i, value := range n.Rhs {
+				if address, ok := value.(*ast.UnaryExpr); ok && address.Op == token.AND && n.Tok == token.DEFINE {
+					pointees[p.Info.Defs[n.Lhs[i].(*ast.Ident)]] = address.X
+				}
 			}
 		case *ast.IncDecStmt:
 			check(n.X)

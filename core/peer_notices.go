@@ -1,0 +1,136 @@
+package core
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// peerNotices is what a peer's notices say about its process and its shutdown.
+type peerNotices struct {
+	boot          uint64        // its highest known boot number, or zero if it sends none
+	noticeCounter uint64        // of the newest notice from that boot
+	latest        wire.Stamp    // stamp of the last notice; zero if this boot has sent none
+	latestWall    uint64        // wall clock in the last notice
+	stopping      bool          // it is shutting down, and accepts no new requests
+	stopsAt       time.Duration // when a notice last changed stopping
+	unverified    bool          // heard from again after a shutdown, but has sent no notice since
+	ackedStop     bool          // it knows that this node is shutting down, and awaits no reply
+	knowsUs       bool          // it has received a notice from this process
+}
+
+func (p *peerNotices) beginBoot(boot uint64) {
+	p.boot = boot
+	p.noticeCounter = 0
+	p.latest = 0
+	p.stopping = false
+	p.ackedStop = false
+}
+
+// applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
+// Notices without a serial are ordered by their stamps, if those are close enough to be from one process.
+// followsOwnStop is true if n was sent after this node's shutdown began.
+func (p *peerNotices) applyNotice(n *wire.Notice, now time.Duration, followsOwnStop bool) bool {
+	older := p.latest.Since(n.Stamp)
+	if n.Serial.Counter < p.noticeCounter || p.boot == 0 && p.latest != 0 && older > 0 && !clocksDisagree(older, 0) {
+		return false
+	}
+	stopping := n.Stopping || older == 0 && p.stopping
+	if stopping != p.stopping {
+		p.stopping = stopping
+		p.stopsAt = now
+	}
+	p.noticeCounter = n.Serial.Counter
+	p.latest = n.Stamp
+	p.latestWall = n.Wall
+	p.unverified = false
+	p.ackedStop = n.Parted && (p.ackedStop || followsOwnStop)
+	return true
+}
+
+func (p *peerNotices) markKnowsUs() { p.knowsUs = true }
+
+// markReturned records that the peer is up again. Without boot numbers, a delayed message may have caused that.
+func (p *peerNotices) markReturned() {
+	p.unverified = p.stopping && p.boot == 0
+	p.ackedStop = false
+}
+
+// confirmRestart records that a peer which has returned after a shutdown is really running.
+func (p *peerNotices) confirmRestart() {
+	p.stopping = false
+	p.unverified = false
+}
+
+// peerClock is the estimate of a peer's clocks from its notices, and limits the requests for them.
+type peerClock struct {
+	clockKnown        bool          // clock and stamp are known
+	wallKnown         bool          // clock is known, perhaps only from a slow notice
+	clock             timeBounds    // its wall clock
+	clockReadAt       time.Duration // the earliest time at which it may have read that clock
+	clockRequestedAt  time.Duration // when a command last requested that clock
+	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
+	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
+	timeRequestsUntil time.Duration
+	clockNoticeStamp  wire.Stamp // stamp of the notice that set clock and stamp
+	resyncs           throttle   // responses to old-looking notices
+}
+
+func (p *peerClock) beginBoot() { p.clockNoticeStamp = 0 }
+
+func (p *peerClock) forgetWallClock() { p.wallKnown = false }
+
+func (p *peerClock) markClockRequested(now time.Duration) { p.clockRequestedAt = now }
+
+// estimatePeerClockAt estimates the reading of the peer's monotonic clock at the local time now. It returns zero if the
+// peer's clock is unknown.
+func (p *peerClock) estimatePeerClockAt(now time.Duration) wire.Stamp {
+	if !p.clockKnown {
+		return 0
+	}
+	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
+}
+
+// isCurrentClockKnown reports whether the estimate of the peer's clocks comes from its latest known boot.
+func (p *peerClock) isCurrentClockKnown() bool { return p.clockNoticeStamp != 0 }
+
+// allowTimeRequest reports whether a response to this peer's notice may itself request the peer's time, and counts that
+// request. On a slow link no response arrives in time to be used. Without this rate limit two nodes would query each
+// other as fast as they can, with one more exchange for each delayed message.
+func (p *peerClock) allowTimeRequest(now, interval time.Duration) bool {
+	const most = 8 // per interval
+	if now >= p.timeRequestsUntil {
+		p.timeRequestsUntil = now + interval
+		p.timeRequests = 0
+	}
+	p.timeRequests++
+	return p.timeRequests <= most
+}
+
+// allowClockResync reports whether to request the peer's time after a clock report from it that looks old, and allows
+// that at most once per interval. The report may look old only because the peer's estimate of this node's clock is
+// wrong. If both estimates are wrong, neither side would ever accept another report. A response echoes the request's
+// clock reading exactly, and so corrects the estimate.
+func (p *peerClock) allowClockResync(now, interval time.Duration) bool {
+	return p.clockKnown && p.resyncs.allow(now, interval)
+}
+
+// updateClockOffsets records how far the peer's clocks differ from the local monotonic clock. n is a clock report from
+// the peer that arrived promptly, after at most roundTrip milliseconds.
+func (p *peerClock) updateClockOffsets(n *wire.Notice, now time.Duration, roundTrip int64) {
+	if n.Stamp == p.clockNoticeStamp && max(0, roundTrip) >= p.clock.width() {
+		return // a duplicate, which was in flight for longer
+	}
+	p.clockKnown = true
+	p.clockNoticeStamp = n.Stamp
+	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
+	p.updateWallOffset(n, now, roundTrip)
+}
+
+// updateWallOffset is like updateClockOffsets, but only for the peer's wall clock.
+func (p *peerClock) updateWallOffset(n *wire.Notice, now time.Duration, roundTrip int64) {
+	offset := int64(min(n.Wall, 1<<48)) - now.Milliseconds()
+	p.wallKnown = true
+	p.clock = timeBounds{offset, offset + max(0, roundTrip)}
+	p.clockReadAt = now - time.Duration(max(0, roundTrip))*time.Millisecond
+}
