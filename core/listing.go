@@ -64,9 +64,10 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	}
 	now := l.expiry.nowFor(&c.context)
 	var absent store.Absence
+	skipped := skippedKeys{listing: rangeOf(q)}
 	up, last := l.forEachSelectedKey(q, min(scale, l.config.Limits.PartScale), now, &absent, func(v *store.Version, position uint64) bool {
 		var value []byte
-		if q.Values {
+		if q.Values && skipped.listing.ChildOf(v.Key) == "" {
 			value = v.Value
 		}
 		if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > scale*l.config.ChunkBytes) {
@@ -78,6 +79,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 		}
 		part = wire.AppendEntryWithRevision(part, v.Key, value, v.Expires(), revision)
 		count++
+		skipped.record(l.store, v.Key)
 		v.Context.MergeInto(&observed)
 		after = max(after, Position(position))
 		return true
@@ -85,7 +87,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	// The response also depends on the deletions that the listing has observed.
 	observed.Merge(absent.Context)
 	after = max(after, Position(absent.Position))
-	part, pending := l.appendPending(part, q, up, last, &observed)
+	part, pending := l.appendPending(part, q, up, last, skipped, &observed)
 	if pending {
 		after = l.latestPosition()
 	}
@@ -118,13 +120,16 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 	l.spare = observed.Vector
 }
 
+func rangeOf(q *wire.Listing) store.Range {
+	return store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse, Delimiter: q.Delimiter}
+}
+
 // forEachSelectedKey yields the keys that q selects and that exist at the time now. It adds the others to absent.
 func (l *keyLister) forEachSelectedKey(
 	q *wire.Listing, scale int, now hlc.Time, absent *store.Absence, yield func(*store.Version, uint64) bool,
 ) (lastKey string, last bool) {
 	if len(q.Keys) == 0 {
-		r := store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse}
-		return l.forEachKeyInRange(r, scale, now, absent, yield)
+		return l.forEachKeyInRange(rangeOf(q), scale, now, absent, yield)
 	}
 	lastKey = q.After
 	for _, key := range q.Keys {

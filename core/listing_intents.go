@@ -13,9 +13,14 @@ import (
 
 // appendPending appends to a part the intents on the keys that it covers, and reports whether there are any. up and last
 // are the fields of that part; for a watch query, last is always true. It adds the current versions of these keys to met.
-func (l *keyLister) appendPending(part []byte, q *wire.Listing, up string, last bool, met *causal.Context) ([]byte, bool) {
+func (l *keyLister) appendPending(
+	part []byte, q *wire.Listing, up string, last bool, skipped skippedKeys, met *causal.Context,
+) ([]byte, bool) {
 	before := len(part)
 	for _, key := range l.keysWithIntents(q, up, last) {
+		if skipped.contains(key) {
+			continue
+		}
 		for v := range l.store.IntentsOn(key) {
 			isCovered := q.Since != nil || q.PartCovers(key, up, last)
 			if !isCovered || !l.servedShard.Slots.Has(shard.SlotOf(key)) || !hidden.IntentOf(v).Writes {
@@ -30,6 +35,33 @@ func (l *keyLister) appendPending(part []byte, q *wire.Listing, up string, last 
 		}
 	}
 	return part, len(part) > before
+}
+
+// skippedKeys describes the keys that a part of a directory listing has skipped. The page does not need their intents.
+// The zero value contains no key.
+type skippedKeys struct {
+	listing store.Range
+	beyond  map[string]string // by child, its last listed key
+}
+
+// record notes that the part lists key.
+func (k *skippedKeys) record(s *store.Store, key string) {
+	child := s.SkippedChild(&k.listing, key)
+	if child == "" {
+		return
+	}
+	if k.beyond == nil {
+		k.beyond = make(map[string]string)
+	}
+	k.beyond[child] = key
+}
+
+func (k *skippedKeys) contains(key string) bool {
+	listed, ok := k.beyond[k.listing.ChildOf(key)]
+	if k.listing.Reverse {
+		return ok && key < listed
+	}
+	return ok && key > listed
 }
 
 // keysWithIntents returns keys that q selects, including all of the part that have an intent.

@@ -79,10 +79,11 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 	return c
 }
 
-// page NODE [keys=KEY,…] [as=LABEL] [after=LABEL,…]: reads a whole page with values from all shards. The page is torn
-// if a shard has to wait.
+// page NODE [keys=KEY,…] [delimiter=TEXT] [as=LABEL] [after=LABEL,…]: reads a whole page with values from all shards. The
+// page is torn if a shard has to wait.
 func (s *script) cmdPage(d directive) {
-	p := page.New(s.nodes[d.word(0)].machine.Configuration(), page.Query{Limit: 100, Values: true, Keys: s.keysOf(d)}, s.tokensOf(d))
+	q := page.Query{Limit: 100, Values: true, Keys: s.keysOf(d), Delimiter: d.option("delimiter")}
+	p := page.New(s.nodes[d.word(0)].machine.Configuration(), q, s.tokensOf(d))
 	replied := s.hooks.replied
 	s.hooks.replied = nil
 	for waits := true; waits; waits = p.MergeResponses(false) {

@@ -45,7 +45,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	if a.count == 0 && last && q.After == "" && since.Wait && l.suspendUntilChange(c, q) {
 		return
 	}
-	a.part, _ = l.appendPending(a.part, q, "", true, &a.context)
+	a.part, _ = l.appendPending(a.part, q, "", true, skippedKeys{}, &a.context)
 	if traces := l.store.VersionKindsSeen() &^ store.TraceAny; traces != 0 {
 		a.part = wire.AppendVersionKinds(a.part, byte(traces))
 	}

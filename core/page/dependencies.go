@@ -136,7 +136,12 @@ func (p *Page) applyChange(e *wire.Entry) {
 		return
 	}
 	q := &p.query
-	if selected := (store.Range{Prefix: q.Prefix, After: q.After, End: q.End}); !selected.Contains(string(e.Key)) || p.more && precedes(q, p.lastKey, e.Key) {
+	selected := store.Range{Prefix: q.Prefix, After: q.After, End: q.End}
+	if !selected.Contains(string(e.Key)) {
+		return
+	}
+	e = p.rollUp(e)
+	if string(e.Key) <= q.After || p.more && precedes(q, p.lastKey, e.Key) {
 		return
 	}
 	at := sort.Search(len(p.entries), func(i int) bool { return !precedes(q, p.entries[i].Key, e.Key) })

@@ -15,6 +15,7 @@
 //	scan.go          the ranges of slots in which a shard's changes are fetched
 //	flow.go          flow control: how many parts are in flight, and how large they are
 //	dependencies.go  finding and fetching missing dependencies
+//	directory.go     the children of a directory listing
 //	position.go      the position of a watcher, and the ids of its events
 //	transaction.go   transactions that have not reached all their keys
 //	skipped.go       the transactions of a shard that does not respond to a watcher
@@ -45,6 +46,11 @@ type Query struct {
 	// End and Reverse must not be combined with Keys or Since, and need the minimum release 0.6.0.
 	End     string // if not empty, only keys less than this one
 	Reverse bool   // descending order
+
+	// Delimiter, if not empty, replaces the selected keys that contain it after Prefix with one entry for each child: their
+	// beginning up to the end of that delimiter (see IsChild). A child must also be greater than After. Delimiter must not
+	// be combined with Keys or Since, and needs the minimum release 0.7.0.
+	Delimiter string
 
 	// OwnKeys makes the changes, and the page's token, depend only on the selected keys and on the tokens passed to New.
 	// These must include the token of the watcher's previous page. Without it, they depend on all writes of the position.
@@ -101,6 +107,7 @@ type Page struct {
 
 	query         Query
 	configuration *view.Configuration
+	clientTokens  string
 	tokens        string         // tokens for requesting parts
 	seen          causal.Context // the reader's context
 	entries       []wire.Entry
@@ -114,13 +121,19 @@ type Page struct {
 	requestedVector causal.Vector // vector that the responses of this round will cover
 	torn            bool
 	undecided       Undecided
+
+	children         map[string]*child // of a directory listing, by name
+	listedInChildren [][]byte          // their keys that came in parts of keys, as opposed to changes
 }
 
 // New starts an empty page of keys for a client that sent the given causal tokens. If the configuration c is nil, the
 // page queries only the placeholder shard 0, and the response to that query explains why the node has no configuration.
 func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
-	p := &Page{query: q, configuration: c, tokens: tokens, lastKey: []byte(q.start())}
+	p := &Page{query: q, configuration: c, clientTokens: tokens, tokens: tokens, lastKey: []byte(q.start())}
+	if q.Delimiter != "" {
+		p.children = make(map[string]*child)
+	}
 	if c == nil {
 		p.Sources = make([]ShardSource, 1)
 		return p
@@ -185,6 +198,10 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {
 		question.Limit = left
 	}
+	if p.query.Delimiter != "" {
+		question.Delimiter = p.query.Delimiter
+		question.Limit = left + 2 // every shard may have every child, and also lists the entries before and after the page
+	}
 	if done, _ := slices.BinarySearch(question.Keys, s.part.Up); done < len(question.Keys) {
 		question.Keys = question.Keys[done:]
 	}
@@ -209,26 +226,27 @@ func (p *Page) MergeResponses(timedOut bool) (needsMore bool) {
 		if !ok {
 			break
 		}
-		p.entries, p.lastKey = append(p.entries, e), e.Key
-		p.size += len(e.Key) + len(e.Value)
+		p.addListedKey(&e)
 	}
 	if !p.complete {
 		if !timedOut && !p.isFull() && p.needsMoreParts() {
 			return true
 		}
 		p.complete = true
+		p.markPartialChildren()
 		for i := range p.Sources {
 			s := &p.Sources[i]
 			p.more = p.more || s.hasEntry || !s.part.Last
 			s.part.Last = true
 		}
 	}
-	return p.resolveDependencies(timedOut)
+	return p.resolveDependencies(timedOut) || p.verifyChildren(timedOut)
 }
 
 // isFull reports whether the page has reached its limit of keys or bytes.
 func (p *Page) isFull() bool {
-	return len(p.entries) >= p.query.Limit || p.query.Bytes > 0 && p.size >= p.query.Bytes
+	isAtLimit := len(p.entries) >= p.query.Limit || p.query.Bytes > 0 && p.size >= p.query.Bytes
+	return isAtLimit && !p.endsWithinChild()
 }
 
 // needsMoreParts reports whether any shard must be queried again before the page can continue.
@@ -246,7 +264,8 @@ func (p *Page) needsMoreParts() bool {
 func (p *Page) takeNextKey() (e wire.Entry, ok bool) {
 	first, bound, incomplete := p.sourceWithNextKey()
 	if first == nil || incomplete && precedes(&p.query, bound, first.entry.Key) {
-		if incomplete && precedes(&p.query, p.lastKey, bound) {
+		mayEndAtBound := incomplete && p.query.childOf([]byte(bound)) == "" // the next page would skip the rest of a child
+		if mayEndAtBound && precedes(&p.query, p.lastKey, bound) {
 			p.lastKey = []byte(bound)
 		}
 		return wire.Entry{}, false

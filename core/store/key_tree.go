@@ -273,6 +273,22 @@ func (n *treeNode) countIn(v interval) (count int) {
 	return count
 }
 
+// edgeIn returns the first or the last entry of the subtree that is in v, or nil if there is none.
+func (n *treeNode) edgeIn(v interval, last bool) (e *entry) {
+	begin, end := n.span(v)
+	for step := 0; step < end-begin && e == nil; step++ {
+		i := begin + step
+		if last {
+			i = end - 1 - step
+		}
+		if n.isLeaf() {
+			return n.entries[i]
+		}
+		e = n.children[i].edgeIn(v, last)
+	}
+	return e
+}
+
 // nodes yields the nodes of the subtree, each after its children, and reports whether yield always returned true.
 func (n *treeNode) nodes(yield func(*treeNode) bool) bool {
 	for _, child := range n.children {

@@ -13,6 +13,9 @@ type Range struct {
 	After   string // only keys greater than this one
 	End     string // if not empty, only keys less than this one
 	Reverse bool   // descending order
+
+	// Delimiter, if not empty, makes a listing seek past the other keys of a child; see ChildOf and Store.SkippedChild.
+	Delimiter string
 }
 
 // Contains reports whether r selects key.
@@ -77,13 +80,17 @@ func (s *Store) ListValues(
 	w := keyWalk{
 		store:         s,
 		slots:         *slots,
-		reverse:       r.Reverse,
+		keys:          r,
 		now:           now,
 		absent:        absent,
 		budget:        s.limits.Listed,
 		summaryBudget: s.limits.Sorted,
 	}
 	last = w.visit(s.index.root, r.interval(), yield)
+	for w.child != "" {
+		w.seekPastChild()
+		last = w.visit(s.index.root, w.keys.interval(), yield)
+	}
 	if w.passed == nil {
 		return r.cursor(), last
 	}
@@ -92,15 +99,16 @@ func (s *Store) ListValues(
 
 // keyWalk is the state of one call to ListValues.
 type keyWalk struct {
-	store   *Store
-	slots   shard.Set
-	reverse bool
-	now     hlc.Time
-	absent  *Absence
+	store  *Store
+	slots  shard.Set
+	keys   Range
+	now    hlc.Time
+	absent *Absence
 
 	budget        int    // entries and summaries that may still be passed
 	summaryBudget int    // see Store.summarize
 	passed        *entry // the last one so far
+	child         string // if not empty, the walk has stopped in order to skip this child
 	copies        slabAllocator
 }
 
@@ -112,7 +120,7 @@ func (w *keyWalk) visit(n *treeNode, keys interval, yield func(*Version, uint64)
 	begin, end := n.span(keys)
 	for step := range end - begin {
 		i := begin + step
-		if w.reverse {
+		if w.keys.Reverse {
 			i = end - 1 - step
 		}
 		var passed bool
@@ -134,12 +142,12 @@ func (w *keyWalk) skip(n *treeNode) bool {
 		return false
 	}
 	w.absent.merge(n.absence)
-	w.passed = n.edge(!w.reverse)
+	w.passed = n.edge(!w.keys.Reverse)
 	w.budget--
 	return true
 }
 
-// pass examines e, and reports whether the listing has moved past it.
+// pass examines e, and reports whether the walk continues with the next entry.
 func (w *keyWalk) pass(e *entry, yield func(*Version, uint64) bool) bool {
 	if w.budget == 0 {
 		return false
@@ -153,10 +161,12 @@ func (w *keyWalk) pass(e *entry, yield func(*Version, uint64) bool) bool {
 		w.absent.Add(v, position)
 	case !yield(v, position):
 		return false
+	default:
+		w.child = w.store.SkippedChild(&w.keys, v.Key)
 	}
 	w.passed = e
 	w.budget--
-	return true
+	return w.child == ""
 }
 
 // HasListingOrWatchState reports whether the store keeps a log of expired keys for watchers.

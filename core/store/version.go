@@ -20,6 +20,7 @@
 //	listing.go, watch.go  keys in order; changes since a vector
 //	key_index.go          the index of sorted keys: SortKeys
 //	key_tree.go           its B+tree
+//	directory.go          seeking past the children of a directory listing
 //	absence.go            summaries of tombstones, with which listings skip them
 //	ttl.go                expiry of keys
 //	expiry_queue.go       the keys of a slot in order of expiry
