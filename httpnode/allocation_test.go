@@ -86,6 +86,10 @@ func routeShapes(size int) map[string]routeRow {
 		versions[i] = store.Version{Key: "k", Dot: dot, Context: causal.Pack(causal.Context{Vector: causal.Vector{dot}}), Deleted: true}
 	}
 	frame, _ := peers.AppendFrame(nil, &wire.Message{From: 1, To: 2, Body: &wire.State{Versions: versions}})
+	upload := routeRow{small, []shape{ // the body is not parsed, but each copy in base64 is a third larger
+		{name: "bytes", body: text, factor: 4},
+		{name: "bytes with an id", body: text, header: []string{idempotencyKeyHeader, "2"}, factor: 8},
+	}}
 	const shards = " /key-value-store-shard/"
 	return map[string]routeRow{
 		"GET " + keyPathPrefix + "*key":    {size: size},
@@ -105,6 +109,10 @@ func routeShapes(size int) map[string]routeRow {
 			{name: "amount", body: `{"add":` + strings.Repeat("1", size) + `}`, status: 400, factor: 4},
 			{name: "lease", body: `{"ttl":9,"lease":` + text + `}`, status: 201, factor: 10},
 		}},
+		"GET " + bytesPathPrefix + "*key":    {size: size},
+		"DELETE " + bytesPathPrefix + "*key": {size: size},
+		"PUT " + bytesPathPrefix + "*key":    upload,
+		"POST " + bytesPathPrefix + "*key":   upload,
 		"POST " + listingPath: {size, []shape{
 			{name: "too many changes", body: `{"changes":` + zeros + `}`, status: 400, factor: 2},
 			{name: "too many elements", body: change(`"insert":` + zeros + `,"remove":` + zeros), status: 413, factor: 2},
@@ -242,11 +250,13 @@ func TestAllocationsOfResponses(t *testing.T) {
 	for _, key := range []string{"a", "b"} {
 		do(n.Handler(), "PUT", keyPathPrefix+key, `{"value":"`+strings.Repeat("x", size)+`"}`)
 	}
+	do(n.Handler(), "PUT", bytesPathPrefix+"file", strings.Repeat("x", size))
 	for _, test := range []struct {
 		method, target, body, ifMatch string
 		status, copies                int // the machine encodes the values of an outcome and of a listing
 	}{
 		{"GET", keyPathPrefix + "a", "", "", 200, 0},
+		{"GET", bytesPathPrefix + "file", "", "", 200, 0},
 		{"PUT", keyPathPrefix + "a", `{"value":1}`, `"other"`, 412, 0},
 		{"POST", keyPathPrefix + "a", `{"add":1}`, "", 409, 1},
 		{"GET", listingPath + "?key=a&key=b", "", "", 200, 2},

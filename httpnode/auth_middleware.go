@@ -118,7 +118,8 @@ func (n *Node) withAuthorization(rt *route) httprouter.Handle {
 			return
 		}
 		client, denied := n.guard.Authorize(r, rt.permission, prefix)
-		if denied == nil && rt.permission == auth.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
+		isChange := r.Method == http.MethodPost && !isBytesRequest(r)
+		if denied == nil && rt.permission == auth.Write && (isChange || isConditional(r.Header)) {
 			denied = n.requireReadPermission(r, prefix)
 		}
 		if rt.audited && client != nil {
@@ -154,7 +155,7 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 			denied = n.requireReadPermission(r, c.Key)
 		}
 		if denied != nil {
-			if r.Method == http.MethodPost {
+			if r.URL.Path == listingPath {
 				denied = &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)}
 			}
 			n.writeDenial(w, r, denied)

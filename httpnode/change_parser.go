@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/base/bytesvalue"
 )
 
 // This file parses changes, which are operations on one key each. The body of a POST on a key is one change, and the
@@ -297,6 +298,18 @@ func (d *parsedChange) valueSize() int {
 		}
 	}
 	return size
+}
+
+// decodedSize returns the sum of valueSize for the changes, except that bytes count without their encoding.
+func decodedSize(changes []parsedChange) (total int) {
+	for i := range changes {
+		size := changes[i].valueSize()
+		if changes[i].Action == wire.Put {
+			size = min(size, bytesvalue.Size(changes[i].value.text))
+		}
+		total += size
+	}
+	return total
 }
 
 // copyValues copies the change's value and set elements out of the request body. It reports whether the inserted

@@ -64,7 +64,7 @@ type Config struct {
 	Dialer Dialer
 
 	MaxKeyLength int // bytes of a key after decoding; 0: DefaultMaxKeyLength
-	MaxValueSize int // bytes of a value's JSON text without white space; 0: DefaultMaxValueSize
+	MaxValueSize int // bytes of a value's JSON text without white space, or of a file; 0: DefaultMaxValueSize
 
 	// MaxConnections limits the open connections of clients and peers. If 0, it is DefaultMaxConnections, or fewer if
 	// MaxMemory is small.

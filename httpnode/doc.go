@@ -57,6 +57,7 @@
 //	spare_connections.go     connections beyond the limit, for operators, probes and peers
 //	large_response.go        sending large values without copying them
 //	key_handler.go           GET, PUT and DELETE of a key: size limits and the JSON response
+//	bytes_handler.go         the same with raw bodies; keeping stored content from running in browsers
 //	post_handler.go          parsing a POST on a key, and a transaction
 //	lease_wait.go            the POST that waits for a lease
 //	change_parser.go         parsing and validating one change of a POST or a transaction

@@ -14,6 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
+	"github.com/sequitur-kv/sequitur/internal/base/bytesvalue"
 )
 
 const keyPathPrefix = "/key-value-store/"
@@ -23,7 +24,7 @@ const wrongMetadataMessage = "causal-metadata has the wrong type; send the strin
 // MaxTTL is the longest time to live of a key.
 const MaxTTL = math.MaxUint32 * time.Second
 
-// keyHandler serves /key-value-store/<key>.
+// keyHandler serves /key-value-store/<key> and /key-value-store-bytes/<key>.
 type keyHandler struct {
 	*clientAPI
 	maxKeyLength int
@@ -81,7 +82,7 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 	switch {
 	case key == "":
-		writeError(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPathPrefix)
+		writeError(w, r, http.StatusNotFound, "Key is missing: name one after "+r.URL.Path)
 	case shard.IsSystemKey(key):
 		writeError(w, r, http.StatusBadRequest, reservedKeyMessage)
 	default:
@@ -94,6 +95,12 @@ func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 // because white space does not count toward the size of a value.
 func (k *keyHandler) bodyLimit() int64 { return 2*int64(k.maxValueSize) + bodyOverhead }
 
+// valuesFit reports whether the values of a request, whose JSON text has textSize bytes, are within the limit. decodedSize
+// returns their size with bytes counted before encoding, and is called only if that matters.
+func (k *keyHandler) valuesFit(textSize int, decodedSize func() int) bool {
+	return textSize <= k.maxValueSize || textSize <= LargestMaxValueSize && decodedSize() <= k.maxValueSize
+}
+
 // parseKeyRequest parses the body, query and headers into req. If they are invalid, it writes the error response and
 // returns false.
 func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
@@ -105,7 +112,13 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	if len(r.Header[idempotencyKeyHeader]) > 0 {
 		f.perByte = changeEstimator.perByte
 	}
-	if err := b.readJSONObject(r, k.bodyLimit(), &req.memory, f, opts.parseBodyField); err != nil {
+	var err error
+	if request.Op == wire.OpPut && isBytesRequest(r) {
+		request.Value, err = b.readBytes(r, k.maxValueSize, &req.memory, f)
+	} else {
+		err = b.readJSONObject(r, k.bodyLimit(), &req.memory, f, opts.parseBodyField)
+	}
+	if err != nil {
 		writeBodyError(w, r, err)
 		return false
 	}
@@ -113,7 +126,10 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	request.TTL, request.If = opts.ttl, opts.cond
 	action := wire.Delete
 	if request.Op == wire.OpPut {
-		action, request.Value = wire.Put, opts.value.compactCopy()
+		action = wire.Put
+		if opts.value.text != nil {
+			request.Value = opts.value.compactCopy()
+		}
 	}
 	isCommand := opts.quorum && !request.Quorum || opts.readsKey()
 	if opts.id != "" || isCommand {
@@ -142,9 +158,9 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 		return true
 	case len(request.Key) > k.maxKeyLength:
 		writeError(w, r, http.StatusBadRequest, "Key is too long")
-	case opts.value.text == nil:
+	case request.Value == nil:
 		writeError(w, r, http.StatusBadRequest, "Value is missing")
-	case len(request.Value) > k.maxValueSize:
+	case !k.valuesFit(len(request.Value), func() int { return bytesvalue.Size(request.Value) }):
 		writeError(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
 	default:
 		return true
@@ -177,6 +193,10 @@ func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, re
 		setETag(w, response.Value)
 		if status, ok := evaluateReadPreconditions(r, response.Value); ok {
 			k.writeFailedReadConditionResponse(w, r, status, response)
+			return
+		}
+		if isBytesRequest(r) {
+			k.writeBytes(w, r, response)
 			return
 		}
 		out = append(out, `{"message":"Retrieved successfully","doesExist":true,"value":`...)

@@ -44,14 +44,9 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 		writeJSON(w, status, body)
 		return
 	}
-	a.engine.inspectMachine(func(m stateMachine) { copied = copied || m.Shard() != response.Shard })
 	memory := a.responses.NewReservation()
-	memory.Request = r
 	defer memory.Release()
-	if copied && !memory.TryGrow(budget.BytesToReserve(len(value))) {
-		delete(w.Header(), "Etag")
-		delete(w.Header(), revisionHeader)
-		writeBodyError(w, r, errBodyBusy)
+	if !a.reserveForValue(w, r, &memory, response, copied) {
 		return
 	}
 	w.Header()["Content-Length"] = []string{strconv.Itoa(len(body) - 1 + len(value))}
@@ -59,6 +54,22 @@ func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, s
 	w.Write(body[:at]) // an error means that the client is gone
 	w.Write(value)
 	w.Write(body[at+1:])
+}
+
+// reserveForValue reserves memory for response.Value, unless that is shared with the local store. If the budget is
+// exhausted, it writes the error response and returns false.
+func (a *clientAPI) reserveForValue(
+	w http.ResponseWriter, r *http.Request, memory *budget.Reservation, response *core.Response, copied bool,
+) bool {
+	a.engine.inspectMachine(func(m stateMachine) { copied = copied || m.Shard() != response.Shard })
+	memory.Request = r
+	if copied && !memory.TryGrow(budget.BytesToReserve(len(response.Value))) {
+		delete(w.Header(), "Etag")
+		delete(w.Header(), revisionHeader)
+		writeBodyError(w, r, errBodyBusy)
+		return false
+	}
+	return true
 }
 
 // bufferOrWriteValue adds value to a response that is buffered in buf, and returns the buffer. If the buffer would grow

@@ -96,6 +96,8 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 			return q, fmt.Sprintf("%.100s is given %d times", name, len(texts))
 		case name == "prefix":
 			q.Prefix = text
+		case name == "delimiter":
+			q.Delimiter = text
 		case name == "after":
 			q.After = text
 		case name == "end":
@@ -121,7 +123,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		case name == sessionParameter:
 			return q, fmt.Sprintf("session is %.100q; cookie is expected", text)
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, after, after-prefix, end, end-prefix, reverse, limit, values, key, quorum and session. Encode an ampersand in a value as %%26", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, delimiter, after, after-prefix, end, end-prefix, reverse, limit, values, key, quorum and session. Encode an ampersand in a value as %%26", name)
 		}
 	}
 	if q.Keys != nil {
@@ -184,6 +186,9 @@ func (q *pageQuery) nextPageURL(lastKey string) string {
 	if q.Prefix != "" {
 		link += "&prefix=" + url.QueryEscape(q.Prefix)
 	}
+	if q.Delimiter != "" {
+		link += "&delimiter=" + url.QueryEscape(q.Delimiter)
+	}
 	if q.Reverse {
 		link += "&reverse=true"
 	}
@@ -224,6 +229,9 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 	q.fields.revision = prefersRevisions(r) && h.engine.currentConfiguration().Enables(release.Revisions)
 	if c := h.engine.currentConfiguration(); (q.End != "" || q.Reverse) && c != nil && !c.Enables(release.RangeListings) {
 		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: "end and reverse require that all members run release 0.6.0 or later"})
+		return
+	}
+	if q.Delimiter != "" && !h.requireFeature(w, r, release.DirectoryListings, "delimiter") {
 		return
 	}
 	if q.Keys == nil {
@@ -302,6 +310,7 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 	}
 	setNoQuorumHeader(w, b.noQuorum && !b.query.quorum)
 	body := &chunkedResponse{w: w}
+	children := b.takeChildren()
 	for i := range b.entries {
 		if i > 0 {
 			out = append(out, ',')
@@ -311,6 +320,15 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 		} else {
 			out = bufferOrWriteValue(body, appendKey(out, e.Key), nil)
 		}
+	}
+	if b.query.Delimiter != "" {
+		out = append(out, `],"prefixes":[`...)
+	}
+	for i, child := range children {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = bufferOrWriteValue(body, appendKey(out, child), nil)
 	}
 	out = append(out, ']')
 	if b.query.quorum {

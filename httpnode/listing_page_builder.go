@@ -117,6 +117,20 @@ func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
 	return c
 }
 
+// takeChildren removes the child prefixes of a directory listing from b.entries, and returns them.
+func (b *pageBuilder) takeChildren() (children [][]byte) {
+	keys := b.entries[:0]
+	for _, e := range b.entries {
+		if b.query.IsChild(&e) {
+			children = append(children, e.Key)
+		} else {
+			keys = append(keys, e)
+		}
+	}
+	b.entries = keys
+	return children
+}
+
 // fetchRound concurrently requests more keys from every shard whose fetched keys have all been merged into the page. It
 // returns a failed call, if there is one.
 func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {

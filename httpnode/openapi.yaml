@@ -25,7 +25,7 @@ tags:
 
 paths:
   /key-value-store/{key}:
-    parameters:
+    parameters: &keyParameters
       - name: key
         in: path
         required: true
@@ -47,7 +47,7 @@ paths:
       tags: [keys]
       summary: Read a key.
       security: [{secret: [read]}, {}]
-      parameters:
+      parameters: &getParameters
         - $ref: "#/components/parameters/Quorum"
         - {name: consistent, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
         - {name: consistent-read, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
@@ -59,7 +59,7 @@ paths:
         - {name: read-concern, in: query, deprecated: true, schema: {$ref: "#/components/schemas/ForeignQuorum"}}
       responses:
         "200": {$ref: "#/components/responses/Found"}
-        "304":
+        "304": &notModified
           description: The value matches a tag in `If-None-Match`.
           headers:
             X-Causal-Metadata: {$ref: "#/components/headers/Token"}
@@ -83,7 +83,7 @@ paths:
         are rejected with 400. A conditional write and `keep-ttl` require a quorum and the read
         permission.
       security: [{secret: [write]}, {}]
-      parameters:
+      parameters: &putParameters
         - $ref: "#/components/parameters/W"
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
@@ -109,7 +109,7 @@ paths:
                 until: {$ref: "#/components/schemas/Until"}
                 if-revision: {$ref: "#/components/schemas/IfRevision"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
-      responses:
+      responses: &putResponses
         "200": {$ref: "#/components/responses/Written"}
         "201": {$ref: "#/components/responses/Written"}
         "400": {$ref: "#/components/responses/Invalid"}
@@ -127,7 +127,7 @@ paths:
       tags: [keys]
       summary: Delete a key.
       security: [{secret: [write]}, {}]
-      parameters:
+      parameters: &deleteParameters
         - $ref: "#/components/parameters/W"
         - $ref: "#/components/parameters/Quorum"
         - $ref: "#/components/parameters/Until"
@@ -146,7 +146,7 @@ paths:
                 until: {$ref: "#/components/schemas/Until"}
                 if-revision: {$ref: "#/components/schemas/IfRevision"}
                 causal-metadata: {$ref: "#/components/schemas/SentToken"}
-      responses:
+      responses: &deleteResponses
         "200": {$ref: "#/components/responses/Deleted"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
@@ -213,6 +213,70 @@ paths:
         "422": {$ref: "#/components/responses/Reused"}
         "503": {$ref: "#/components/responses/WriteFailed"}
 
+  /key-value-store-bytes/{key}:
+    parameters: *keyParameters
+    get:
+      operationId: getBytes
+      tags: [keys]
+      summary: Read a key as bytes.
+      description: A browser's request for a script or a worker is rejected with 403.
+      security: [{secret: [read]}, {}]
+      parameters: *getParameters
+      responses:
+        "200":
+          description: The stored bytes with their content type. Any other value is returned as `application/json`.
+          headers:
+            Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
+            X-Causal-Metadata: {$ref: "#/components/headers/Token"}
+            ETag: {$ref: "#/components/headers/ETag"}
+            Sequitur-Revision: {$ref: "#/components/headers/Revision"}
+            Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+            Sequitur-Leader: {$ref: "#/components/headers/Leader"}
+            Content-Disposition: {description: Always `attachment`., schema: {type: string}}
+            Content-Security-Policy: {description: A sandbox without scripts., schema: {type: string}}
+            Cross-Origin-Resource-Policy: {description: Always `same-origin`., schema: {type: string}}
+            X-Content-Type-Options: {description: Always `nosniff`., schema: {type: string}}
+          content: {"*/*": {schema: {type: string, format: binary}}}
+        "304": *notModified
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "404": {$ref: "#/components/responses/NoKey"}
+        "412": {$ref: "#/components/responses/NotMet"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/Compressed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+    put:
+      operationId: putBytes
+      tags: [keys]
+      summary: Write the body and its content type to a key.
+      description: The options are those of `putKey`. This path requires that all members run release 0.7.0.
+      security: [{secret: [write]}, {}]
+      parameters: *putParameters
+      requestBody: &bytesBody
+        description: >-
+          By default up to 1 MiB. A missing content type, and `application/x-www-form-urlencoded`, are stored as
+          `application/octet-stream`.
+        content:
+          application/octet-stream: {schema: {type: string, format: binary}}
+          "*/*": {schema: {type: string, format: binary}}
+      responses: *putResponses
+    post:
+      operationId: postBytes
+      tags: [keys]
+      summary: The same as `putBytes`.
+      security: [{secret: [write]}, {}]
+      parameters: *putParameters
+      requestBody: *bytesBody
+      responses: *putResponses
+    delete:
+      operationId: deleteBytes
+      tags: [keys]
+      summary: The same as `deleteKey`.
+      security: [{secret: [write]}, {}]
+      parameters: *deleteParameters
+      responses: *deleteResponses
+
   /key-value-store-keys:
     get:
       operationId: listKeys
@@ -229,6 +293,13 @@ paths:
           in: query
           description: Whether to include values. The default is false for a page and true for a stream.
           schema: {type: boolean}
+        - name: delimiter
+          in: query
+          x-only: page
+          description: >-
+            Return the keys that contain this text after the prefix as child prefixes, which end with it. Children count
+            towards `limit`, and `after` skips the whole child that it names. Requires that all members run release 0.7.0.
+          schema: {type: string}
         - {name: after, in: query, x-only: page, description: Return only keys after this one., schema: {type: string}}
         - name: after-prefix
           in: query
@@ -1316,7 +1387,10 @@ components:
 
   schemas:
     Message: {type: string, description: A human-readable message.}
-    Value: {description: "Any JSON value, including `null`, by default up to 1 MiB. It is returned as the same text, minus insignificant white space."}
+    Value:
+      description: >-
+        Any JSON value, including `null`, by default up to 1 MiB. It is returned as the same text, minus insignificant
+        white space. Bytes have the form `{"$bytes":"BASE64","content-type":"TYPE"}`, and count with their decoded size.
     Token: {type: string, pattern: "^[A-Za-z0-9_-]*$", description: Covers everything that the client has seen up to this response.}
     SentToken: {type: string, description: "The token from the client's last response. It overrides all other tokens, even if it is empty. `null` is ignored."}
     Address: {type: string, description: "`host:port`, with an IPv6 address in brackets."}
@@ -1528,6 +1602,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         keys: {type: array, items: {$ref: "#/components/schemas/Key"}}
         entries: {type: array, items: {$ref: "#/components/schemas/Entry"}}
+        prefixes: {type: array, items: {$ref: "#/components/schemas/Key"}, description: The children of a listing with `delimiter`.}
         next: {type: string, description: The path of the next page. Even a short or empty page may have one.}
         committed: {$ref: "#/components/schemas/Committed"}
         torn: {type: boolean, description: The page may not be causally consistent.}

@@ -123,6 +123,7 @@ func queryReaders(t *testing.T) map[string]func(query string) bool {
 	}
 	return map[string]func(string) bool{
 		"getKey": onKey(wire.OpGet), "putKey": onKey(wire.OpPut), "deleteKey": onKey(wire.OpDelete),
+		"getBytes": onKey(wire.OpGet), "putBytes": onKey(wire.OpPut), "postBytes": onKey(wire.OpPut), "deleteBytes": onKey(wire.OpDelete),
 		"changeKey": onKey(wire.OpChange),
 		"changeKeys": func(query string) bool { // each change has its own ttl and conditions
 			name, _, _ := strings.Cut(query, "=")

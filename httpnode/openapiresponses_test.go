@@ -102,7 +102,7 @@ func (c *conformance) check(r *http.Request, status int, header http.Header, bod
 // hasRequestHeaders checks that all headers of a successful request are described as parameters.
 func (o *specOperation) hasRequestHeaders(r *http.Request, status int) error {
 	for name := range r.Header {
-		known := slices.Contains([]string{"Accept", "Authorization", "Cookie"}, name) ||
+		known := slices.Contains([]string{"Accept", "Authorization", "Content-Type", "Cookie"}, name) ||
 			slices.ContainsFunc(o.parameters, func(p specObject) bool { return strings.EqualFold(p.text("name"), name) })
 		if !known && status < http.StatusBadRequest {
 			return fmt.Errorf("the request's header %s is not described", name)
@@ -126,6 +126,7 @@ func (d specObject) hasBody(contentType string, body []byte) (err error) {
 	kind, _, _ := mime.ParseMediaType(contentType) // on an error, the lookup below fails
 	content := d.at("content", kind)
 	switch {
+	case d.at("content", "*/*") != nil:
 	case content == nil:
 		return fmt.Errorf("the type %q is not described", contentType)
 	case kind == "text/event-stream":

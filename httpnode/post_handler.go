@@ -129,7 +129,7 @@ func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Reque
 		return false
 	}
 	switch {
-	case size <= k.maxValueSize:
+	case k.valuesFit(size, func() int { return decodedSize(drafts) }):
 		for i := range drafts {
 			if !drafts[i].copyValues(max(k.maxSetSize, maxSetBytes)) {
 				req.oversized = &req.Changes[i]

@@ -46,7 +46,11 @@ func (n *Node) routes(a *clientAPI) []route {
 		{put, keyPathPrefix + "*key", auth.Write, one, false, k.servePut},
 		{del, keyPathPrefix + "*key", auth.Write, one, false, k.serveDelete},
 		{post, keyPathPrefix + "*key", auth.Write, one, false, k.servePost},
-		{post, listingPath, auth.Write, nil, false, k.serveTransaction}, // authorizeChanges checks each key
+		{get, bytesPathPrefix + "*key", auth.Read, one, false, k.forBytes(k.serveGet)},
+		{put, bytesPathPrefix + "*key", auth.Write, one, false, k.forBytes(k.servePut)},
+		{del, bytesPathPrefix + "*key", auth.Write, one, false, k.forBytes(k.serveDelete)},
+		{post, bytesPathPrefix + "*key", auth.Write, one, false, k.forBytes(k.servePut)}, // curl's default method
+		{post, listingPath, auth.Write, nil, false, k.serveTransaction},                  // authorizeChanges checks each key
 		{get, listingPath, auth.Read, listingKeyPrefix, false, lists.serveListing},
 		{post, readPath, auth.Read, nil, false, lists.serveRead},   // authorizeKeys checks each key
 		{post, watchPath, auth.Read, nil, false, lists.serveWatch}, // likewise
@@ -112,8 +116,8 @@ func (n *Node) serveNotFound(w http.ResponseWriter, r *http.Request) {
 		loadFrontPage().serve(w)
 		return
 	}
-	if r.URL.Path+"/" == keyPathPrefix {
-		writeError(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPathPrefix)
+	if r.URL.Path+"/" == keyPathPrefix || r.URL.Path+"/" == bytesPathPrefix {
+		writeError(w, r, http.StatusNotFound, "Key is missing: name one after "+r.URL.Path+"/")
 		return
 	}
 	writeError(w, r, http.StatusNotFound, "Path does not exist: keys are under "+keyPathPrefix+"<key>")

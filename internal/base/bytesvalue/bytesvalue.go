@@ -85,6 +85,7 @@ func Size(text []byte) int {
 type Value struct {
 	Base64      []byte
 	ContentType string // never empty
+	IsCopy      bool   // Base64 does not alias the parsed text
 }
 
 // Len returns the number of bytes.
@@ -92,7 +93,7 @@ func (v Value) Len() int {
 	return base64.RawStdEncoding.DecodedLen(len(bytes.TrimRight(v.Base64, "=")))
 }
 
-// Parse is like Decode, but leaves the bytes encoded. The result may alias text.
+// Parse is like Decode, but leaves the bytes encoded.
 func Parse(text []byte) (v Value, ok bool) {
 	if v, ok = parseCompact(text); !ok {
 		v, ok = parseAnySpelling(text)
@@ -140,7 +141,7 @@ func parseAnySpelling(text []byte) (v Value, ok bool) {
 			return v, false
 		}
 	}
-	v = Value{Base64: []byte(fields[dataField]), ContentType: fields[typeField]}
+	v = Value{Base64: []byte(fields[dataField]), ContentType: fields[typeField], IsCopy: true}
 	isComplete := len(fields) == 2 && next() == json.Delim('}') && decoder.InputOffset() == int64(len(text))
 	return v, isComplete && isBase64(v.Base64)
 }

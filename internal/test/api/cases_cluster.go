@@ -8,6 +8,7 @@ func SequencesForEveryNode() []Sequence {
 		{"conditional writes", conditionalWriteCases()},
 		{"counters, sets, leases, idempotency keys and transactions", postAndIdempotencyCases()},
 		{"listing", listingCases()},
+		{"bytes", bytesCases()},
 		{"view and shards", viewAndShardCases()},
 		{"administration", membershipChangeCases()},
 		{"peers", badPeerRequestCases()},

@@ -43,6 +43,11 @@ func listingCases() []Case {
 		page("&end=list-{node}-c&limit=1", `"keys":["list-{node}-a"],"next":"`+ListingPath+`?after-prefix=a&end-prefix=c&limit=1&prefix=list-{node}-"`),
 		page("&reverse=true&limit=2", `"keys":[{"url":"list-{node}-%FF"},"list-{node}-é"],"next":"`+ListingPath+`?end-prefix=%C3%A9&limit=2&prefix=list-{node}-&reverse=true"`),
 		page("&reverse=true&end-prefix=%C3%A9&after=list-{node}-a", `"keys":["list-{node}-b/c","list-{node}-b&c"]`),
+		page("&delimiter=/&end-prefix=c", `"keys":["list-{node}-a","list-{node}-b&c"],"prefixes":["list-{node}-b/"]`),
+		page("&delimiter=b&limit=2&values=true", `"entries":[{"key":"list-{node}-a","value":null}],"prefixes":["list-{node}-b"],`+
+			`"next":"`+ListingPath+`?after-prefix=b&limit=2&prefix=list-{node}-&delimiter=b&values=true"`),
+		page("&delimiter=b&after-prefix=b", `"keys":["list-{node}-é",{"url":"list-{node}-%FF"}],"prefixes":[]`),
+		page("b&delimiter=c&reverse=true&quorum=true", `"keys":[],"prefixes":["list-{node}-b/c","list-{node}-b&c"],"committed":true`),
 		page("&end=a", `"keys":[]`),
 		page("b&values=true&limit=10000", `"entries":[{"key":"list-{node}-b&c","value":null},{"key":"list-{node}-b/c","value":null}]`),
 		page("é&values=true", `"entries":[{"key":"list-{node}-é","value":{"b":1.0,"a":[]}}]`),
@@ -73,7 +78,7 @@ func badListingCases() []Case {
 	for _, query := range []string{
 		"limit=0", "limit=-1", "limit=10001", "limit=x", "limit=1e2", "limit=99999999999999999999", "values=yes", "values=", "values",
 		"prefix=a&prefix=b", "perfix=a", "prefix=%zz", "prefix=a;b", "prefix=a&b", "after=a&after-prefix=b",
-		"end=a&end-prefix=b", "reverse=1", "key=a&reverse=true",
+		"end=a&end-prefix=b", "reverse=1", "key=a&reverse=true", "key=a&delimiter=/",
 	} {
 		cases = append(cases, errorCase("GET", ListingPath+"?"+query, ``, 400, "*"))
 	}

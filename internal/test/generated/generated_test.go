@@ -28,13 +28,14 @@ func TestCases(t *testing.T) {
 	limits := api.SizeLimits{KeyLength: httpnode.DefaultMaxKeyLength, ValueSize: httpnode.DefaultMaxValueSize}
 	api.RunCases(t, c, api.InterleaveShards(urls), nil, slices.Concat(api.JSONValueCases(limits), api.UnusualKeyCases(limits)))
 	api.RunCases(t, c, urls, nil, api.BadInputCases(limits))
+	checkBytes(t, urls[0])
 	checkPlans(t, c, urls[0])
 
 	t.Logf("%d requests went through the generated client, and %d that it cannot express were sent directly", transport.generated, transport.direct)
 	for _, o := range transport.operations {
 		if o.ID == "watchKeys" {
 			checkWatchKeys(t, urls[0])
-		} else if o.succeeded == 0 && !slices.Contains(o.Tags, "node") && !slices.Contains(withoutSuccessfulCase, o.ID) {
+		} else if o.succeeded == 0 && !slices.Contains(o.Tags, "node") && !slices.Contains(slices.Concat(withoutSuccessfulCase, withRawBody), o.ID) {
 			t.Errorf("no %s %s succeeded through the generated client", o.method, o.path)
 		}
 	}
@@ -52,6 +53,30 @@ func checkPlans(t *testing.T, c api.Client, url string) {
 		if shards, _ := r.Members["shards"].([]any); r.Status != http.StatusOK || len(shards) != 2 {
 			t.Errorf("got %v, want a plan with two shards", r)
 		}
+	}
+}
+
+// withRawBody lists the operations that checkBytes calls, since their bodies have no generated types.
+var withRawBody = []string{"getBytes", "putBytes", "postBytes"}
+
+func checkBytes(t *testing.T, url string) {
+	client, err := NewClientWithResponses(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const content = "\x89PNG"
+	created, err := client.PostBytesWithBodyWithResponse(t.Context(), "logo", nil, "text/plain", strings.NewReader("draft"))
+	if err != nil || created.JSON201 == nil {
+		t.Fatalf("postBytes returned %+v, %v", created, err)
+	}
+	put := &PutBytesParams{XCausalMetadata: &created.JSON201.CausalMetadata}
+	replaced, err := client.PutBytesWithBodyWithResponse(t.Context(), "logo", put, "image/png", strings.NewReader(content))
+	if err != nil || replaced.JSON200 == nil {
+		t.Fatalf("putBytes returned %+v, %v", replaced, err)
+	}
+	got, err := client.GetBytesWithResponse(t.Context(), "logo", &GetBytesParams{XCausalMetadata: &replaced.JSON200.CausalMetadata})
+	if err != nil || string(got.Body) != content || got.HTTPResponse.Header.Get("Content-Type") != "image/png" {
+		t.Errorf("getBytes returned %+v, %v", got, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,7 +71,7 @@ func (tr *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	for _, o := range tr.operations {
 		match := o.pattern.FindStringSubmatch(r.URL.Path)
-		if o.method != r.Method || match == nil {
+		if o.method != r.Method || match == nil || slices.Contains(withRawBody, o.ID) {
 			continue
 		}
 		method := reflect.ValueOf(client).MethodByName(strings.ToUpper(o.ID[:1]) + o.ID[1:] + "WithResponse")
