@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -16,6 +17,7 @@ import (
 // that finishes within one step lives in responder.current. A call that has to wait is copied to the heap.
 type call struct {
 	op         Op
+	mode       apply.Mode
 	key        string
 	value      []byte
 	context    causal.Context // the request's dependencies
@@ -35,7 +37,7 @@ type call struct {
 	noWait    bool               // respond from local data, without waiting
 	sent      wire.Stamp         // send time of a forwarded write, by this node's clock; zero if unknown
 	copies    WriteConcern       // write concern; local requests only
-	condition Condition          // precondition of a write; Asked marks a command
+	condition Condition          // precondition of a write
 
 	epoch         uint64   // lowest epoch in which it may run
 	after         Position // position that must be durable before it is forwarded, or gets the result of a command

@@ -3,11 +3,37 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
+// modeOf returns the mode of a call with the given operation.
+func modeOf(op Op, needsQuorum bool) apply.Mode {
+	switch {
+	case !needsQuorum:
+		return apply.Plain
+	case op == wire.OpGet:
+		return apply.QuorumRead
+	default:
+		return apply.Command
+	}
+}
+
+// forwardedCondition returns wire.Forward.If, whose field Asked also carries the mode.
+func (c *call) forwardedCondition() Condition {
+	if c.reset == resetPromoted {
+		return Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // it always holds, since no value has the zero tag
+	}
+	condition := c.condition
+	condition.Asked = c.needsQuorum()
+	return condition
+}
+
+// needsQuorum reports whether the leader of its shard runs c.
+func (c *call) needsQuorum() bool { return c.mode != apply.Plain }
+
 // isWritingCommand reports whether c is a command other than a read.
-func (c *call) isWritingCommand() bool { return c.condition.Asked && c.op.Writes() }
+func (c *call) isWritingCommand() bool { return c.mode == apply.Command && c.op.Writes() }
 
 // awaitsLeader reports whether c, an element of the list of waiting commands, has yet to be evaluated. c may be nil.
 func (c *call) awaitsLeader() bool {
@@ -29,10 +55,10 @@ func (c *call) rejection(status Status, reason string) callResult {
 }
 
 // isQuorumRead reports whether c is a read that the leader of its shard serves.
-func (c *call) isQuorumRead() bool { return c.condition.Asked && c.op == wire.OpGet }
+func (c *call) isQuorumRead() bool { return c.mode == apply.QuorumRead }
 
 // isProxiedRead reports whether another replica has passed on the read c, and needs its result only if it has one now.
-func (c *call) isProxiedRead() bool { return c.noWait && !c.op.Writes() && !c.condition.Asked }
+func (c *call) isProxiedRead() bool { return c.noWait && !c.op.Writes() && !c.needsQuorum() }
 
 // needsBarrier reports whether the command c reads keys that plain writes can change. The later phases of a
 // transaction read only state written by the log, and their results never change once they are committed.
@@ -56,7 +82,7 @@ func (c *call) commitsAtHome() bool { return c.step != nil && c.step.Kind == hid
 // overwritesBlindly reports whether c is a plain write that depends on its key only for the status of the response. It
 // must stay available, so it waits only briefly for a decision.
 func (c *call) overwritesBlindly() bool {
-	return !c.condition.Asked && (c.op == wire.OpPut || c.step != nil && (c.step.Kind == hidden.Prepare || c.step.Change.Action == wire.Put))
+	return !c.needsQuorum() && (c.op == wire.OpPut || c.step != nil && (c.step.Kind == hidden.Prepare || c.step.Change.Action == wire.Put))
 }
 
 // isBlockingWatch reports whether c is a query that waits for the next change.

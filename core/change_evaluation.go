@@ -183,7 +183,7 @@ func encodeSingleKeyOutcome(effect *wire.Effect, repeated bool) []byte {
 
 // lacksMemoryFor reports whether memory is short, and the change of c would add data.
 func (e *nodeEnv) lacksMemoryFor(c *call, change *wire.Change, current *store.Version, effect *wire.Effect) bool {
-	isDropped := e.memory == MemoryFull && !c.condition.Asked && effect.Status == wire.StatusReplaced // by full replicas
+	isDropped := e.memory == MemoryFull && !c.needsQuorum() && effect.Status == wire.StatusReplaced // by full replicas
 	return e.memory != MemoryFree && (isDropped || addsData(change, current, effect))
 }
 

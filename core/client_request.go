@@ -13,6 +13,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 	c := m.responder.newCall()
 	c.op, c.key, c.value, c.ttl, c.request, c.copies = r.Op, r.Key, r.Value, r.TTL, r.ID, r.Copies
 	c.condition = r.If
+	c.mode = modeOf(r.Op, r.If.Asked)
 	if status, reason := m.seeker.notServingStatus(); status != 0 {
 		m.responder.respond(c, callResult{status: status, reason: reason})
 		return

@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A command is a call that goes through its shard's log: one with c.condition.Asked. It is forwarded to the leader, and
+// A command is a call that goes through its shard's log, or reads after a barrier in it. It is forwarded to the leader, and
 // waits there for a barrier, then for its evaluation, and last for the commit of its entry.
 
 // Condition is the precondition of a write.
@@ -355,7 +355,7 @@ func (c *Config) commandTimeout() time.Duration { return c.ForwardTimeout * 3 / 
 // reports whether it did. Those writes are probably out of reach too, and another node may serve the client at once.
 func (q *commandQueue) rejectIfNoQuorum(c *call) bool {
 	l := q.logs.Open()
-	if !c.condition.Asked || l == nil || !q.servesSlot(c.slot) || !q.configuration.Enables(release.EarlyRejections) ||
+	if !c.needsQuorum() || l == nil || !q.servesSlot(c.slot) || !q.configuration.Enables(release.EarlyRejections) ||
 		q.logs.IsQuorumAvailable(l.ShardLog) {
 		return false
 	}

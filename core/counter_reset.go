@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -30,7 +31,8 @@ func (px *plainExecutor) promoteCounterReset(c *call, current *store.Version) bo
 	if !decided || px.obstacles.obstacle(c) != "" || slices.ContainsFunc(px.responder.returnedResets, isSame) {
 		return false
 	}
-	c.reset, c.condition = resetPromoted, Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // no value has the zero tag
+	c.reset = resetPromoted
+	c.mode = apply.Command
 	return true
 }
 
@@ -40,7 +42,8 @@ func (rp *responder) demoteCounterReset(c *call, status Status) bool {
 	if status != wire.StatusNoMajority && status != wire.StatusBusy {
 		return false
 	}
-	c.reset, c.condition = resetDemoted, Condition{}
+	c.reset = resetDemoted
+	c.mode = apply.Plain
 	c.discardResult()
 	if !rp.isNew(c) {
 		rp.waiting.dropForwards(c)

@@ -43,7 +43,7 @@ func (fw *callForwarder) forwardToOwner(c *call) {
 		fw.responder.respond(c, callResult{status: wire.StatusShardDown})
 		return
 	}
-	if c.condition.Asked && !fw.configuration.HasShardLogs() {
+	if c.needsQuorum() && !fw.configuration.HasShardLogs() {
 		fw.responder.respond(c, callResult{status: wire.StatusNoMajority, reason: reasonUpgrading + nothingWritten})
 		return
 	}
@@ -92,7 +92,7 @@ func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 	}
 	c.after, c.forward = after, &wire.Forward{
 		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.importTime, TTL: c.ttl,
-		Sent: fw.notices.sendTimeForForwardedWrite(c, target), If: c.condition, Client: client,
+		Sent: fw.notices.sendTimeForForwardedWrite(c, target), If: c.forwardedCondition(), Client: client,
 	}
 	if c.step != nil {
 		c.forward.Value, c.lateAt = c.step.Encode(), fw.whenLate(c.forward)
@@ -205,7 +205,7 @@ func (fw *callForwarder) rejectWriteDiskFull(c *call, member int) {
 // reports whether it did. That includes the later steps of a transaction, because this node may drop the intents and the
 // decision that they depend on. Only the decision is left to its arbiter.
 func (fw *callForwarder) forwardsToSiblingWithSpace(c *call) bool {
-	if !fw.lowDisk || !c.op.Writes() || c.condition.Asked || c.isForwardedByMember() || c.step != nil && c.step.Kind == hidden.Decide {
+	if !fw.lowDisk || !c.op.Writes() || c.needsQuorum() || c.isForwardedByMember() || c.step != nil && c.step.Kind == hidden.Decide {
 		return false
 	}
 	target := fw.siblingWithSpace(c)

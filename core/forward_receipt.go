@@ -34,6 +34,7 @@ func (rt *callRouter) receiveForward(from int, epoch uint64, f *wire.Forward) {
 		op: f.Op, key: f.Key, value: f.Value, ttl: f.TTL, context: f.Context, importTime: f.Time, shard: f.Shard, epoch: epoch,
 		forwarder: life, counter: f.Counter, origin: f.Request, noWait: f.Final, sent: f.Sent, condition: f.If, client: f.Client, waitState: notWaiting(),
 	}
+	c.mode = modeOf(f.Op, f.If.Asked)
 	var err error
 	if f.Op == wire.OpStep || c.isQuorumRead() && len(f.Value) > 0 {
 		c.step, err = hidden.ReadStep(f.Value)
@@ -104,7 +105,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count
 		}
-		if r.isWrite() && !c.condition.Asked { // a conditional write may have been passed to the leader
+		if r.isWrite() && !c.needsQuorum() { // a conditional write may have been passed to the leader
 			c.writer = rt.incarnationOf(from) // its replica id may have retired by now
 		}
 		rt.contests.respondInTurn(c, r)

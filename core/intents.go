@@ -151,7 +151,7 @@ func (rs *replicaState) findUndecidedIntent(c *call, key string) *store.Version 
 			continue
 		}
 		intent := hidden.IntentOf(v)
-		if intent.Writes && !(c.condition.Asked && intent.NeedsQuorum()) && (c.hold == nil || !slices.Contains(c.hold.known, intent.Nonce)) {
+		if intent.Writes && !(c.needsQuorum() && intent.NeedsQuorum()) && (c.hold == nil || !slices.Contains(c.hold.known, intent.Nonce)) {
 			return v
 		}
 	}

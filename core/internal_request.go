@@ -156,7 +156,8 @@ func (tr *taskRunner) send(q internalRequest, after Position, limit time.Duratio
 	if q.step != nil && q.step.Kind != hidden.Read {
 		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
-	if c.condition.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
+	c.mode = modeOf(c.op, q.decided)
+	if q.decided && q.step.Kind == hidden.Apply {
 		c.condition = q.step.Change.If // so that it can be queued if the key is contended
 	}
 	if tr.callbacks[c.request] = then; tr.abandoned {

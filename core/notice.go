@@ -181,7 +181,7 @@ func (nx *noticeExchange) sendTimeForForwardedWrite(c *call, member int) wire.St
 		return 0
 	}
 	p := &nx.peers[member]
-	if !p.clockKnown && !c.condition.Asked && (c.tries <= 1 || p.latest == 0) {
+	if !p.clockKnown && !c.needsQuorum() && (c.tries <= 1 || p.latest == 0) {
 		// This node's own stamp looks old to the member, which returns the write after it has reported its clock. If
 		// that report was too slow to be used, further attempts would not do better.
 		if p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {

@@ -22,7 +22,7 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	members := pl.serversOf(c)
 	start := pl.nearestFrom(members, int(c.slot)) + tries
 	owner, full = -1, -1
-	if c.condition.Asked {
+	if c.needsQuorum() {
 		start = max(0, slices.IndexFunc(members, pl.isInLeaderRegion)) // this owner usually leads the log
 		if i := slices.IndexFunc(members, func(i int) bool { return pl.peers[i].leads && pl.canPeerAcceptWrites(i) }); i >= 0 {
 			owner = members[i]

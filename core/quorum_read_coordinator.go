@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -27,7 +28,7 @@ func (rt *callRouter) startQuorumRead(c *call) {
 		return
 	}
 	if c.op == wire.OpGet {
-		c.condition = Condition{Asked: true}
+		c.mode = apply.QuorumRead
 		rt.routeCall(c)
 		return
 	}

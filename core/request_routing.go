@@ -52,9 +52,9 @@ func (rt *callRouter) routeCall(c *call) {
 		return
 	}
 	switch {
-	case rt.stopping && c.condition.Asked && c.isInternal():
+	case rt.stopping && c.needsQuorum() && c.isInternal():
 		rt.forwarding.forwardInternalRequestDuringShutdown(c)
-	case rt.stopping && c.condition.Asked:
+	case rt.stopping && c.needsQuorum():
 		rt.responder.rejectDuringShutdown(c)
 	case !c.isForwardedByMember() && c.op.Writes() && !c.isImport() && !rt.catchUp.isWriteDelayAfterPauseOver():
 		rt.postponeCall(c, rt.config.RetryInterval)
@@ -67,7 +67,7 @@ func (rt *callRouter) routeCall(c *call) {
 			rt.probe(ProbeTokenNewerAtOwner)
 		}
 		rt.parkForDependency(c, causal.Dot{})
-	case rt.servesSlot(c.slot) && c.condition.Asked && rt.isStandIn():
+	case rt.servesSlot(c.slot) && c.needsQuorum() && rt.isStandIn():
 		rt.forwarding.routeCommandAtStandIn(c)
 	case rt.servesSlot(c.slot):
 		if c.op.Writes() && !c.isImport() && !rt.catchUp.canAcceptWrites() {
@@ -77,7 +77,7 @@ func (rt *callRouter) routeCall(c *call) {
 		if rt.forwarding.forwardsToSiblingWithSpace(c) {
 			return
 		}
-		if c.condition.Asked && rt.forwarding.forwardsToLeader(c) || !c.condition.Asked && c.step != nil && c.step.Kind == hidden.Decide && rt.forwarding.forwardsToArbiter(c) {
+		if c.needsQuorum() && rt.forwarding.forwardsToLeader(c) || !c.needsQuorum() && c.step != nil && c.step.Kind == hidden.Decide && rt.forwarding.forwardsToArbiter(c) {
 			return
 		}
 		rt.serveWhenDependenciesMet(c)
@@ -94,11 +94,11 @@ func (rt *callRouter) executeCall(c *call) {
 	if rt.responder.rejectIfLate(c) {
 		return
 	}
-	if c.condition.Asked {
+	if c.needsQuorum() {
 		rt.commands.submitCommand(c)
 		return
 	}
-	if rt.executor.executePlainCall(c); c.condition.Asked {
+	if rt.executor.executePlainCall(c); c.needsQuorum() {
 		rt.routeCall(c)
 	}
 }

@@ -98,7 +98,8 @@ func (rp *responder) respond(c *call, r callResult) {
 	if c.reset == resetPromoted && rp.demoteCounterReset(c, r.status) {
 		return
 	}
-	if rp.removeWaitingCall(c); c.condition.Asked && c.shard != 0 {
+	rp.removeWaitingCall(c)
+	if c.needsQuorum() && c.shard != 0 {
 		rp.problems.noteCommand(c.shard, r.status)
 	}
 	r.after = max(r.after, rp.adoptedAt)
@@ -120,7 +121,7 @@ func (rp *responder) respond(c *call, r callResult) {
 	response.Clock, response.Expires, response.Have = r.clock, r.expires, r.have
 	if r.status.RevealsState() {
 		response.Token = rp.responseToken(c, &r)
-		response.NoQuorum = !c.op.Writes() && !c.condition.Asked && rp.lacksQuorum(c.shard)
+		response.NoQuorum = !c.op.Writes() && !c.needsQuorum() && rp.lacksQuorum(c.shard)
 	}
 }
 

@@ -59,7 +59,7 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if c.copies == CopiesMajority && r.isWrite() && cf.isCommitQuorumAMajority(c, r.dot) {
 		return false
 	}
-	if r.dot == (causal.Dot{}) && len(cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).StandIns) > 0 && !c.condition.Asked {
+	if r.dot == (causal.Dot{}) && len(cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).StandIns) > 0 && !c.needsQuorum() {
 		*r = callResult{status: wire.StatusShardDown} // nothing was written, and the key may exist on the missing volumes
 		return false
 	}
@@ -117,7 +117,7 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	if writer != nil {
 		c.writer = writer.Life
 	}
-	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.condition.Asked || c.isImport()) // an earlier deletion or import, or a write of a shard log
+	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.needsQuorum() || c.isImport()) // an earlier deletion or import, or a write of a shard log
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
 	owners, ownersHave := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving, 0

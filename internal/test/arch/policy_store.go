@@ -23,6 +23,15 @@ var storePolicies = []packagePolicy{
 		never:     portable,
 	},
 	{
+		// What a request does to the keys does not depend on calls, peers or the protocol of the log.
+		packages: "./core/internal/apply", pure: true,
+		allow: []string{
+			"./core/causal", "./core/codec", "./core/hidden", "./core/hlc", "./core/internal/coordinator", "./core/merge", "./core/release",
+			"./core/shard", "./core/store", "./core/view", "./core/wire",
+		},
+		never: portable,
+	},
+	{
 		// The coordinator knows nothing of calls, peers or logs.
 		packages: "./core/internal/coordinator", pure: true,
 		allow: []string{
