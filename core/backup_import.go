@@ -2,9 +2,7 @@ package core
 
 import (
 	"cmp"
-	"hash/crc32"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
@@ -162,14 +160,4 @@ func (i *backupImporter) restore(id, r *codec.Reader) {
 	if i.snapshot && r.Remaining() > 0 {
 		i.part = view.ReadBackupPart(r)
 	}
-}
-
-// importTiebreaker returns the store.Metadata.Joint for the import of value, which is empty for a deletion. Several
-// owners may import the same entry. If their replica ids broke the tie, a late copy would reset the counter or set that
-// is based on an earlier one. The result is zero for values that cannot become either.
-func importTiebreaker(value []byte) uint64 {
-	if len(value) > 0 && !strings.Contains("[-0123456789", string(value[:1])) {
-		return 0
-	}
-	return uint64(crc32.ChecksumIEEE(value)) + 1
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -15,7 +16,7 @@ func (l *keyLister) addRecords(a *watchResponseBuilder, v *store.Version) bool {
 	if a.count > 0 && len(a.part)+len(v.Key)+len(v.Value) > a.limit {
 		return false
 	}
-	ttl := func(brief bool) uint32 { return secondsOf(l.recordWindow(brief)) }
+	ttl := func(brief bool) uint32 { return apply.TTLOf(l.recordWindow(brief)) }
 	lookup := func(key string) *store.Version {
 		found, _ := l.store.Lookup(key)
 		return found

@@ -154,26 +154,28 @@ type callResult struct {
 	overBudget bool // with wire.StatusFull: there is no room for the idempotency record
 }
 
-func (r *callResult) isWrite() bool { return isWriteStatus(r.status) }
+func (r *callResult) isWrite() bool { return apply.IsWrite(r.status) }
 
-func isWriteStatus(s Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
+// resultOf returns a reply as a result that waits for the position after.
+func resultOf(reply *apply.Reply, after Position) callResult {
+	return callResult{
+		status:  reply.Status,
+		value:   reply.Value,
+		context: reply.Context,
+		joined:  reply.Joined,
+		clock:   reply.Clock,
+		expires: reply.Expires,
+		dot:     reply.Dot,
+		have:    reply.Have,
+		reason:  reply.Reason,
+		after:   after,
+	}
+}
 
 // resultForVersion returns a result with the given status that describes v.
-func resultForVersion(status Status, v *store.Version, after Position) (r callResult) {
-	r.status, r.context, r.clock, r.dot, r.after, r.joined = status, v.Context, v.Clock(), v.Dot, after, v.IsCounterOrSet()
-	switch {
-	case v.TTL == 0:
-	case v.Deleted: // a session that sees an expiry must also learn the expiry time
-		context := v.Context.Unpack()
-		context.Clock = v.ObservedTime()
-		r.context = causal.Pack(context)
-	default:
-		r.expires = v.Expires()
-	}
-	if status == wire.StatusFound || status == wire.StatusUnmet {
-		r.value = v.Value
-	}
-	return r
+func resultForVersion(status Status, v *store.Version, after Position) callResult {
+	reply := apply.ReplyFor(status, v)
+	return resultOf(&reply, after)
 }
 
 // includesCausalContextOf reports whether the causal context of the result r can be returned to the client without

@@ -18,9 +18,7 @@ type commandObstacles struct {
 // The reasons why a command is rejected.
 const (
 	nothingWritten       = coordinator.NothingWritten
-	reused               = coordinator.Reused
 	bringBack            = ": bring each such node back, or delete it"
-	keyLocked            = "A transaction has locked the key"
 	reasonOwnersChanging = "The replicas of the key are changing"
 	reasonUpgrading      = coordinator.Upgrading
 )

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -33,10 +34,11 @@ type commandQueue struct {
 	contests  *contests
 	leases    *leaseQueues
 	dedup     *forwardDeduplicator
-	evaluator *changeEvaluator
+	evaluator *evaluator
 	transfers *transferManager
 	recoverer *recoverer
 	lister    *keyLister
+	notices   *noticeExchange
 
 	holds     readHolds
 	window    lockWindow
@@ -212,70 +214,6 @@ func (q *commandQueue) fill(batch shardlog.Batch) {
 	}
 }
 
-// evaluate runs the command c, and acts on its verdict.
-func (q *commandQueue) evaluate(batch shardlog.Batch, c *call) {
-	if c.locked, c.lagging = false, false; c.step != nil && c.step.Change.IsQueueing() {
-		q.leases.wait(c)
-		return
-	}
-	cmd := command{
-		changeEvaluator: q.evaluator, contests: q.contests, holds: &q.holds, window: &q.window, awaited: q.awaited, lister: q.lister,
-		responder: q.responder, batch: batch, call: c, time: q.minTimestamp(c), context: c.context.Clone(),
-	}
-	cmd.now, cmd.start = q.evaluator.expiry.commandTimes(c)
-	if cmd.run(); cmd.unlocked {
-		q.unblock()
-	}
-	for i := range cmd.writes {
-		q.leases.noteWrite(cmd.writes[i].Key)
-	}
-	switch cmd.verdict {
-	case verdictLocked:
-		if reason := cmd.strandedLockReason(); reason != "" {
-			q.responder.respond(c, c.rejection(wire.StatusNoMajority, reason))
-			return
-		}
-		if cmd.blocker != nil && c.blocksOthers() {
-			q.recoverer.hasten(cmd.blocker.Key)
-		}
-		q.awaited.add(c)
-		if c.locked = true; !c.wasLocked {
-			q.probe(ProbeKeyLocked)
-			c.wasLocked = true
-			c.lockedAt = q.mono
-		}
-	case verdictMissing:
-		q.transfers.repairForRequest(cmd.missing, cmd.missingSlot)
-		if c.lagging = true; c.leavesWaitToCoordinator(q.configuration) {
-			q.giveUp(c)
-		}
-	case verdictReject:
-		q.responder.respond(c, cmd.result)
-	case verdictResult:
-		q.awaitCommit(c, &cmd)
-	case verdictWait:
-	}
-}
-
-// awaitCommit responds with the result of cmd once everything that it has read or written is committed.
-func (q *commandQueue) awaitCommit(c *call, cmd *command) {
-	next := cmd.batch.NextDot()
-	c.decided, c.result, c.since, c.log = true, cmd.result, q.mono, next.Replica
-	c.result.after = c.after
-	if !cmd.readUnapplied && !cmd.needsEntry && len(cmd.writes) == 0 {
-		q.finish(c, 0)
-		return
-	}
-	c.entry = next.Seq - 1
-	if c.made() || c.wasLocked { // the wait for a leader or a lock may have taken all its time
-		c.deadline = min(c.maxDeadline, c.deadline+q.config.ForwardTimeout/6)
-	}
-	if c.made() { // it can no longer be rejected, so it may use the part of the timeout that was reserved for a rejection
-		c.deadline = min(c.maxDeadline, max(c.deadline, q.mono+q.config.ForwardTimeout*2/5))
-	}
-	q.persistIfForwarded(c)
-}
-
 // persistIfForwarded records now that a forwarded command was accepted, so that its response needs no further sync.
 func (q *commandQueue) persistIfForwarded(c *call) {
 	if c.isForwardedByMember() && c.op.Writes() {
@@ -308,7 +246,7 @@ func (q *commandQueue) giveUp(c *call) {
 		q.probe(ProbeConditionUnknown)
 		q.responder.respond(c, callResult{status: wire.StatusUnknown})
 	case c.locked:
-		q.responder.respond(c, c.rejection(wire.StatusBusy, keyLocked))
+		q.responder.respond(c, c.rejection(wire.StatusBusy, apply.KeyLocked))
 	case c.lagging && q.configuration.Enables(release.CoordinatorWaits): // an earlier coordinator would not retry
 		q.responder.respond(c, callResult{status: wire.StatusUnsatisfied})
 	case q.isDelayedByLoad(c):

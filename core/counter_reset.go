@@ -5,35 +5,20 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
-	"github.com/sequitur-kv/sequitur/core/merge"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// promoteCounterReset turns c into a command if it is a plain PUT or DELETE of a counter with decided additions, or of
-// a key whose expiry time commands pass on, and reports whether it did. Such a value cannot be cut at a timestamp, so
-// only the log can order a reset with its updates. Without a quorum the call stays plain; see demoteCounterReset. The
-// router routes a promoted call again.
-func (px *plainExecutor) promoteCounterReset(c *call, current *store.Version) bool {
-	if current == nil || len(current.Notes) == 0 || c.reset != resetPlain || c.isImport() || px.stopRequested {
-		return false
-	}
-	expires := current.Metadata().Expires
-	decided := expires != 0 && !expires.EndsMillisecond() && !current.Deleted
-	if !decided && current.IsCounterOrSet() {
-		state := current.State()
-		decided = state.Kind() == merge.Counter && state.DecidedAt() != 0
-	}
+// A plain PUT or DELETE of a counter to which commands have added gets the verdict apply.NeedsQuorum. It then runs as a
+// command while there is a quorum, and otherwise stays plain (§25).
+
+// canPromoteReset reports whether the reset c can run as a command now.
+func (px *plainExecutor) canPromoteReset(c *call) bool {
 	isSame := func(r returnedReset) bool {
 		return r.forwarder == c.forwarder && r.origin == c.origin && px.mono < r.until
 	}
-	if !decided || px.obstacles.obstacle(c) != "" || slices.ContainsFunc(px.responder.returnedResets, isSame) {
-		return false
-	}
-	c.reset = resetPromoted
-	c.mode = apply.Command
-	return true
+	wasRejected := c.reset != resetPlain || slices.ContainsFunc(px.responder.returnedResets, isSame)
+	return !wasRejected && !px.stopRequested && px.obstacles.obstacle(c) == ""
 }
 
 // demoteCounterReset runs a promoted reset as a plain write if the log has rejected it, and reports whether it did. A

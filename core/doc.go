@@ -85,9 +85,9 @@
 //	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
 //	resume_queue.go          resuming many waiting calls over several steps
 //	request_timeouts.go      retries and timeouts
-//	write_execution.go       reading and writing a key without a quorum
-//	change_evaluation.go     the effect of a change on a key, counter or set
-//	version_writer.go        numbering, storing and sending new versions
+//	evaluator.go             passing a call to package apply
+//	plain_execution.go       reading and writing a key without a quorum
+//	version_writer.go        storing and sending new versions
 //	write_concern.go         responses that wait for replicas (w=majority, w=all)
 //	responder.go             responses, suspending a call, and overload
 //	forward.go               forwarding to an owner or a leader; proxied reads
@@ -111,8 +111,8 @@
 //	command_order.go            which of them go first, and which are rejected under overload
 //	command_obstacles.go        why a shard's commands cannot commit
 //	counter_reset.go            plain resets that run as commands while there is a quorum
-//	command.go                  evaluating a command (wire/condition.go evaluates the condition); fencing tokens
-//	quorum_read.go              evaluating a linearizable read
+//	command.go                  running a command, and acting on its verdict
+//	quorum_read.go              the rounds of a linearizable read at one leader
 //	quorum_read_coordinator.go  reading the keys of several shards at one moment
 //	listing_position.go         the writes that a strong page waits for
 //	read_holds.go               delaying the commands that would keep such a read from finishing
@@ -122,18 +122,9 @@
 //	internal_request.go         requests that a node makes itself
 //	write_coordinator.go        admitting a wire.Write
 //	task_driver.go              routing the requests of writes, transactions and recoveries
-//	idempotency.go              idempotency records
-//	idempotency_names.go        finding them if nodes disagree about the name of a client
-//	idempotency_budget.go       rejecting writes whose records would take too much memory
-//	idempotency_streams.go      keeping only the record of a stream's latest call
-//	idempotency_deadlines.go    streams with an end: rejecting late calls, and releasing records
-//	command_records.go          the idempotency records of commands
-//	command_expiry.go           the expiry times that a command sets and observes
-//	transaction_log.go          locks, decisions and resolutions as commands
-//	key_locks.go                which commands those locks block
+//	idempotency_budget.go       the memory that idempotency records may take
+//	lock_wait.go                the commands that wait for a locked key
 //	lock_window.go              the limit on the locks of a shard
-//	transaction_commit.go       the command that evaluates the home shard and decides
-//	transaction_participant.go  decisions and resolutions without a quorum
 //	intents.go                  finding the intents and decisions that a call depends on
 //	transaction_read.go         making a call wait for these decisions
 //	transaction_recovery.go     intents and decisions that stay open
@@ -199,8 +190,8 @@
 //	member_replacement.go    observing members, and proposing the steps of the planner in package view
 //
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
-// internal/shardlog (the shard logs), internal/coordinator (retries and transactions), internal/transfer (state
-// transfer), internal/antientropy (comparing replicas), internal/health (links and disks), store (the local store) and
-// forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and
-// testdata/README.md lists their commands.
+// internal/apply (what a request does to the keys), internal/shardlog (the shard logs), internal/coordinator (retries
+// and transactions), internal/transfer (state transfer), internal/antientropy (comparing replicas), internal/health
+// (links and disks), store (the local store) and forming (bootstrap). The scripts in testdata show the protocol by
+// example. script_test.go runs them, and testdata/README.md lists their commands.
 package core

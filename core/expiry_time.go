@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -42,14 +43,17 @@ func (e *expiryClock) nowFor(context *causal.Context) hlc.Time {
 	return max(e.now(), context.ReachedTime())
 }
 
-// commandTimes returns the time at which the command c judges expiry, and the time at which it starts a time to live.
-// They are the two bounds on the present, so that no uncertainty shortens a lease.
-func (e *expiryClock) commandTimes(c *call) (now, start hlc.Time) {
-	if e.expiresByTimestamps() {
-		return e.minTimestamp(c), e.minTimestamp(c)
+// times returns this node's knowledge of the present.
+func (e *expiryClock) times() apply.Times {
+	return apply.Times{
+		Next:         max(hlc.At(e.wall), e.clock.Highest()+1),
+		Passed:       e.now(),
+		Start:        hlc.At(e.clocks.startMillis()),
+		Latest:       hlc.At(e.clocks.latestMillis()),
+		Unbounded:    e.clocks.isTimeUnknown(),
+		Unconfirmed:  e.clocks.dispute() != 0 || e.clocks.isBoundAhead(),
+		ByTimestamps: e.expiresByTimestamps(),
 	}
-	now = e.nowFor(&c.context)
-	return now, max(now, hlc.At(e.clocks.startMillis()))
 }
 
 // reveal records, at this node and in context, that a key has been found expired whose expiry time is at. A response
@@ -131,4 +135,21 @@ func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
 		e.clocks.adoptLowerBound(message.Times.Passed)
 		e.advanceClock(message.Times.Clock)
 	}
+}
+
+// DeadlineTime returns the time from which clients count their deadlines, in Unix milliseconds. That is zero if they
+// should use streams without an end. ok is false if this node knows too little, and leaves the answer to the others.
+func (m *Machine) DeadlineTime() (millis int64, ok bool) {
+	isUnknown := m.clocks.isTimeUnknown()
+	switch {
+	case m.configuration == nil || !m.clocks.settled:
+		return 0, false
+	case isUnknown && (m.servedShard == nil || !m.seesQuorumOf(m.servedShard)):
+		return 0, false
+	case m.expiresByTimestamps():
+		return 0, true
+	case !isUnknown && m.clocks.hybridClockLead() >= maxClockLead: // records expire late, so ended streams would pile up
+		return 0, true
+	}
+	return max(m.expiry.now(), hlc.At(m.clocks.latestMillis())).Millis(), true // no uncertainty may shorten a deadline
 }

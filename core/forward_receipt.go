@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -41,7 +42,7 @@ func (rt *callRouter) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	}
 	switch {
 	case err != nil || c.step != nil && (c.step.Kind == hidden.Read) != c.isQuorumRead():
-		rt.responder.respond(c, callResult{status: wire.StatusInvalid, reason: malformedStep})
+		rt.responder.respond(c, callResult{status: wire.StatusInvalid, reason: apply.MalformedStep})
 	case rt.stopping && c.op.AppliesToKey():
 		rt.responder.returnToForwarder(c)
 	case rt.stage == stageEnding:

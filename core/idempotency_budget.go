@@ -1,8 +1,6 @@
 package core
 
 import (
-	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -31,28 +29,21 @@ func (m *Machine) RecordBytesOf(account store.Account) store.RecordBytes {
 	return m.store.RecordBytesOf(account)
 }
 
-// accountNotes returns the metadata of a record that belongs to an account.
-func accountNotes(account store.Account) []byte { return store.Metadata{Account: account}.Encode() }
+// recordPressureFor returns the pressure on the records of the client of c.
+func (e *nodeEnv) recordPressureFor(c *call) RecordPressure {
+	if c.step != nil && c.step.Account == e.overShare.Account {
+		return max(e.records, e.overShare.Level)
+	}
+	return e.records
+}
 
-// rejectionForBudget returns the response to c, whose step is about to be recorded, if the budget does not allow that.
-// mustGoOn is set if the step changes a key without adding data, as a deletion or the renewal of a lease does.
-func (ev *changeEvaluator) rejectionForBudget(c *call, mustGoOn bool, lookup func(key string) *store.Version) (r callResult, rejected bool) {
-	step := c.step
-	level := ev.records
+// resultForFullBudget rejects the write c, for whose record the budget has no room.
+func (e *nodeEnv) resultForFullBudget(c *call) callResult {
 	whose := ""
-	if step.Account == ev.overShare.Account && ev.overShare.Level > level {
-		level = ev.overShare.Level
+	if e.recordPressureFor(c) > e.records {
 		whose = " for this client"
 	}
-	if level == RecordsFree || mustGoOn {
-		return r, false
-	}
-	hasID := step.ID != hidden.ID{} || step.Proposal.Digest != hidden.Digest{}
-	record, _ := findStreamRecord(step.Call, c.slot, lookup)
-	isBarrier := step.Call.Exists() && step.Change.Action == wire.Check // of a snapshot, which must work at a full node
-	if record.Number != 0 || isBarrier || level == RecordsShort && (step.Call.Exists() || !hasID) {
-		return r, false
-	}
-	return callResult{status: wire.StatusFull, overBudget: true, reason: coordinator.OverBudget + ev.config.Address + whose +
-		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"}, true
+	reason := "Idempotency records have used up their share of the memory of " + e.config.Address + whose + // release 0.6.0 matches its start
+		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"
+	return callResult{status: wire.StatusFull, overBudget: true, reason: reason}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -27,18 +28,6 @@ type hold struct {
 	needs     causal.Packed   // further dependencies: the resolution of intents whose decision is gone
 }
 
-// addCommitted returns the version that key has for the call, given its version v in the store. h and v may be nil.
-func (h *hold) addCommitted(key string, v *store.Version) *store.Version {
-	if h != nil {
-		for i := range h.committed {
-			if h.committed[i].Key == key {
-				v = mergeOptional(v, &h.committed[i])
-			}
-		}
-	}
-	return v
-}
-
 // assumeKeyExists makes the call treat the value in an intent as written, since the decision cannot be read.
 func (h *hold) assumeKeyExists(v *store.Version) {
 	intent := hidden.IntentOf(v)
@@ -50,43 +39,12 @@ func (h *hold) assumeKeyExists(v *store.Version) {
 // decisionAt returns the decision with the given key and the version that stores it, or zero values if there is none.
 // A response that depends on the result must wait until the position after is durable.
 func (rs *replicaState) decisionAt(key string) (d hidden.Decision, v *store.Version, after Position) {
-	d, v = findDecision(key, func(key string) *store.Version {
+	d, v = apply.FindDecision(key, func(key string) *store.Version {
 		v, position := rs.store.Lookup(key)
 		after = max(after, Position(position))
 		return v
 	})
 	return d, v, after
-}
-
-// findDecision looks up a decision in the transaction table of its slot, then among the outcomes of finished
-// transactions or the records of streams, and finally under its own key.
-func findDecision(key string, lookup func(key string) *store.Version) (hidden.Decision, *store.Version) {
-	if store.SystemKeyKind(key) != store.KindDecision {
-		return hidden.Decision{}, nil
-	}
-	table := store.TransactionTableOf(lookup(store.TransactionTableKey(shard.SlotOf(key))))
-	v := table.Find(key)
-	if v == nil && hidden.StreamCallOfDecision(key).Exists() {
-		v = findStreamDecision(key, lookup)
-	} else if v == nil {
-		if v = lookup(hidden.KeyOfKind(store.KindOutcome, key)); v == nil || v.Deleted {
-			v = lookup(key)
-		}
-	}
-	if v == nil {
-		return hidden.Decision{}, nil
-	}
-	return hidden.DecisionOf(v.Value), v
-}
-
-// decisionVersion returns the version that stores d under key. A commit does not expire until it is finished. Finished
-// commits and all other decisions expire after window.
-func decisionVersion(key string, d *hidden.Decision, finished bool, window time.Duration) store.Version {
-	v := store.Version{Key: key, Value: hidden.AppendDecision(nil, d)}
-	if finished || d.Verdict != hidden.Committed {
-		v.TTL = secondsOf(window)
-	}
-	return v
 }
 
 // firstIntent returns the timestamp of the oldest intent at this replica, or zero if there is none. If that intent
@@ -105,14 +63,6 @@ func (rs *replicaState) firstIntent() (first hlc.Time) {
 func (rs *replicaState) finishedIn(key string) causal.Context {
 	v, _ := rs.store.Lookup(store.TransactionTableKey(shard.SlotOf(key)))
 	return store.TransactionTableOf(v).Finished
-}
-
-// withTransactionID returns v, marked as a write of the attempt with the given nonce.
-func withTransactionID(v store.Version, nonce uint64) store.Version {
-	notes := v.Metadata()
-	notes.Joint = nonce
-	v.Notes = notes.Encode()
-	return v
 }
 
 // holdsUp reports whether a call has to wait, and returns the intent that it waits for. That is nil if the call reads a

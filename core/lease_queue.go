@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -98,7 +100,8 @@ func (q *leaseQueue) notifyFirst() {
 	}
 	stored, _ := q.node.store.Lookup(q.key)
 	v := mergeOptional(stored, q.node.commands.logs.Open().Unapplied(q.key))
-	now, _ := q.node.commands.evaluator.expiry.commandTimes(new(call))
+	times := q.node.commands.evaluator.expiry.times()
+	now := times.PassedFor(apply.Command, &causal.Context{})
 	if v != nil && !v.Deleted && !v.ExpiredBy(now) {
 		q.remove(func(w *leaseWaiter) bool { return w.notified }) // one that has lost a race returns with its ticket
 	} else if first := q.waiters[0]; first.request != nil {
@@ -117,7 +120,7 @@ func (q *leaseQueue) respondTo(w *leaseWaiter) {
 	if w.notified {
 		effect.Status = wire.StatusNotFound
 	}
-	q.node.responder.respond(w.request, callResult{status: effect.Status, value: encodeSingleKeyOutcome(&effect, false)})
+	q.node.responder.respond(w.request, callResult{status: effect.Status, value: apply.EncodeOutcome(&effect, false)})
 	w.request, w.until = nil, q.node.mono+q.node.config.HeartbeatInterval
 }
 

@@ -46,7 +46,7 @@ type Machine struct {
 	imports        backupImporter
 	collector      tombstoneCollector
 	expirer        keyExpirer
-	evaluator      changeEvaluator
+	evaluator      evaluator
 	writer         versionWriter
 	raft           configLog
 	transfers      transferManager

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -184,16 +185,19 @@ func (e *nodeEnv) reportAcceptedWrite(c *call, dot causal.Dot) {
 	e.out.Accepted = append(e.out.Accepted, accepted)
 }
 
+// reportInternalWrites adds writes that no client has requested directly to Output.Accepted, which retains the slice.
+func (e *nodeEnv) reportInternalWrites(writes []store.Version) {
+	for i := range writes {
+		e.out.Accepted = append(e.out.Accepted, AcceptedWrite{Dot: writes[i].Dot, Life: e.identity.Life, Made: &writes[i]})
+	}
+}
+
 // recordWindow returns how long to keep an idempotency record or a decision. brief is as in hidden.Step.
 func (e *nodeEnv) recordWindow(brief bool) time.Duration {
 	if brief {
 		return min(e.config.RepeatWindow, e.config.Limits.BriefWindow)
 	}
 	return e.config.RepeatWindow
-}
-
-func secondsOf(d time.Duration) uint32 {
-	return uint32((d + time.Second - 1) / time.Second)
 }
 
 // generateIncarnation picks a new random identity for this node: its incarnation id, and its contribution to the

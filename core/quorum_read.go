@@ -1,185 +1,93 @@
 package core
 
 import (
-	"encoding/binary"
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A quorum read is a command that logs nothing: the leader evaluates it after a barrier. It waits for the transactions
-// that have locked its keys in order to write them, because these may have committed (§22).
+// A quorum read is a command that logs nothing: the leader evaluates it after a barrier (§22).
 
-// runRead evaluates a quorum read.
-func (cmd *command) runRead() {
-	switch c := cmd.call; {
-	case c.step == nil:
-		cmd.readKey()
-	case c.step.Query.Epoch != cmd.configuration.Epoch:
-		cmd.reject(callResult{status: wire.StatusBusy, reason: reasonOwnersChanging})
-	case c.step.Query.Renews:
-		cmd.holds.renew(c.step.Query.Hold)
-		cmd.submit(callResult{status: wire.StatusAnswered})
+// evaluateQuery runs this shard's part of a quorum read of several keys, or of a page.
+func (q *commandQueue) evaluateQuery(batch shardlog.Batch, c *call) {
+	switch query := &c.step.Query; {
+	case query.Epoch != q.configuration.Epoch:
+		q.responder.respond(c, callResult{status: wire.StatusBusy, reason: reasonOwnersChanging})
+	case query.Renews:
+		q.holds.renew(query.Hold)
+		q.awaitCommit(batch, c, &apply.Result{Reply: apply.Reply{Status: wire.StatusAnswered}})
 	case len(c.step.Keys) == 0:
-		cmd.readPosition()
+		q.readPosition(batch, c)
 	default:
-		cmd.readKeys()
+		q.readKeys(batch, c)
 	}
 }
 
-// readKey runs a GET.
-func (cmd *command) readKey() {
-	if locked, _ := cmd.pendingWrites(cmd.call.key); locked {
-		cmd.verdict = verdictLocked
+// readKeys runs one round of a read of several keys. The first round may begin a hold, and the second ends it.
+func (q *commandQueue) readKeys(batch shardlog.Batch, c *call) {
+	query := &c.step.Query
+	if query.Hold != 0 && query.Bytes > 0 && !c.wasLocked {
+		q.holds.begin(query.Hold, c.step.Keys, nil)
+	}
+	e := q.begin(batch, c)
+	e.request.FirstRound = q.holds.firstRound(query.Hold)
+	r := q.run(c, e)
+	if r.Verdict != apply.Done {
+		q.actOn(batch, c, r)
 		return
 	}
-	v, status := cmd.read(cmd.call.key), wire.StatusFound
-	if v == nil || v.Deleted {
-		status = wire.StatusNotFound
-	}
-	cmd.submit(cmd.collector.resultForLookup(status, v, 0))
-}
-
-// readKeys reads several keys of this shard at one position of its log.
-func (cmd *command) readKeys() {
-	keys, q := cmd.call.step.Keys, &cmd.call.step.Query
-	reading := hidden.Reading{Next: cmd.firstDot().Seq}
-	if q.Hold != 0 && q.Bytes > 0 && !cmd.call.wasLocked {
-		cmd.holds.begin(q.Hold, keys, nil)
-	}
-	for _, key := range keys {
-		locked, unsettled := cmd.pendingWrites(key)
-		if reading.Unsettled = reading.Unsettled || unsettled; locked {
-			if q.Hold == 0 { // it could wait forever, since other keys may be locked in the meantime
-				cmd.reject(cmd.call.rejection(wire.StatusBusy, keyLocked))
-			} else {
-				cmd.verdict = verdictLocked
-			}
-			return
-		}
-	}
-	var entries []wire.Entry
-	var expires hlc.Time
-	size := 0
-	for _, key := range keys {
-		v := cmd.read(key)
-		if reading.Versions = appendVersionID(reading.Versions, v); v == nil {
-			reading.Collected = cmd.collector.watermark.Vector.Get(cmd.firstDot().Replica)
-		} else if !v.Deleted {
-			if at := v.Expires(); at != 0 && (expires == 0 || at < expires) {
-				expires = at
-			}
-			size += len(key) + len(v.Value)
-			if size <= q.Bytes {
-				entries = append(entries, wire.Entry{Key: []byte(key), Value: v.Value, Expires: v.Expires()})
-			}
-		}
-	}
-	if slices.ContainsFunc(keys, cmd.awaitsDependencies) {
+	fits := r.Read.Bytes <= query.Bytes
+	switch {
+	case fits && !q.responder.hasRoomForReply(c, r.Read.Bytes):
+		q.endHold(query.Hold)
+		q.responder.respond(c, noRoomForReply())
 		return
+	case query.Bytes == 0:
+		q.endHold(query.Hold)
+	case query.Hold != 0: // the wait for locks may have used up its time
+		q.holds.begin(query.Hold, c.step.Keys, r.Read.Round)
 	}
-	fits := size <= q.Bytes
-	if !fits {
-		entries = nil
-	} else if !cmd.responder.hasRoomForReply(cmd.call, size) {
-		cmd.unlocked = cmd.holds.end(q.Hold)
-		cmd.reject(noRoomForReply())
-		return
-	}
-	if q.Bytes == 0 {
-		if first := cmd.holds.reading(q.Hold); first != nil && cmd.isStillValid(first) {
-			reading = first.Reading
-		}
-		cmd.unlocked = cmd.holds.end(q.Hold)
-	} else if q.Hold != 0 { // the wait for locks may have used up its time
-		first := &heldReading{Reading: reading, log: cmd.firstDot().Replica, applied: cmd.store.Applied().Clone(), expires: expires}
-		cmd.holds.begin(q.Hold, keys, first)
-	}
-	cmd.submit(callResult{
-		status: wire.StatusAnswered, value: encodeReadResult(entries, fits), have: reading.Encode(),
-		context: causal.Pack(cmd.context), joined: true,
-	})
+	r.Reply.Value = encodeReadResult(r.Read.Entries, fits)
+	q.actOn(batch, c, r)
 }
 
-// encodeReadResult returns the result of a read of several keys in one allocation. fits is false if the values are too
-// large.
-func encodeReadResult(entries []wire.Entry, fits bool) []byte {
-	size := 2 * binary.MaxVarintLen64 * (len(entries) + 1) // for lengths and expiry times
-	for i := range entries {
-		size += len(entries[i].Key) + len(entries[i].Value)
+func (q *commandQueue) endHold(id uint64) {
+	if q.holds.end(id) {
+		q.unblock()
 	}
-	part := make([]byte, 0, size)
-	for _, e := range entries {
-		part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
-	}
-	return wire.AppendPartEnd(part, "", fits)
-}
-
-// appendVersionID appends bytes that differ between any two versions of a key. v may be nil.
-func appendVersionID(buf []byte, v *store.Version) []byte {
-	if v == nil {
-		return append(buf, 0)
-	}
-	buf = codec.AppendBool(codec.AppendUint(codec.AppendUint(buf, uint64(v.Dot.Replica)), v.Dot.Seq), v.Deleted)
-	if v.IsCounterOrSet() { // a merge can keep the dot
-		buf = causal.AppendPacked(buf, v.Context)
-	}
-	return buf
 }
 
 // readPosition responds with a context that covers all writes which this shard had committed when the call arrived. A
 // page with that context includes them.
-func (cmd *command) readPosition() {
-	c := cmd.call
-	if c.arrival.Replica != cmd.firstDot().Replica {
-		c.arrival = cmd.firstDot()
+func (q *commandQueue) readPosition(batch shardlog.Batch, c *call) {
+	if c.arrival.Replica != batch.NextDot().Replica {
+		c.arrival = batch.NextDot()
 		c.lockedKey = ""
 	}
-	for key := range cmd.store.KeysWithIntents(store.Range{Prefix: c.step.Query.Prefix}, c.lockedKey) {
-		for v := range cmd.store.IntentsOn(key) {
-			isLater := v.Dot.Replica == c.arrival.Replica && v.Dot.Seq >= c.arrival.Seq
-			if !isLater && cmd.batch.Slots().Has(shard.SlotOf(key)) && locksForWrite(v) {
-				cmd.verdict = verdictLocked
-				cmd.blocker = v
-				c.lockedKey = key
-				return
-			}
-		}
+	e := q.begin(batch, c)
+	e.request.Arrival = c.arrival
+	e.request.ResumeAt = c.lockedKey
+	r := q.run(c, e)
+	if r.Verdict == apply.Locked {
+		c.lockedKey, _ = hidden.KeyOf(r.Blocker.Key)
+	} else {
+		r.Reply.Value = wire.AppendPartEnd(nil, "", true)
+		r.Reply.Context = causal.Pack(q.appliedUnder(c.step.Query.Prefix, batch.Slots()))
 	}
-	c.after = cmd.latestPosition()
-	applied := causal.Context{Epoch: cmd.configuration.Epoch, Clock: cmd.clock.Highest(), Reached: cmd.reached}
-	for _, group := range cmd.store.Applied() { // after a reshard, each former owner's writes are in only some of the slots
-		if group.Slots.Intersects(cmd.batch.Slots()) {
+	q.actOn(batch, c, r)
+}
+
+// appliedUnder returns a context that covers the applied writes to the keys under a prefix.
+func (q *commandQueue) appliedUnder(prefix string, slots *shard.Set) causal.Context {
+	applied := causal.Context{Epoch: q.configuration.Epoch, Clock: q.clock.Highest(), Reached: q.reached}
+	for _, group := range q.store.Applied() { // after a reshard, each former owner's writes are in only some of the slots
+		if group.Slots.Intersects(slots) {
 			applied.Vector = applied.Vector.RaiseAll(group.Vector)
 		}
 	}
-	applied.Vector = cmd.lister.narrowToPrefix(applied.Vector, cmd.batch.Slots(), c.step.Query.Prefix)
-	cmd.submit(callResult{status: wire.StatusAnswered, value: wire.AppendPartEnd(nil, "", true), context: causal.Pack(applied), joined: true})
-}
-
-// pendingWrites reports whether a transaction has locked key against readers, and whether one without a quorum has an
-// intent on it.
-func (cmd *command) pendingWrites(key string) (locked, unsettled bool) {
-	if cmd.store.VersionKindsSeen()&store.TraceIntents == 0 && !cmd.batch.HasUnapplied() {
-		return false, false
-	}
-	locked = slices.ContainsFunc(cmd.locksOn(key), func(v store.Version) bool { return cmd.blocksReaders(&v) && cmd.waitsFor(v) })
-	for v := range cmd.store.IntentsOn(key) {
-		if hidden.IntentOf(v).Arbiter != hidden.ByLog {
-			locked, unsettled = locked || locksForWrite(v), true
-		}
-	}
-	return locked, unsettled
-}
-
-// locksForWrite reports whether the intent v locks its key, and will write it if its transaction commits.
-func locksForWrite(v *store.Version) bool {
-	intent := hidden.IntentOf(v)
-	return intent.Writes && intent.NeedsQuorum()
+	applied.Vector = q.lister.narrowToPrefix(applied.Vector, slots, prefix)
+	return applied
 }

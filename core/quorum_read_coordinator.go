@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"time"
 
@@ -275,4 +276,18 @@ func (r *quorumRead) finish() {
 	seen := &r.task.seen
 	seen.Vector = r.configuration.RemoveRetiredReplicas(seen.Vector, seen.Epoch)
 	r.respond(callResult{status: wire.StatusAnswered, value: value, context: causal.Pack(*seen), merged: true, after: r.task.after})
+}
+
+// encodeReadResult returns the result of a read of several keys in one allocation. fits is false if the values are too
+// large.
+func encodeReadResult(entries []wire.Entry, fits bool) []byte {
+	size := 2 * binary.MaxVarintLen64 * (len(entries) + 1) // for lengths and expiry times
+	for i := range entries {
+		size += len(entries[i].Key) + len(entries[i].Value)
+	}
+	part := make([]byte, 0, size)
+	for _, e := range entries {
+		part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
+	}
+	return wire.AppendPartEnd(part, "", fits)
 }

@@ -4,9 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 )
 
 // readHolds lets a read of several keys finish although its keys keep changing: the leader briefly delays the
@@ -20,11 +18,11 @@ type readHold struct {
 	id    uint64
 	keys  []string // sorted
 	until time.Duration
-	first *heldReading // nil while the read waits for locks
+	first *apply.Round // nil while the read waits for locks
 }
 
 // begin starts or renews a hold.
-func (h *readHolds) begin(id uint64, keys []string, first *heldReading) {
+func (h *readHolds) begin(id uint64, keys []string, first *apply.Round) {
 	h.end(id)
 	h.all = append(h.all, readHold{id: id, keys: keys, until: h.mono + h.config.RetryInterval, first: first})
 }
@@ -53,20 +51,12 @@ func (h *readHolds) delays(key string) bool {
 	})
 }
 
-// reading returns the first round of a read whose hold has lasted until now, or nil.
-func (h *readHolds) reading(id uint64) *heldReading {
+// firstRound returns the first round of a read whose hold has lasted until now, or nil.
+func (h *readHolds) firstRound(id uint64) *apply.Round {
 	for _, hold := range h.all {
 		if hold.id == id && h.mono < hold.until {
 			return hold.first
 		}
 	}
 	return nil
-}
-
-// heldReading is what the first round of a read has found in the keys that it holds.
-type heldReading struct {
-	hidden.Reading
-	log     causal.ReplicaID
-	applied causal.Coverage // the store's applied vectors
-	expires hlc.Time        // when the first of the values expires, or zero
 }

@@ -103,11 +103,12 @@ func (rs *replicaState) lastOwnWriteSeq() uint64 {
 // resumeOwnWrites continues the sequence of the replica id that this node has in a new configuration.
 func (rs *replicaState) resumeOwnWrites() { rs.lastWriteSeq = rs.lastOwnWriteSeq() }
 
-// nextDot returns the dot for a new write of this node.
+// nextDot returns the dot for the next plain write of this node.
 func (rs *replicaState) nextDot() causal.Dot {
-	rs.lastWriteSeq++
-	return causal.Dot{Replica: rs.replica, Seq: rs.lastWriteSeq}
+	return causal.Dot{Replica: rs.replica, Seq: rs.lastWriteSeq + 1}
 }
+
+func (rs *replicaState) useDot(dot causal.Dot) { rs.lastWriteSeq = dot.Seq }
 
 func (rs *replicaState) markComplete(slots *shard.Set) { rs.complete = rs.complete.Union(slots) }
 

@@ -3,6 +3,8 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -94,11 +96,14 @@ func (rt *callRouter) executeCall(c *call) {
 	if rt.responder.rejectIfLate(c) {
 		return
 	}
-	if c.needsQuorum() {
+	switch {
+	case c.needsQuorum():
 		rt.commands.submitCommand(c)
-		return
-	}
-	if rt.executor.executePlainCall(c); c.needsQuorum() {
+	case c.op == wire.OpGet:
+		rt.executor.read(c)
+	case !rt.executor.write(c):
+		c.mode = apply.Command
+		c.reset = resetPromoted
 		rt.routeCall(c)
 	}
 }
@@ -137,7 +142,7 @@ func (rt *callRouter) importKey(id RequestID, s BackupEntry, isSample bool) *cal
 	if s.Deleted {
 		c.op = wire.OpDelete
 	}
-	if s.IsIdempotencyRecord() && !rt.hasStreams() { // some members may not know its format
+	if s.IsIdempotencyRecord() && !rt.configuration.Enables(release.BackupRecords) { // some members may not know its format
 		rt.responder.respond(c, callResult{status: wire.StatusAnswered})
 		return nil
 	}

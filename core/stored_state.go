@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -96,6 +97,6 @@ func WatermarkRecordKey() []byte { return []byte{recordWatermark} }
 // FindDecision returns the decision of a transaction, or the zero value if there is none. key is the decision's system
 // key, and lookup returns the version of a system key or nil.
 func FindDecision(key string, lookup func(key string) *store.Version) hidden.Decision {
-	d, _ := findDecision(key, lookup)
+	d, _ := apply.FindDecision(key, lookup)
 	return d
 }

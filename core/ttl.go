@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
@@ -28,7 +29,8 @@ func (e *keyExpirer) lookupWithExpiryInto(c *call, into *store.Version) (*store.
 	v, position := e.store.LookupInto(c.key, into)
 	if c.hold != nil {
 		stored, _ := e.store.Lookup(c.key) // a second lookup, so that into does not escape to the heap
-		v, position = c.hold.addCommitted(c.key, stored), uint64(e.latestPosition())
+		v = apply.WithCommitted(c.hold.committed, c.key, stored)
+		position = uint64(e.latestPosition())
 	}
 	if v == nil || v.TTL == 0 || !v.Deleted && !v.ExpiredBy(e.expiry.nowFor(&c.context)) {
 		return v, Position(position)

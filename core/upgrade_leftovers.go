@@ -1,7 +1,11 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
@@ -10,7 +14,7 @@ import (
 // leaseholder leaves them when it loses its quorum to upgraded nodes, and they would block reads until the upgrade.
 // An abort is not rewritten, since that could overwrite the commit of a later attempt; see isInDoubt.
 func (px *plainExecutor) confirmVerdictsBeforeUpgrade() {
-	if px.configuration.HasShardLogs() || px.serving == nil || px.stopping || !px.catchUp.canAcceptWrites() {
+	if px.configuration.Enables(release.ShardLogs) || px.serving == nil || px.stopping || !px.catchUp.canAcceptWrites() {
 		return
 	}
 	for _, v := range px.store.OpenTransactions(&px.serving.Slots) {
@@ -18,23 +22,25 @@ func (px *plainExecutor) confirmVerdictsBeforeUpgrade() {
 			continue
 		}
 		if d := hidden.DecisionOf(v.Value); !d.Final && d.Verdict != hidden.Undecided && px.isKnownToAllOwners(v) {
-			d.Final = true
-			px.writer.createAndReportVersion(&call{context: v.Context.Unpack()}, decisionVersion(v.Key, &d, false, px.config.RepeatWindow))
+			e := px.evaluator.begin()
+			apply.ConfirmDecision(&e.input, &e.view, v, &e.result)
+			px.writeLeftovers(&e.result)
 		}
 	}
 }
 
-// rescueInheritedReceipts gives the receipts in the metadata of dropped tombstones their own keys. All replicas had
-// these tombstones, so the writes that the receipts describe have taken effect.
+// rescueInheritedReceipts gives the receipts in the metadata of dropped tombstones their own keys.
 func (px *plainExecutor) rescueInheritedReceipts() {
 	for _, v := range px.collector.takeDroppedWithMetadata() {
-		slot := shard.SlotOf(v.Key)
-		for id, receipt, rest := hidden.Next(px.evaluator.inheritedReceipts(v)); len(receipt) > 0 && px.servesSlot(slot); id, receipt, rest = hidden.Next(rest) {
-			key := hidden.ReceiptKey(slot, id)
-			if kept, _ := px.store.Lookup(key); kept != nil && !kept.Deleted && new(hidden.ReadReceipt(kept.Value)).Wrote() {
-				continue
-			}
-			px.writer.createAndReportVersion(&call{context: v.Context.Unpack()}, store.Version{Key: key, Value: receipt, TTL: secondsOf(px.config.RepeatWindow)})
+		if len(v.Metadata().Receipts) > 0 && px.servesSlot(shard.SlotOf(v.Key)) {
+			e := px.evaluator.begin()
+			apply.RescueReceipts(&e.input, &e.view, v, &e.result)
+			px.writeLeftovers(&e.result)
 		}
 	}
+}
+
+func (px *plainExecutor) writeLeftovers(r *apply.Result) {
+	px.writer.write(r)
+	px.reportInternalWrites(slices.Clone(r.Writes))
 }

@@ -39,7 +39,7 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	}
 	m.collector = tombstoneCollector{replicaState: state, imports: &m.imports, logs: m.logs, verifier: passes}
 	m.expirer = keyExpirer{replicaState: state, collector: &m.collector, expiry: &m.expiry}
-	m.evaluator = changeEvaluator{replicaState: state, collector: &m.collector, expiry: &m.expiry}
+	m.evaluator = evaluator{replicaState: state, collector: &m.collector, expiry: &m.expiry}
 	m.writer = versionWriter{nodeEnv: env, journal: journal, placement: placement, replicaState: state}
 	m.raft = configLog{replicaState: state, imports: &m.imports}
 	m.transfers = transferManager{replicaState: state, collector: &m.collector, receiver: receiver}
@@ -94,7 +94,7 @@ func (m *Machine) connectCalls() {
 		clocks: &m.clocks, contests: &m.contests, leases: &m.leases, dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers,
 		recoverer: &m.recoverer, reroute: m.router.routeCall, onCommit: m.replication.resumeAfterCommit, queued: &m.waiting.deciding,
 		holds: readHolds{nodeEnv: env}, awaited: awaitedKeys{},
-		lister: &m.lister,
+		lister: &m.lister, notices: &m.notices,
 	}
 	m.changer = writeCoordinator{taskDriver: &m.driver, responder: &m.responder, running: make(map[RequestID]*drivenTask)}
 	m.recoverer = recoverer{replicaState: state, driver: &m.driver, open: make(map[string]openRecord), running: make(map[string]bool)}

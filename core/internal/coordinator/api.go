@@ -134,5 +134,4 @@ const (
 	NothingWritten = ". Nothing was written"
 	Reused         = "The idempotency key was already used for a different write; use a new one" + NothingWritten
 	Upgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
-	OverBudget     = "Idempotency records have used up their share of the memory of " // followed by an address
 )

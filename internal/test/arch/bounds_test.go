@@ -28,7 +28,7 @@ var fixedNumbers = []struct {
 		"codec/codec.go *", "hlc/hlc.go *", "peer_notices.go updateWallOffset *", "record_format.go *Schema", "view/log_entry.go kind*", "view/configuration_encoding.go *Version", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch_scan.go numberBytes", "watch_scan.go decodeScanCursor *", "page/scan.go *Length",
-		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "command.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
+		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "internal/apply/change.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 		"wire/wire.go maxMillis",
 		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go prefixEnd 255",
@@ -51,7 +51,7 @@ var fixedNumbers = []struct {
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
 	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "watch_scan.go arrivalsPreference"}},
-	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
+	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/records.go plainWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
 		"store/slot_table.go moveToEndOfArrivals 16",

@@ -1,0 +1,127 @@
+package core
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// evaluator translates between a call and package apply, which decides what the call does to the keys.
+type evaluator struct {
+	*replicaState
+	collector *tombstoneCollector
+	expiry    *expiryClock
+
+	next evaluation // reused for each call
+}
+
+// evaluation holds the arguments of apply.Run.
+type evaluation struct {
+	input   apply.Input
+	view    apply.View
+	request apply.Request
+	result  apply.Result
+}
+
+// begin returns an evaluation without a request, whose input and view suit a plain write. It is valid until the next
+// call of begin, which any response may cause.
+func (ev *evaluator) begin() *evaluation {
+	e := &ev.next
+	e.input = apply.Input{
+		Limits: apply.Limits{
+			RepeatWindow: ev.recordWindow(false),
+			BriefWindow:  ev.recordWindow(true),
+			ClockSlack:   clockSlack * time.Millisecond,
+			MaxClockSkew: maxClockSkew,
+			MaxSetBytes:  ev.config.MaxSetBytes,
+			CommandBytes: ev.config.Limits.CommandBytes,
+			ChunkBytes:   ev.config.ChunkBytes,
+		},
+		Configuration: ev.configuration,
+		Times:         ev.expiry.times(),
+		Next:          ev.nextDot(),
+		Memory:        apply.Pressure(ev.memory),
+	}
+	e.view = apply.View{Store: ev.store, Watermark: &ev.collector.watermark, Absence: ev.collector.absence}
+	e.request = apply.Request{}
+	return e
+}
+
+// beginCall is like begin, with c as the request.
+func (ev *evaluator) beginCall(c *call) *evaluation {
+	e := ev.begin()
+	e.input.Records = apply.Pressure(ev.recordPressureFor(c))
+	r := &e.request
+	r.Mode = c.mode
+	r.Key = c.key
+	r.Slot = c.slot
+	r.Context = c.context
+	r.Step = c.step
+	r.ImportTime = c.importTime
+	if c.hold != nil {
+		r.Committed = c.hold.committed
+	}
+	switch c.op {
+	case wire.OpPut:
+		r.Change = wire.Change{Key: c.key, Action: wire.Put, Value: c.value, TTL: c.ttl, If: c.condition}
+	case wire.OpDelete:
+		r.Change = wire.Change{Key: c.key, Action: wire.Delete, Value: c.value, TTL: c.ttl, If: c.condition}
+	default:
+	}
+	return e
+}
+
+// run evaluates the call c, and persists the expiries that it has observed.
+func (ev *evaluator) run(c *call, e *evaluation) *apply.Result {
+	apply.Run(&e.input, &e.view, &e.request, &e.result)
+	for _, expired := range e.result.Expired {
+		c.context.Reached = expired.Reached
+		ev.expiry.reveal(expired.At, &c.context)
+	}
+	return &e.result
+}
+
+// positionOf returns the position that must be durable before the reply of r is sent.
+func (ev *evaluator) positionOf(r *apply.Result) Position {
+	if r.After == apply.AfterAll {
+		return ev.latestPosition()
+	}
+	return Position(r.After)
+}
+
+// count reports the probe for an event.
+func (ev *evaluator) count(event apply.Event) {
+	switch event {
+	case apply.ConditionUnmet:
+		ev.probe(ProbeConditionUnmet)
+	case apply.Replayed:
+		ev.probe(ProbeWriteReplayed)
+	case apply.ImportSuperseded:
+		ev.probe(ProbeImportSuperseded)
+	}
+}
+
+// rejection returns the response to c for the verdicts apply.Rejected and apply.Lacking.
+func (ev *evaluator) rejection(c *call, r *apply.Result) callResult {
+	const needsAgreement = "A time to live needs a majority of the clocks to agree, but "
+	switch r.Lacks {
+	case apply.BoundedTime:
+		return c.rejection(wire.StatusNoMajority,
+			"This write needs the time, but its shard has reached too few clocks since it started: start the missing nodes")
+	case apply.ConfirmedTime:
+		dispute := ev.expiry.clocks.dispute()
+		if dispute != 0 {
+			return c.rejection(wire.StatusNoMajority, needsAgreement+"they differ by "+formatDuration(dispute)+": synchronize them")
+		}
+		return c.rejection(wire.StatusNoMajority, needsAgreement+"its shard reaches too few of them: start the missing nodes")
+	case apply.QuorumDisk:
+		return ev.resultForLowQuorum(ev.lowDiskInQuorum())
+	case apply.Memory:
+		return ev.collector.resultForLowMemory()
+	case apply.RecordBudget:
+		return ev.resultForFullBudget(c)
+	default:
+		return resultOf(&r.Reply, 0)
+	}
+}
