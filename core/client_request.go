@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -24,7 +25,7 @@ func (m *Machine) handleClientRequest(r *Request) {
 		return
 	}
 	if r.Op == wire.OpStep || r.Op.AppliesToKey() && shard.IsSystemKey(r.Key) {
-		m.responder.respond(c, callResult{status: wire.StatusInvalid, reason: reservedKey})
+		m.responder.respond(c, callResult{status: wire.StatusInvalid, reason: apply.ReservedKey})
 		return
 	}
 	if !r.Op.IsCausallyConsistent() {

@@ -129,5 +129,6 @@ type Leader interface {
 // The reasons for rejections that a node also makes itself.
 const (
 	KeyLocked     = "A transaction has locked the key"
+	ReservedKey   = "The key begins with a prefix that is reserved for system keys"
 	MalformedStep = "The step is malformed"
 )

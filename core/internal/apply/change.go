@@ -8,23 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
-
-// CheckFeatures reports whether all members of a cluster can run changes. If not, reason names the release that they need.
-func CheckFeatures(c *view.Configuration, changes []wire.Change) (reason string, ok bool) {
-	for i := range changes {
-		if changes[i].KeepsValueOrExpiry() && !c.Enables(release.TouchAndKeepTTL) {
-			return needsRelease("touch and keep-ttl", release.TouchAndKeepTTL), false
-		}
-	}
-	return "", true
-}
-
-func needsRelease(options string, f release.Feature) string {
-	return options + " require that all members run release " + f.Since().String() + " or later"
-}
 
 // leaseBits is the number of low bits that are dropped from a timestamp to form a lease's fencing token, so that the
 // token stays below 2⁵³.

@@ -17,6 +17,7 @@
 //
 //	api.go                Request, Input and View
 //	result.go             Result and Reply
+//	validate.go           the writes that a coordinator rejects without reading any key
 //	evaluation.go         Run; reading keys, and numbering the writes
 //	change.go             the effect of one change on one key
 //	single.go             a write of one key, plain or logged; imports
