@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -30,6 +31,17 @@ const maxImportTime hlc.Time = 1 << 63
 // IsIdempotencyRecord reports whether e holds an idempotency record instead of a client's key. Its value is then not
 // JSON text.
 func (e *BackupEntry) IsIdempotencyRecord() bool { return shard.IsSystemKey(e.Key) }
+
+// SetExpiry makes e expire in the same millisecond as at. An entry expires a whole number of seconds after its timestamp,
+// so this may lower e.Time, by less than a second if it precedes at. The new time ends its millisecond, since it could
+// otherwise be the revision of the earlier write that has set the expiry time.
+func (e *BackupEntry) SetExpiry(at hlc.Time) {
+	seconds := min(max(1, (at.Millis()-e.Time.Millis()+999)/1000), math.MaxUint32)
+	if start := at.Millis() - 1000*seconds; start != e.Time.Millis() {
+		e.Time = hlc.EndOf(start)
+	}
+	e.TTL = uint32(seconds)
+}
 
 // AppendBackupEntry appends the canonical encoding of s.
 func AppendBackupEntry(buf []byte, s *BackupEntry) []byte {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"net/url"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
@@ -126,14 +124,11 @@ func writeSnapshot(ctx context.Context, w http.ResponseWriter, header backup.Hea
 	return writer.Close()
 }
 
-// backupEntryOfChange converts a changed key. An entry expires a whole number of seconds after its timestamp, but a
-// counter or set need not, so its timestamp is lowered by up to a second to keep the exact expiry time.
+// backupEntryOfChange converts a changed key.
 func backupEntryOfChange(e *wire.Entry) core.BackupEntry {
 	entry := core.BackupEntry{Key: string(e.Key), Value: e.Value, Deleted: e.Deleted, Time: e.Clock}
 	if e.Expires != 0 {
-		second := hlc.At(1000)
-		seconds := min(max(1, (e.Expires-min(e.Clock, e.Expires)+second-1)/second), math.MaxUint32)
-		entry.Time, entry.TTL = e.Expires-seconds*second, uint32(seconds)
+		entry.SetExpiry(e.Expires)
 	}
 	return entry
 }

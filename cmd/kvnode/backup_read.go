@@ -22,7 +22,7 @@ type backupFileReport struct {
 	backup.Header
 	backup.Summary
 
-	newest   hlc.Time // the latest timestamp of an entry
+	newest   hlc.Time // an upper bound on the timestamps that the entries had in their cluster
 	checksum uint64   // of the whole file
 }
 
@@ -80,7 +80,11 @@ func readBackup(ctx context.Context, env environment, path string, sink entrySin
 	for newest := hlc.Time(0); ; bar.increment() {
 		e, err := reader.NextWithRecords()
 		restarted := errors.Is(err, backup.ErrRestarted)
-		switch newest = max(newest, e.Time); {
+		newest = max(newest, e.Time)
+		if e.TTL != 0 && e.Time.EndsMillisecond() { // core.BackupEntry.SetExpiry has lowered it, by more than a second only if the clock was ahead
+			newest = max(newest, max(e.Time, hlc.Time(reader.Header.Clock))+hlc.At(1000))
+		}
+		switch {
 		case errors.Is(err, io.EOF):
 			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary, newest: newest, checksum: reader.Checksum()}, nil
 		case err != nil && !restarted:

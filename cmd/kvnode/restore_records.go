@@ -28,7 +28,8 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 	clock, snapshot := hlc.Time(0), false
 	for _, f := range files {
 		if f.Scope == backup.ScopeCluster {
-			clock, snapshot = max(clock, hlc.Time(f.Clock), f.newest), true
+			clock = max(clock, hlc.Time(f.Clock), f.newest)
+			snapshot = true
 		}
 	}
 	if err := w.addClockMarkers(clock); err != nil {
@@ -108,8 +109,8 @@ func (w *importWriter) addRecord(e *core.BackupEntry) error {
 }
 
 // clockMarkers returns the deletion of an unused key in each slot, with the timestamp clock, unless that is zero.
-// Importing them advances the hybrid clock of every shard. New fencing tokens then exceed those of leases that were
-// released before the backup, even if the old cluster's clocks were ahead.
+// Importing them advances the hybrid clock of every shard. New fencing tokens and revisions then exceed those from
+// before the backup, even if the old cluster's clocks were ahead.
 func clockMarkers(clock hlc.Time) (markers []core.BackupEntry) {
 	var marked [shard.Slots]bool
 	for i := 0; clock != 0 && len(markers) < shard.Slots; i++ {

@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
@@ -30,10 +28,7 @@ func (k *mergedKey) entry() (e core.BackupEntry, ok bool) {
 	}
 	e = core.BackupEntry{Key: v.Key, Value: v.Value, Time: v.Clock()}
 	if expires := v.Expires(); expires != 0 {
-		// An entry expires a whole number of seconds after its timestamp, so that is lowered to keep the expiry time.
-		second := hlc.At(1000)
-		seconds := min(max(1, (expires-min(e.Time, expires)+second-1)/second), math.MaxUint32)
-		e.Time, e.TTL = expires-seconds*second, uint32(seconds)
+		e.SetExpiry(expires)
 	}
 	return e, !v.Deleted
 }

@@ -253,8 +253,8 @@ func TestIdempotencyRecords(t *testing.T) {
 func TestExpiryTimeIsKept(t *testing.T) {
 	v, expires := write("k", "1", dot(1, 1), 10), hlc.At(12_500)
 	v.SetExpiry(v.Clock(), expires)
-	if e, ok := (&mergedKey{version: &v}).entry(); !ok || e.Time+hlc.At(1000*int64(e.TTL)) != expires {
-		t.Errorf("got %+v, want the expiry time %v", e, expires)
+	if e, ok := (&mergedKey{version: &v}).entry(); !ok || e.Time+hlc.At(1000*int64(e.TTL)) != hlc.EndOf(expires.Millis()) {
+		t.Errorf("got %+v, want it to expire at the end of the millisecond of %v", e, expires)
 	}
 	c := newCluster(2, 1)
 	wantKeys(t, "", newDisk(c, 1).with(v), newDisk(c, 2).with(*v.ExpiryTombstone()))
