@@ -51,7 +51,9 @@ func (d *contests) turnTime() time.Duration { return d.config.HeartbeatInterval 
 // queuesLoser records that the condition of c failed on the version met, and reports whether c was queued for a turn.
 // A queued call is evaluated again later, so its response carries the value that is current then.
 func (d *contests) queuesLoser(c *call, met causal.Dot) bool {
-	if c.condition.Not || len(c.condition.Tags) == 0 {
+	namesValue := !c.condition.Not && len(c.condition.Tags) > 0
+	namesRevision := c.step != nil && c.step.Change.Revision != 0
+	if !namesValue && !namesRevision {
 		return false // the client does not need the value; it may be waiting for a lock, for example
 	}
 	k := d.byKey[c.key]

@@ -281,13 +281,13 @@ func (r *quorumRead) finish() {
 // encodeReadResult returns the result of a read of several keys in one allocation. fits is false if the values are too
 // large.
 func encodeReadResult(entries []wire.Entry, fits bool) []byte {
-	size := 2 * binary.MaxVarintLen64 * (len(entries) + 1) // for lengths and expiry times
+	size := 3 * binary.MaxVarintLen64 * (len(entries) + 1) // for lengths, expiry times and revisions
 	for i := range entries {
 		size += len(entries[i].Key) + len(entries[i].Value)
 	}
 	part := make([]byte, 0, size)
 	for _, e := range entries {
-		part = wire.AppendEntry(part, string(e.Key), e.Value, e.Expires)
+		part = wire.AppendEntryWithRevision(part, string(e.Key), e.Value, e.Expires, e.Clock)
 	}
 	return wire.AppendPartEnd(part, "", fits)
 }

@@ -17,7 +17,7 @@ import (
 // write NODE [id=ID] [alone] [w=majority|all] [as=LABEL] [after=LABEL,…]: sends one write with the changes in the
 // following lines. Each line is a KEY and one of "put VALUE", "delete", "add N", "insert VALUE…", "remove VALUE…",
 // "lease HOLDER", "touch" and "check". Its options are if=…, ttl=SECONDS, refresh, keep-ttl, min=N, max=N, and
-// number=LABEL for the fencing token in that response.
+// number=LABEL or revision=LABEL for the fencing token or the revision in that response.
 func (s *script) cmdWrite(d directive) {
 	w := wire.Write{ID: d.option("id"), Alone: d.has("alone")}
 	for line := range strings.Lines(d.data.Input) {
@@ -46,6 +46,8 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 			c.Refresh = true
 		case "keep-ttl":
 			c.KeepTTL = true
+		case "revision":
+			c.Revision = s.replies[s.ids[value]].Clock
 		case "number":
 			outcome, _ := wire.ReadOutcome(s.replies[s.ids[value]].Value)
 			if _, err := fmt.Sscanf(string(outcome.Effects[0].Value), `{"number":%d`, &c.Lease); err != nil {

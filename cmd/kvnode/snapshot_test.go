@@ -207,14 +207,24 @@ func TestClusterRestore(t *testing.T) {
 }
 
 // TestFencingTokensAfterRestore restores a cluster whose clock was ahead, and whose leases have left no key behind.
+// Revisions must keep rising too.
 func TestFencingTokensAfterRestore(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c, last := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2"), int64(0)
 	ahead := hlc.At(time.Now().Add(time.Hour).UnixMilli())
 	path := emptyBackup(t, backup.Header{Scope: backup.ScopeCluster, Clock: uint64(ahead)})
+	revision := fmt.Sprintf("%020d", uint64(ahead))
 	for range 2 {
 		c.restoreAll(t, 2, map[int][]string{0: {path}})
+		before := revision
+		for i := range 8 { // plain writes of keys that the backup lacks, at each node
+			a := c.request(t, i%len(c.Addresses), "PUT", fmt.Sprint(keysPath, before, "-", i, "?w=all"), `{"value":1}`)
+			if a.Revision() <= before {
+				t.Errorf("revision %q, want more than %s: %v", a.Revision(), before, a)
+			}
+			revision = max(revision, a.Revision())
+		}
 		store, err := client.New(client.Config{Nodes: c.Addresses})
 		if err != nil {
 			t.Fatal(err)

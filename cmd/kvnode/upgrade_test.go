@@ -71,10 +71,14 @@ func TestNoOutageBesideTheRelease(t *testing.T) {
 	load.startPlainClient()
 	load.startQuorumClients()
 	load.startDefaultClient()
+	addsFeatures := releasedNumber() < release.V070
 	for _, step := range []struct {
 		node int
 		old  bool
 	}{{0, false}, {3, false}, {0, true}, {1, false}, {4, false}, {2, false}, {0, false}, {5, false}} {
+		if step.node == 5 && addsFeatures {
+			m.wantFeaturesRefused(t, 0, 5)
+		}
 		m.replaceAfter(t, step.node, step.old, load.awaitQuorumClients)
 		load.awaitQuorumClients()
 		load.awaitProgress(&load.plain, &load.rounds)
@@ -84,6 +88,9 @@ func TestNoOutageBesideTheRelease(t *testing.T) {
 	load.awaitQuorumClients()
 	m.use(t, true)
 	load.finish()
+	if addsFeatures {
+		m.wantFeaturesServed(t)
+	}
 	const maxDelay = 10 * time.Second // a change of leader takes about 100 ms, but much longer on a busy machine
 	if load.longest > maxDelay {
 		t.Errorf("a command took %v, want at most %v", load.longest, maxDelay)

@@ -126,6 +126,22 @@ func (e *evaluation) admitRecord(mustGoOn bool) bool {
 	return e.lack(RecordBudget)
 }
 
+// maxExemptValue is the size of the largest value in a record that may exceed the budget. It suffices for any count.
+const maxExemptValue = 32
+
+// mayExceedBudget reports whether a write that adds no data may add its record regardless of the budget. It must change
+// a key, and no previous value may make the record large.
+func mayExceedBudget(effects ...wire.Effect) bool {
+	changesKey := false
+	for i := range effects {
+		if len(effects[i].Value) > maxExemptValue {
+			return false
+		}
+		changesKey = changesKey || IsWrite(effects[i].Status)
+	}
+	return changesKey
+}
+
 // lack ends the request with the verdict Lacking, and returns false.
 func (e *evaluation) lack(r Resource) bool {
 	e.out.Verdict = Lacking

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -32,10 +33,18 @@ func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next
 	if exists {
 		found.Value = current.Value
 		found.Expires = current.Expires()
+		found.Revision = e.revisionOf(current)
 		effect.Status = wire.StatusReplaced
 	}
-	if !change.ConditionsHold(exists, found.Value) {
+	if !change.AcceptsRevision(found.Revision) || !change.ConditionsHold(exists, found.Value) {
 		return next, found
+	}
+	if change.Previous {
+		if len(found.Value) > wire.MaxPreviousBytes {
+			found.Status = wire.StatusUnfit
+			return next, found
+		}
+		effect.Value = found.Value
 	}
 	next.Key = change.Key
 	next.Value = change.Value
@@ -51,6 +60,7 @@ func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next
 		next.Deleted = true
 		effect.Status = statusIfExists(exists, wire.StatusFound)
 		effect.Expires = found.Expires
+		effect.Revision = found.Revision
 	case wire.Touch:
 		if !exists {
 			return next, wire.Effect{Status: wire.StatusNotFound}
@@ -70,6 +80,14 @@ func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next
 	e.setExpiry(&next, change, effect.Expires)
 	e.passOnReceipts(&next, current)
 	return next, effect
+}
+
+// revisionOf returns the revision to report for v. It is zero for a tombstone, and while a member may be unable to decode it.
+func (e *evaluation) revisionOf(v *store.Version) hlc.Time {
+	if v.Deleted || !e.enables(release.Revisions) {
+		return 0
+	}
+	return v.Clock()
 }
 
 // statusIfExists returns status if the key exists, and otherwise StatusNotFound.

@@ -110,7 +110,7 @@ func (e *evaluation) blocksReaders(v *store.Version) bool {
 // mayRenewBeside reports whether a change renews a lease, and has waited enough for the intent v on it. If that is a
 // check, it holds after the renewal as it did before, so the renewal needs to wait only as a reader does.
 func (e *evaluation) mayRenewBeside(v *store.Version, change *wire.Change) bool {
-	if change.TTL == 0 || change.KeepTTL || e.isStep(hidden.Lock) {
+	if change.TTL == 0 || change.KeepTTL || e.isStep(hidden.Lock) || hidden.IntentOf(v).ChecksRevision {
 		return false
 	}
 	if !e.request.HasWaited && e.view.Leader.CanDecide(v) {

@@ -102,7 +102,7 @@ func (e *evaluation) readEntries(reading *hidden.Reading) (read *Read, expires h
 		}
 		read.Bytes += len(key) + len(v.Value)
 		if read.Bytes <= e.step.Query.Bytes {
-			read.Entries = append(read.Entries, wire.Entry{Key: []byte(key), Value: v.Value, Expires: at})
+			read.Entries = append(read.Entries, wire.Entry{Key: []byte(key), Value: v.Value, Expires: at, Clock: e.revisionOf(v)})
 		} else {
 			read.Entries = nil
 		}

@@ -189,6 +189,7 @@ func (e *evaluation) replayReceipt(receipt *hidden.Receipt, kept *store.Version)
 		current.Context.MergeInto(&context)
 		reply.Context = causal.Pack(context)
 		effect.Value = current.Value
+		effect.Revision = e.revisionOf(current)
 	}
 	reply.Value = EncodeOutcome(effect, true)
 	e.out.Event = Replayed

@@ -91,7 +91,7 @@ func (e *evaluation) transact() {
 		return
 	}
 	next, outcome, ok := e.evaluateAll()
-	if !ok || hasID && !e.admitRecord(changesKeys(&outcome) && !e.addsData) {
+	if !ok || hasID && !e.admitRecord(mayExceedBudget(outcome.Effects...) && !e.addsData) {
 		return
 	}
 	e.writeAll(next, &outcome)
@@ -124,6 +124,8 @@ func (e *evaluation) lock() {
 		intent := hidden.Intent{Attempt: e.step.Attempt, Writes: writesKey(&e.step.Changes[i], &outcome.Effects[i])}
 		if intent.Writes {
 			intent.Next = next[i]
+		} else {
+			intent.ChecksRevision = e.step.Changes[i].Revision != 0
 		}
 		key := hidden.IntentKey(next[i].Key, intent.Nonce)
 		slot := shard.SlotOf(key)
@@ -223,12 +225,7 @@ func (e *evaluation) isTooLateToCommit(d *hidden.Decision) bool {
 func (e *evaluation) mustDecide(d *hidden.Decision) bool {
 	outcome, _ := wire.ReadOutcome(d.Outcome)
 	writesValue := func(f wire.Effect) bool { return f.Status == wire.StatusCreated || f.Status == wire.StatusReplaced }
-	return changesKeys(&outcome) && (e.in.Memory != Free || !slices.ContainsFunc(outcome.Effects, writesValue))
-}
-
-// changesKeys reports whether a transaction with the outcome o writes any key.
-func changesKeys(o *wire.Outcome) bool {
-	return slices.ContainsFunc(o.Effects, func(f wire.Effect) bool { return IsWrite(f.Status) })
+	return mayExceedBudget(outcome.Effects...) && (e.in.Memory != Free || !slices.ContainsFunc(outcome.Effects, writesValue))
 }
 
 // recordVerdict makes d the decision of its transaction, and responds. A commit also resolves the intents in this shard.

@@ -9,7 +9,7 @@ import (
 func TestSetHeader(t *testing.T) {
 	var w responseWriter
 	w.init(nil, 0)
-	values := map[string]string{"A": "first", "B": strings.Repeat("x", len(w.storage.text)), "C": "third", "D": "fourth"}
+	values := map[string]string{"A": "first", "B": strings.Repeat("x", len(w.storage.text)), "C": "third", "D": "fourth", "E": "fifth"}
 	recorder := httptest.NewRecorder()
 	for name, value := range values {
 		text := []byte(value)
@@ -23,7 +23,13 @@ func TestSetHeader(t *testing.T) {
 		}
 	}
 	text := []byte("short")
-	if n := testing.AllocsPerRun(100, func() { w.storage.reset(); SetHeader(&w, "A", text) }); n > 0 {
+	setAll := func() { // a token, an ETag and a revision
+		w.storage.reset()
+		for _, name := range [...]string{"A", "B", "C"} {
+			SetHeader(&w, name, text)
+		}
+	}
+	if n := testing.AllocsPerRun(100, setAll); n > 0 {
 		t.Errorf("%v allocations, want 0", n)
 	}
 }

@@ -17,9 +17,10 @@ type Case struct {
 	Status             int
 	Want               string // the expected body; see Response.Check
 	Returns            string // the expected token, where Want cannot express it; "" is not checked
+	Revision           string // the expected header Sequitur-Revision; "" is not checked
 	Retry              bool   // the response must have Retry-After
 	Replayed           bool   // whether the response must have Idempotent-Replayed
-	Save               string // variable for the response's token; Save+".shard" gets its shard
+	Save               string // variable for the response's token; Save+".shard" and Save+".revision" are set too
 }
 
 // Sequence is a named list of test cases that must run in order.
@@ -57,6 +58,8 @@ func runCase(t *testing.T, c Client, url string, variables map[string]string, r 
 	case err != nil:
 	case r.Returns != "" && a.Token() != fill(r.Returns):
 		err = fmt.Errorf("the response's causal token is %q, want %q", a.Token(), fill(r.Returns))
+	case r.Revision != "" && a.Revision() != fill(r.Revision):
+		err = fmt.Errorf("the response's revision is %q, want %q", a.Revision(), fill(r.Revision))
 	case r.Retry && a.Header.Get("Retry-After") == "":
 		err = fmt.Errorf("the Retry-After header is missing")
 	case r.Replayed != (a.Header.Get("Idempotent-Replayed") == "true"):
@@ -67,6 +70,7 @@ func runCase(t *testing.T, c Client, url string, variables map[string]string, r 
 	}
 	if r.Save != "" {
 		variables[r.Save] = a.Token()
+		variables[r.Save+".revision"] = a.Revision()
 		variables[r.Save+".shard"], _ = a.Members["shard-id"].(string)
 	}
 }

@@ -6,6 +6,8 @@ func SequencesForEveryNode() []Sequence {
 	return []Sequence{
 		{"key lifecycle", keyLifecycleCases()},
 		{"conditional writes", conditionalWriteCases()},
+		{"revisions", revisionCases()},
+		{"previous values", previousValueCases()},
 		{"counters, sets, leases, idempotency keys and transactions", postAndIdempotencyCases()},
 		{"listing", listingCases()},
 		{"bytes", bytesCases()},

@@ -10,6 +10,7 @@
 //	cases_keys.go                  cases for reading, writing and deleting single keys
 //	cases_listing.go               cases for listing keys
 //	cases_conditional_writes.go    cases for If-Match and If-None-Match
+//	cases_revisions.go             cases for revisions and previous values
 //	cases_post_and_idempotency.go  cases for idempotency keys, counters, sets, leases and transactions
 //	cases_bad_input.go             cases for invalid requests
 //	write_tracker.go               a client session that checks that no acknowledged write is lost
@@ -36,6 +37,9 @@ type Response struct {
 
 // Token returns the causal metadata that the client should send next.
 func (resp Response) Token() string { return resp.Header.Get(TokenHeader) }
+
+// Revision returns the revision of the key that was read or written, or "".
+func (resp Response) Revision() string { return resp.Header.Get("Sequitur-Revision") }
 
 // isEventStream reports whether the response is an event stream. Text is then the data of its first event.
 func (resp Response) isEventStream() bool {

@@ -51,7 +51,7 @@ var fixedNumbers = []struct {
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
 	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "watch_scan.go arrivalsPreference"}},
-	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/records.go plainWindow"}},
+	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/admit.go maxExemptValue", "internal/apply/records.go plainWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
 		"store/slot_table.go moveToEndOfArrivals 16",

@@ -1,0 +1,45 @@
+package httpnode
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+func TestRevisionHeader(t *testing.T) {
+	for _, test := range []struct {
+		minRelease release.Number
+		status     wire.Status
+		want       string
+	}{
+		{release.V070, wire.StatusDeleted, "00000000000000001230"},
+		{release.V070, wire.StatusNotFound, ""}, // the timestamp is that of a tombstone
+		{release.V070, wire.StatusUnmet, ""},
+		{release.V060, wire.StatusDeleted, ""},
+	} {
+		m := respondingMachine(core.Response{Status: test.status, Clock: 1230}, new([]core.Request))
+		m.configuration = &view.Configuration{MinRelease: test.minRelease}
+		if got := do(fakeNode(t, m, Config{}).Handler(), "DELETE", keyX, "").Header().Get(revisionHeader); got != test.want {
+			t.Errorf("%v at release %v has the revision %q, want %q", test.status, test.minRelease, got, test.want)
+		}
+	}
+}
+
+func TestRevisionsOfEvents(t *testing.T) {
+	t.Parallel()
+	n, address := serveNode(t, nil, Config{})
+	write := func(method string) string {
+		return `"revision":"` + do(n.Handler(), method, keyPathPrefix+"a", `{"value":1}`).Header().Get(revisionHeader) + `"}`
+	}
+	for query, entry := range map[string]string{"": `{"key":"a","value":1,`, "?values=false": `{"key":"a",`} {
+		first := write("PUT")
+		stream := openStream(t, http.DefaultClient, "http://"+address+listingPath+query, "Prefer", "revisions")
+		readUntil(t, stream, entry+first)
+		readUntil(t, stream, entry+write("PUT"))
+		readUntil(t, stream, `{"key":"a","deleted":true,`+write("DELETE"))
+	}
+}
