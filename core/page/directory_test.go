@@ -23,6 +23,7 @@ type storedShards struct {
 	clock       hlc.Time
 	intents     map[string]bool // false: the transaction deletes the key
 	isCommitted bool
+	listed      []string // the keys of the last part
 }
 
 var openAttempt = hidden.Attempt{Decision: hidden.DecisionKey("home", hidden.ID{1}), Nonce: 1}
@@ -41,6 +42,9 @@ func drawStoredShards(t *rapid.T, key *rapid.Generator[string]) *storedShards {
 		intents:     rapid.MapOfN(key, rapid.Bool(), 0, 12).Draw(t, "intents"),
 		isCommitted: rapid.Bool().Draw(t, "committed"),
 	}
+	for _, name := range "abcdefgh" { // a child that only the first shard has
+		m.exists[keyIn(0, "ac/"+string(name))] = true
+	}
 	m.store.SetLimits(store.Limits{Listed: rapid.IntRange(0, 8).Draw(t, "listed")})
 	m.store.AddSlots(new(shard.All()))
 	for _, k := range selectKeys(m.exists, Query{}) {
@@ -51,6 +55,17 @@ func drawStoredShards(t *rapid.T, key *rapid.Generator[string]) *storedShards {
 		m.put(&store.Version{Key: hidden.IntentKey(k, 1), Value: intent.Encode()})
 	}
 	return m
+}
+
+// write toggles key, and sometimes the keys that were just listed.
+func (m *storedShards) write(p *Page, key string) {
+	m.toggle(p, key)
+	if rapid.Bool().Draw(m.t, "delete listed") {
+		for _, listed := range m.listed {
+			m.toggle(p, listed)
+		}
+	}
+	m.listed = nil
 }
 
 // toggle creates or deletes a key of the first shard that the transaction does not write.
@@ -89,12 +104,14 @@ func (m *storedShards) respond(p *Page, s *ShardSource) {
 
 func (m *storedShards) list(q *wire.Listing, slots *shard.Set) (part []byte) {
 	r := store.Range{Prefix: q.Prefix, After: q.After, End: q.End, Reverse: q.Reverse, Delimiter: q.Delimiter}
+	m.listed = nil
 	room := rapid.IntRange(1, q.Limit).Draw(m.t, "room")
 	up, last := m.store.ListValues(slots, r, 1, new(store.Absence), func(v *store.Version, _ uint64) bool {
 		if room == 0 {
 			return false
 		}
 		room--
+		m.listed = append(m.listed, v.Key)
 		part = wire.AppendEntry(part, v.Key, nil, 0)
 		return true
 	})
@@ -150,7 +167,7 @@ func TestDirectories(t *testing.T) {
 						continue
 					}
 					if len(s.lookups) == 0 { // the response with a decision does not extend the token
-						m.toggle(p, key.Draw(t, "written"))
+						m.write(p, key.Draw(t, "written"))
 					}
 					m.respond(p, s)
 				}
