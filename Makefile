@@ -74,6 +74,7 @@ fmt: $(GOLANGCI) ## format all Go files
 lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 	GOGC=200 $(GOLANGCI) run ./... $(HIDDEN)
 	$(IN_PEERS) GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
+	cd examples/adapters && GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
 	cd deploy/kubetest && GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
 
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
