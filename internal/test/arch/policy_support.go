@@ -49,7 +49,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/tools/gosource"},
 	{packages: "./internal/tools/unreached", allow: []string{"./internal/tools/gosource", "./internal/base/words"}},
 	{packages: "./internal/test/transcript"},
-	{packages: "./internal/test/docs", testAllow: []string{"./internal/test/transcript"}},
+	{packages: "./internal/test/docs", testAllow: []string{"./client/storetest", "./internal/test/transcript"}},
 	{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
 		// receives.
