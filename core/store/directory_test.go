@@ -31,7 +31,7 @@ func TestDirectoryListingSeeks(t *testing.T) {
 			got[i] = r.ChildOf(got[i])
 		}
 		if !slices.Equal(got, want) || calls != children/listed {
-			t.Errorf("reverse %t: %d calls listed %d keys, want %d calls and one key of each child", reverse, calls, len(got), children/listed)
+			t.Errorf("reverse %t: %d calls listed %d keys, want %d and one per child", reverse, calls, len(got), children/listed)
 		}
 		slices.Reverse(want)
 	}

@@ -8,6 +8,7 @@
 //	expected_bodies.go             the paths of the API and common expected bodies
 //	cases_cluster.go               cases for the view, shards and node states
 //	cases_keys.go                  cases for reading, writing and deleting single keys
+//	cases_bytes.go                 cases for raw bodies
 //	cases_listing.go               cases for listing keys
 //	cases_conditional_writes.go    cases for If-Match and If-None-Match
 //	cases_revisions.go             cases for revisions and previous values

@@ -27,7 +27,8 @@ func TestStoredContentDoesNotRun(t *testing.T) {
 	b.until("location.pathname === '/healthz' && document.readyState === 'complete'")
 	eval[any](b, `
 		var outcomes = [];
-		var add = (tag, key) => document.body.appendChild(Object.assign(document.createElement(tag), { src: "/key-value-store-bytes/" + key }));
+		var add = (tag, key) =>
+			document.body.appendChild(Object.assign(document.createElement(tag), { src: "/key-value-store-bytes/" + key }));
 		[add("img", "image"), add("script", "script"), new Worker("/key-value-store-bytes/script")].forEach((target, i) => {
 			target.onload = target.onmessage = target.onerror = event => { outcomes[i] = event.type };
 		})`)

@@ -32,10 +32,11 @@ func TestCases(t *testing.T) {
 	checkPlans(t, c, urls[0])
 
 	t.Logf("%d requests went through the generated client, and %d that it cannot express were sent directly", transport.generated, transport.direct)
+	uncounted := slices.Concat(withoutSuccessfulCase, withRawBody)
 	for _, o := range transport.operations {
 		if o.ID == "watchKeys" {
 			checkWatchKeys(t, urls[0])
-		} else if o.succeeded == 0 && !slices.Contains(o.Tags, "node") && !slices.Contains(slices.Concat(withoutSuccessfulCase, withRawBody), o.ID) {
+		} else if o.succeeded == 0 && !slices.Contains(o.Tags, "node") && !slices.Contains(uncounted, o.ID) {
 			t.Errorf("no %s %s succeeded through the generated client", o.method, o.path)
 		}
 	}
