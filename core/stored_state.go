@@ -91,6 +91,9 @@ func IncarnationRecordKey() []byte { return []byte{recordIncarnation} }
 // ConfigurationRecordKey returns the key of the disk record that holds the configuration.
 func ConfigurationRecordKey() []byte { return []byte{recordConfiguration} }
 
+// ReplicaStateRecordKey returns the key of the disk record that holds the applied vector.
+func ReplicaStateRecordKey() []byte { return []byte{recordReplicaState} }
+
 // WatermarkRecordKey returns the key of the disk record that holds the watermark.
 func WatermarkRecordKey() []byte { return []byte{recordWatermark} }
 

@@ -103,7 +103,7 @@ func exportDirectories(ctx context.Context, env environment, dirs []string, sink
 				fmt.Fprintf(env.stderr, "%s is left out, unless you name it as a source\n", printableText(db.Path))
 				continue
 			}
-			inputs = append(inputs, recovery.Directory{{Path: db.Path, Damage: db.Damage, Records: db.Records}})
+			inputs = append(inputs, recovery.Directory{db.ForRecovery()})
 		}
 	}
 	bar := newProgressBar(env, "reading", 0)

@@ -22,7 +22,10 @@ its disks were rolled back to snapshots, or if its nodes have new addresses.
 Pass all directories that survive. They are not modified, and may be on read-only mounts. Before recover writes
 anything, it reports on standard error which writes may be lost. With --check it stops there. It exits with 2 if a
 directory is in use or belongs to another cluster, or if a shard has no complete replica and --allow-missing-shards is
-not set.
+not set. An outdated copy does not count as a replica.
+
+recover reads past corrupt data, and takes the missing keys from the other directories. It names the ranges of keys that
+are intact in none; these also need --allow-missing-shards.
 
 Start one node in the new directory and the others in empty ones, at any addresses and with any number of shards. Give
 all of them the EXCLUDE_CLUSTER that recover prints, so that they cannot join a member of the old cluster. They form a
@@ -68,7 +71,7 @@ func newRecoverCommand(env environment) *cobra.Command {
 			return report.print(env.stdout)
 		},
 	}
-	command.Flags().BoolVar(&asJSON, "json", false, "print JSON, with all incomplete transactions")
+	command.Flags().BoolVar(&asJSON, "json", false, "print JSON, with all stale ranges and incomplete transactions")
 	command.Flags().BoolVar(&o.check, "check", false, "only report which writes may be lost; write nothing")
 	command.Flags().BoolVar(&o.allowMissingShards, allowMissingShards, false, "proceed although a shard has no complete replica")
 	command.Flags().Var(&o.part, "part", "write only part `I/N` of the keys; other nodes must get the other parts")

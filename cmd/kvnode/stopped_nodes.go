@@ -46,7 +46,7 @@ func readStoppedNodes(ctx context.Context, env environment, dirs []string, allow
 		}
 		n.directories = append(n.directories, d)
 		for _, db := range d.Databases {
-			inputs[i] = append(inputs[i], recovery.Database{Path: db.Path, Damage: db.Damage, Records: db.Records})
+			inputs[i] = append(inputs[i], db.ForRecovery())
 		}
 	}
 	bar := newProgressBar(env, "reading", 0)

@@ -170,7 +170,7 @@ func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pe
 		L0StopWritesThreshold: maxSublevels,
 		LBaseMaxBytes:         4 * int64(s.room.tableSize), // as by default; one compaction may rewrite that whole level
 		// This format distinguishes a torn final write from corruption, so corruption is never mistaken for the end
-		// of the log.
+		// of the log. Package salvage reads only this format, with the default compression.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.onBackgroundError,

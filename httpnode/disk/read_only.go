@@ -14,7 +14,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode/disk/internal/salvage"
 	"github.com/sequitur-kv/sequitur/internal/base/errno"
+	"github.com/sequitur-kv/sequitur/internal/recovery"
 )
 
 // ReadOnlyDirectory is the data directory of a stopped node. Create one with OpenReadOnly.
@@ -30,23 +32,28 @@ type Database struct {
 	Path   string // of the data directory, or of the subdirectory that was set aside
 	Damage error  // if not nil, any of the records may be missing or outdated
 
-	store *pebbleStore // nil if it cannot be opened
+	files *salvage.DB
 }
 
 // OpenReadOnly opens a data directory, or a subdirectory that a node has set aside, and never modifies it. No node can
-// start in a data directory until it is closed. Corrupt data is not an error, but is reported in Database.Damage.
+// start in a data directory until it is closed. It reads all files, and reports corrupt data in Database.Damage.
 // OpenReadOnly returns ErrForeign, ErrPartial, ErrNewer, ErrInUse or an operating system error.
 func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
 	l, d := newLog(dir, Options{}), &ReadOnlyDirectory{lock: io.NopCloser(nil)}
 	names, err := l.fs.List(dir)
+	hasStore := slices.Contains(names, storeName) && slices.Contains(names, watermarkName)
 	switch name := l.fs.PathBase(dir); {
 	case errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("%w: %s does not exist", ErrForeign, dir)
 	case err != nil:
 		return nil, l.dirError("cannot be read", err)
-	case slices.Contains(names, markerName):
+	case hasStore || slices.Contains(names, markerName):
+		var faults []string
 		if err := l.checkMarkerFile(); err != nil {
-			return nil, err
+			if !hasStore || !isDamage(err) || errors.Is(err, ErrPartial) || errors.Is(err, ErrNewer) {
+				return nil, err
+			}
+			faults = append(faults, "the file "+markerName+" is unreadable")
 		}
 		if d.lock, err = lockForReading(l.path(lockName)); errno.Is(err, errno.Locked) {
 			return nil, fmt.Errorf("%w: %s; stop its node first", ErrInUse, dir)
@@ -54,7 +61,7 @@ func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
 			return nil, l.dirError("cannot be read", err)
 		}
 		names, err = l.fs.List(dir) // a node may have changed it before the lock was taken
-		err = cmp.Or(err, d.addStore(l))
+		err = cmp.Or(err, d.addStore(l, faults))
 	case strings.HasPrefix(name, asidePrefix):
 		l.dir, names = l.fs.PathDir(dir), []string{name}
 	default:
@@ -65,7 +72,7 @@ func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
 	})
 	for _, name := range names {
 		if err == nil && strings.HasPrefix(name, asidePrefix) {
-			err = d.addSetAside(l, name)
+			err = d.add(l.path(name), l.path(name), salvage.Known{Corrupt: incarnationNumber(name) == 0}, nil)
 		}
 	}
 	if err != nil {
@@ -75,43 +82,44 @@ func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
 }
 
 // addStore adds the node's current records, and checks them against the watermark file as a starting node does.
-func (d *ReadOnlyDirectory) addStore(l *Log) error {
+func (d *ReadOnlyDirectory) addStore(l *Log, faults []string) error {
 	text, err := readFile(l.fs, l.path(watermarkName))
 	if err != nil && !isDamage(err) {
 		return err
 	}
-	known, db := decodeWatermark(text), &Database{Path: l.dir}
-	if db.store, err = openPebbleStore(l, storeName, forReading); err != nil {
-		if known.position == 0 && errors.Is(err, pebble.ErrDBDoesNotExist) {
+	synced := decodeWatermark(text)
+	isIntact, err := synced.isManifestIntact(l.fs, l.path(storeName))
+	if err != nil && !isDamage(err) {
+		return err
+	}
+	return d.add(l.dir, l.path(storeName), salvage.Known{Position: synced.position, ManifestCorrupt: !isIntact}, faults)
+}
+
+// maxNamedFaults is the number of damaged places that Database.Damage names.
+const maxNamedFaults = 10
+
+// add adds the database whose files are in dir. faults describes any damage outside these files.
+func (d *ReadOnlyDirectory) add(path, dir string, known salvage.Known, faults []string) error {
+	files, err := salvage.Open(dir, known)
+	if err != nil {
+		return err
+	}
+	if files.IsEmpty() {
+		if path != dir { // the node has yet to store anything
 			return nil
 		}
-		return d.add(db, err)
+		faults = append(faults, "it has no records")
 	}
-	if whole, err := known.isManifestIntact(l.fs, l.path(storeName)); err != nil || !whole {
-		return d.add(db, cmp.Or(err, fmt.Errorf("the manifest %s does not match its recorded length or checksum", known.manifest)))
+	faults = append(faults, files.Faults...)
+	if len(faults) > maxNamedFaults {
+		faults = append(faults[:maxNamedFaults], fmt.Sprintf("and %d more", len(faults)-maxNamedFaults))
 	}
-	position, err := readPosition(db.store.db)
-	if err == nil && position < known.position {
-		err = fmt.Errorf("the log ends at position %d, but was synced up to position %d", position, known.position)
+	db := &Database{Path: path, files: files}
+	if len(faults) > 0 {
+		db.Damage = errors.New(strings.Join(faults, "; "))
 	}
-	return d.add(db, err)
-}
-
-func (d *ReadOnlyDirectory) addSetAside(l *Log, name string) (err error) {
-	db := &Database{Path: l.path(name)}
-	if db.store, err = openPebbleStore(l, name, forReading); err == nil && incarnationNumber(name) == 0 {
-		err = errors.New("its node found it corrupt")
-	}
-	return d.add(db, err)
-}
-
-// add adds db, with the error that occurred while it was opened. It returns that error unless it means damage.
-func (d *ReadOnlyDirectory) add(db *Database, err error) error {
 	d.Databases = append(d.Databases, db)
-	if err != nil && isDamage(err) {
-		db.Damage, err = err, nil
-	}
-	return err
+	return nil
 }
 
 // isDamage reports whether err comes from the stored data, so that trying again with other permissions or limits would
@@ -120,30 +128,19 @@ func isDamage(err error) bool {
 	return !errors.As(err, new(syscall.Errno)) || errors.Is(err, os.ErrNotExist) || errno.Is(err, errno.BadDevice)
 }
 
-// Records returns the records whose keys are at least from, in the order of their keys. Each is valid until the next.
-// An error ends the sequence, and wraps core.ErrDamaged if the data is corrupt.
-func (db *Database) Records(from []byte) iter.Seq2[core.Record, error] {
-	return func(yield func(core.Record, error) bool) {
-		if db.store == nil {
-			return
-		}
-		for record, err := range recordsFrom(db.store.db, from) {
-			if err != nil && isDamage(err) {
-				err = fmt.Errorf("%w: %w", core.ErrDamaged, err)
-			}
-			if !yield(record, err) {
-				return
-			}
-		}
-	}
+// Records returns the readable records whose keys are at least from, in the order of their keys. Each is valid until the
+// next. An error ends the sequence, and wraps core.ErrDamaged if data has become corrupt since it was opened.
+func (db *Database) Records(from []byte) iter.Seq2[core.Record, error] { return db.files.Records(from) }
+
+// ForRecovery returns db with the details of its damage. It is only for the commands of kvnode.
+func (db *Database) ForRecovery() recovery.Database {
+	return recovery.Database{Path: db.Path, Damage: db.Damage, Gaps: db.files.Gaps, History: db.files, Records: db.Records}
 }
 
 // Close releases the directory.
 func (d *ReadOnlyDirectory) Close() (err error) {
 	for _, db := range d.Databases {
-		if db.store != nil {
-			err = errors.Join(err, db.store.close())
-		}
+		err = errors.Join(err, db.files.Close())
 	}
 	if d.lock != nil {
 		err = errors.Join(err, d.lock.Close())
@@ -151,7 +148,7 @@ func (d *ReadOnlyDirectory) Close() (err error) {
 	return err
 }
 
-// recordsFrom is like Database.Records, but returns Pebble's errors.
+// recordsFrom is like Database.Records, but reads through Pebble, and returns its errors.
 func recordsFrom(r pebble.Reader, from []byte) iter.Seq2[core.Record, error] {
 	return func(yield func(core.Record, error) bool) {
 		if len(from) == 0 {

@@ -63,13 +63,14 @@ func write(key, value string, d causal.Dot, second int64, dependencies ...causal
 
 // testDisk builds the records of SPEC §29.
 type testDisk struct {
-	name      string
-	records   map[string][]byte
-	slots     shard.Set
-	applied   causal.Vector
-	clock     hlc.Time
-	copying   bool
-	damagedAt string // the first key that cannot be read
+	name       string
+	records    map[string][]byte
+	slots      shard.Set
+	applied    causal.Vector
+	clock      hlc.Time
+	everywhere causal.Vector // the vector of the watermark
+	copying    bool
+	gaps       []Gap
 }
 
 func newDisk(c *view.Configuration, node int) *testDisk {
@@ -93,7 +94,7 @@ func (d *testDisk) collected(second int64, writes ...causal.Dot) *testDisk {
 	for _, w := range writes {
 		d.applied = d.applied.Raise(w)
 	}
-	d.records["w"] = causal.AppendContext(nil, causal.Context{Epoch: 1, Clock: hlc.At(1000 * second)})
+	d.records["w"] = causal.AppendContext(nil, causal.Context{Epoch: 1, Clock: hlc.At(1000 * second), Vector: d.everywhere})
 	return d
 }
 
@@ -106,19 +107,39 @@ func (d *testDisk) logged(versions ...store.Version) *testDisk {
 	return d
 }
 
+// losing makes the records in [from, end) unreadable.
+func (d *testDisk) losing(from, end string) *testDisk {
+	d.gaps = append(d.gaps, Gap{File: "lost", From: from, End: end})
+	return d
+}
+
+// hiding adds a gap through which the records in [from, end) show.
+func (d *testDisk) hiding(from, end string) *testDisk {
+	d.gaps = append(d.gaps, Gap{File: "newer", From: from, End: end})
+	return d
+}
+
+// noHistory is the History of a disk whose gaps hide all records in their ranges.
+type noHistory struct{}
+
+func (noHistory) KnownBefore([]byte) (uint64, error)         { return 0, nil }
+func (noHistory) ValueBefore([]byte, uint64) ([]byte, error) { return nil, nil }
+func (noHistory) ValueAfter([]byte, uint64) ([]byte, error)  { return nil, nil }
+
 func (d *testDisk) database() Database {
 	complete := d.slots
 	if d.copying {
 		complete = shard.Set{}
 	}
 	d.records["s"] = causal.AppendCoverage(shard.AppendSet(codec.AppendUint(nil, uint64(d.clock)), &complete), causal.Coverage{{Slots: d.slots, Vector: d.applied}})
-	return Database{Path: d.name, Records: func(from []byte) iter.Seq2[core.Record, error] {
+	var damage error
+	for _, g := range d.gaps {
+		damage = core.ErrDamaged
+		maps.DeleteFunc(d.records, func(key string, _ []byte) bool { return g.File == "lost" && g.Contains(key) })
+	}
+	return Database{Path: d.name, Damage: damage, Gaps: d.gaps, History: noHistory{}, Records: func(from []byte) iter.Seq2[core.Record, error] {
 		return func(yield func(core.Record, error) bool) {
 			for _, key := range slices.Sorted(maps.Keys(d.records)) {
-				if d.damagedAt != "" && key >= string(core.VersionRecordKey(d.damagedAt)) {
-					yield(core.Record{}, core.ErrDamaged)
-					return
-				}
 				if key >= string(from) && !yield(core.Record{Key: []byte(key), Value: d.records[key]}, nil) {
 					return
 				}

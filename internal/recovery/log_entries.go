@@ -17,7 +17,7 @@ func (p *Plan) addLogEntries() {
 		for log, entries := range r.Entries {
 			// As in an election, the copy of the log with the highest last id has all entries that were committed.
 			isOutdated := slices.ContainsFunc(p.replicas, func(other *replica) bool {
-				return other.Damage == nil && other.lastEntry(log) > r.lastEntry(log)
+				return !other.mayLackPendingWrites() && other.lastEntry(log) > r.lastEntry(log)
 			})
 			for _, e := range entries {
 				p.Clock = max(p.Clock, e.Time)
@@ -46,7 +46,14 @@ func (r *replica) lastEntry(log causal.ReplicaID) (id uint64) {
 // isApplied reports whether a replica has applied the log beyond v, a write in an entry of source.
 func (p *Plan) isApplied(v *store.Version, source *replica) bool {
 	write := &store.Version{Key: v.Key, Dot: v.Dot} // without the earlier writes of a counter or set
-	return source.Configuration == nil || slices.ContainsFunc(p.replicas, func(r *replica) bool {
-		return (r.Damage == nil || r == source) && r.held.Has(shard.SlotOf(v.Key)) && r.hasSeen(write, source) == seen
+	if source.Configuration == nil && !source.hidesAssignments || source.isPartlyLeftOut && !source.held.Has(shard.SlotOf(v.Key)) {
+		return true
+	}
+	return slices.ContainsFunc(p.replicas, func(r *replica) bool {
+		state := r
+		if r != source {
+			state = p.stateFor(r, v.Key)
+		}
+		return r.held.Has(shard.SlotOf(v.Key)) && state.hasSeen(write, source) == seen
 	})
 }

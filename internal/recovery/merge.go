@@ -1,7 +1,7 @@
 package recovery
 
 import (
-	"cmp"
+	"bytes"
 	"fmt"
 	"iter"
 	"maps"
@@ -14,10 +14,11 @@ import (
 
 // mergedKey is the state of a key on all disks together.
 type mergedKey struct {
-	key      string
-	version  *store.Version   // nil if there is none
-	imported core.BackupEntry // zero if there is none
-	doubtful bool             // a later disk has no trace of the key, which was either deleted or lost
+	key       string
+	version   *store.Version   // nil if there is none
+	imported  core.BackupEntry // zero if there is none
+	doubtful  bool             // a later disk has no trace of the key, which was either deleted or lost
+	isSuspect bool             // its versions are all hidden, and an intact disk has none
 }
 
 // entry returns the key's backup entry. ok is false if the key has no value.
@@ -102,9 +103,8 @@ func (p *Plan) copiesOf(key string) []*store.Version {
 	copies := make([]*store.Version, len(p.replicas))
 	for i, r := range p.replicas {
 		var err error
-		if copies[i], err = r.lookup(key); err != nil {
-			p.err = cmp.Or(p.err, fmt.Errorf("%s: %w", r.Path, err))
-		}
+		copies[i], err = r.lookup(key)
+		p.fail(r, err)
 	}
 	return copies
 }
@@ -124,7 +124,25 @@ func (p *Plan) merge(key string, copies []*store.Version) *mergedKey {
 			k.version, k.doubtful = mergeOptional(k.version, v), k.doubtful || superseded == possiblySeen
 		}
 	}
+	k.isSuspect = p.damage != nil && k.version != nil && p.isOnlyBehindGaps(key, copies)
 	return k
+}
+
+// isOnlyBehindGaps reports whether key has versions, but is absent from the disks on which it is not hidden.
+func (p *Plan) isOnlyBehindGaps(key string, copies []*store.Version) bool {
+	isAbsent := false
+	for i, r := range p.replicas {
+		isAbsent = isAbsent || copies[i] == nil && r.current.Has(shard.SlotOf(key)) && p.stateFor(r, key) == r
+	}
+	if !isAbsent || p.unapplied[key] != nil {
+		return false
+	}
+	for i, r := range p.replicas {
+		if copies[i] != nil && p.stateFor(r, key) == r {
+			return false
+		}
+	}
+	return true
 }
 
 // isSuperseded reports whether another replica has seen copies[i], and may since have dropped a tombstone that replaced
@@ -134,12 +152,21 @@ func (p *Plan) merge(key string, copies []*store.Version) *mergedKey {
 // whose sequence numbers other replicas have seen on different writes.
 func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
 	v, source := copies[i], p.replicas[i]
-	for j, other := range p.replicas {
-		switch current := copies[j]; {
-		case j == i || v.Clock() > other.Watermark || !other.whole.Has(shard.SlotOf(v.Key)):
+	slot := shard.SlotOf(v.Key)
+	for j, r := range p.replicas {
+		current := copies[j]
+		if !r.whole.Has(slot) || current != nil && isSameVersion(current, v) {
+			continue
+		}
+		other := p.stateFor(r, v.Key)
+		sourceState := p.stateFor(source, v.Key)
+		mayHaveDropped := v.Clock() <= other.Watermark || other.hidesWatermark && sourceState != source
+		switch {
+		case !mayHaveDropped || !other.whole.Has(slot):
 		case current == nil && !v.Deleted:
 			result = max(result, other.hasSeen(v, source))
-		case current == nil || source.hasSeen(current, other) != unseen:
+		case current == nil || sourceState.hasSeen(current, r) != unseen:
+		case len(r.Gaps)+len(source.Gaps) > 0 && current.Clock() <= v.Clock(): // the source's state may be lost
 		case other.hasSeen(v, source) == seen:
 			return seen
 		case v.IsCounterOrSet():
@@ -147,6 +174,10 @@ func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
 		}
 	}
 	return result
+}
+
+func isSameVersion(a, b *store.Version) bool {
+	return a.Dot == b.Dot && a.Clock() == b.Clock() && bytes.Equal(a.Value, b.Value) && string(a.Notes) == string(b.Notes)
 }
 
 // mergeOptional merges v into merged, which may be nil. The tombstone of an expired write wins against its value.

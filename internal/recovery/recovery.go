@@ -5,10 +5,13 @@
 //
 //	recovery.go      Plan: the inputs, and the passes over them
 //	replica.go       one set of records, and the writes that it has seen
+//	gaps.go          what a damaged disk still proves
+//	outdated.go      copies that the other disks show to be old
 //	merge.go         the version of a key on all disks, and keys whose tombstones are gone
 //	log_entries.go   unapplied entries of shard logs
 //	transactions.go  resolving intents, and finding incomplete transactions
 //	report.go        Report: lost shards, missing members and disks that lag
+//	stale_ranges.go  the keys that damage may have affected
 package recovery
 
 import (
@@ -30,11 +33,12 @@ import (
 
 // Database is one set of a node's records.
 type Database struct {
-	Path   string
-	Damage error // if not nil, any of the records may be missing or outdated
+	Path    string
+	Damage  error   // describes the damage, if there is any
+	Gaps    []Gap   // where the damage may have cost records
+	History History // may be nil if there are no gaps
 
-	// Records returns the records from a key on, in the order of their keys. An error ends the sequence, and wraps
-	// core.ErrDamaged if the data is corrupt.
+	// Records returns the readable records from a key on, in the order of their keys. An error ends the sequence.
 	Records func(from []byte) iter.Seq2[core.Record, error]
 }
 
@@ -63,7 +67,8 @@ type Plan struct {
 	listsFinished bool // Report.Transactions includes those that have finished
 
 	replicas []*replica
-	newest   *view.Configuration // nil if the disks hold only imports
+	newest   *view.Configuration // nil if the disks hold only imports, or none has a readable configuration
+	damage   error               // names the first corrupt database
 
 	unapplied map[string]*store.Version   // the writes of log entries and committed intents, by key
 	imports   map[string]core.BackupEntry // the keys that an unfinished restore has yet to import
@@ -86,6 +91,7 @@ func newPlan(ctx context.Context, directories []Directory, progress func(), list
 	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]core.BackupEntry{}, reached: map[causal.ReplicaID]uint64{}}
 	p.listsFinished = listsFinished
 	p.Report.MissingShards, p.Report.Warnings = []string{}, []string{} // not null in JSON
+	p.Report.StaleRanges = []KeyRange{}
 	tick := func() error {
 		progress()
 		return ctx.Err()
@@ -93,7 +99,13 @@ func newPlan(ctx context.Context, directories []Directory, progress func(), list
 	if err := p.addDirectories(directories, tick); err != nil {
 		return nil, err
 	}
-	if p.addImports(); p.newest == nil && len(p.imports) == 0 {
+	p.skipStrangers()
+	for _, r := range p.replicas {
+		p.inferHiddenState(r)
+	}
+	p.findOutdatedCopies()
+	p.addImports()
+	if p.newest == nil && len(p.imports) == 0 && !p.hasVersions() {
 		return nil, p.noDataError()
 	}
 	p.addLogEntries()
@@ -122,6 +134,9 @@ func (p *Plan) addDirectories(directories []Directory, tick func() error) error 
 			r, err := loadReplica(db, tick)
 			if err != nil {
 				return fmt.Errorf("%s: %w", db.Path, err)
+			}
+			if r.Damage != nil && p.damage == nil {
+				p.damage = fmt.Errorf("%s is corrupt: %w", r.Path, r.Damage)
 			}
 			loaded[i] = append(loaded[i], r)
 			if r.Configuration != nil && !r.isUnused() {
@@ -181,6 +196,9 @@ func (p *Plan) addImports() {
 	for _, r := range p.replicas {
 		switch {
 		case len(r.imports) == 0 || p.newest == nil:
+		case r.mayLackPendingWrites() && r.readable > 0 && !p.mayBeImporting(r):
+			p.Report.warn("the keys of a backup in %s are left out, because the cluster shows no unfinished restore", r.Path)
+			continue // the deletions of these records may be lost
 		case r.Configuration == nil:
 			p.Report.warn("%s holds a restored backup, and has never joined the cluster; its keys are included, so omit it if it is unrelated", r.Path)
 		case p.newest.PartStage(r.Incarnation) == view.PartImported,
@@ -193,6 +211,15 @@ func (p *Plan) addImports() {
 			}
 		}
 	}
+}
+
+func (p *Plan) mayBeImporting(r *replica) bool {
+	stage := p.newest.PartStage(r.Incarnation)
+	return p.newest.AwaitsRestore() || stage == view.PartHeld || stage == view.PartImporting
+}
+
+func (p *Plan) hasVersions() bool {
+	return slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.readable > 0 && !r.held.IsEmpty() })
 }
 
 func (p *Plan) firstMember() *replica {
@@ -212,19 +239,15 @@ func (p *Plan) noDataError() error {
 }
 
 // Damage returns an error that names the first corrupt database, if there is one.
-func (p *Plan) Damage() error {
-	for _, r := range p.replicas {
-		if r.Damage != nil {
-			return fmt.Errorf("%s is corrupt: %w", r.Path, r.Damage)
-		}
-	}
-	return nil
-}
+func (p *Plan) Damage() error { return p.damage }
 
 // Keys calls yield with each key that has a value, in byte order, and with the idempotency records. It stops at the
 // first error.
 func (p *Plan) Keys(ctx context.Context, yield func(*core.BackupEntry) error) error {
 	emit := func(k *mergedKey) error {
+		if p.err != nil {
+			return p.err
+		}
 		if e, ok := k.entry(); ok && ctx.Err() == nil {
 			return yield(&e)
 		}

@@ -175,15 +175,58 @@ func TestTransactions(t *testing.T) {
 	wantKeys(t, "", home().with(write(b, "1", dot(1, 1), 1)), other()) // a record of a dropped slot
 }
 
-func TestDamagedDisk(t *testing.T) {
+func TestDamagedDisks(t *testing.T) {
 	c := newCluster(2, 1)
 	a, b, z := write("a", "1", dot(1, 1), 1), write("b", "1", dot(1, 2), 2), write("z", "1", dot(1, 3), 3)
-	damaged := newDisk(c, 1).with(a, b, z).collected(9)
-	damaged.damagedAt = "b"
-	wantWarnings(t, wantKeys(t, "a=1 b=1", damaged, newDisk(c, 2).with(b)), "disk1 is corrupt", "missing the data of n1")
-	if p := wantKeys(t, "a=1", damaged); len(p.Report.MissingShards) != 1 {
-		t.Errorf("a damaged disk counts as a complete replica: %+v", p.Report)
+	full := func(node int) *testDisk { return newDisk(c, node).with(a, b, z).collected(9, dot(1, 4)) }
+	withoutB := func() *testDisk {
+		d := newDisk(c, 2).with(a, z)
+		d.everywhere = causal.Vector{dot(1, 4)}
+		return d.collected(9, dot(1, 4))
 	}
+	showingB := func() *testDisk { return full(1).hiding("va\x00", "vz") }
+	malformed := full(1)
+	malformed.records["vb"] = []byte{1}
+	const all, aroundB = "a=1 b=1 z=1", `[any key of shard 1 after "a" and before "z"]`
+	for _, test := range []struct {
+		name, keys, stale, missing string
+		disks                      []*testDisk
+	}{
+		{"different gaps", all, "[]", "[]", []*testDisk{full(1).losing("va", "vb"), full(2).losing("vb", "vz")}},
+		{"overlapping gaps", "a=1 z=1", aroundB, "[1]", []*testDisk{full(1).losing("va", "vz"), full(2).losing("va\x00", "w")}},
+		{"one disk", "a=1 z=1", aroundB, "[1]", []*testDisk{full(1).losing("va\x00", "vz")}},
+		{"the intact disk lags", "a=1 z=1", aroundB, "[]", []*testDisk{full(1).losing("va\x00", "vz"), newDisk(c, 2).with(a)}},
+		{"malformed record", all, "[]", "[]", []*testDisk{malformed, full(2)}},
+		{"deleted", "a=1 z=1", "[]", "[]", []*testDisk{showingB(), withoutB()}},
+		{"deleted, no identity", "a=1 z=1", "[]", "[]", []*testDisk{showingB(), withoutB().losing("", "m")}},
+		{"deleted, no state", "a=1 z=1", aroundB, "[]", []*testDisk{showingB(), withoutB().losing("s", "t")}},
+		{"deleted, no watermark", "a=1 z=1", "[]", "[]", []*testDisk{showingB().losing("w", "x"), withoutB().losing("w", "x")}},
+		{"no configuration", all, "[]", "[]", []*testDisk{full(1).losing("", "m"), full(2).losing("", "m")}},
+		{"only versions", all, "[any key of shard unknown]", "[unknown]", []*testDisk{full(1).losing("", "v")}},
+		{"another cluster", "", "[]", "[]", []*testDisk{newDisk(c, 1), newDisk(newCluster(3, 1), 3).with(a).losing("g", "h")}},
+		{"new counter", "n=2", "[]", "[]", []*testDisk{
+			newDisk(c, 1).with(updated("n", dot(1, 1), 1, add(5))).collected(5, dot(2, 2)).hiding("v", "w"),
+			newDisk(c, 2).collected(5, dot(1, 1)).with(updated("n", dot(2, 2), 6, add(2))),
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r := wantKeys(t, test.keys, test.disks...).Report
+			if fmt.Sprint(r.StaleRanges) != test.stale || fmt.Sprint(r.MissingShards) != test.missing {
+				t.Errorf("got %+v, want the ranges %s and the missing shards %s", r, test.stale, test.missing)
+			}
+		})
+	}
+}
+
+// The watermark of shard 1 shows that every member of shard 2 has had a write that its disk lacks.
+func TestOutdatedCopyOfShard(t *testing.T) {
+	c := newCluster(2, 2)
+	recent := newDisk(c, 1)
+	recent.everywhere = causal.Vector{dot(2, 5)}
+	recent.collected(9)
+	p := wantKeys(t, "", recent, newDisk(c, 2).collected(1, dot(2, 4)))
+	wantWarnings(t, p, "shard 2 has no complete replica", "any key of shard 2 may be missing, outdated, or back")
+	wantWarnings(t, wantKeys(t, "", recent, newDisk(c, 2).collected(1, dot(2, 5))))
 }
 
 func TestUnfinishedRestore(t *testing.T) {

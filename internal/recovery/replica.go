@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"iter"
 	"slices"
@@ -18,47 +19,71 @@ type replica struct {
 	Database
 	core.StoredState
 
-	held  shard.Set // the slots whose versions count; the records of dropped slots are outdated
-	whole shard.Set // the slots of which it has a complete, undamaged copy
+	held    shard.Set // the slots whose versions count; the records of dropped slots are outdated
+	whole   shard.Set // the slots of which it has a complete copy, apart from its gaps
+	current shard.Set // those of them in which it is not known to be outdated
 
-	readable int           // the number of versions before any damage
+	isPartlyLeftOut bool // see leaveOutMovedSlots
+
+	// These fields concern gaps.
+	hidesAssignments bool // the configuration or the incarnation is hidden
+	hidesState       bool
+	hidesWatermark   bool
+	earlier          map[uint64]*replica // caches stateBefore
+
+	readable int           // the number of versions
 	latest   causal.Vector // the latest write of each replica id among its versions
 	open     []string      // the system keys that may hold intents or unfinished decisions
 	imports  []core.BackupEntry
 }
 
-// loadReplica reads db up to its end or its first damaged record.
+// loadReplica reads all records of db.
 func loadReplica(db Database, tick func() error) (*replica, error) {
-	r := &replica{Database: db}
+	r := &replica{Database: db, earlier: map[uint64]*replica{}}
+	r.Gaps = slices.Clone(db.Gaps)
 	for record, err := range db.Records(nil) {
-		if err == nil {
-			err = r.add(record)
+		if err := errors.Join(err, tick()); err != nil {
+			return nil, err
 		}
-		if errors.Is(err, core.ErrDamaged) {
-			r.Damage = err
-			break
-		}
-		if err = errors.Join(err, tick()); err != nil {
+		if err := r.add(record); errors.Is(err, core.ErrDamaged) {
+			r.Damage = cmp.Or(r.Damage, err)
+			r.Gaps = append(r.Gaps, Gap{File: malformedRecord, From: string(record.Key), End: string(record.Key) + "\x00", Last: Latest})
+		} else if err != nil {
 			return nil, err
 		}
 	}
-	if r.Configuration == nil {
-		return r, nil
-	}
-	if r.Configuration.MemberOf(r.Incarnation) < 0 { // a deleted node may have the only copy of any of its keys
+	r.held = r.slotsIn(r.Configuration, isAny)
+	isDeleted := r.Configuration != nil && r.Incarnation != 0 && r.Configuration.MemberOf(r.Incarnation) < 0
+	if isDeleted { // it may have the only copy of any of its keys
 		r.held = shard.All()
 	}
-	for _, a := range r.Configuration.AssignmentsOf(r.Incarnation) {
-		r.held = r.held.Union(&a.Slots)
-	}
-	if r.Damage == nil {
-		r.whole = r.held.Intersect(&r.Complete)
-	}
+	r.whole = r.held.Intersect(&r.Complete)
 	return r, nil
 }
 
+// slotsIn returns the slots of the matching assignments of r in a configuration, which may be nil.
+func (r *replica) slotsIn(c *view.Configuration, matches func(*view.Assignment) bool) (slots shard.Set) {
+	if c == nil || r.Incarnation == 0 {
+		return slots
+	}
+	for _, a := range c.AssignmentsOf(r.Incarnation) {
+		if matches(a) {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
+// addToState is like StoredState.Add, but a malformed record changes nothing.
+func (r *replica) addToState(record core.Record) (*store.Version, error) {
+	if v, err := new(core.StoredState).Add(record); v != nil || err != nil {
+		return v, err
+	}
+	return r.Add(record)
+}
+
 func (r *replica) add(record core.Record) error {
-	v, err := r.Add(record)
+	v, err := r.addToState(record)
 	if err != nil {
 		return err
 	}
@@ -88,24 +113,23 @@ func (r *replica) isUnused() bool {
 // versions returns the versions of the held slots, in the order of their keys.
 func (r *replica) versions() iter.Seq2[*store.Version, error] {
 	return func(yield func(*store.Version, error) bool) {
-		left := r.readable
-		if left == 0 {
-			return
-		}
 		for record, err := range r.Records(core.VersionRecordKey("")) {
-			var v *store.Version
-			if err == nil {
-				v, err = new(core.StoredState).Add(record)
-			}
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			if left--; v == nil || r.held.Has(shard.SlotOf(v.Key)) && !yield(v, nil) || left == 0 {
+			v := versionOf(record)
+			if v != nil && r.held.Has(shard.SlotOf(v.Key)) && !yield(v, nil) {
 				return
 			}
 		}
 	}
+}
+
+// versionOf returns the version in a record, or nil.
+func versionOf(record core.Record) *store.Version {
+	v, _ := new(core.StoredState).Add(record) // loadReplica has handled the error
+	return v
 }
 
 // lookup returns the stored version of key, or nil.
@@ -116,12 +140,9 @@ func (r *replica) lookup(key string) (v *store.Version, err error) {
 	want := core.VersionRecordKey(key)
 	for record, failed := range r.Records(want) {
 		if err = failed; err == nil && bytes.Equal(record.Key, want) {
-			v, err = new(core.StoredState).Add(record)
+			v = versionOf(record)
 		}
 		break
-	}
-	if r.Damage != nil && errors.Is(err, core.ErrDamaged) {
-		return nil, nil
 	}
 	return v, err
 }
@@ -141,8 +162,11 @@ func (r *replica) hasSeen(v *store.Version, source *replica) certainty {
 	for _, dot := range v.Writes(nil) {
 		switch {
 		case r.Applied.At(slot).Covers(dot):
+		case r.hidesState && r.whole.Has(slot) && r.WatermarkVector.Covers(dot):
 		case !r.whole.Has(slot) || !r.hasRetired(dot.Replica):
 			return unseen
+		case source.Configuration == nil:
+			result = possiblySeen
 		case !source.hasSurvivingOwner(slot, r.Configuration), !r.latest.Covers(dot) && source.mayHaveBeenLost(dot.Replica, r.Configuration):
 			result = possiblySeen
 		}

@@ -16,12 +16,13 @@ import (
 
 // Report describes the disks, and the writes that may be lost.
 type Report struct {
-	Cluster string    `json:"cluster"` // "" if the disks hold only an unfinished restore
+	Cluster string    `json:"cluster"` // "" if the disks hold only an unfinished restore, or if it is unreadable
 	Time    time.Time `json:"time"`    // the latest time on any disk
 	Keys    uint64    `json:"expected-keys"`
 	Disks   []Disk    `json:"disks"`
 
 	MissingShards []string      `json:"missing-shards"` // the ids of shards that have no complete replica
+	StaleRanges   []KeyRange    `json:"stale-ranges"`   // the keys that may be missing, outdated, or back after a deletion
 	Warnings      []string      `json:"warnings"`
 	Transactions  []Transaction `json:"incomplete-transactions"`
 }
@@ -33,6 +34,7 @@ type Disk struct {
 	Shard   string    `json:"shard-id,omitempty"` // "" if it had none
 	Time    time.Time `json:"time,omitzero"`      // the latest time on the disk
 	Note    string    `json:"note,omitempty"`
+	Skipped []string  `json:"skipped,omitempty"` // what each unreadable part may have held
 }
 
 func (r *Report) warn(format string, args ...any) {
@@ -49,6 +51,12 @@ func wallTime(t hlc.Time) time.Time {
 // maxExamples is the number of keys that a warning names.
 const maxExamples = 5
 
+// maxListed is the number of stale ranges, and of gaps of a disk, that the warnings name.
+const maxListed = 20
+
+// unknownShard stands for all shards if no disk has a readable configuration.
+const unknownShard = "unknown"
+
 // findings holds the results of the pass over all merged keys.
 type findings struct {
 	keys     uint64
@@ -60,6 +68,9 @@ type findings struct {
 func (f *findings) add(p *Plan, k *mergedKey) {
 	if _, ok := k.entry(); ok {
 		f.keys++
+		if k.isSuspect {
+			p.Report.addStaleRange("", firstVersion+k.key, firstVersion+k.key+"\x00")
+		}
 		if k.doubtful {
 			if f.doubtful++; len(f.examples) < maxExamples {
 				f.examples = append(f.examples, strconv.Quote(k.key))
@@ -100,7 +111,7 @@ func (p *Plan) survivingWrites(id causal.ReplicaID) uint64 {
 		for _, r := range p.replicas {
 			if r.whole.Has(slot) && r.hasRetired(id) {
 				most = math.MaxUint64
-			} else if r.Damage == nil && r.held.Has(slot) {
+			} else if r.held.Has(slot) {
 				most = max(most, r.Applied.At(slot).Get(id), r.lastEntry(id))
 			}
 		}
@@ -124,24 +135,32 @@ func (p *Plan) assignment(id causal.ReplicaID) *view.Assignment {
 func (p *Plan) describe(found *findings) {
 	report := &p.Report
 	report.Time, report.Keys = wallTime(p.Clock), found.keys
-	var whole shard.Set
+	defer report.warnOfStaleRanges()
 	for _, r := range p.replicas {
-		whole = whole.Union(&r.whole)
-		report.Disks = append(report.Disks, p.describeDisk(r))
+		d := p.describeDisk(r)
+		report.Disks = append(report.Disks, d)
 		if r.Damage != nil {
 			report.warn("%s is corrupt, so only its readable keys are used: %v", r.Path, r.Damage)
 		}
+		for _, skipped := range d.Skipped[:min(len(d.Skipped), maxListed)] {
+			report.warn("%s: skipped %s", r.Path, skipped)
+		}
+	}
+	lacksImports := func(r *replica) bool { return len(r.imports) > 0 && r.mayLackPendingWrites() }
+	if len(p.imports) > 0 && slices.ContainsFunc(p.replicas, lacksImports) {
+		report.StaleRanges = []KeyRange{{}}
 	}
 	if p.newest == nil {
+		if p.hasVersions() && !p.findStaleRanges(unknownShard, new(shard.All())) {
+			report.MissingShards = append(report.MissingShards, unknownShard)
+		}
 		return
 	}
 	report.Cluster = fmt.Sprintf("%016x", uint64(p.newest.Cluster))
 	for i := range p.newest.Shards {
 		s := &p.newest.Shards[i]
-		if lost := s.Slots.Minus(&whole); !lost.IsEmpty() {
+		if !p.checkShard(s) {
 			report.MissingShards = append(report.MissingShards, s.ID.String())
-			report.warn("shard %v has no complete replica on these disks, so up to %d%% of all keys are lost; its members were %s",
-				s.ID, (100*lost.Len()+shard.Slots-1)/shard.Slots, words.List(p.addresses(s.Members)))
 			continue
 		}
 		p.warnOfMissingOwners(s)
@@ -161,6 +180,21 @@ func (p *Plan) describe(found *findings) {
 	}
 }
 
+// checkShard reports whether the disks together have a complete replica of s, and warns if not.
+func (p *Plan) checkShard(s *view.Shard) bool {
+	lost := s.Slots
+	hasKeys := false
+	for _, r := range p.replicas {
+		lost = lost.Minus(&r.current)
+		hasKeys = hasKeys || r.held.Intersects(&s.Slots)
+	}
+	if !lost.IsEmpty() {
+		p.Report.warn("shard %v has no complete replica on these disks, so up to %d%% of all keys are lost; its members were %s",
+			s.ID, (100*lost.Len()+shard.Slots-1)/shard.Slots, words.List(p.addresses(s.Members)))
+	}
+	return hasKeys && p.findStaleRanges(s.ID.String(), &s.Slots)
+}
+
 func (p *Plan) addresses(members []int) (addresses []string) {
 	for _, i := range members {
 		addresses = append(addresses, p.newest.Members[i].Address)
@@ -171,7 +205,7 @@ func (p *Plan) addresses(members []int) (addresses []string) {
 func (p *Plan) warnOfMissingOwners(s *view.Shard) {
 	missing := slices.DeleteFunc(slices.Clone(s.Serving), func(i int) bool {
 		return slices.ContainsFunc(p.replicas, func(r *replica) bool {
-			return r.Incarnation == p.newest.Members[i].Life && r.whole.Contains(&s.Slots)
+			return r.Incarnation == p.newest.Members[i].Life && r.current.Contains(&s.Slots) && !r.hidesState
 		})
 	})
 	if len(missing) == 0 {
@@ -192,11 +226,16 @@ func (p *Plan) describeDisk(r *replica) Disk {
 			d.Shard = member.Shard.String()
 		}
 	}
+	for _, g := range r.Gaps {
+		d.Skipped = append(d.Skipped, p.describeGap(r, g))
+	}
 	switch {
 	case r.Damage != nil:
 		d.Note = "corrupt"
 	case len(r.imports) > 0:
 		d.Note = words.Counted(len(r.imports), "key") + " of an unfinished restore"
+	case r.isPartlyLeftOut:
+		d.Note = "an outdated copy"
 	case r.held.IsEmpty():
 		d.Note = "no data"
 	case p.newest.HasEnded(r.Incarnation):
@@ -205,6 +244,8 @@ func (p *Plan) describeDisk(r *replica) Disk {
 		d.Note = "was still copying keys"
 	case slices.ContainsFunc(p.replicas, r.lagsBehind):
 		d.Note = "lags behind another disk"
+	case r.current != r.whole:
+		d.Note = "an outdated copy"
 	}
 	return d
 }

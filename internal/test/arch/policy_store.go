@@ -76,8 +76,12 @@ var storePolicies = []packagePolicy{
 		testAllow: []string{"./core/hlc"},
 	},
 	{
+		packages: "./httpnode/disk/internal/salvage",
+		allow:    []string{"./core", "./core/codec", "./internal/base/errno", "./internal/recovery", pebble},
+	},
+	{
 		packages:  "./httpnode/disk",
-		allow:     []string{"golang.org/x/sys/unix", "./core", "./core/causal", "./core/release", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf", "./internal/base/words", pebble, xxhash},
+		allow:     []string{"./httpnode/disk/internal/salvage", "./internal/recovery", "golang.org/x/sys/unix", "./core", "./core/causal", "./core/release", "./core/shard", "./core/store", "./core/view", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf", "./internal/base/words", pebble, xxhash},
 		testAllow: []string{"./core/..."},
 	},
 	{
