@@ -200,7 +200,7 @@ func (rt *callRouter) serveListing(c *call) {
 		rt.postponeCall(c, rt.config.RetryInterval)
 		return
 	}
-	if rt.lister.mayBeMissingKeys(c) {
+	if !q.Partial && rt.lister.mayBeMissingKeys(c) {
 		rt.forwarding.forwardIncompleteListing(c)
 		return
 	}

@@ -207,7 +207,17 @@ func (n *Node) writeDenial(w http.ResponseWriter, r *http.Request, denied *auth.
 		w.Header()["Www-Authenticate"] = []string{`Bearer realm="sequitur"`}
 	}
 	n.denied[why].Add(1)
-	writeError(w, r, denied.Status, denied.Reason)
+	if len(denied.Allowed) == 0 || r.URL.Path != listingPath {
+		writeError(w, r, denied.Status, denied.Reason)
+		return
+	}
+	text := appendError(nil, r.Method, defaultErrorCode(denied.Status), denied.Reason)
+	separator := `,"allowed-prefixes":[`
+	for _, prefix := range denied.Allowed {
+		text = appendKey(append(text, separator...), []byte(prefix))
+		separator = ","
+	}
+	writeJSON(w, denied.Status, append(text, "]}"...))
 }
 
 // auditWriter records the status of a response for the audit log.

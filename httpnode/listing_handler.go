@@ -108,10 +108,12 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 			if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > maxPageKeys {
 				return q, fmt.Sprintf("limit is %.100q; a whole number from 1 to %d is expected", text, maxPageKeys)
 			}
-		case (name == "values" || name == "reverse") && text != "true" && text != "false":
+		case (name == "values" || name == "reverse" || name == "partial") && text != "true" && text != "false":
 			return q, fmt.Sprintf("%s is %.100q; true or false is expected", name, text)
 		case name == "values":
 			q.Values = text == "true"
+		case name == "partial":
+			q.Partial = text == "true"
 		case name == "reverse":
 			q.Reverse = text == "true"
 		case name == "quorum" && (strings.EqualFold(text, "true") || strings.EqualFold(text, "false")):
@@ -123,7 +125,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		case name == sessionParameter:
 			return q, fmt.Sprintf("session is %.100q; cookie is expected", text)
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, delimiter, after, after-prefix, end, end-prefix, reverse, limit, values, key, quorum and session. Encode an ampersand in a value as %%26", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, delimiter, after, after-prefix, end, end-prefix, reverse, limit, values, partial, key, quorum and session. Encode an ampersand in a value as %%26", name)
 		}
 	}
 	if q.Keys != nil {
@@ -192,6 +194,9 @@ func (q *pageQuery) nextPageURL(lastKey string) string {
 	if q.Reverse {
 		link += "&reverse=true"
 	}
+	if q.Partial {
+		link += "&partial=true"
+	}
 	if q.Values {
 		link += "&values=true"
 	}
@@ -232,6 +237,10 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 		return
 	}
 	if q.Delimiter != "" && !h.requireFeature(w, r, release.DirectoryListings, "delimiter") {
+		return
+	}
+	q.Partial = q.Partial && !q.quorum
+	if q.Partial && !h.requireFeature(w, r, release.PartialListings, "partial") {
 		return
 	}
 	if q.Keys == nil {
@@ -334,7 +343,7 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 	if b.query.quorum {
 		out = append(out, committedField...)
 	}
-	if b.torn {
+	if b.torn || b.query.Partial {
 		out = append(out, `,"torn":true`...)
 	}
 	if b.more {

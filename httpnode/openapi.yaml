@@ -300,6 +300,13 @@ paths:
             Return the keys that contain this text after the prefix as child prefixes, which end with it. Children count
             towards `limit`, and `after` skips the whole child that it names. Requires that all members run release 0.7.0.
           schema: {type: string}
+        - name: partial
+          in: query
+          x-only: page
+          description: >-
+            Also read from replicas that may lack writes because their disk or memory is full. The page is marked as
+            torn. Ignored with a quorum. Requires that all members run release 0.7.0.
+          schema: {type: boolean}
         - {name: after, in: query, x-only: page, description: Return only keys after this one., schema: {type: string}}
         - name: after-prefix
           in: query
@@ -1524,6 +1531,10 @@ components:
         code: {$ref: "#/components/schemas/Code"}
         message: {$ref: "#/components/schemas/Message"}
         needs: {type: string, enum: [quorum, release], description: The unmet requirement of this read.}
+        allowed-prefixes:
+          type: array
+          description: If a listing is outside the client's prefixes, those that it may read.
+          items: {$ref: "#/components/schemas/Key"}
         warning: {type: string, description: Present in the response to a probe while the node has no quorum of its shard.}
         shard-id: {$ref: "#/components/schemas/ShardId"}
     KeyError:

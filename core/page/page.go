@@ -52,6 +52,9 @@ type Query struct {
 	// be combined with Keys or Since, and needs the minimum release 0.7.0.
 	Delimiter string
 
+	// Partial accepts keys from owners that may have dropped writes for lack of space. It needs the minimum release 0.7.0.
+	Partial bool
+
 	// OwnKeys makes the changes, and the page's token, depend only on the selected keys and on the tokens passed to New.
 	// These must include the token of the watcher's previous page. Without it, they depend on all writes of the position.
 	OwnKeys bool
@@ -198,6 +201,7 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {
 		question.Limit = left
 	}
+	question.Partial = p.query.Partial
 	if p.query.Delimiter != "" {
 		question.Delimiter = p.query.Delimiter
 		question.Limit = left + 2 // every shard may have every child, and also lists the entries before and after the page

@@ -53,6 +53,7 @@ const (
 	PreviousValues    = Feature(V070) // a put or deletion can return the value that it replaces
 	Bytes             = Feature(V070) // values of bytes, whose limit applies to their decoded size
 	DirectoryListings = Feature(V070) // listings with a delimiter
+	PartialListings   = Feature(V070) // listings from owners that may have dropped writes
 )
 
 // Enables reports whether a cluster whose minimum release is n may use f.

@@ -44,6 +44,9 @@ type Listing struct {
 	// Delimiter, if not empty, makes the query a directory listing. Keys that agree up to the first Delimiter after Prefix
 	// form a child, of which a part may list only one key. It does not apply to Keys or Since, and needs release 0.7.0.
 	Delimiter string
+
+	// Partial lets an owner respond although it may have dropped writes for lack of space. It needs release 0.7.0.
+	Partial bool
 }
 
 // ChangesSince turns a Listing into a query for changes: it selects the current versions, including deletions, that the
@@ -54,6 +57,12 @@ type ChangesSince struct {
 	Expired hlc.Time      // expiries up to this time are known
 	Wait    bool          // long poll: respond at the first new write, or after a timeout
 }
+
+// Flags in the byte that follows the limit of an encoded Listing.
+const (
+	listingValues = 1 << iota
+	listingPartial
+)
 
 // Flags for the optional fields at the end of an encoded Listing.
 const (
@@ -73,7 +82,14 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	buf = codec.AppendString(buf, l.Prefix)
 	buf = codec.AppendString(buf, l.After)
 	buf = codec.AppendUint(buf, uint64(l.Limit))
-	buf = codec.AppendBool(buf, l.Values)
+	options := byte(0)
+	if l.Values {
+		options |= listingValues
+	}
+	if l.Partial {
+		options |= listingPartial
+	}
+	buf = append(buf, options)
 	more := byte(0)
 	if len(l.Keys) > 0 {
 		more |= listingKeys
@@ -128,7 +144,10 @@ func AppendListing(buf []byte, l *Listing) []byte {
 // ReadListing decodes the output of AppendListing. The error is codec.ErrMalformed.
 func ReadListing(data []byte) (l Listing, err error) {
 	r := codec.NewReader(data)
-	l = Listing{Epoch: r.Uint(), Prefix: r.String(), After: r.String(), Limit: int(r.UintMax(1 << 30)), Values: r.Bool()}
+	l = Listing{Epoch: r.Uint(), Prefix: r.String(), After: r.String(), Limit: int(r.UintMax(1 << 30))}
+	options := r.UintMax(listingValues | listingPartial)
+	l.Values = options&listingValues != 0
+	l.Partial = options&listingPartial != 0
 	if r.Err() != nil || r.Remaining() == 0 {
 		return l, r.Close()
 	}

@@ -13,8 +13,9 @@ import (
 
 // A Denial is the HTTP status and message with which a request is rejected.
 type Denial struct {
-	Status int
-	Reason string
+	Status  int
+	Reason  string
+	Allowed []string // if a read is outside the prefixes of a client with a secret, these prefixes
 }
 
 // AllowsPlaintext reports whether clients may request path without TLS. Config.OpenPaths never need TLS, because
@@ -37,10 +38,10 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	if sent := r.Header["Authorization"]; len(sent) > 0 {
 		secret, ok := parseBearerSecret(sent[0])
 		if !ok || len(sent) > 1 {
-			return nil, &Denial{http.StatusUnauthorized, "Malformed Authorization header: send it once, in the form Bearer SECRET"}
+			return nil, &Denial{Status: http.StatusUnauthorized, Reason: "Malformed Authorization header: send it once, in the form Bearer SECRET"}
 		}
 		if client = clients.Authenticate(secret); client == nil {
-			return nil, &Denial{http.StatusUnauthorized, "Unknown client secret"}
+			return nil, &Denial{Status: http.StatusUnauthorized, Reason: "Unknown client secret"}
 		}
 	}
 	switch {
@@ -49,11 +50,18 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	case clients.anonymous != nil && permission != ListNodes && clients.anonymous.HasPermission(permission, prefix):
 		return cmp.Or(client, clients.anonymous), nil
 	case client == nil:
-		return nil, &Denial{http.StatusUnauthorized, "Authentication required: send the header Authorization: Bearer SECRET"}
+		return nil, &Denial{Status: http.StatusUnauthorized, Reason: "Authentication required: send the header Authorization: Bearer SECRET"}
 	case client.HasPermissionForSomeKeys(permission):
-		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s these keys: they are outside its allowed prefixes", client.Name, permission)}
+		denial := &Denial{
+			Status: http.StatusForbidden,
+			Reason: fmt.Sprintf("%s has no permission to %s these keys: they are outside its allowed prefixes", client.Name, permission),
+		}
+		if permission == Read {
+			denial.Allowed = client.readablePrefixes()
+		}
+		return client, denial
 	default:
-		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s", client.Name, permission)}
+		return client, &Denial{Status: http.StatusForbidden, Reason: fmt.Sprintf("%s has no permission to %s", client.Name, permission)}
 	}
 }
 

@@ -177,6 +177,16 @@ func (c *Client) HasPermission(permission Permission, prefix string) bool {
 	return false
 }
 
+// readablePrefixes returns the prefixes of the client's own lines that allow reading.
+func (c *Client) readablePrefixes() (prefixes []string) {
+	for _, g := range c.grants {
+		if g.permissions[Read] {
+			prefixes = append(prefixes, g.prefixes...)
+		}
+	}
+	return prefixes
+}
+
 // HasPermissionForSomeKeys reports whether the client has the permission for at least some keys.
 func (c *Client) HasPermissionForSomeKeys(permission Permission) bool {
 	return slices.ContainsFunc(c.grants, func(g permissionGrant) bool { return g.permissions[permission] })
