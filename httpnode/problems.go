@@ -34,6 +34,8 @@ const (
 	problemMemoryFull core.ProblemKind = "memory-full"
 )
 
+const usageHint = "; kvnode usage shows which keys take the space"
+
 // spaceProblems returns the problems of the node at address, if its disk, its memory or its budget for idempotency
 // records is full. copied is the shard that it is copying, or zero.
 func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems []ProblemStatus) {
@@ -42,10 +44,12 @@ func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems
 		if !s.acceptsOnlyDeletions() {
 			level = diskExhausted
 		}
-		problems = append(problems, ProblemStatus{Kind: problemDiskFull, Member: address, Text: "the disk of " + address + " is full: the node " + diskLevelEffects[level]})
+		text := "the disk of " + address + " is full: the node " + diskLevelEffects[level] + usageHint
+		problems = append(problems, ProblemStatus{Kind: problemDiskFull, Member: address, Text: text})
 	}
 	if s.memory.state != core.MemoryFree {
-		text := "the memory of " + address + " is full: the node rejects new values until keys are deleted or --max-memory is raised"
+		text := "the memory of " + address + " is full: the node rejects new values until keys are deleted or --max-memory is raised" +
+			usageHint
 		if copied != 0 {
 			text = "shard " + copied.String() + " does not fit into the memory of " + address + ", which was assigned to it; " +
 				"restart that node with the --max-memory of the other replicas, or run kvnode member remove " + address

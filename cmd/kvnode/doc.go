@@ -44,6 +44,7 @@
 //	import_window.go            the number of concurrent requests of an import
 //	import_client.go            writing its entries with package client
 //	import_expiry.go            warnings about unknown expiry fields, and about a Unix time as a time to live
+//	usage.go                    kvnode usage; usage_listing.go fetches the keys
 //	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
 //	key_lock.go                 kvnode lock; key_lock_supervisor.go stops its command before the lease ends
 //	process_tree.go             tracking the processes that the command starts

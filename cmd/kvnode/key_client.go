@@ -26,6 +26,11 @@ const (
 	consistencyFlag = "consistency"
 )
 
+var endpointsSetting = setting{
+	flag:  endpointsFlag,
+	usage: "comma-separated `ADDRESSES` or URLs of any nodes (default: the local node, or " + defaultAddress + ")",
+}
+
 // fallbackEndpoints is the setting --endpoints of the commands that also take an address as their argument.
 var fallbackEndpoints = setting{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of nodes, used if ADDRESS is omitted"}
 
@@ -84,7 +89,7 @@ func (k *keyClient) newKeyCommand(command *cobra.Command, action func(ctx contex
 	command.Flags().BoolVar(&k.noSession, "no-session", false, "neither use nor update the saved session")
 	command.Flags().DurationVar(&k.timeout, "timeout", 30*time.Second, "time limit of a request, including retries")
 	addSettingFlags(command, []setting{
-		{flag: endpointsFlag, usage: "comma-separated `ADDRESSES` or URLs of any nodes (default: the local node, or " + defaultAddress + ")"},
+		endpointsSetting,
 		consistencySetting,
 		{flag: sessionDirFlag, usage: "save the causal session in `DIR` (default: kvnode in the user's cache directory)"},
 	})

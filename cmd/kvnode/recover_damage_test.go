@@ -61,7 +61,6 @@ func mapDisk(t *testing.T, dir string) *diskMap {
 	logs, err := wal.Scan(wal.Dir{FS: vfs.Default, Dirname: filepath.Join(dir, "store")})
 	requireNoError(t, err)
 	m.addLog(t, logs[len(logs)-1])
-	t.Logf("%s has %d tables", dir, len(tables))
 	return m
 }
 

@@ -57,7 +57,7 @@ separate process with its own data directory, which you can kill and restart.`,
 		newRecoverCommand(env), newVerifyCommand(env), newMemberCommand(env), newShardCommand(env), newSetAsideCommand(env),
 		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), hideUnderDeprecatedName(newCertsCommand(env), "doors"))
 	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env),
-		newAddCommand(env), newTouchCommand(env), newLockCommand(env))
+		newAddCommand(env), newTouchCommand(env), newLockCommand(env), newUsageCommand(env))
 	groupFlagsInHelp(root)
 	return root
 }

@@ -190,6 +190,7 @@ func drillDiskFull(t *testing.T, d *drill) {
 		return d.request(t, 1, "DELETE", keysPath+"cache/0?quorum=true", "", "Idempotency-Key", "once").Status == 200
 	})
 	d.run(t, exitOK, d.DataDir(0))
+	d.run(t, exitOK, "cache/9")
 	d.run(t, exitOK)
 	for i := range 3 {
 		d.until(t, i, "/sequitur/status", func(r api.Response) bool { s := statusOf(t, r); return s.Keys+s.Tombstones == 0 })
@@ -211,7 +212,8 @@ func drillMemoryFull(t *testing.T, d *drill) {
 	d.restartWith(t, 0, "MAX_MEMORY=72MiB")
 	d.waitReady(t)
 	d.wantNoticed(t, "problem (memory-full)", "SequiturMemoryFull")
-	d.run(t, exitFailed, "memory full")
+	d.run(t, exitFailed, "memory full", "kvnode usage")
+	d.run(t, exitOK, "100  cache/")
 	d.run(t, exitOK)
 	wantStatus(t, d.Addresses[0], exitOK)
 	d.restart(t, 0)

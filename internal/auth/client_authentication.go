@@ -18,6 +18,10 @@ type Denial struct {
 	Allowed []string // if a read is outside the prefixes of a client with a secret, these prefixes
 }
 
+func unauthorized(reason string) *Denial {
+	return &Denial{Status: http.StatusUnauthorized, Reason: reason}
+}
+
 // AllowsPlaintext reports whether clients may request path without TLS. Config.OpenPaths never need TLS, because
 // monitoring systems may not have the certificates.
 func (g *Guard) AllowsPlaintext(path string) bool {
@@ -38,10 +42,10 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	if sent := r.Header["Authorization"]; len(sent) > 0 {
 		secret, ok := parseBearerSecret(sent[0])
 		if !ok || len(sent) > 1 {
-			return nil, &Denial{Status: http.StatusUnauthorized, Reason: "Malformed Authorization header: send it once, in the form Bearer SECRET"}
+			return nil, unauthorized("Malformed Authorization header: send it once, in the form Bearer SECRET")
 		}
 		if client = clients.Authenticate(secret); client == nil {
-			return nil, &Denial{Status: http.StatusUnauthorized, Reason: "Unknown client secret"}
+			return nil, unauthorized("Unknown client secret")
 		}
 	}
 	switch {
@@ -50,7 +54,7 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	case clients.anonymous != nil && permission != ListNodes && clients.anonymous.HasPermission(permission, prefix):
 		return cmp.Or(client, clients.anonymous), nil
 	case client == nil:
-		return nil, &Denial{Status: http.StatusUnauthorized, Reason: "Authentication required: send the header Authorization: Bearer SECRET"}
+		return nil, unauthorized("Authentication required: send the header Authorization: Bearer SECRET")
 	case client.HasPermissionForSomeKeys(permission):
 		denial := &Denial{
 			Status: http.StatusForbidden,

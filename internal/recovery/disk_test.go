@@ -137,7 +137,7 @@ func (d *testDisk) database() Database {
 		damage = core.ErrDamaged
 		maps.DeleteFunc(d.records, func(key string, _ []byte) bool { return g.File == "lost" && g.Contains(key) })
 	}
-	return Database{Path: d.name, Damage: damage, Gaps: d.gaps, History: noHistory{}, Records: func(from []byte) iter.Seq2[core.Record, error] {
+	records := func(from []byte) iter.Seq2[core.Record, error] {
 		return func(yield func(core.Record, error) bool) {
 			for _, key := range slices.Sorted(maps.Keys(d.records)) {
 				if key >= string(from) && !yield(core.Record{Key: []byte(key), Value: d.records[key]}, nil) {
@@ -145,7 +145,8 @@ func (d *testDisk) database() Database {
 				}
 			}
 		}
-	}}
+	}
+	return Database{Path: d.name, Damage: damage, Gaps: d.gaps, History: noHistory{}, Records: records}
 }
 
 // wantKeys recovers the disks in both orders, compares the keys with want, and returns the last plan.

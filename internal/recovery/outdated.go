@@ -74,5 +74,6 @@ func (p *Plan) leaveOutMovedSlots(r *replica, current *shard.Set) {
 	r.held = r.held.Minus(&moved)
 	r.whole = r.whole.Minus(&moved)
 	r.isPartlyLeftOut = true
-	p.Report.warn("%s is older than a change of the shards, so its keys of missing shards are left out; kvnode export can read them", r.Path)
+	p.Report.warn("%s is older than a change of the shards, so its keys of missing shards are left out; kvnode export can read them",
+		r.Path)
 }

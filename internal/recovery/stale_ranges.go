@@ -1,9 +1,7 @@
 package recovery
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -11,24 +9,14 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/internal/base/keylist"
 )
 
 // KeyRange is a range of keys. Both bounds are exclusive, as in a listing, and are empty if there is none.
 type KeyRange struct {
-	Shard string `json:"shard-id,omitempty"` // "" for all shards
-	After Key    `json:"after,omitempty"`
-	End   Key    `json:"end,omitempty"`
-}
-
-// Key is a key that has the same JSON form as in a listing.
-type Key string
-
-// MarshalJSON returns a string, or an object with the URL-encoded key if that is not valid UTF-8.
-func (k Key) MarshalJSON() ([]byte, error) {
-	if utf8.ValidString(string(k)) {
-		return json.Marshal(string(k))
-	}
-	return json.Marshal(map[string]string{"url": url.PathEscape(string(k))})
+	Shard string      `json:"shard-id,omitempty"` // "" for all shards
+	After keylist.Key `json:"after,omitempty"`
+	End   keylist.Key `json:"end,omitempty"`
 }
 
 func (r KeyRange) String() string {
@@ -60,12 +48,12 @@ var (
 func keysOfRecords(from, end string) (r KeyRange) {
 	if key, ok := strings.CutPrefix(from, firstVersion); ok {
 		_, size := utf8.DecodeLastRuneInString(key)
-		r.After = Key(key[:len(key)-size])
+		r.After = keylist.Key(key[:len(key)-size])
 	}
 	if key, ok := strings.CutPrefix(end, firstVersion); ok {
-		r.End = Key(key)
+		r.End = keylist.Key(key)
 		if last, ok := strings.CutSuffix(key, "\x00"); ok {
-			r.End = Key(last + "!")
+			r.End = keylist.Key(last + "!")
 		}
 	}
 	return r

@@ -1,5 +1,5 @@
 // Package keylist reads and writes the list of the keys for which a node keeps the data of an earlier incarnation. Each
-// line has a label, a space, and a key as a quoted Go string.
+// line has a label, a space, and a key as a quoted Go string. The package also encodes keys for reports in JSON.
 package keylist
 
 import (

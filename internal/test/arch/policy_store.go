@@ -104,5 +104,5 @@ var storePolicies = []packagePolicy{
 		allow:    []string{"./core/...", s2},
 		never:    portable,
 	},
-	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/words"}, never: portable},
+	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/keylist", "./internal/base/words"}, never: portable},
 }
