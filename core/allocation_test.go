@@ -95,3 +95,28 @@ func BenchmarkPut(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkCommand measures a command from its request to its commit, in a cluster of one node.
+func BenchmarkCommand(b *testing.B) {
+	x := wire.Change{Key: "x", Action: wire.Put, Value: []byte("1")}
+	y := wire.Change{Key: "y", Action: wire.Add, Amount: 1}
+	for name, changes := range map[string][]wire.Change{"one key": {x}, "transaction": {x, y}} {
+		b.Run(name, func(b *testing.B) {
+			c := newCluster(b, 1, 1, nil)
+			c.advance(time.Second)
+			machine := c.nodes["n1"].machine
+			in := core.Input{Mono: c.now, Wall: epochMillis + c.now.Milliseconds(), Durable: c.nodes["n1"].durable}
+			var out core.Output
+			b.ReportAllocs()
+			for call := 1; b.Loop(); call++ {
+				in.Kind = core.InputRequest
+				in.Request = core.Request{ID: 1, Op: wire.OpChange, Value: wire.AppendWrite(nil, &wire.Write{ID: streamKey(call), Changes: changes})}
+				machine.Step(in, &out)
+				in.Durable = out.Position
+				if len(out.Replies) != 1 || out.Replies[0].Status != wire.StatusAnswered {
+					b.Fatalf("the responses are %v", out.Replies)
+				}
+			}
+		})
+	}
+}

@@ -28,12 +28,9 @@ func (e *evaluation) advanceForLeases(changes []wire.Change) {
 // the client.
 func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next store.Version, effect wire.Effect) {
 	exists := hasValue(current)
-	found := wire.Effect{Status: wire.StatusUnmet} // the effect of a failure
+	found := e.describe(wire.StatusUnmet, current) // the effect of a failure
 	effect.Status = wire.StatusCreated
 	if exists {
-		found.Value = current.Value
-		found.Expires = current.Expires()
-		found.Revision = e.revisionOf(current)
 		effect.Status = wire.StatusReplaced
 	}
 	if !change.AcceptsRevision(found.Revision) || !change.ConditionsHold(exists, found.Value) {
@@ -80,6 +77,14 @@ func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next
 	e.setExpiry(&next, change, effect.Expires)
 	e.passOnReceipts(&next, current)
 	return next, effect
+}
+
+// describe returns an effect that shows the value of v, if it has one.
+func (e *evaluation) describe(status wire.Status, v *store.Version) wire.Effect {
+	if !hasValue(v) {
+		return wire.Effect{Status: status}
+	}
+	return wire.Effect{Status: status, Value: v.Value, Expires: v.Expires(), Revision: e.revisionOf(v)}
 }
 
 // revisionOf returns the revision to report for v. It is zero for a tombstone, and while a member may be unable to decode it.

@@ -32,4 +32,6 @@
 //	transaction_plain.go  the steps of a transaction without a quorum
 //	locks.go              which intents block a command
 //	read.go               reads with a quorum
+//
+// The scripts in testdata show these rules by example, and modes_test.go names the differences between the modes.
 package apply

@@ -90,7 +90,7 @@ func (e *evaluation) findReceipt(r *record) {
 		id = e.step.ID
 	}
 	key := hidden.ReceiptKey(e.request.Slot, id)
-	if !e.isPlain() && e.hasVerdict(hidden.KeyOfKind(store.KindDecision, key)) {
+	if e.hasVerdict(hidden.KeyOfKind(store.KindDecision, key)) {
 		r.use = reused
 		return
 	}
@@ -177,23 +177,25 @@ func (e *evaluation) refuseID(reply Reply) {
 
 // replayReceipt responds with a receipt, which the version kept holds.
 func (e *evaluation) replayReceipt(receipt *hidden.Receipt, kept *store.Version) {
-	effect := &receipt.Effect
-	reply := Reply{Status: statusOf(effect), Context: kept.Context, Joined: true, Clock: receipt.Clock, Dot: kept.Dot}
-	current := e.lookup(e.request.Key)
+	effect := receipt.Effect
+	context := kept.Context
 	switch {
-	case !receipt.Large:
-	case !effect.Failed():
-		coordinator.RestoreHolder(effect, &e.step.Change)
-	case current != nil:
-		context := kept.Context.Unpack()
-		current.Context.MergeInto(&context)
-		reply.Context = causal.Pack(context)
-		effect.Value = current.Value
-		effect.Revision = e.revisionOf(current)
+	case receipt.Large && effect.Failed(): // the current value stands in for the omitted one
+		effect = e.describe(effect.Status, e.read(e.request.Key))
+		e.dependOn(kept.Context)
+		context = causal.Pack(e.context)
+	case receipt.Large:
+		coordinator.RestoreHolder(&effect, &e.step.Change)
 	}
-	reply.Value = EncodeOutcome(effect, true)
 	e.out.Event = Replayed
-	e.respond(reply)
+	e.respond(Reply{
+		Status:  statusOf(&effect),
+		Value:   EncodeOutcome(&effect, true),
+		Context: context,
+		Joined:  true,
+		Clock:   receipt.Clock,
+		Dot:     kept.Dot,
+	})
 }
 
 // keepReceipt records the effect of a write of one key.
