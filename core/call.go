@@ -174,7 +174,8 @@ func resultOf(reply *apply.Reply, after Position) callResult {
 
 // resultForVersion returns a result with the given status that describes v.
 func resultForVersion(status Status, v *store.Version, after Position) callResult {
-	reply := apply.ReplyFor(status, v)
+	var reply apply.Reply
+	reply.Describe(status, v)
 	return resultOf(&reply, after)
 }
 

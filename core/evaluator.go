@@ -24,25 +24,28 @@ type evaluation struct {
 	result  apply.Result
 }
 
+func newEvaluator(state *replicaState, collector *tombstoneCollector, expiry *expiryClock) evaluator {
+	limits := apply.Limits{
+		RepeatWindow: state.recordWindow(false),
+		BriefWindow:  state.recordWindow(true),
+		ClockSlack:   clockSlack * time.Millisecond,
+		MaxClockSkew: maxClockSkew,
+		MaxSetBytes:  state.config.MaxSetBytes,
+		CommandBytes: state.config.Limits.CommandBytes,
+		ChunkBytes:   state.config.ChunkBytes,
+	}
+	return evaluator{replicaState: state, collector: collector, expiry: expiry, next: evaluation{input: apply.Input{Limits: limits}}}
+}
+
 // begin returns an evaluation without a request, whose input and view suit a plain write. It is valid until the next
 // call of begin, which any response may cause.
 func (ev *evaluator) begin() *evaluation {
 	e := &ev.next
-	e.input = apply.Input{
-		Limits: apply.Limits{
-			RepeatWindow: ev.recordWindow(false),
-			BriefWindow:  ev.recordWindow(true),
-			ClockSlack:   clockSlack * time.Millisecond,
-			MaxClockSkew: maxClockSkew,
-			MaxSetBytes:  ev.config.MaxSetBytes,
-			CommandBytes: ev.config.Limits.CommandBytes,
-			ChunkBytes:   ev.config.ChunkBytes,
-		},
-		Configuration: ev.configuration,
-		Times:         ev.expiry.times(),
-		Next:          ev.nextDot(),
-		Memory:        apply.Pressure(ev.memory),
-	}
+	e.input.Configuration = ev.configuration
+	e.input.Times = ev.expiry.times()
+	e.input.Next = ev.nextDot()
+	e.input.Memory = apply.Pressure(ev.memory)
+	e.input.QuorumLowDisk = false
 	e.view = apply.View{Store: ev.store, Watermark: &ev.collector.watermark, Absence: ev.collector.absence}
 	e.request = apply.Request{}
 	return e
@@ -62,12 +65,15 @@ func (ev *evaluator) beginCall(c *call) *evaluation {
 	if c.hold != nil {
 		r.Committed = c.hold.committed
 	}
-	switch c.op {
-	case wire.OpPut:
-		r.Change = wire.Change{Key: c.key, Action: wire.Put, Value: c.value, TTL: c.ttl, If: c.condition}
-	case wire.OpDelete:
-		r.Change = wire.Change{Key: c.key, Action: wire.Delete, Value: c.value, TTL: c.ttl, If: c.condition}
-	default:
+	if c.step == nil && c.op.Writes() {
+		r.Change.Key = c.key
+		r.Change.Value = c.value
+		r.Change.TTL = c.ttl
+		r.Change.If = c.condition
+		r.Change.Action = wire.Put
+		if c.op == wire.OpDelete {
+			r.Change.Action = wire.Delete
+		}
 	}
 	return e
 }

@@ -39,7 +39,7 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	}
 	m.collector = tombstoneCollector{replicaState: state, imports: &m.imports, logs: m.logs, verifier: passes}
 	m.expirer = keyExpirer{replicaState: state, collector: &m.collector, expiry: &m.expiry}
-	m.evaluator = evaluator{replicaState: state, collector: &m.collector, expiry: &m.expiry}
+	m.evaluator = newEvaluator(state, &m.collector, &m.expiry)
 	m.writer = versionWriter{nodeEnv: env, journal: journal, placement: placement, replicaState: state}
 	m.raft = configLog{replicaState: state, imports: &m.imports}
 	m.transfers = transferManager{replicaState: state, collector: &m.collector, receiver: receiver}

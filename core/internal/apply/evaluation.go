@@ -13,7 +13,8 @@ import (
 
 // Run evaluates a request, and stores the result in out.
 func Run(in *Input, keys *View, request *Request, out *Result) {
-	e := begin(in, keys, request, out)
+	var e evaluation
+	e.begin(in, keys, request, out)
 	switch {
 	case request.Mode == QuorumRead:
 		e.runRead()
@@ -53,18 +54,16 @@ type evaluation struct {
 	tables      []changedTable
 }
 
-func begin(in *Input, keys *View, request *Request, out *Result) evaluation {
+func (e *evaluation) begin(in *Input, keys *View, request *Request, out *Result) {
 	out.reset()
-	return evaluation{
-		in:      in,
-		view:    keys,
-		request: request,
-		step:    request.Step,
-		out:     out,
-		time:    max(in.Times.Next, request.Context.Clock+1),
-		now:     in.Times.PassedFor(request.Mode, &request.Context),
-		context: request.Context,
-	}
+	e.in = in
+	e.view = keys
+	e.request = request
+	e.step = request.Step
+	e.out = out
+	e.time = max(in.Times.Next, request.Context.Clock+1)
+	e.now = in.Times.PassedFor(request.Mode, &request.Context)
+	e.context = request.Context
 }
 
 func (e *evaluation) isPlain() bool { return e.request.Mode == Plain }
@@ -248,7 +247,8 @@ func (e *evaluation) respondWithVersion(status wire.Status, v *store.Version) {
 		e.respond(Reply{Status: status, Context: e.view.Absence})
 		return
 	}
-	e.respond(ReplyFor(status, v))
+	e.out.Verdict = Done
+	e.out.Reply.Describe(status, v)
 }
 
 // reject ends the request without an effect.

@@ -77,7 +77,8 @@ func (e *evaluation) confirm(decision *store.Version) {
 
 // ConfirmDecision stores in out.Writes the plain write that makes an unconfirmed decision final.
 func ConfirmDecision(in *Input, keys *View, decision *store.Version, out *Result) {
-	e := begin(in, keys, &Request{}, out)
+	var e evaluation
+	e.begin(in, keys, &Request{}, out)
 	e.confirm(decision)
 	e.stamp()
 }
@@ -85,7 +86,8 @@ func ConfirmDecision(in *Input, keys *View, decision *store.Version, out *Result
 // RescueReceipts stores in out.Writes the plain writes that give the receipts in a dropped tombstone their own keys. All
 // replicas had the tombstone, so the writes that the receipts describe have taken effect.
 func RescueReceipts(in *Input, keys *View, tombstone *store.Version, out *Result) {
-	e := begin(in, keys, &Request{}, out)
+	var e evaluation
+	e.begin(in, keys, &Request{}, out)
 	for id, receipt, rest := hidden.Next(e.inheritedReceipts(tombstone)); len(receipt) > 0; id, receipt, rest = hidden.Next(rest) {
 		key := hidden.ReceiptKey(shard.SlotOf(tombstone.Key), id)
 		kept := e.lookup(key)

@@ -116,8 +116,8 @@ type Reply struct {
 	Reason  string
 }
 
-// ReplyFor returns a reply with the given status that describes v.
-func ReplyFor(status wire.Status, v *store.Version) (r Reply) {
+// Describe fills an empty reply with a status and a description of v.
+func (r *Reply) Describe(status wire.Status, v *store.Version) {
 	r.Status = status
 	r.Context = v.Context
 	r.Joined = v.IsCounterOrSet()
@@ -135,7 +135,6 @@ func ReplyFor(status wire.Status, v *store.Version) (r Reply) {
 	if status == wire.StatusFound || status == wire.StatusUnmet {
 		r.Value = v.Value
 	}
-	return r
 }
 
 // IsWrite reports whether a status means that a key was written.
