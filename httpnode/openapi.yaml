@@ -1160,7 +1160,7 @@ components:
     Quorum: {name: quorum, in: query, schema: {$ref: "#/components/schemas/Quorum"}}
     Until: {name: until, in: query, schema: {$ref: "#/components/schemas/Until"}}
     IfRevision: {name: if-revision, in: query, schema: {$ref: "#/components/schemas/IfRevision"}}
-    Previous: {name: previous, in: query, schema: {$ref: "#/components/schemas/ReturnPrevious"}}
+    Previous: {name: previous, in: query, schema: {$ref: "#/components/schemas/Previous"}}
     ShardId: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/ShardId"}}
 
   headers:
@@ -1443,12 +1443,12 @@ components:
       pattern: "^[0-9]{20}$"
       description: "Identifies a write of a key, and rises with each of its commands. Requires `Prefer: revisions`, and release 0.7.0 on all members."
     IfRevision: {type: string, description: The key must exist and have this revision. Requires a quorum and the read permission.}
-    ReturnPrevious:
+    Previous:
       type: boolean
       description: >-
         Returns the value that is replaced or deleted. If that exceeds 4 KiB, the response is 409, and nothing is
         written. At most 16 changes of a transaction can have it. Requires a quorum and the read permission.
-    Previous: {description: "The value that was replaced or deleted, if it was requested and the key existed."}
+    PreviousValue: {description: "The value that was replaced or deleted, if it was requested and the key existed."}
     Holder: {description: Any JSON value that identifies the holder. The lease is acquired if the key does not exist.}
     Tags:
       description: "`*`, a tag, or a list of tags. Tags are values of `ETag`, with or without quotes."
@@ -1481,7 +1481,7 @@ components:
         refresh: {$ref: "#/components/schemas/Refresh"}
         keep-ttl: {$ref: "#/components/schemas/KeepTTL"}
         touch: {$ref: "#/components/schemas/Touch"}
-        previous: {$ref: "#/components/schemas/ReturnPrevious"}
+        previous: {$ref: "#/components/schemas/Previous"}
         if-match: {$ref: "#/components/schemas/Tags"}
         if-none-match: {$ref: "#/components/schemas/Tags"}
         if-value: {$ref: "#/components/schemas/Value"}
@@ -1504,7 +1504,7 @@ components:
         existed: {type: boolean}
         value: {description: The new value of a counter or a lease.}
         removed: {$ref: "#/components/schemas/Removed"}
-        previous: {$ref: "#/components/schemas/Previous"}
+        previous: {$ref: "#/components/schemas/PreviousValue"}
         tag: {type: string, description: "The entity tag of the written value, counter or lease, in quotes."}
         expires: {$ref: "#/components/schemas/Expires"}
         revision: {$ref: "#/components/schemas/Revision"}
@@ -1550,7 +1550,7 @@ components:
         committed: {$ref: "#/components/schemas/Committed"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         removed: {$ref: "#/components/schemas/Removed"}
-        previous: {$ref: "#/components/schemas/Previous"}
+        previous: {$ref: "#/components/schemas/PreviousValue"}
         doesExist: {type: boolean}
         value: {$ref: "#/components/schemas/Value"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
@@ -1577,7 +1577,7 @@ components:
         committed: {$ref: "#/components/schemas/Committed"}
         value: {description: The new value of a counter or a lease.}
         removed: {$ref: "#/components/schemas/Removed"}
-        previous: {$ref: "#/components/schemas/Previous"}
+        previous: {$ref: "#/components/schemas/PreviousValue"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         expires: {$ref: "#/components/schemas/Expires"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
@@ -1602,7 +1602,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         doesExist: {type: boolean, const: true}
         committed: {$ref: "#/components/schemas/Committed"}
-        previous: {$ref: "#/components/schemas/Previous"}
+        previous: {$ref: "#/components/schemas/PreviousValue"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Page:
