@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	sorterMemory      = 32 << 20 // bytes of entries that a snapshot keeps in memory
-	sortEntryOverhead = 80       // approximate bytes of an entry, besides its key and value
-	maxMergedRuns     = 32       // runs that are read at once, each with a buffer of about 0.5 MiB
+	sorterMemory      = 32 << 20  // bytes of entries that a snapshot keeps in memory
+	sortEntryOverhead = 240       // bytes of an entry besides its key and value: 80, and the copies that a growing slice leaves
+	runBufferBytes    = 768 << 10 // at most this much memory reads a run of small entries
 )
 
 // entrySorter is an external merge sort that keeps only the last entry of each key. Its temporary file is a sequence of
@@ -32,6 +32,7 @@ type entrySorter struct {
 
 	entries []numberedEntry
 	size    int
+	largest int      // size of the largest entry
 	count   uint64   // of all entries, including those in the file
 	file    *os.File // nil until the first run is full
 	ends    []int64  // the offset after each run
@@ -65,9 +66,17 @@ func (s *entrySorter) begin(header backup.Header) error {
 func (s *entrySorter) add(e core.BackupEntry) error {
 	s.count++
 	s.entries = append(s.entries, s.numbered(e, len(s.entries)))
-	if s.size += len(e.Key) + len(e.Value) + sortEntryOverhead; s.size < s.limit {
+	size := len(e.Key) + len(e.Value) + sortEntryOverhead
+	s.largest = max(s.largest, size)
+	s.size += size
+	if s.size < s.limit {
 		return nil
 	}
+	return s.spill()
+}
+
+// spill moves the entries in memory to the file.
+func (s *entrySorter) spill() error {
 	err := s.appendRun([]sortedRun{s.runInMemory()})
 	clear(s.entries)
 	s.entries = s.entries[:0]
@@ -129,14 +138,18 @@ func (s *entrySorter) openRuns(start int64, ends []int64) (runs []sortedRun, err
 	return runs, nil
 }
 
-// reduceRuns replaces the file by one that has a run for every maxMergedRuns.
+// fanIn returns the number of runs that can be read at once within sorterMemory. Each holds an entry, and a buffer that
+// may have doubled to fit it.
+func (s *entrySorter) fanIn() int { return max(2, sorterMemory/(runBufferBytes+3*s.largest)) }
+
+// reduceRuns replaces the file by one that has a run for every fanIn runs.
 func (s *entrySorter) reduceRuns() error {
 	old := entrySorter{file: s.file, ends: s.ends}
 	defer old.close()
 	s.file = nil
 	s.ends = nil
 	start := int64(0)
-	for ends := range slices.Chunk(old.ends, maxMergedRuns) {
+	for ends := range slices.Chunk(old.ends, s.fanIn()) {
 		runs, err := old.openRuns(start, ends)
 		if err != nil {
 			return err
@@ -151,7 +164,13 @@ func (s *entrySorter) reduceRuns() error {
 
 // forEach calls yield with the last entry of each key, in byte order, unless that is a deletion.
 func (s *entrySorter) forEach(yield func(*core.BackupEntry) error) error {
-	for len(s.ends) > maxMergedRuns {
+	if s.file != nil { // the buffers of the runs need the memory of the entries
+		if err := s.spill(); err != nil {
+			return err
+		}
+		s.entries = nil
+	}
+	for len(s.ends) > s.fanIn() {
 		if err := s.reduceRuns(); err != nil {
 			return err
 		}
@@ -171,15 +190,16 @@ func (s *entrySorter) forEach(yield func(*core.BackupEntry) error) error {
 // merge calls yield with the last entry of each key, in byte order. The oldest run comes first.
 func (s *entrySorter) merge(runs []sortedRun, yield func(*core.BackupEntry) error) (err error) {
 	var heads entryHeap
-	advance := func(run int) {
-		if e, failed := runs[run](); failed == nil {
-			heap.Push(&heads, new(s.numbered(e, run)))
+	advance := func(head *numberedEntry) {
+		if e, failed := runs[head.number](); failed == nil {
+			*head = s.numbered(e, head.number)
+			heap.Push(&heads, head)
 		} else if !errors.Is(failed, io.EOF) {
 			err = failed
 		}
 	}
 	for run := range runs {
-		advance(run)
+		advance(&numberedEntry{number: run})
 	}
 	for last := ""; len(heads) > 0 && err == nil; {
 		e := heads[0]
@@ -190,7 +210,7 @@ func (s *entrySorter) merge(runs []sortedRun, yield func(*core.BackupEntry) erro
 		}
 		last = e.Key
 		heap.Pop(&heads)
-		advance(e.number)
+		advance(e)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot read the temporary file: %w", err)

@@ -48,8 +48,8 @@ func TestEntrySorter(t *testing.T) {
 	}
 }
 
-// TestSorterMemoryIsBounded measures the live heap during the last merge, for as many runs as it reads at once and for
-// ten times as many.
+// TestSorterMemoryIsBounded measures the live heap during the last merge, for runs that it can read at once, for ten
+// times as many, and for large values.
 func TestSorterMemoryIsBounded(t *testing.T) {
 	liveHeap := func() int64 {
 		var stats runtime.MemStats
@@ -57,12 +57,17 @@ func TestSorterMemoryIsBounded(t *testing.T) {
 		runtime.ReadMemStats(&stats)
 		return int64(stats.HeapAlloc)
 	}
-	for _, runs := range []int{maxMergedRuns, 10 * maxMergedRuns} {
-		s := entrySorter{dir: t.TempDir(), limit: 1}
+	for _, test := range []struct{ entries, size, limit, bound int }{
+		{32, 4 << 10, 1, 10 << 20},
+		{320, 4 << 10, 1, 10 << 20},
+		{30, 1 << 20, 1, sorterMemory},
+		{7000, 4 << 10, 16 << 20, 10 << 20}, // the last run is nearly full
+	} {
+		s := entrySorter{dir: t.TempDir(), limit: test.limit}
 		t.Cleanup(s.close)
 		before := liveHeap()
-		for i := range runs {
-			if err := s.add(core.BackupEntry{Key: fmt.Sprint(i), Time: 1, Value: make([]byte, 4<<10)}); err != nil {
+		for i := range test.entries {
+			if err := s.add(core.BackupEntry{Key: fmt.Sprint(i), Time: 1, Value: make([]byte, test.size)}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -73,8 +78,8 @@ func TestSorterMemoryIsBounded(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil || used > 10<<20 {
-			t.Errorf("%d runs need %d bytes, %v", runs, used, err)
+		if err != nil || used > int64(test.bound) {
+			t.Errorf("%+v needs %d bytes, %v", test, used, err)
 		}
 	}
 }
