@@ -24,6 +24,10 @@ func (m *Machine) handleClientRequest(r *Request) {
 		m.administration.handleRequest(r)
 		return
 	}
+	if r.Op == wire.OpBackedUp {
+		m.responder.respond(c, m.raft.reportBackup(r.Value))
+		return
+	}
 	if r.Op == wire.OpStep || r.Op.AppliesToKey() && shard.IsSystemKey(r.Key) {
 		m.responder.respond(c, callResult{status: wire.StatusInvalid, reason: apply.ReservedKey})
 		return

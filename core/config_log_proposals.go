@@ -123,6 +123,25 @@ func (l *configLog) reportRestore() {
 	}
 }
 
+// reportBackup executes wire.OpBackedUp. It is no administrative request, because a client that may only read must
+// neither delay those, nor end the probation of a second cluster.
+func (l *configLog) reportBackup(value []byte) callResult {
+	r := codec.NewReader(value)
+	entry, ok := view.ReadEntry(&r).(view.BackedUp)
+	switch hasMajority, _ := l.majorityStatus(); {
+	case !ok || r.Close() != nil:
+		return callResult{status: wire.StatusInvalid, reason: "The request has no time of a backup"}
+	case !l.configuration.Enables(release.BackupTimes):
+		return callResult{status: wire.StatusTooOld, reason: "Recording a backup needs release 0.7.0 on all members"}
+	case l.readOnly:
+		return callResult{status: wire.StatusFull, reason: l.describeOutOfSpace(l.self)}
+	case !hasMajority:
+		return callResult{status: wire.StatusNoMajority, reason: "No majority of the voting members is up"}
+	}
+	l.proposeAnywhere(entry)
+	return callResult{status: wire.StatusAnswered}
+}
+
 // receiveJoinRequest proposes to admit the incarnation joiner to the cluster. The request proves that the previous
 // incarnation at the same address has been given up, however old the message is, so the Raft log need not wait for that
 // incarnation's vote.

@@ -172,6 +172,7 @@ func routeShapes(size int) map[string]routeRow {
 		"GET " + openAPIPath:  {size: small},
 		"GET " + metricsPath:  {size: small},
 		"GET " + snapshotPath: {size: small},
+		"POST " + backupPath:  {size: small},
 		"GET " + backupPath:   {size: small},
 		"POST " + peers.Path:  {small, []shape{{name: "versions", body: string(frame), status: 204, factor: 24}}},
 	}

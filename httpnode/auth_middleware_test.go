@@ -135,6 +135,7 @@ func TestPrefixes(t *testing.T) {
 		{"GET", listingPath + "?prefix=ap", secret, 403},
 		{"GET", listingPath + "?prefix=ap&prefix=app/", secret, 403},
 		{"GET", backupPath, secret, 403},
+		{"POST", backupPath, secret, 403},
 		{"GET", setAsidePath, secret, 403},
 		{"GET", snapshotPath + "?prefix=private/", secret, 403},
 		{"GET", healthPath, "", 200},

@@ -92,6 +92,7 @@
 //	plan_handlers.go            the routes that preview, start and follow a change; plan_request.go parses it
 //	backup_handler.go           the backup route, which uses the format of package backup
 //	snapshot.go                 a consistent snapshot of all shards; snapshot_handler.go streams it
+//	last_backup.go              recording the time of the last verified backup
 //	stats.go                    request counters and histograms
 //	stats_snapshot.go           a consistent snapshot of all stats
 //	metrics.go                  the metrics; metrics_handler.go serves them at /metrics

@@ -1032,6 +1032,36 @@ paths:
         "403": {$ref: "#/components/responses/NoRight"}
         "409": {$ref: "#/components/responses/Conflict"}
         "503": {$ref: "#/components/responses/Unavailable"}
+    post:
+      operationId: reportBackup
+      tags: [node]
+      summary: Report that a snapshot of all keys was stored and verified.
+      description: It requires the read permission for all keys. The status and the metrics show the age of the newest one.
+      security: [{secret: [read]}, {}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [time]
+              properties:
+                time: {type: string, format: date-time, description: The time in the header of the snapshot.}
+      responses:
+        "200":
+          description: The cluster has recorded this backup, or a newer one.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [message]
+                properties:
+                  message: {type: string}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "401": {$ref: "#/components/responses/NoSecret"}
+        "403": {$ref: "#/components/responses/NoRight"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "503": {$ref: "#/components/responses/Unavailable"}
 
   /sequitur/snapshot:
     get:
@@ -1798,6 +1828,8 @@ components:
         idempotency-record-bytes: {type: integer, description: The approximate memory of the idempotency records.}
         idempotency-budget-bytes: {type: integer, description: The memory that they may use now; 0 without a limit.}
         clock-lead-seconds: {type: integer, description: How far the newest write is ahead of the node's clock.}
+        last-backup: {type: string, format: date-time, description: When the last verified backup of the cluster began.}
+        backup-age-seconds: {type: integer, description: The age of that backup; 0 if there is none.}
         certificate-end: {type: string, format: date-time}
     ProblemStatus:
       type: object

@@ -214,6 +214,8 @@ func TestDescribedResponses(t *testing.T) {
 		{Method: "GET", Path: setAsidePath, Status: 200},
 		{Method: "DELETE", Path: setAsidePath, Status: 200},
 		{Method: "GET", Path: backupPath, Status: 200},
+		{Method: "POST", Path: backupPath, Body: `{"time":"1999-01-01T00:00:00Z"}`, Status: 200},
+		{Method: "POST", Path: backupPath, Body: `{"time":"9999-01-01T00:00:00Z"}`, Status: 400},
 		{Method: "GET", Path: snapshotPath + "?prefix=a", Status: 200},
 		{Method: "GET", Path: openAPIPath, Status: 200},
 		{Method: "PUT", Path: apitest.ShardsPath + "reshard", Body: `{"shard-count":3}`, Status: 200},

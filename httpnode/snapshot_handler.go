@@ -65,13 +65,13 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	defer context.AfterFunc(h.node.streams, done)()
 	defer e.pauseTombstoneCollection()()
 
+	stats := e.snapshotStats()
 	header := backup.Header{
 		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
-		Time: time.Now().UTC().Truncate(time.Millisecond), Expiring: true,
+		Time: stats.clusterTime().Truncate(time.Millisecond), Expiring: true,
 		// A record does not name its key, so it needs the permission to read all of them.
 		WithRecords: prefix == "" && c.Enables(release.BackupRecords) && prefers(r, backup.PreferRecords),
 	}
-	stats := e.snapshotStats()
 	keys := stats.Keys * uint64(len(c.Shards))
 	if prefix == "" { // a client that may read only a prefix must not learn the number of other keys
 		header.Expected = keys

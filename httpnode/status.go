@@ -86,6 +86,9 @@ type Status struct {
 
 	ClockLead uint64 `json:"clock-lead-seconds"` // how far the newest known write is ahead of the node's clock
 
+	LastBackup time.Time `json:"last-backup,omitzero"` // when the last verified backup of the cluster began; zero if there is none
+	BackupAge  int64     `json:"backup-age-seconds"`   // its age; 0 if there is none
+
 	CertificateEnd time.Time `json:"certificate-end,omitzero"` // expiry; zero without a certificate
 }
 
@@ -140,6 +143,7 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 	}
 	status.ReplaceAfter = n.config.Machine.ReplaceAfter.Seconds()
 	status.ReplicaCount = s.replicas
+	status.LastBackup, status.BackupAge = s.lastBackup()
 	status.AcceptsDeletions = s.acceptsOnlyDeletions()
 	status.Warnings = n.settingWarnings()
 	if own := n.config.Machine.ReplicaCount; own != 0 && s.replicas != 0 && own != s.replicas {

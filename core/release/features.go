@@ -42,6 +42,7 @@ const (
 	VolumeChecks      = Feature(V070) // a node allows for a data directory that is missing or outdated
 	StandIns          = Feature(V070) // a node without its volume serves beside the member at its address
 	LossHistory       = Feature(V070) // the configuration records which slots and writes may have been lost
+	BackupTimes       = Feature(V070) // the configuration records the time of the last backup
 	ReachedTime       = Feature(V070) // keys expire by the time that the cluster has reached, not by timestamps
 	RecordDeadlines   = Feature(V070) // writes have deadlines, and idempotency streams have ends
 	RecordAccounts    = Feature(V070) // an idempotency record is charged to its client

@@ -110,6 +110,8 @@ type Configuration struct {
 
 	ReplicaCount int // the number of owners that the planner keeps for each shard; zero if there is none
 
+	LastBackup hlc.Time // when the last backup began that was stored and verified; zero if there is none
+
 	restores      []restore // in the order of their first reports
 	awaitsRestore bool      // the cluster serves no keys until all restores are complete or accepted
 

@@ -17,10 +17,13 @@ const (
 	partsVersion         = 5 // adds the parts of backups, and evictions and substitutions; used only if there are any
 	hostsVersion         = 6 // adds the hosts of the members, and the history of losses; used only if there are any
 	replicaCountVersion  = 7 // adds ReplicaCount and Member.Draining; used only if there is a count
+	lastBackupVersion    = 8 // adds LastBackup; used only if there is one
 )
 
 func (c *Configuration) encodingVersion() byte {
 	switch {
+	case c.LastBackup != 0:
+		return lastBackupVersion
 	case c.ReplicaCount > 0:
 		return replicaCountVersion
 	case c.HasHosts(), !c.losses.isEmpty():
@@ -99,6 +102,9 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 	if version >= replicaCountVersion {
 		buf = appendReplicaCount(buf, c)
 	}
+	if version >= lastBackupVersion {
+		buf = codec.AppendUint(buf, uint64(c.LastBackup))
+	}
 	return buf
 }
 
@@ -120,7 +126,7 @@ func (c *Configuration) readReplicaCount(r *codec.Reader) {
 // ReadClusterIDAndIndex reads the cluster id and the Index from the start of an encoded configuration. Both are zero if
 // the reader has failed.
 func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint64) {
-	if version := r.Byte(); version < configurationVersion || version > replicaCountVersion {
+	if version := r.Byte(); version < configurationVersion || version > lastBackupVersion {
 		r.Fail()
 	}
 	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
@@ -185,6 +191,9 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	}
 	if version >= replicaCountVersion {
 		c.readReplicaCount(r)
+	}
+	if version >= lastBackupVersion {
+		c.LastBackup = hlc.Time(r.Uint())
 	}
 	if r.Err() == nil && (!c.isConsistent() || version != c.encodingVersion()) {
 		r.Fail()

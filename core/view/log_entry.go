@@ -9,8 +9,8 @@ import (
 )
 
 // Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate,
-// Restored, PartReport, AcceptRestore, Evict, Substitute, StandIn, Declare or Advance. An entry only records a request or
-// an observation. Configuration.Apply computes the changes that follow.
+// Restored, PartReport, AcceptRestore, Evict, Substitute, StandIn, Declare, Advance or BackedUp. An entry only records a
+// request or an observation. Configuration.Apply computes the changes that follow.
 type Entry interface {
 	kind() byte
 	append(buf []byte) []byte
@@ -111,6 +111,7 @@ const (
 	kindAdvance      = 20
 	kindDeclare      = 21
 	kindLocateOnHost = 22
+	kindBackedUp     = 23
 )
 
 func (o Invite) kind() byte       { return kindInvite }
@@ -179,6 +180,8 @@ func ReadEntry(r *codec.Reader) Entry {
 		e = Advance{Epoch: r.Uint(), Step: readStep(r), Seen: readObservations(r)}
 	case kindDeclare:
 		e = Declare{ReplicaCount: int(r.UintMax(MaxReplicaCount))}
+	case kindBackedUp:
+		e = BackedUp{Time: hlc.Time(r.Uint()), Instead: hlc.Time(r.Uint())}
 	case kindReport:
 		e = readReport(r)
 	default:

@@ -32,6 +32,7 @@ func entries() []view.Entry {
 		view.StandIn{Address: "a:1", Life: 9, After: 3},
 		view.Evict{Life: 9, Epoch: 4, Down: []view.IncarnationID{3, 9}}, view.Substitute{Spare: 1 << 63, For: 9, Epoch: 5},
 		view.Declare{ReplicaCount: 3},
+		view.BackedUp{Time: 9, Instead: 3},
 		view.Advance{Epoch: 4, Step: view.Step{Kind: view.StepCopy, Member: "d:80", Shard: 2}, Seen: view.Observations{ReplaceAfter: 5}},
 		view.Request{By: 1, Number: 8, Operation: view.Reconfigure{
 			Change: view.Change{Kind: view.RemoveMembers, Addresses: []string{"b:80", "a:80"}, Shard: 1, Count: 2, Merge: true},

@@ -46,6 +46,9 @@ const (
 	OpReconfigure                        // remove members or set the replica count, without waiting for the replicas to move
 )
 
+// OpBackedUp proposes the view.BackedUp entry in its value, and does not wait for the result. It is never forwarded.
+const OpBackedUp = OpReconfigure + 1
+
 // Writes reports whether the operation modifies a key.
 func (o Op) Writes() bool { return o == OpPut || o == OpDelete || o == OpChange || o == OpStep }
 
@@ -63,8 +66,8 @@ func (o Op) IsAdministrative() bool { return o >= OpInvite && o <= OpReshard || 
 func (o Op) String() string {
 	names := [...]string{"invalid", "GET", "PUT", "DELETE", "key count", "view", "shard ids", "node shard", "shard members",
 		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list", "invalid", "invalid", "POST", "step",
-		"preview", "reconfigure"}
-	if o > OpReconfigure {
+		"preview", "reconfigure", "backed up"}
+	if o > OpBackedUp {
 		o = 0
 	}
 	return names[o]
