@@ -39,6 +39,7 @@ archives:
       - {src: "deploy/*.{yaml,json}", info: *reproducible}
       - {src: deploy/chart, info: *reproducible}
       - {src: deploy/proxies, info: *reproducible}
+      - {src: deploy/systemd, info: *reproducible}
       - {src: httpnode/openapi.yaml, info: *reproducible}
       - {src: netsim/program/found/README.md, info: *reproducible}
       - {src: client/*/README.md, info: *reproducible}

@@ -23,12 +23,15 @@ const (
 	lockSuffix = ".partial.lock" // the lock that excludes other backups to the same file
 )
 
-// stdioName is the file name that means standard output for a backup, and standard input for restore --check.
+// stdioName is the file name that means standard output for a backup, and standard input for a restore.
 const stdioName = "-"
 
 const backupHelp = `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
 ADDRESS can be any node. The snapshot has all of a transaction or none, and every write that a quorum acknowledged
 before the backup began, with its idempotency record. Use kvnode restore to restore it.
+
+With --keep N, which implies --cluster, it writes a numbered file into the directory DIR. It then deletes all but the
+newest N backups of this cluster that --keep has written there. A run that fails deletes nothing.
 
 Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
 works in any state of the cluster, but the backups of two shards are not consistent with each other.
@@ -39,24 +42,32 @@ With --data-dir, backup contacts no node. It merges the directories of stopped n
 and first reports which writes may be lost. See kvnode recover --help.
 
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
-the first one is running.
+the first one is running. The cluster records the time of a verified --cluster backup, and kvnode status shows its age.
 
 If FILE is -, the backup goes to standard output, and is validated as it is written. If the exit code is not 0, the
-output is not a valid backup, and kvnode restore rejects it.`
+output is not a valid backup, and kvnode restore rejects it. To verify and record the stored copy, pipe it into
+kvnode restore - --check --report-to ADDRESS.`
 
 type backupOptions struct {
 	asJSON, overwrite, cluster, allowStale, allowMissingShards bool
 
 	dirs []string
+	keep int
 }
 
 func newBackupCommand(env environment) *cobra.Command {
 	var o backupOptions
 	command := &cobra.Command{
-		Use:   "backup [ADDRESS] FILE|-",
+		Use:   "backup [ADDRESS] FILE|DIR|-",
 		Short: "Back up a running cluster, one node, or the directories of stopped nodes",
 		Long:  backupHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("keep") {
+				if err := o.checkKeep(); err != nil {
+					return err
+				}
+				o.cluster = true
+			}
 			if cmd.Flags().Changed(dataDir) {
 				return o.backUpDirectories(cmd, env, args)
 			}
@@ -67,24 +78,73 @@ func newBackupCommand(env environment) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			source, err := newBackupSource(cmd, env, nodes, o.cluster, o.allowStale)
-			if err != nil {
-				return err
-			}
-			ctx, stop := cancelOnSignal(cmd.Context())
-			defer stop()
-			return o.save(ctx, env, source, file)
+			return o.backUpNodes(cmd, env, nodes, file)
 		},
 	}
 	command.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace FILE if it exists")
 	command.Flags().BoolVar(&o.cluster, "cluster", false, "back up all shards as one consistent snapshot")
 	command.Flags().BoolVar(&o.allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
+	command.Flags().IntVar(&o.keep, "keep", 0, "back up the cluster into the directory DIR, and keep the newest `N` backups there")
 	command.Flags().StringArrayVar(&o.dirs, dataDir, nil, "read the data directory `DIR` of a stopped node; repeat the flag for each node")
 	command.Flags().BoolVar(&o.allowMissingShards, allowMissingShards, false, "with --data-dir: proceed although a shard has no complete replica")
 	addSettingFlags(command, []setting{fallbackEndpoints})
 	addClientFlags(command)
 	return command
+}
+
+func (o *backupOptions) checkKeep() error {
+	switch {
+	case o.keep < 1:
+		return usagef("--keep must be at least 1, got %d", o.keep)
+	case o.allowStale || len(o.dirs) > 0:
+		return usagef("--keep cannot be used with --allow-stale or --data-dir, because an incomplete backup would displace a complete one")
+	case o.overwrite:
+		return usagef("--keep cannot be used with --overwrite, because it always writes a new file")
+	}
+	return nil
+}
+
+// backUpNodes backs up the first of the running nodes, or their cluster.
+func (o *backupOptions) backUpNodes(cmd *cobra.Command, env environment, nodes []string, file string) error {
+	nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, nodes[:1])
+	if err != nil {
+		return err
+	}
+	ctx, stop := cancelOnSignal(cmd.Context())
+	defer stop()
+	if !o.cluster {
+		if o.allowStale {
+			return usagef("--allow-stale requires --cluster")
+		}
+		source := func(ctx context.Context, out io.Writer) (*backupFileReport, error) {
+			return fetchBackup(ctx, env, nc, address, out)
+		}
+		_, err := o.save(ctx, env, source, file)
+		return err
+	}
+	request := &snapshotRequest{
+		env:      env,
+		web:      nc.newHTTPClient(new(http.Transport)),
+		nodes:    []string{nc.baseURL(address)},
+		fallback: "omit --cluster, and back up one node of each shard",
+	}
+	if o.keep > 0 {
+		request.ifStale = "back up to a file with --cluster --allow-stale"
+	} else if !o.allowStale {
+		request.ifStale = "pass --allow-stale"
+	}
+	if len(nodes) > 1 {
+		request.nodes = nodes
+		request.reached = true // by parseBackupArgs
+	}
+	saved, err := o.save(ctx, env, request.writeBackup, file)
+	if saved != nil && file != stdioName { // the reader of a pipe may yet fail to store it
+		if err := reportBackup(ctx, request.web, request.nodes, saved.Header); err != nil {
+			fmt.Fprintf(env.stderr, "warning: the backup is saved, but kvnode status may not show it: %s\n", userFacingErrorText(err))
+		}
+	}
+	return err
 }
 
 // backUpDirectories runs kvnode backup --data-dir.
@@ -107,24 +167,31 @@ func (o *backupOptions) backUpDirectories(cmd *cobra.Command, env environment, a
 		return err
 	}
 	defer nodes.close()
-	return o.save(ctx, env, nodes.backupSource(env), args[0])
+	_, err = o.save(ctx, env, nodes.backupSource(env), args[0])
+	return err
 }
 
-// save writes the backup from source to file, and prints its summary.
-func (o *backupOptions) save(ctx context.Context, env environment, source backupSource, file string) error {
-	save, messages := backupToFile, env.stdout
-	if file == stdioName {
-		save, messages = backupToStdout, env.stderr
-	} else {
-		release, err := lockBackupPath(file, o.overwrite)
-		if err != nil {
-			return err
-		}
-		defer release()
+// save writes the backup from source to file, and prints its summary. Once the backup is complete, it returns the report
+// even with an error.
+func (o *backupOptions) save(ctx context.Context, env environment, source backupSource, file string) (report *backupFileReport, err error) {
+	switch {
+	case o.keep > 0:
+		report, err = backupDirectory{file, o.keep}.add(ctx, env, source)
+	case file == stdioName:
+		report, err = backupToStdout(ctx, env, source)
+	default:
+		report, err = backupToFile(ctx, env, source, file, o.overwrite)
 	}
-	report, err := save(ctx, env, source, file)
-	if err != nil {
-		return err
+	if report == nil {
+		return nil, err
+	}
+	return report, errors.Join(err, o.printSummary(env, report, file))
+}
+
+func (o *backupOptions) printSummary(env environment, report *backupFileReport, file string) (err error) {
+	messages := env.stdout
+	if file == stdioName {
+		messages = env.stderr
 	}
 	if o.asJSON {
 		err = printJSON(messages, report)
@@ -169,34 +236,6 @@ func parseBackupArgs(s settingSource, args []string, cluster bool) (nodes []stri
 
 // backupSource writes a backup to file, and returns its header and summary.
 type backupSource func(ctx context.Context, file io.Writer) (*backupFileReport, error)
-
-func newBackupSource(cmd *cobra.Command, env environment, nodes []string, cluster, allowStale bool) (backupSource, error) {
-	nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, nodes[:1])
-	switch {
-	case err != nil:
-		return nil, err
-	case cluster:
-		request := &snapshotRequest{
-			env:      env,
-			web:      nc.newHTTPClient(new(http.Transport)),
-			nodes:    []string{nc.baseURL(address)},
-			fallback: "omit --cluster, and back up one node of each shard",
-		}
-		if !allowStale {
-			request.ifStale = "pass --allow-stale"
-		}
-		if len(nodes) > 1 {
-			request.nodes = nodes
-			request.reached = true // by parseBackupArgs
-		}
-		return request.writeBackup, nil
-	case allowStale:
-		return nil, usagef("--allow-stale requires --cluster")
-	}
-	return func(ctx context.Context, file io.Writer) (*backupFileReport, error) {
-		return fetchBackup(ctx, env, nc, address, file)
-	}, nil
-}
 
 // lockBackupPath checks that a backup may be written to path, and locks path against other backups until release is
 // called.
@@ -250,10 +289,20 @@ func (f partialFile) clear() error {
 	return errors.Join(err, f.Truncate(0))
 }
 
-// backupToFile writes a backup to a temporary file, verifies it by reading it back, and renames it to path. On an
+func backupToFile(ctx context.Context, env environment, source backupSource, path string, overwrite bool) (*backupFileReport, error) {
+	release, err := lockBackupPath(path, overwrite)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	return writeVerifiedBackup(ctx, env, source, path+partSuffix, func(backup.Header) string { return path })
+}
+
+// writeVerifiedBackup writes a backup to the temporary file part, verifies it by reading it back, and renames it. On an
 // error it removes the temporary file.
-func backupToFile(ctx context.Context, env environment, source backupSource, path string) (report *backupFileReport, err error) {
-	part := path + partSuffix
+func writeVerifiedBackup(
+	ctx context.Context, env environment, source backupSource, part string, pathFor func(backup.Header) string,
+) (report *backupFileReport, err error) {
 	file, err := createPrivateFile(part)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write the backup: %w", err)
@@ -276,15 +325,19 @@ func backupToFile(ctx context.Context, env environment, source backupSource, pat
 	if report.Header != sent.Header || report.Summary != sent.Summary {
 		return nil, fmt.Errorf("verification of %s failed: the data read back differs from the data written", part)
 	}
+	path := pathFor(report.Header)
 	if err := os.Rename(part, path); err != nil {
 		return nil, err
 	}
+	if err := syncDirectory(filepath.Dir(path)); err != nil {
+		return nil, err
+	}
 	report.File = path
-	return report, syncDirectory(filepath.Dir(path))
+	return report, nil
 }
 
 // backupToStdout writes a backup to standard output.
-func backupToStdout(ctx context.Context, env environment, source backupSource, _ string) (*backupFileReport, error) {
+func backupToStdout(ctx context.Context, env environment, source backupSource) (*backupFileReport, error) {
 	if isTerminal(env.stdout) {
 		return nil, usagef("cannot write a binary backup to a terminal; redirect standard output to a file or a pipe")
 	}

@@ -58,7 +58,7 @@ func testCheckedBackup(t *testing.T, path string) {
 	if _, say := command(t, exitUsage, "restore", path, "--check", "--data-dir", "x"); !strings.Contains(say, "remove one of them") {
 		t.Error(say)
 	}
-	if _, say := command(t, exitUsage, "restore", "-"); !strings.Contains(say, "cannot come from a pipe") {
+	if _, say := command(t, exitUsage, "restore", "-", "-"); !strings.Contains(say, "only once") {
 		t.Error(say)
 	}
 	if left, err := os.ReadDir("."); err != nil || len(left) > 0 {

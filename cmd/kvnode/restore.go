@@ -27,13 +27,15 @@ type restoreReport struct {
 
 func newRestoreCommand(env environment) *cobra.Command {
 	var asJSON, check bool
+	var reportTo string
 	part := restorePart{1, 1}
 	command := &cobra.Command{
 		Use:   "restore FILE...",
 		Short: "Create a data directory for a new node from backups",
 		Long: `restore validates the backups and writes their contents to an empty data directory: --data-dir, or else the default
 directory of the node that the environment configures. It does not contact any cluster. With --check it only validates
-the files and writes nothing; FILE may then be - for standard input.
+the files and writes nothing. FILE may be - for standard input, which is validated as it arrives: if it is incomplete,
+no node starts in the directory until a restore succeeds.
 
 A node started in that directory is a new node. It bootstraps a cluster with the other nodes in its VIEW, or joins
 their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. The node is
@@ -51,6 +53,12 @@ incomplete data, start any node with --accept-partial-restore and the backup id 
 			if len(args) == 0 {
 				return usagef("restore requires at least one backup file")
 			}
+			if cmd.Flags().Changed("report-to") && (!check || len(args) > 1) {
+				return usagef("--report-to requires --check, and one backup")
+			}
+			if i := slices.Index(args, stdioName); i >= 0 && slices.Contains(args[i+1:], stdioName) {
+				return usagef("standard input can be read only once; pass files for the other backups")
+			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -62,12 +70,15 @@ incomplete data, start any node with --accept-partial-restore and the backup id 
 				if cmd.Flags().Changed(dataDir) {
 					return usagef("--data-dir cannot be used with --check, which writes nothing; remove one of them")
 				}
-				report, err = checkBackups(ctx, env, args)
+				report, err = checkAndReport(ctx, env, settingSource{cmd, env.getenv}, args, reportTo)
 			} else {
 				report, err = restoreToConfiguredDir(ctx, env, settingSource{cmd, env.getenv}, args, part)
 			}
 			if err != nil {
 				return err
+			}
+			for _, f := range report.Files {
+				warnIfStale(env, f.Header)
 			}
 			warnIfOnlyNodeBackups(env, report.Files)
 			if asJSON {
@@ -79,7 +90,9 @@ incomplete data, start any node with --accept-partial-restore and the backup id 
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
 	command.Flags().Var(&part, "part", "restore only part `I/N` of the keys; other nodes must restore the other parts")
+	command.Flags().StringVar(&reportTo, "report-to", "", "with --check: record a valid backup in its cluster, through the node at `ADDRESS`")
 	addRestoreTargetFlags(command)
+	addClientFlags(command)
 	return command
 }
 
@@ -115,11 +128,29 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 		if err != nil {
 			return nil, err
 		}
-		warnIfStale(env, f.Header)
 		report.Files = append(report.Files, f)
 		report.Entries += f.Keys + f.Deletions
 	}
 	report.Backup = formatBackupID(identifyBackup(report.Files...))
+	return report, nil
+}
+
+// checkAndReport runs kvnode restore --check.
+func checkAndReport(ctx context.Context, env environment, settings settingSource, files []string, reportTo string) (*restoreReport, error) {
+	if !settings.cmd.Flags().Changed("report-to") {
+		return checkBackups(ctx, env, files)
+	}
+	web, node, err := settings.newClientForNode(reportTo, 1)
+	if err != nil {
+		return nil, err
+	}
+	report, err := checkBackups(ctx, env, files)
+	if err != nil {
+		return nil, err
+	}
+	if err := reportBackup(ctx, web, []string{node}, report.Files[0].Header); err != nil {
+		return nil, fmt.Errorf("the backup is valid, but cannot be recorded: %w", err)
+	}
 	return report, nil
 }
 
@@ -148,8 +179,8 @@ func (s settingSource) restoreTarget() (dir string, memory uint64, err error) {
 	return o.storage.dir, o.MaxMemory, nil
 }
 
-// restoreToDir writes the contents of the backup files to the data directory dir. It validates all files before it
-// writes anything. memory is the limit of the node that will start there, or 0 if that is unknown.
+// restoreToDir writes the contents of the backup files to the data directory dir. It validates all but standard input
+// before it writes anything. memory is the limit of the node that will start there, or 0 if that is unknown.
 func restoreToDir(ctx context.Context, env environment, files []string, part restorePart, dir string, memory uint64) (*restoreReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -158,12 +189,19 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 	if err := disk.CheckRestoreTarget(nil, dir); err != nil {
 		return nil, classifyDiskError(err)
 	}
+	var regular []string
 	for _, path := range files {
-		if info, err := os.Stat(path); path == stdioName || err == nil && !info.Mode().IsRegular() {
-			return nil, usagef("%s is not a regular file; restore reads a backup twice, so it cannot come from a pipe", path)
+		switch info, err := os.Stat(path); {
+		case path == stdioName && isTerminal(os.Stdin):
+			return nil, usagef("cannot read a binary backup from a terminal; redirect standard input, and run a container without -t")
+		case path == stdioName:
+		case err == nil && !info.Mode().IsRegular():
+			return nil, usagef("%s is not a regular file; name a backup file, or pass - to read a pipe from standard input", path)
+		default:
+			regular = append(regular, path)
 		}
 	}
-	report, err := checkBackups(ctx, env, files)
+	report, err := checkBackups(ctx, env, regular)
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +212,11 @@ func restoreToDir(ctx context.Context, env environment, files []string, part res
 	if part.count > 1 {
 		report.Part = part.String()
 	}
-	report.Entries, err = fillDirectory(dir, part, memory, "restore", func(w *importWriter) error { return w.writeFiles(ctx, env, report.Files) })
+	report.Entries, err = fillDirectory(dir, part, memory, "restore", func(w *importWriter) error {
+		report.Files, err = w.writeFiles(ctx, env, files)
+		return err
+	})
+	report.Backup = formatBackupID(identifyBackup(report.Files...))
 	return report, err
 }
 

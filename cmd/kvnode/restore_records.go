@@ -23,22 +23,19 @@ type importWriter struct {
 	expiring bool
 }
 
-// writeFiles writes the entries of validated files, and completes the directory.
-func (w *importWriter) writeFiles(ctx context.Context, env environment, files []*backupFileReport) error {
-	clock, snapshot := hlc.Time(0), false
-	for _, f := range files {
-		if f.Scope == backup.ScopeCluster {
-			clock = max(clock, hlc.Time(f.Clock), f.newest)
-			snapshot = true
+// writeFiles reads each backup once, writes its entries, and completes the directory.
+func (w *importWriter) writeFiles(ctx context.Context, env environment, paths []string) (files []*backupFileReport, err error) {
+	snapshot := false
+	for _, path := range paths {
+		f, err := w.writeFile(ctx, env, path)
+		if err != nil {
+			return nil, err
 		}
+		files = append(files, f)
+		snapshot = snapshot || f.Scope == backup.ScopeCluster
 	}
-	if err := w.addClockMarkers(clock); err != nil {
-		return err
-	}
-	for _, f := range files {
-		if err := w.writeFile(ctx, env, f); err != nil {
-			return err
-		}
+	if err := checkNoMixedSnapshots(files); err != nil {
+		return nil, err
 	}
 	end := core.EndOfImportRecords
 	if snapshot || w.part.count > 1 {
@@ -46,7 +43,7 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, files []
 	} else if w.expiring {
 		end = core.EndOfImportRecordsWithTTL
 	}
-	return w.complete(end)
+	return files, w.complete(end)
 }
 
 func (w *importWriter) addClockMarkers(clock hlc.Time) error {
@@ -68,26 +65,37 @@ func (w *importWriter) complete(end func(uint64) []core.Record) error {
 	return w.filling.Complete()
 }
 
-func (w *importWriter) writeFile(ctx context.Context, env environment, f *backupFileReport) error {
-	if f.Scope != backup.ScopeCluster {
-		_, err := readBackup(ctx, env, f.File, w)
-		return err
+func (w *importWriter) writeFile(ctx context.Context, env environment, path string) (*backupFileReport, error) {
+	sink := &restoreSink{imports: w, sorter: entrySorter{dir: w.dir, limit: sorterMemory}}
+	defer sink.sorter.close()
+	f, err := readBackup(ctx, env, path, sink)
+	if err != nil || !sink.isSnapshot {
+		return f, err
 	}
-	// Imports are ordered by timestamp, so they must include only the last entry of each key.
-	sorter := &entrySorter{dir: w.dir, limit: sorterMemory}
-	defer sorter.close()
-	if _, err := readBackup(ctx, env, f.File, sorter); err != nil {
-		return err
+	if err := w.addClockMarkers(max(hlc.Time(f.Clock), f.newest)); err != nil {
+		return nil, err
 	}
-	return sorter.writeKeys(ctx, env, func(e *core.BackupEntry) error { return w.add(*e) })
+	return f, sink.sorter.writeKeys(ctx, env, func(e *core.BackupEntry) error { return w.add(*e) })
 }
 
-// begin fails for a snapshot, which may start over, because records cannot be discarded.
-func (w *importWriter) begin(header backup.Header) error {
-	if header.Scope == backup.ScopeCluster {
-		return backup.ErrRestarted
+// restoreSink writes the entries of a node's backup at once, and sorts those of a snapshot. A snapshot may start over,
+// and its last entry of a key counts, whereas imports are ordered by timestamp.
+type restoreSink struct {
+	imports    *importWriter
+	sorter     entrySorter
+	isSnapshot bool
+}
+
+func (s *restoreSink) begin(header backup.Header) error {
+	s.isSnapshot = header.Scope == backup.ScopeCluster
+	return s.sorter.begin(header)
+}
+
+func (s *restoreSink) add(e core.BackupEntry) error {
+	if s.isSnapshot {
+		return s.sorter.add(e)
 	}
-	return nil
+	return s.imports.add(e)
 }
 
 func (w *importWriter) add(e core.BackupEntry) error {

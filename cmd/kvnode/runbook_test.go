@@ -28,7 +28,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved, "data-lost": drillDataLost,
 	"replicas-differed": drillReplicasDiffered, "security-downgrade": drillSecurityDowngrade,
 	"volume-missing": drillVolumeMissing, "volume-outdated": drillVolumeOutdated, "second-cluster": drillSecondCluster,
-	"records-full": drillRecordsFull, "removal-blocked": drillRemovalBlocked,
+	"records-full": drillRecordsFull, "removal-blocked": drillRemovalBlocked, "backup-overdue": drillBackupOverdue,
 }
 
 // TestRunbook runs all drills. Each must use all commands of its entry, and end with a healthy cluster.
@@ -74,7 +74,7 @@ func (d *drill) next(t *testing.T) string {
 		t.Fatal("the entry has no further command")
 	}
 	names := []string{"/srv/node1", d.DataDir(0), "/srv/new", d.dir + "/new", "/etc/sequitur", d.dir, "spare:8085", d.spare}
-	names = append(names, "/srv/spare", d.dir+"/spare")
+	names = append(names, "/srv/spare", d.dir+"/spare", "/var/lib/sequitur-backup", d.dir)
 	for i, address := range d.Addresses {
 		names = append(names, fmt.Sprintf("node%d:8085", i+1), address)
 	}

@@ -94,6 +94,9 @@ type clusterStatus struct {
 	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
 
+	LastBackup time.Time `json:"last-backup,omitzero"` // the newest that any node reports
+	BackupAge  int64     `json:"backup-age-seconds"`   // 0 if there is none
+
 	client *nodeClient // has reached the first node
 }
 
@@ -177,6 +180,10 @@ func (s *clusterStatus) aggregateNodeReports() {
 		if status := s.Nodes[i].Status; status != nil {
 			if s.MinRelease == "" {
 				s.MinRelease, s.UpgradeWaitsFor = status.MinRelease, status.UpgradeWaitsFor
+			}
+			if status.LastBackup.After(s.LastBackup) {
+				s.LastBackup = status.LastBackup
+				s.BackupAge = status.BackupAge
 			}
 			for _, member := range status.Members {
 				missing[member.Address] = max(missing[member.Address], member.Unconfirmed)

@@ -68,6 +68,11 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 			return err
 		}
 	}
+	if !s.LastBackup.IsZero() {
+		if _, err := fmt.Fprintf(w, "last backup: %s, %s\n", s.LastBackup.Format(time.RFC3339), formatAge(s.BackupAge)); err != nil {
+			return err
+		}
+	}
 	for i := range s.Problems {
 		if _, err := fmt.Fprintln(w, alarm.Sprint(s.Problems[i].line())); err != nil {
 			return err
@@ -83,6 +88,13 @@ func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 	}
 	_, err := fmt.Fprintln(w, s.PlacementAdvice)
 	return err
+}
+
+func formatAge(seconds int64) string {
+	if seconds < 0 {
+		return "which is in the future"
+	}
+	return formatSeconds(uint64(seconds)) + " ago"
 }
 
 // upgradeWarnings names the members that have to be upgraded.

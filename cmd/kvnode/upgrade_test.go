@@ -4,6 +4,9 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -130,6 +133,67 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	for i := range m.Addresses {
 		m.stop(t, i)
 	}
+}
+
+// TestUndoFromBackupOfTheRelease takes a backup with the release, and upgrades the cluster. It then deletes a prefix and
+// brings it back, first with all nodes, and then with one down.
+func TestUndoFromBackupOfTheRelease(t *testing.T) {
+	m := newOldCluster(t, 6)
+	keys := []string{"config", "config/deleted-before", "revoked"}
+	want := []string{`{"key":"config","value":2}`}
+	for i := range 10 {
+		keys = append(keys, fmt.Sprint("config/", i))
+		want = append(want, fmt.Sprintf(`{"key":"config/%d","value":"config/%[1]d"}`, i))
+	}
+	for _, key := range keys {
+		m.do(t, 0, "PUT", keysPath+key, fmt.Sprintf(`"value":%q,`, key), 201)
+	}
+	m.do(t, 0, "DELETE", keysPath+keys[1], "", 200)
+	for i := range m.Nodes { // the session makes each node wait for all writes
+		for _, key := range keys[2:] {
+			m.do(t, i, "GET", keysPath+key, "", 200)
+		}
+	}
+	files := m.backUpWithRelease(t)
+	for _, p := range m.Nodes {
+		p.Kill()
+	}
+	for i := range m.Nodes {
+		m.run(t, i, false)
+	}
+	m.awaitUpgrade(t)
+
+	m.write(t, 0, "PUT", keysPath+"config?quorum=true", `{"value":2}`)
+	undo := func() {
+		for _, key := range keys[2:] {
+			m.write(t, 0, "DELETE", keysPath+key+"?quorum=true", "")
+		}
+		left, _ := command(t, exitOK, "export", m.url(0))
+		wantLines(t, left, want[0])
+		lines, _ := command(t, exitOK, append([]string{"export", "--prefix", "config/"}, files...)...)
+		pipeInto(t, lines, exitOK, "10 lines imported", "import", "--skip-existing", m.url(0), "-")
+		all, _ := command(t, exitOK, "export", m.url(0))
+		wantLines(t, all, want...)
+	}
+	undo()
+	terminate(t, m.Nodes[5])
+	undo()
+}
+
+// backUpWithRelease returns the backup of the cluster or, if the release cannot take one, a backup of each shard.
+func (m *mixedCluster) backUpWithRelease(t *testing.T) (files []string) {
+	commands := [][]string{{"backup", m.Addresses[0]}, {"backup", m.Addresses[3]}}
+	if hasShardLogs() {
+		commands = [][]string{{"backup", "--cluster", m.Addresses[0]}}
+	}
+	for _, args := range commands {
+		file := filepath.Join(t.TempDir(), "backup")
+		if output, err := exec.CommandContext(t.Context(), os.Getenv("RELEASED"), append(args, file)...).CombinedOutput(); err != nil {
+			t.Fatalf("%q: %v\n%s", args, err, output)
+		}
+		files = append(files, file)
+	}
+	return files
 }
 
 // TestCrashOfTheRelease kills all nodes under load, which leaves transactions at arbitrary stages, and starts them with

@@ -310,6 +310,15 @@ groups:
           summary: "{{ $labels.instance }} runs without the TLS or authentication that it had before"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#security-downgrade
 
+      # The limit suits daily backups. The age is 0 before the first one, and negative if the clocks have gone back.
+      - alert: SequiturBackupOverdue
+        expr: max by (job) (abs(sequitur_backup_age_seconds)) > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has had no verified backup for more than 26 hours"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#backup-overdue
+
       - alert: SequiturCertificateExpiring
         expr: sequitur_problems{kind="certificate-expiry"} > 0
         for: 10m
