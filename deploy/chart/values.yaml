@@ -43,6 +43,20 @@ tls:
   clients: []
   clusterDomain: cluster.local
 
+# A CronJob that backs up the cluster.
+backup:
+  claim: "" # an existing PersistentVolumeClaim, with room for one more backup than you keep. Without it, there is no CronJob
+  schedule: "0 3 * * *" # in UTC
+  keep: 7
+
+# Starts a new cluster with old data. The release first has only a Job, which fills the volume of the first pod.
+restore:
+  file: "" # a backup in the claim below, or - for the Job's standard input
+  claim: ""
+  recoverClaims: [] # instead of a backup: the claims of a stopped cluster, which are only read
+  extraArgs: [] # for "kvnode restore" or "kvnode recover"
+  done: false # set it once the Job has succeeded, to replace the Job with the pods
+
 # Objects for the Prometheus operator.
 prometheus:
   podMonitor: false

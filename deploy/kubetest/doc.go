@@ -4,10 +4,10 @@
 // The tests of the objects need only Go:
 //
 //   - manifest_test.go decodes objects, and helm_test.go renders the chart
-//   - kubernetes_test.go, simulate_test.go, chart_test.go and chart_tls_test.go check the objects
+//   - kubernetes_test.go, simulate_test.go, chart_test.go, chart_tls_test.go and chart_backup_test.go check the objects
 //
-// procedures_linux_test.go follows docs/store/kubernetes.md with kvnode processes. It needs root, and these files imitate
-// Kubernetes for it:
+// procedures_linux_test.go and backup_linux_test.go follow docs/store/kubernetes.md with kvnode processes. They need root,
+// and these files imitate Kubernetes for them:
 //
 //   - network_linux_test.go: the namespaces of a test, and the network of its pods
 //   - dns_linux_test.go: a DNS server with a cache

@@ -71,9 +71,11 @@ type objectsByKind map[string]meta.Object
 
 func (m *manifest) api() objectsByKind {
 	return objectsByKind{
-		"ServiceAccount": &core.ServiceAccount{ObjectMeta: meta.ObjectMeta{Name: "default", Namespace: namespace}},
-		"StatefulSet":    &m.set,
-		"Secret":         &m.secret,
+		"ServiceAccount":        &core.ServiceAccount{ObjectMeta: meta.ObjectMeta{Name: "default", Namespace: namespace}},
+		"StatefulSet":           &m.set,
+		"Job":                   &m.restore,
+		"PersistentVolumeClaim": &m.claim,
+		"Secret":                &m.secret,
 	}
 }
 

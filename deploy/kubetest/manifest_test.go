@@ -1,12 +1,14 @@
 package kubetest
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -22,6 +24,9 @@ type manifest struct {
 	budget   policy.PodDisruptionBudget
 	set      apps.StatefulSet
 	secret   core.Secret
+	backup   batch.CronJob
+	restore  batch.Job
+	claim    core.PersistentVolumeClaim
 	policy   networking.NetworkPolicy
 	monitor  customResource[podMonitor]
 	rules    customResource[alertRules]
@@ -88,6 +93,9 @@ func decode(t *testing.T, text string) *manifest {
 		service := new(core.Service)
 		object, known := map[string]any{
 			"v1 Service":                              service,
+			"v1 PersistentVolumeClaim":                &m.claim,
+			"batch/v1 CronJob":                        &m.backup,
+			"batch/v1 Job":                            &m.restore,
 			"v1 Secret":                               &m.secret,
 			"policy/v1 PodDisruptionBudget":           &m.budget,
 			"apps/v1 StatefulSet":                     &m.set,
@@ -111,9 +119,14 @@ func decode(t *testing.T, text string) *manifest {
 // environment returns the values of the variables in the named pod, on a host without a zone.
 func (m *manifest) environment(t *testing.T, pod, host string) map[string]string {
 	t.Helper()
+	return m.environmentOf(t, m.set.Spec.Template.Spec.Containers[0], pod, host)
+}
+
+func (m *manifest) environmentOf(t *testing.T, container core.Container, pod, host string) map[string]string {
+	t.Helper()
 	fields := map[string]string{"metadata.name": pod, "spec.nodeName": host, "metadata.labels['" + core.LabelTopologyZone + "']": ""}
 	known := map[string]string{}
-	for _, v := range m.set.Spec.Template.Spec.Containers[0].Env {
+	for _, v := range container.Env {
 		if _, ok := known[v.Name]; ok {
 			t.Errorf("%s is set twice", v.Name)
 		}
@@ -126,6 +139,8 @@ func (m *manifest) environment(t *testing.T, pod, host string) map[string]string
 				}
 				return value
 			})
+		case from.ResourceFieldRef != nil && from.ResourceFieldRef.Resource == "limits.memory":
+			known[v.Name] = fmt.Sprint(container.Resources.Limits.Memory().Value())
 		case from.SecretKeyRef == nil:
 			value, ok := fields[from.FieldRef.FieldPath]
 			if !ok {

@@ -43,13 +43,13 @@ const (
 	releasedImage = "kv-img:0.6.0"
 )
 
-func startPod(t *testing.T, m *manifest, name, host string, l link) *pod {
+func newPod(t *testing.T, m *manifest, template core.PodTemplateSpec, name, host string, l link) *pod {
 	p := &pod{
 		t:        t,
 		name:     name,
 		host:     host,
 		link:     l,
-		template: m.set.Spec.Template,
+		template: template,
 		root:     filepath.Join(podsDir, l.name),
 		env:      []string{"PATH=" + os.Getenv("PATH")},
 		exited:   make(chan struct{}),
@@ -57,11 +57,10 @@ func startPod(t *testing.T, m *manifest, name, host string, l link) *pod {
 	for _, line := range regexp.MustCompile(`(?m)^ENV (.*)`).FindAllSubmatch(readFile(t, "../../Dockerfile"), -1) {
 		p.env = append(p.env, strings.Fields(string(line[1]))...)
 	}
-	for name, value := range m.environment(t, name, host) {
+	for name, value := range m.environmentOf(t, template.Spec.Containers[0], name, host) {
 		p.env = append(p.env, name+"="+value)
 	}
 	p.mountFiles(&m.secret)
-	p.run()
 	return p
 }
 
@@ -79,15 +78,27 @@ func (p *pod) mountFiles(secret *core.Secret) {
 	must(p.t, syscall.Mount(programs[spec.Containers[0].Image], p.root+"/kvnode", "", syscall.MS_BIND, ""))
 	for _, mount := range spec.Containers[0].VolumeMounts {
 		dir := p.root + mount.MountPath
-		must(p.t, os.Mkdir(dir, 0o755))
+		must(p.t, os.MkdirAll(dir, 0o755))
 		i := slices.IndexFunc(spec.Volumes, func(v core.Volume) bool { return v.Name == mount.Name })
-		if i < 0 { // a claim
-			must(p.t, os.MkdirAll(p.volume(), 0o755))
-			p.giveToGroup(p.volume(), 0o770)
-			must(p.t, syscall.Mount(p.volume(), dir, "", syscall.MS_BIND, ""))
+		if i < 0 { // the StatefulSet's claim
+			p.mountVolume(dir, p.volume(), mount.ReadOnly)
+		} else if claim := spec.Volumes[i].PersistentVolumeClaim; claim != nil {
+			p.mountVolume(dir, claimDir(claim.ClaimName), mount.ReadOnly)
 		} else if spec.Volumes[i].Secret.SecretName == secret.Name {
 			p.mountSecret(dir, spec.Volumes[i].Secret, secret)
 		}
+	}
+}
+
+// claimDir returns the volume of a claim. That of a StatefulSet's claim has the name of its pod.
+func claimDir(claim string) string { return filepath.Join(podsDir, strings.TrimPrefix(claim, "data-")) }
+
+func (p *pod) mountVolume(dir, volume string, readOnly bool) {
+	must(p.t, os.MkdirAll(volume, 0o755))
+	p.giveToGroup(volume, 0o770)
+	must(p.t, syscall.Mount(volume, dir, "", syscall.MS_BIND, ""))
+	if readOnly {
+		must(p.t, syscall.Mount("", dir, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	}
 }
 

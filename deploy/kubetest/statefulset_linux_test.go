@@ -24,8 +24,9 @@ import (
 type statefulSet struct {
 	*network
 	*manifest
-	hosts []string // pod i runs on hosts[i%len(hosts)]
-	begin time.Time
+	hosts   []string // pod i runs on hosts[i%len(hosts)]
+	begin   time.Time
+	service net.Listener
 
 	mu   sync.Mutex
 	pods map[int]*pod // by ordinal
@@ -36,6 +37,7 @@ func (n *network) create(m *manifest, hosts ...string) *statefulSet {
 	s := &statefulSet{network: n, manifest: m, hosts: hosts, begin: time.Now(), pods: map[int]*pod{}}
 	listener, err := net.Listen("tcp", fmt.Sprint(gateway, ":", m.services[m.set.Name].Spec.Ports[0].Port))
 	must(n.t, err)
+	s.service = listener
 	go s.serve(listener)
 	n.dns.set(m.set.Name, gateway)
 	n.t.Cleanup(func() {
@@ -96,7 +98,8 @@ func (s *statefulSet) startPods(ordinals ...int) {
 		s.dns.set(s.dnsName(name(i)), links[i].ip)
 	}
 	for i, l := range links {
-		p := startPod(s.t, s.manifest, name(i), s.hosts[i%len(s.hosts)], l)
+		p := newPod(s.t, s.manifest, s.set.Spec.Template, name(i), s.hosts[i%len(s.hosts)], l)
+		p.run()
 		s.mu.Lock()
 		s.pods[i] = p
 		s.mu.Unlock()

@@ -113,12 +113,13 @@ func (w *workload) waitRound() {
 
 // nodeStatus is a part of the response of /sequitur/status.
 type nodeStatus struct {
-	Cluster  string
-	Obstacle string
-	Keys     int
-	Shard    string `json:"shard-id"`
-	Shards   int    `json:"shard-count"`
-	Members  []memberStatus
+	Cluster    string
+	Obstacle   string
+	Keys       int
+	Tombstones int
+	Shard      string `json:"shard-id"`
+	Shards     int    `json:"shard-count"`
+	Members    []memberStatus
 }
 
 type memberStatus struct {

@@ -11,6 +11,10 @@
   {{- if and .Values.prometheus.rules (not .Values.prometheus.podMonitor) -}}
     {{- fail "prometheus.rules apply to the job of the chart's PodMonitor; set prometheus.podMonitor=true" -}}
   {{- end -}}
+  {{- $backup := .Values.backup -}}
+  {{- if and (not $backup.claim) (or (ne $backup.schedule "0 3 * * *") (ne (int $backup.keep) 7)) -}}
+    {{- fail "the values under backup have no effect, and no backup would be taken; set backup.claim" -}}
+  {{- end -}}
   {{- $sources := dict "SOCKET_ADDRESS" "name" "VIEW" "initial" "SHARD_COUNT" "initial.shards" "SHARD_REPLICAS" "initial.replicas"
     "EXPECT_CLUSTER" "clusterID" "CERTS_DIR" "tls" "DATA_DIR" "storage" -}}
   {{- range .Values.extraEnv -}}

@@ -20,3 +20,8 @@
 {{- define "sequitur.labels" -}}
   {{- dict "app.kubernetes.io/name" (printf "%s-node" .Chart.Name) "app.kubernetes.io/instance" .Release.Name | toJson -}}
 {{- end -}}
+
+{{- /* The Services and the disruption budget must not select the pods of jobs. */ -}}
+{{- define "sequitur.jobLabels" -}}
+  {{- dict "app.kubernetes.io/name" (printf "%s-job" .Chart.Name) "app.kubernetes.io/instance" .Release.Name | toJson -}}
+{{- end -}}

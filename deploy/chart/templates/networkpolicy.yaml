@@ -15,6 +15,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {{ include "sequitur.labels" . }}
+        {{- if .Values.backup.claim }}
+        - podSelector:
+            matchLabels: {{ include "sequitur.jobLabels" . }}
+        {{- end }}
         {{- range .Values.networkPolicy.from }}
         - {{ toJson . }}
         {{- end }}

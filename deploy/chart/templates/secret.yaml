@@ -22,12 +22,12 @@
   {{- end -}}
   {{- $ca := genCA "Authority of a Sequitur store" 7300 -}}
   {{- $data = dict "ca.crt" (b64enc $ca.Cert) "ca.key" (b64enc $ca.Key) -}}
-  {{- range list "cluster-secret" "client-secret" "prometheus-secret" -}}
+  {{- range list "cluster-secret" "client-secret" "prometheus-secret" "backup-secret" -}}
     {{- $_ := set $data . (randAlphaNum 43 | b64enc) -}}
   {{- end -}}
 {{- end -}}
 
-{{- range list "ca.crt" "ca.key" "cluster-secret" "client-secret" "prometheus-secret" -}}
+{{- range list "ca.crt" "ca.key" "cluster-secret" "client-secret" "prometheus-secret" "backup-secret" -}}
   {{- if not (get $data . | b64dec | trim) -}}
     {{- fail (printf "the Secret %s-certs has no %s; restore that key, or set tls.existingSecret" $name .) -}}
   {{- end -}}
@@ -51,6 +51,7 @@
 
 {{- $clients := list
   (printf "operator %s read,write,administer,observe" (get $data "client-secret" | b64dec | trim | include "sequitur.hash"))
+  (printf "backup %s read" (get $data "backup-secret" | b64dec | trim | include "sequitur.hash"))
   (printf "prometheus %s observe" (get $data "prometheus-secret" | b64dec | trim | include "sequitur.hash")) -}}
 {{- $_ := set $data "clients" (concat $clients $tls.clients | join "\n" | printf "%s\n" | b64enc) -}}
 

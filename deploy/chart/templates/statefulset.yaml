@@ -1,5 +1,7 @@
 {{- include "sequitur.checkValues" . -}}
 {{- include "sequitur.checkUpgrade" . -}}
+{{- include "sequitur.checkRestore" . -}}
+{{- if not (include "sequitur.isRestoring" .) -}}
 {{- $labels := include "sequitur.labels" . -}}
 {{- $overridden := list -}}
 {{- range .Values.extraEnv -}}
@@ -27,22 +29,9 @@ spec:
       annotations: {{ toJson . }}
       {{- end }}
     spec:
-      {{- range $field, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
-      {{- if $value }}
-      {{ $field }}: {{ toJson $value }}
-      {{- end }}
-      {{- end }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "sequitur.podFields" . | nindent 6 }}
       # Time to hand over unreplicated writes.
       terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -70,8 +59,7 @@ spec:
         {{- end }}
       containers:
         - name: kvnode
-          image: {{ quote .Values.image }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          {{- include "sequitur.containerFields" . | nindent 10 }}
           env:
             {{- range include "sequitur.environment" . | fromYamlArray }}
             {{- if not (has .name $overridden) }}
@@ -95,10 +83,6 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 2
           resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
       {{- if .Values.tls.enabled }}
@@ -118,9 +102,5 @@ spec:
     - metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ .Values.storage.size }}}
+        {{- include "sequitur.claimSpec" . | nindent 8 }}
+{{- end }}
