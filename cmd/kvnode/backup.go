@@ -173,7 +173,9 @@ func (o *backupOptions) backUpDirectories(cmd *cobra.Command, env environment, a
 
 // save writes the backup from source to file, and prints its summary. Once the backup is complete, it returns the report
 // even with an error.
-func (o *backupOptions) save(ctx context.Context, env environment, source backupSource, file string) (report *backupFileReport, err error) {
+func (o *backupOptions) save(ctx context.Context, env environment, source backupSource, file string) (*backupFileReport, error) {
+	var report *backupFileReport
+	var err error
 	switch {
 	case o.keep > 0:
 		report, err = backupDirectory{file, o.keep}.add(ctx, env, source)

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
-// reportBackup tells a cluster that its backup was stored and read back. It tries the base URLs in turn.
+// reportBackup notifies a cluster that its backup was stored and read back. It tries the base URLs in turn.
 func reportBackup(ctx context.Context, web *http.Client, nodes []string, header backup.Header) (err error) {
 	defer web.CloseIdleConnections()
 	switch {

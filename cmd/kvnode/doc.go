@@ -29,7 +29,7 @@
 //	cluster_change.go           previewing, starting and following their changes; admin_client.go chooses the node
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
 //	backup_directory.go         --keep: naming the backups in a directory, and deleting the old ones
-//	backup_report.go            telling the cluster of a verified backup
+//	backup_report.go            reporting a verified backup to the cluster
 //	backup_fetch.go             downloading the backup of one node
 //	backup_read.go              reading, validating and describing a backup file
 //	restore_parts.go            --part, and the id by which the parts of a backup recognize each other

@@ -136,11 +136,11 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 }
 
 // checkAndReport runs kvnode restore --check.
-func checkAndReport(ctx context.Context, env environment, settings settingSource, files []string, reportTo string) (*restoreReport, error) {
+func checkAndReport(ctx context.Context, env environment, settings settingSource, files []string, address string) (*restoreReport, error) {
 	if !settings.cmd.Flags().Changed("report-to") {
 		return checkBackups(ctx, env, files)
 	}
-	web, node, err := settings.newClientForNode(reportTo, 1)
+	web, node, err := settings.newClientForNode(address, 1)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@
 //	join_leave.go              incarnations that join, leave (C5) or are expelled
 //	stand_in.go                incarnations that run while the volumes of members are missing (C3b)
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
+//	last_backup.go             the time of the last verified backup
 //	losses.go                  the finals of dead replica ids after their retirement, and slots that had no owner
 //	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
 //	location.go                zones and regions, and spreading each shard over them
