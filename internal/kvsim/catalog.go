@@ -91,6 +91,9 @@ func Modifiers() []invariants.Modifier {
 	}, invariants.Modifier{
 		Name: mixed.Deadlines,
 		Says: "short-lived clients with deadlines, released idempotency records, and late copies; only for the mixed scenarios",
+	}, invariants.Modifier{
+		Name: mixed.Revisions,
+		Says: "conditions on revisions, previous values, bytes and directory listings; only for the mixed scenarios",
 	})
 }
 

@@ -95,7 +95,7 @@ func TestInvalidTiers(t *testing.T) {
 		"lying+safety":             "need the tier disaster",
 		"swarm+safety+rollback":    "need the tier disaster",
 		"mixed+safety+lying-disk":  "need the tier disaster",
-		"mixed+limits+service":     "takes only the modifiers storm, own-clocks and low-disks",
+		"mixed+limits+service":     "takes only the modifiers storm, own-clocks, low-disks and revisions",
 		"mixed+regions=2+service":  "at least three regions",
 	} {
 		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {

@@ -75,6 +75,9 @@ func mixedShare(modifier string, tier harness.Tier) (share netsim.Ratio, ok bool
 	if modifier == mixed.RareRequests {
 		return netsim.Ratio{Num: map[harness.Tier]uint32{harness.Safety: 2, harness.Disaster: 4}[tier], Den: 6}, true
 	}
+	if modifier == mixed.Revisions {
+		return netsim.Ratio{Num: 1, Den: 2}, true
+	}
 	if modifier == mixed.Deadlines {
 		return netsim.Ratio{Num: map[harness.Tier]uint32{harness.Safety: 2, harness.Disaster: 2}[tier], Den: 6}, true
 	}

@@ -27,6 +27,9 @@ type call struct {
 	hasToken  bool // the session has had a response before
 	tooEarly  bool // it needs the current release, and the upgrade was not complete
 
+	beforeUpgrade bool // a node still ran an earlier release when it returned
+	afterUpgrade  bool // all nodes had the current formats when it began
+
 	invoked, returned netsim.Time
 	reply             *remote.Reply // nil until it has returned
 }
@@ -118,6 +121,7 @@ func (c *caller) Receive(now netsim.Clock, _ netsim.NodeID, m message, out *outb
 	if err := json.Unmarshal([]byte(m.Body), done.reply); err != nil {
 		panic(fmt.Errorf("decoding the result of %s: %w", done.name, err))
 	}
+	done.beforeUpgrade = c.run.operator.hasOlderFormats() && c.run.operator.upgradedNodes < c.run.nodes
 	if result := done.forOracle(); result.Status.Definite() {
 		c.seen.Remember(&result)
 	}
@@ -162,11 +166,14 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	next := &call{name: o.Name(&r.cast), client: c.index, node: -1}
 	next.Consistency, next.Timeout = planned.setting, o.Timeout.Duration()
 	next.Canceled = planned.canceled
+	next.Revisions = r.usesRevisions()
+	next.afterUpgrade = !r.operator.hasOlderFormats()
 	switch planned.Kind {
 	case workload.Read:
 		next.Method, next.Keys = remote.Read, planned.Keys
 	case workload.List:
 		next.Method, next.Range = remote.List, client.Range{After: planned.After, End: planned.End, Limit: planned.Limit, Reverse: planned.Reversed}
+		next.Delimiter = planned.Delimiter
 	case workload.Watch:
 		next.Method = remote.Watch
 	case follow:
@@ -237,6 +244,14 @@ func (c *caller) completeWrite(next *call, planned *request) bool {
 		c.sent[next.ID] = next
 	}
 	return true
+}
+
+// usesRevisions reports whether the application asks for revisions. In other runs, it uses the methods without them.
+func (r *run) usesRevisions() bool {
+	return slices.ContainsFunc(r.Operations, func(o lab.Operation) bool {
+		planned := o.Request.(request)
+		return planned.UsesRevisions()
+	})
 }
 
 // hasLease reports whether the application has the client.Lease with the given value.

@@ -41,6 +41,7 @@ func (s Scenario) Draw(number uint64) lab.Case {
 	shape := workload.Shape{
 		Nodes: s.nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: probe, Heals: probe + 3*roundLength,
 		Failing: minority, Transactional: draw.Below(6) == 0 || faults.IsAimed(seed), Consistency: workload.AllSettings,
+		Revisions: seed.Draw("revisions")%2 == 0,
 	}
 	switch {
 	case s.procedure == "" && draw.Below(3) == 0, s.name == balancerName && draw.Below(3) == 0:

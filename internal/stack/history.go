@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -171,6 +172,8 @@ func (c *call) status() oracle.Status {
 // forOracle converts a call that has returned, without the facts about the faults.
 func (c *call) forOracle() oracle.Call {
 	o := oracle.Call{Name: c.name, Session: c.Session, Invoked: c.invoked.Duration(), Returned: c.returned.Duration(), Status: c.status()}
+	o.BeforeUpgrade = c.beforeUpgrade
+	o.ExpectsRevisions = c.Revisions && c.afterUpgrade && c.returnsRevisions()
 	if c.Changes == nil {
 		c.convertRead(&o)
 		return o
@@ -186,7 +189,8 @@ func (c *call) forOracle() oracle.Call {
 		o.Commit = oracle.Committed
 	}
 	for i, got := range c.reply.Results {
-		result := oracle.Result{Key: got.Key, Value: got.Value, Existed: got.Existed, Removed: got.Removed}
+		result := oracle.Result{Key: got.Key, Value: got.Value, Existed: got.Existed, Removed: got.Removed, Previous: got.Previous}
+		result.Revision = numberOf(got.Revision)
 		change := &c.Changes[i]
 		isUpdate := slices.Contains([]oracle.Action{oracle.Add, oracle.Insert, oracle.Remove, oracle.Touch}, change.Action)
 		if (isUpdate || change.KeepTTL) && !got.Expires.IsZero() {
@@ -204,21 +208,30 @@ func (c *call) convertRead(o *oracle.Call) {
 	o.Strong, o.Torn = strong && c.Method == remote.Read, c.reply.Torn
 	o.Barrier = strong && c.Method == remote.List || c.Method == remote.Backup && !c.reply.Stale
 	if o.Keys = c.Keys; c.Method != remote.Read {
-		o.Keys = slices.DeleteFunc(workload.Keys(), func(key string) bool { return key <= c.Range.After || c.Range.End != "" && key >= c.Range.End })
+		listing := workload.Request{After: c.Range.After, End: c.Range.End, Reversed: c.Range.Reverse, Delimiter: c.Delimiter}
+		o.Keys = listing.ListedKeys()
+		o.Delimiter = c.Delimiter
 	}
-	if c.Range.Reverse {
-		slices.Reverse(o.Keys)
+	if c.Range.Limit > 0 && len(entries) >= c.Range.Limit {
+		o.EndPageAt(entries[c.Range.Limit-1].Key, c.Range.Reverse)
 	}
-	if c.Range.Limit > 0 && len(entries) >= c.Range.Limit { // the page does not cover later keys
-		o.Keys = o.Keys[:slices.Index(o.Keys, entries[c.Range.Limit-1].Key)+1]
-	}
-	values := make(map[string]string)
+	var page []oracle.Result
 	for _, e := range entries {
-		o.Listed, values[e.Key] = append(o.Listed, e.Key), e.Value
+		page = append(page, oracle.Result{Key: e.Key, Value: e.Value, Revision: numberOf(e.Revision)})
 	}
-	for _, key := range o.Keys {
-		o.Results = append(o.Results, oracle.Result{Key: key, Value: values[key], Existed: values[key] != ""})
-	}
+	o.SetPage(page)
+}
+
+// returnsRevisions reports whether the client can return the revisions of all results. A lasting watch may still have
+// events from before the upgrade, and checks and acquisitions take no such option.
+func (c *call) returnsRevisions() bool {
+	takesOption := func(c oracle.Change) bool { return c.Action != oracle.Verify && c.Action != oracle.Acquire }
+	return c.Method != remote.Backup && c.Method != remote.Follow && (c.Changes == nil || slices.ContainsFunc(c.Changes, takesOption))
+}
+
+func numberOf(r client.Revision) uint64 {
+	n, _ := strconv.ParseUint(string(r), 10, 64) // zero if there is none
+	return n
 }
 
 // diskLosses returns the times at which a disk was destroyed or switched off permanently.

@@ -40,6 +40,7 @@ type operator struct {
 	done          bool        // all operations have ended
 	endedAt       netsim.Time // of the latest operation
 	clientsUseTLS bool
+	upgradedNodes int         // that start with the current release
 	upgradedAt    netsim.Time // when every node had reported the current release as the minimum, or zero
 	reshardedAt   netsim.Time // of the first request, or zero
 	restarts      []outage
@@ -243,7 +244,10 @@ func (o *operator) expectRejection(kind, header string) {
 }
 
 func (o *operator) upgrade(first int) {
-	o.rollingRestart(first, "with release "+release.Current.String(), func(s *settings) { s.previous = false })
+	o.rollingRestart(first, "with release "+release.Current.String(), func(s *settings) {
+		s.previous = false
+		o.upgradedNodes++
+	})
 	for _, node := range o.members() {
 		o.poll([]int{node}, message{Path: "/sequitur/nodes"}, 2*pollInterval, func(response message) bool {
 			return strings.Contains(response.Body, fmt.Sprintf(`"min-release":"%v"`, release.Formats))

@@ -121,7 +121,7 @@ func (r *request) usesOwnStore() bool {
 // needsCurrentRelease reports whether the request fails until an upgrade is complete.
 func (r *request) needsCurrentRelease() bool {
 	isRead := r.Kind == workload.Read || r.Kind == workload.List
-	return isRead && r.setting == client.Strong || r.End != "" || r.Kind == workload.List && r.Reversed ||
+	return isRead && r.setting == client.Strong || r.UsesRevisions() || r.End != "" || r.Kind == workload.List && r.Reversed ||
 		slices.ContainsFunc(r.Changes, func(c oracle.Change) bool { return c.KeepTTL || c.Action == oracle.Touch })
 }
 

@@ -125,6 +125,7 @@ func (r *run) describeRequest(c *call) string {
 		words[0] = workload.FormatChanges(c.Changes)
 	}
 	words = appendIf(words, c.Pattern != "", string(c.Pattern))
+	words = appendIf(words, c.Delimiter != "", "delimiter="+c.Delimiter)
 	words = appendIf(words, c.Range != client.Range{}, fmt.Sprintf("%+v", c.Range))
 	words = appendIf(words, c.Consistency != "", string(c.Consistency))
 	words = appendIf(words, c.ID != "", "id="+c.ID)

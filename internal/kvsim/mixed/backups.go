@@ -46,13 +46,15 @@ func (r *run) importCalls() (calls []oracle.Call) {
 	for i := range r.log.Calls {
 		session = max(session, r.log.Calls[i].Session+1)
 	}
+	imports := slices.Concat(r.Backups...)
 	for _, key := range r.Keys {
-		if !slices.ContainsFunc(slices.Concat(r.Backups...), func(i harness.Import) bool { return i.Key == key }) {
+		at := slices.IndexFunc(imports, func(i harness.Import) bool { return i.Key == key })
+		if at < 0 {
 			continue
 		}
 		call := oracle.Call{
 			Name: "import-" + key, Session: session + len(calls), Returned: time.Nanosecond, NoQuorum: true,
-			Changes: []oracle.Change{{Key: key, Action: oracle.Put, Value: savedValue(key)}},
+			Changes: []oracle.Change{{Key: key, Action: oracle.Put, Value: savedValue(key)}}, Imported: uint64(imports[at].Time),
 		}
 		if len(r.Losses) > 0 {
 			call.LostAt = r.Losses[0].At.Duration()

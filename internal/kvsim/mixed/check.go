@@ -43,6 +43,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	for i := range r.log.Calls {
 		call := &r.log.Calls[i]
 		call.QuorumUp, call.LostAt, call.Unlogged = r.hadQuorum(i), r.lostAt(i).Duration(), r.isUnlogged(i)
+		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))
 	}
 	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.toleratedClocks())
 	v := r.checkFallbacks()
@@ -100,6 +101,7 @@ func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 func (r *run) consultOracle() *oracle.Violation {
 	imports, end := r.importCalls(), r.endOfGuarantees()
 	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
+	h.AwaitsImports = r.Cluster.RestoresSnapshot && !r.Cluster.RestoresParts // an operator may give up a part
 	for _, call := range r.log.Calls {
 		if call.Invoked >= end {
 			break

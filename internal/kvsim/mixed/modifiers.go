@@ -26,7 +26,7 @@ func Modifiers() (names []string) {
 	for _, m := range harness.Modifiers {
 		names = append(names, m.Name)
 	}
-	return append(names, RareRequests, MissingVolumes, Deadlines)
+	return append(names, RareRequests, MissingVolumes, Deadlines, Revisions)
 }
 
 func (s Scenario) checkModifiers() error {
@@ -71,7 +71,7 @@ func (s Scenario) operators() int {
 // needsScaling reports whether a modifier is made for the longer runs of the plain workload.
 func needsScaling(modifier string) bool {
 	return !slices.Contains([]string{
-		harness.Storm, harness.OwnClocks, harness.ClockAtBoot, harness.RareBranches, RareRequests, MissingVolumes, Deadlines,
+		harness.Storm, harness.OwnClocks, harness.ClockAtBoot, harness.RareBranches, RareRequests, MissingVolumes, Deadlines, Revisions,
 		harness.Safety.String(), harness.Service.String(),
 	}, modifier)
 }

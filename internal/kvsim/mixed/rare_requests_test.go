@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -28,6 +29,11 @@ func TestRareAreasAreReached(t *testing.T) {
 		{"replay under one name", three, []string{RareRequests}, hasReplay(workload.Authenticated)},
 		{"replay under another name", three, []string{RareRequests}, hasReplay(workload.Securing)},
 		{"late copy of a released call", six, []string{Deadlines}, hasLateCopyAfterRelease},
+		{"old revision of the same value", three, []string{Revisions}, hasCall(failsOnRepeatedValue)},
+		{"replay of a previous value", six, []string{Revisions}, hasCall(replaysPreviousValue)},
+		{"previous value above the limit", three, []string{Revisions}, hasCall(exceedsPreviousLimit)},
+		{"child of several keys", six, []string{Revisions}, hasCall(func(c oracle.Call) bool { return slices.Contains(c.Listed, "n") })},
+		{"refusal before the upgrade", three, []string{Revisions, "upgrade"}, hasCall(isRefusedBeforeUpgrade)},
 		{"leaving a queue", three, []string{RareRequests}, hasLeftQueue},
 		{"expired decision", six, []string{RareRequests, harness.RareBranches}, hasExpiredDecision},
 		{"repair of a counter or set", three, []string{RareRequests, harness.Rollback}, hasRepairedCounterOrSet},
@@ -47,6 +53,25 @@ func TestRareAreasAreReached(t *testing.T) {
 			t.Errorf("none of %d seeds of %s reaches it", seeds, s.ID)
 		})
 	}
+}
+
+func hasCall(matches func(oracle.Call) bool) func(r *run) bool {
+	return func(r *run) bool { return slices.ContainsFunc(r.log.Calls, matches) }
+}
+
+func failsOnRepeatedValue(c oracle.Call) bool {
+	return c.Status == oracle.Failed && c.Changes[0].Revision > 1 && oracle.FormatValue(c.Results[0].Value) == workload.RepeatedValue
+}
+
+func replaysPreviousValue(c oracle.Call) bool { return c.Replayed && c.Results[0].Previous != "" }
+
+func exceedsPreviousLimit(c oracle.Call) bool {
+	return c.Status == oracle.Failed && len(c.Changes) == 1 && c.Changes[0].If == oracle.Always &&
+		len(c.Results[0].Value) == oracle.MaxPrevious+1
+}
+
+func isRefusedBeforeUpgrade(c oracle.Call) bool {
+	return c.BeforeUpgrade && c.Status == oracle.Rejected && oracle.NeedsUpgrade(c.Changes)
 }
 
 func hasRejectionForBudget(r *run) bool {

@@ -179,21 +179,23 @@ func (s Scenario) validate(c *lab.Case) error {
 	if c.Settled-c.ChaosEnd < recoveryTime || c.End-c.Settled < workload.LongTimeout {
 		return fmt.Errorf("settles must be at least %v after heals, and ends at least %v after settles", recoveryTime, workload.LongTimeout)
 	}
+	var changes []oracle.Change
 	written := make(map[[2]string]bool)
 	for _, o := range c.Operations {
 		if latest := c.Settled - workload.LongTimeout; o.At+o.Timeout > latest && !bystander.Owns(o) {
 			return fmt.Errorf("%s-%d may run until %v, but operations must end by %v, before the cluster settles", workload.ClientName(o.Client), o.Number, o.At+o.Timeout, latest)
 		}
 		request, _ := o.Request.(workload.Request) // an admin request has no changes
+		changes = append(changes, request.Changes...)
 		for _, change := range request.Changes {
 			if id := [2]string{change.Key, change.Value}; written[id] {
 				return fmt.Errorf("two writes of %s have the value %s, so their effects cannot be told apart", change.Key, change.Value)
-			} else if change.Value != "" {
+			} else if change.Value != "" && change.Value != workload.RepeatedValue {
 				written[id] = true
 			}
 		}
 	}
-	return nil
+	return workload.CheckBytes(changes)
 }
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
@@ -213,6 +215,14 @@ func (s Scenario) withFinalReads(plan []lab.Operation, settled netsim.Time) []la
 			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
 		})
 	}
+	if slices.Contains(s.Modifiers, Revisions) {
+		for i, delimiter := range workload.Delimiters() {
+			plan = append(plan, lab.Operation{
+				Client: 2, Number: 2*finalNumber + i, At: settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+				Request: workload.Request{Kind: workload.List, Delimiter: delimiter},
+			})
+		}
+	}
 	if s.Consistency != "" {
 		plan = append(plan, lab.Operation{
 			Client: 1, Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Read, Keys: workload.Keys(), Quorum: true},
@@ -227,6 +237,7 @@ func (s Scenario) withFinalReads(plan []lab.Operation, settled netsim.Time) []la
 // failureTrace adds the calls to the trace of the harness, up to the failure.
 func (r *run) failureTrace(result *lab.Result) (trace []lab.TraceEntry) {
 	f := result.Failure
+	withRevisions := slices.Contains(r.Modifiers, Revisions) || f != nil && oracle.ConcernsRevisions(f.Name)
 	trace = append(trace, r.bystander.Trace()...)
 	for _, o := range r.operators {
 		trace = append(trace, o.Trace()...)
@@ -239,7 +250,7 @@ func (r *run) failureTrace(result *lab.Result) (trace []lab.TraceEntry) {
 	for i := range r.log.Calls {
 		call, a := &r.log.Calls[i], &r.log.Attempts[i]
 		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s at %.3f s",
-			call.Name, r.Names[a.Node], r.log.DescribeCall(i), call.Returned.Seconds())}
+			call.Name, r.Names[a.Node], r.log.DescribeCall(i, withRevisions), call.Returned.Seconds())}
 		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.Names[r.Nodes+r.plan[a.Operation].Client] {
 			s.Mark = "violates " + f.Name
 		}

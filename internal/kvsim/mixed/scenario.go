@@ -11,6 +11,7 @@
 //	modifiers.go     the operators and the further faults of package harness
 //	rare_requests.go authenticated clients, exhausted budgets and short windows
 //	deadlines.go     the modifier for short-lived clients
+//	revisions.go     the modifier for revisions, previous values, bytes and directories
 //	missing_volumes.go nodes that start without their volumes
 //	scaling.go       clusters with a replica count
 //	backups.go       the imports from backups, and how the oracle sees them
@@ -147,6 +148,7 @@ func (s Scenario) workloadShape(seed netsim.Seed) workload.Shape {
 		Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: s.phases().ChaosEnd,
 		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(seed), Consistency: s.Consistency,
 		Distant: s.Regions > 0, OnlyProbes: s.sendsOnlyProbes(seed), LateCopies: slices.Contains(s.Modifiers, Deadlines),
+		Revisions: slices.Contains(s.Modifiers, Revisions),
 	}
 	for node := netsim.MaxNodes; node < s.Nodes; node++ {
 		shape.Hosts = append(shape.Hosts, s.hostOf(node))

@@ -22,11 +22,18 @@ var (
 	ruleConverged    = Rule{"oracle.replicas_converge", "after the faults, all nodes return the same values"}
 	ruleSerializable = Rule{"oracle.strict_serializability", "commands and strong reads take effect in one order that respects real time, and fencing tokens increase in that order"}
 	ruleCausal       = Rule{"oracle.causal_convergence", "all sessions see the PUTs and DELETEs of a key in one order"}
+
+	ruleRises    = Rule{"oracle.revisions_rise", "a write gets a higher revision than each write of its key that it must see"}
+	ruleRevision = Rule{"oracle.revision_names_write", "a read, a listing, an event and a condition find the revision of the value's write"}
+	ruleUpgrade  = Rule{"oracle.features_follow_upgrade", "revisions, previous values and directory listings begin with the upgrade"}
 )
 
 // Rules returns all rules.
 func Rules() []Rule {
-	return []Rule{ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable, ruleCausal}
+	return []Rule{
+		ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable,
+		ruleCausal, ruleRises, ruleRevision, ruleUpgrade,
+	}
 }
 
 // DestroyedDisks is the exemption that allows a write to be lost when the disks that held it are destroyed. It applies
@@ -72,7 +79,8 @@ func Check(h *History) *Violation {
 	a := &historyChecker{History: h}
 	a.groupCallsIntoEvents()
 	for _, step := range []func() *Violation{
-		a.checkResponses, a.checkIdempotency, a.checkExpiryTimes, a.checkVisibility, a.checkConvergence, a.checkSerializability, a.checkCausalOrder,
+		a.checkResponses, a.checkIdempotency, a.checkExpiryTimes, a.checkVisibility, a.checkConvergence, a.checkChildren,
+		a.checkFeatures, a.checkRevisions, a.checkSerializability, a.checkCausalOrder,
 	} {
 		if v := step(); v != nil {
 			return v

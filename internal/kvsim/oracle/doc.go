@@ -16,6 +16,7 @@
 //  7. A reader sees all of a transaction or none of it.
 //  8. A rejected request or a failed condition changes no key.
 //  9. A read with a quorum is strictly serializable with all commands.
+//  10. Each command raises the revision of its key, and all responses agree on the revision of a write.
 //
 // A reset of a set removes the earlier insertions and keeps the later ones. A reset of a counter also discards later
 // plain additions that did not see it. An addition by a command can override a plain reset that it did not see, unless
@@ -39,6 +40,8 @@
 //	explain.go     whether a value is consistent with those writes
 //	expiry.go      when values expire, and updates of counters and sets that do
 //	loss.go        commands that are retried after they were lost with their disks
+//	page.go        pages and directory listings
+//	revision.go    revisions, and the features that need an upgrade
 //	serial.go      strict serializability of commands and strong reads, with package linearize
 //	exact.go       its model of a key that only commands write
 //	causal.go      one order of resets for all sessions, with package checker

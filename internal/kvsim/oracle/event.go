@@ -50,8 +50,9 @@ type write struct {
 	label string // the base or update by which values refer to it, or the element that it removes
 	// deletesAbsentKey marks the deletion of an absent key in a transaction, which may or may not count as a write.
 	deletesAbsentKey bool
-	expires          Time // see Result.Expires
-	removed          bool // see Result.Removed
+	expires          Time   // see Result.Expires
+	removed          bool   // see Result.Removed
+	revision         uint64 // zero if no response shows it
 }
 
 func (w *write) replacesWholeValue() bool {
@@ -81,8 +82,11 @@ type observedValue struct {
 	// notInToken is true for the previous value that a write without a quorum reports having replaced. The causal token
 	// of the response need not cover that value.
 	notInToken bool
-	present    bool // the key had a value, but the response does not show which
+	present    bool   // the key had a value, but the response does not show which
+	revision   uint64 // zero if the response does not show it
 }
+
+func (v *observedValue) hasValue() bool { return v.present || v.exists }
 
 // groupCallsIntoEvents builds a.events from the calls of the history. All retries of a write that needs a quorum become
 // one event, and every other call becomes an event of its own.
@@ -134,9 +138,12 @@ func (a *historyChecker) initEvent(e *event) {
 		e.command = true
 	}
 	e.setTimesFromResponse(c)
+	if a.mayReplayLaterValue(c) {
+		return
+	}
 	if c.Changes == nil || e.status == Failed {
 		for _, r := range c.Results {
-			e.observed = append(e.observed, observedValue{key: r.Key, decodedValue: decodeValue(r.Value)})
+			e.observed = append(e.observed, observedValue{key: r.Key, decodedValue: decodeValue(r.Value), revision: r.Revision})
 		}
 		return
 	}
@@ -147,18 +154,52 @@ func (a *historyChecker) initEvent(e *event) {
 		}
 		if v, ok := valueObservedByChange(change, result); ok && e.status != Rejected && (e.command || !c.Replayed && !v.present) {
 			v.notInToken = !e.command && change.Action != Add && change.Action != Delete
+			v.revision = a.revisionFoundBy(c, change, result)
 			e.observed = append(e.observed, v)
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
 		onlyReads := change.Action == Verify || change.Action == Touch && result != nil && !result.Existed
 		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1) {
-			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
+			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless, revision: c.Imported}
 			if result != nil {
 				w.expires, w.removed = result.Expires, result.Removed
+				w.revision = result.Revision
 			}
 			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
 		}
 	}
+}
+
+// revisionFoundBy returns the revision that a key had before a successful change of c, or zero if that is unknown. A
+// renewal may overtake a transaction that checks a lease in any other way than by its revision.
+func (a *historyChecker) revisionFoundBy(c *Call, change *Change, result *Result) uint64 {
+	if change.If == IfRevision || change.Action != Verify || result == nil {
+		return change.Revision
+	}
+	if len(c.Changes) > 1 && a.wasSent(change.Key, c.Returned, func(other Change) bool { return other.Action == Acquire }) {
+		return 0
+	}
+	return result.Revision
+}
+
+// mayReplayLaterValue reports whether c replays a failure whose value may have been too large for its record.
+func (a *historyChecker) mayReplayLaterValue(c *Call) bool {
+	if c.Status != Failed || !c.Replayed {
+		return false
+	}
+	for i := range a.Calls {
+		if original := &a.Calls[i]; original.ID == c.ID && original.Status == Failed && !original.Replayed {
+			return len(original.Results[0].Value) > maxRecordedFailure
+		}
+	}
+	return a.wasSent(c.Results[0].Key, c.Returned, func(other Change) bool { return len(other.Value) > maxRecordedFailure })
+}
+
+// wasSent reports whether a matching change of a key was sent before a time.
+func (a *historyChecker) wasSent(key string, before Time, matches func(Change) bool) bool {
+	return slices.ContainsFunc(a.Calls, func(c Call) bool {
+		return c.Invoked < before && slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Key == key && matches(change) })
+	})
 }
 
 // setTimesFromResponse sets knownAt and durableAt as if no other request had seen e.
@@ -187,9 +228,11 @@ func valueObservedByChange(c *Change, result *Result) (v observedValue, ok bool)
 	case c.If == IfValue || c.If == IfLease:
 		v.decodedValue = decodeValue(c.Expected)
 	case c.If == IfAbsent || c.Action == Acquire || result != nil && !result.Existed:
+	case c.Previous && result != nil:
+		v.decodedValue = decodeValue(result.Previous)
 	case c.Action == Add && result != nil:
 		v.decodedValue = decodeValue(fmt.Sprint(parseCounter(result.Value) - parseCounter(c.Value)))
-	case c.If == IfPresent || result != nil:
+	case c.If == IfPresent || c.If == IfRevision || result != nil:
 		v.present = true
 	default:
 		return v, false

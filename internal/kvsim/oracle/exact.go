@@ -75,4 +75,6 @@ func (m *serialModel) applyExactly(k *keyState, w *write) bool {
 }
 
 // clear makes an exact key absent.
-func (m *serialModel) clear(k *keyState) { *k = keyState{updates: newBitset(m.total), token: k.token} }
+func (m *serialModel) clear(k *keyState) {
+	*k = keyState{updates: newBitset(m.total), token: k.token, revision: k.revision, hasLaterRevision: k.hasLaterRevision}
+}

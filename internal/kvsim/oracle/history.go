@@ -12,6 +12,8 @@ type Time = time.Duration
 type History struct {
 	Calls       []Call // in the order of their invocation
 	ClockErrors []ClockError
+	// AwaitsImports is true if the cluster serves no request before it has imported its backup.
+	AwaitsImports bool
 }
 
 // ClockError is a period in which the wall clock of a node was wrong by up to Amount, in either direction.
@@ -39,6 +41,8 @@ type Call struct {
 	RequireQuorum bool
 	// Strong makes a read of given keys strictly serializable with the commands and with the other such reads.
 	Strong bool
+	// Delimiter makes a read a directory listing; see page.go.
+	Delimiter string
 
 	Status   Status
 	Results  []Result // one for each key or change; only the failed change if Status is Failed
@@ -56,6 +60,12 @@ type Call struct {
 	Unlogged bool
 	// LostAt is the time from which this write may be lost with destroyed disks (see DestroyedDisks), or zero.
 	LostAt Time
+	// Imported is the revision in the backup if the call stands for an import, and otherwise zero.
+	Imported uint64
+	// BeforeUpgrade is true if the minimum release was below 0.7.0 until the call returned.
+	BeforeUpgrade bool
+	// ExpectsRevisions is true if the call asks for revisions, and began after all nodes had enabled them.
+	ExpectsRevisions bool
 }
 
 // Status is the outcome of a call.
@@ -98,6 +108,11 @@ type Result struct {
 	Existed bool // the key had a value before the change
 	Removed bool // after a successful Remove: the element was in the set
 	Expires Time // after a successful Add, Insert, Remove, Touch or Put with KeepTTL: the expiry time of the key, or zero
+
+	Previous string // after a successful change with Previous: the value that it has replaced, or ""
+	// Revision is that of the version that was written, or else of the one that was found. A watch also has that of a
+	// deletion. It is zero if the response has none.
+	Revision uint64
 }
 
 // Action is the kind of operation that a Change performs on its key, such as Put or Delete.
@@ -130,7 +145,15 @@ type Change struct {
 
 	If       Condition
 	Expected string // the value for IfValue and IfLease
+	Revision uint64 `json:",omitempty"` // for IfRevision
+	Previous bool   `json:",omitempty"` // Put, Delete: return the replaced value, or fail if it exceeds MaxPrevious
 }
+
+// The published limits on the values that an idempotency record holds, in bytes of JSON text.
+const (
+	MaxPrevious        = 4096
+	maxRecordedFailure = 1024 // the replay of a failure on a larger value has the current value instead
+)
 
 // isUpdate reports whether the new value is made from the current one.
 func (c *Change) isUpdate() bool {
@@ -144,7 +167,9 @@ func (c *Change) reportsExpiry() bool { return c.isUpdate() || c.KeepTTL }
 func (c *Change) keepsExpiry() bool { return c.reportsExpiry() && !c.Refresh && c.Action != Touch }
 
 // isConditional reports whether the change can fail because of the key's current value.
-func (c *Change) isConditional() bool { return c.If != Always || c.Max != 0 || c.Action == Acquire }
+func (c *Change) isConditional() bool {
+	return c.If != Always || c.Max != 0 || c.Action == Acquire || c.Previous
+}
 
 // Condition is the precondition of a change.
 type Condition uint8
@@ -156,6 +181,7 @@ const (
 	IfPresent
 	IfValue
 	IfLease // the key is the lease with the fencing token of Expected
+	IfRevision
 )
 
 // NeedsQuorum reports whether a write with these changes must be decided by a quorum even if it has no idempotency key.

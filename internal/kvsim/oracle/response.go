@@ -10,10 +10,10 @@ import (
 func (a *historyChecker) checkResponses() *Violation {
 	for i := range a.Calls {
 		c := &a.Calls[i]
-		if c.Listed != nil && !slices.Equal(c.Listed, existingKeys(c)) {
+		if c.Listed != nil && !slices.Equal(c.Listed, c.expectedEntries()) {
 			return a.violation(ruleResponse, i, "returned the keys %v, which are not among %v or not in that order", c.Listed, c.Keys)
 		}
-		if c.Changes == nil || !c.Status.Definite() {
+		if c.Changes == nil || !c.Status.Definite() || a.mayReplayLaterValue(c) {
 			continue
 		}
 		if a.eventOf[i].command && c.Status != Failed && c.Commit == NotCommitted {
@@ -21,7 +21,7 @@ func (a *historyChecker) checkResponses() *Violation {
 		}
 		for _, r := range c.Results {
 			switch change := c.change(r.Key); {
-			case c.Status == Failed && !mayFailOnValue(change, r.Value):
+			case c.Status == Failed && !mayFailOnValue(change, r.Value, r.Revision):
 				return a.violation(ruleResponse, i, "failed on %s, although the value %q in the response meets its condition", r.Key, r.Value)
 			case c.Status != Failed && !isValidResult(change, &r):
 				return a.violation(ruleResponse, i, "succeeded on %s, although the result %+v does not meet its condition", r.Key, r)
@@ -31,19 +31,11 @@ func (a *historyChecker) checkResponses() *Violation {
 	return nil
 }
 
-// existingKeys returns the keys of a read that have a value.
-func existingKeys(c *Call) (keys []string) {
-	for _, r := range c.Results {
-		if r.Existed {
-			keys = append(keys, r.Key)
-		}
-	}
-	return keys
-}
-
 // mayFailOnValue reports whether the store may fail the change c when the key's current value is the JSON text.
-func mayFailOnValue(c *Change, text string) bool {
+func mayFailOnValue(c *Change, text string, revision uint64) bool {
 	switch {
+	case c.Previous && len(text) > MaxPrevious, c.If == IfRevision && (text == "" || revision != c.Revision):
+		return true
 	case c.If == IfAbsent || c.Action == Acquire:
 		return text != ""
 	case c.If == IfPresent && text == "", c.If == IfValue && text != c.Expected, c.If == IfLease && FencingToken(text) != FencingToken(c.Expected):
@@ -55,6 +47,12 @@ func mayFailOnValue(c *Change, text string) bool {
 // isValidResult reports whether r is a valid result for the change c, given that c succeeded.
 func isValidResult(c *Change, r *Result) bool {
 	switch {
+	case (r.Previous != "") != (c.Previous && r.Existed), len(r.Previous) > MaxPrevious:
+		return false
+	case c.Previous && c.If == IfValue && r.Previous != c.Expected:
+		return false
+	case c.If == IfRevision && r.Revision != 0 && (r.Revision < c.Revision || (r.Revision == c.Revision) != (c.Action == Verify)):
+		return false
 	case c.Action == Acquire:
 		return !r.Existed && decodeValue(r.Value).base == c.Value
 	case c.If != Always && r.Existed == (c.If == IfAbsent):
@@ -94,7 +92,7 @@ func (a *historyChecker) checkIdempotency() *Violation {
 		switch first := &a.Calls[e.result]; {
 		case owners[id] != nil && owners[id] != e:
 			return a.violation(ruleOnce, i, "was executed with the idempotency key of %s, which has other changes", owners[id].name)
-		case !sameResponse(first, c):
+		case !a.sameResponse(first, c):
 			return a.violation(ruleOnce, i, "repeats %s with its idempotency key, but got %s %+v instead of %s %+v", first.Name, c.Status, c.Results, first.Status, first.Results)
 		case c != first && !c.Replayed && c.Invoked > first.Returned:
 			return a.violation(ruleOnce, i, "repeats %s with its idempotency key, but was executed again", first.Name)
@@ -110,9 +108,19 @@ func (c *Call) numberOnStream() uint64 {
 	return number
 }
 
-// sameResponse reports whether two calls have the same outcome and the same results, in any order.
-func sameResponse(a, b *Call) bool {
-	byKey := func(x, y Result) int { return strings.Compare(x.Key, y.Key) }
-	return (a.Status == Failed) == (b.Status == Failed) &&
-		slices.Equal(slices.SortedFunc(slices.Values(a.Results), byKey), slices.SortedFunc(slices.Values(b.Results), byKey))
+// sameResponse reports whether two calls have the same outcome and the same results, in any order. One from before the
+// upgrade has no revisions.
+func (a *historyChecker) sameResponse(first, retry *Call) bool {
+	if a.mayReplayLaterValue(retry) {
+		return first.Status == Failed && first.Results[0].Key == retry.Results[0].Key
+	}
+	sorted := func(c *Call) []Result {
+		return slices.SortedFunc(slices.Values(c.Results), func(x, y Result) int { return strings.Compare(x.Key, y.Key) })
+	}
+	return (first.Status == Failed) == (retry.Status == Failed) && slices.EqualFunc(sorted(first), sorted(retry), func(x, y Result) bool {
+		if x.Revision == 0 || y.Revision == 0 {
+			x.Revision = y.Revision
+		}
+		return x == y
+	})
 }

@@ -29,13 +29,15 @@ type serialState struct {
 
 // keyState is the state of one key in the sequential model. It reflects only the writes that need a quorum.
 type keyState struct {
-	base    *write // nil if the key has no base
-	updates bitset // by write id
-	token   uint64 // the highest fencing token so far
+	base     *write // nil if the key has no base
+	updates  bitset // by write id
+	token    uint64 // the highest fencing token so far
+	revision uint64 // the highest known revision so far
 
 	// Only for an exact key:
-	exists bool
-	expiry *write // the write that started the time to live, or nil
+	exists           bool
+	expiry           *write // the write that started the time to live, or nil
+	hasLaterRevision bool   // no response has shown the revision of the last write
 }
 
 func (k *keyState) baseLabel() string {
@@ -55,11 +57,12 @@ type serialOp struct {
 // serialObservedValue is the value that a request observed for one key, without the counter additions and set
 // insertions that the sequential model does not track.
 type serialObservedValue struct {
-	key     string
-	base    string
-	updates bitset
-	present bool // see observedValue.present
-	exists  bool
+	key      string
+	base     string
+	updates  bitset
+	present  bool // see observedValue.present
+	exists   bool
+	revision uint64 // zero unless the model checks it
 }
 
 // serialModel specifies how the store would behave if it executed the writes that need a quorum one at a time.
@@ -154,7 +157,11 @@ func (m *serialModel) toSerialObservedValues(observed []observedValue) (reduced 
 				updates.add(w.id)
 			}
 		}
-		reduced = append(reduced, serialObservedValue{key: v.key, base: v.base, updates: updates, present: v.present, exists: v.exists})
+		found := serialObservedValue{key: v.key, base: v.base, updates: updates, present: v.present, exists: v.exists}
+		if v.hasValue() && !m.isMerged(v.key) {
+			found.revision = v.revision
+		}
+		reduced = append(reduced, found)
 	}
 	return reduced
 }
@@ -193,7 +200,7 @@ func (s *serialState) hash() (h uint64) {
 	for i := range s.keys {
 		k := &s.keys[i]
 		mix(k.updates...)
-		mix(k.token)
+		mix(k.token, k.revision)
 		for _, w := range [...]*write{k.base, k.expiry} {
 			if w != nil {
 				mix(uint64(w.id) + 1)
@@ -205,7 +212,8 @@ func (s *serialState) hash() (h uint64) {
 
 func (s *serialState) equal(other *serialState) bool {
 	return slices.Equal(s.used, other.used) && slices.EqualFunc(s.keys, other.keys, func(x, y keyState) bool {
-		return x.base == y.base && x.token == y.token && x.exists == y.exists && x.expiry == y.expiry && slices.Equal(x.updates, y.updates)
+		return x.base == y.base && x.token == y.token && x.exists == y.exists && x.expiry == y.expiry && slices.Equal(x.updates, y.updates) &&
+			x.revision == y.revision && x.hasLaterRevision == y.hasLaterRevision
 	})
 }
 
@@ -218,6 +226,9 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 			return nil
 		}
 		m.clear(k)
+	}
+	if !m.stepRevisions(next, o) {
+		return nil
 	}
 	for i := range o.found {
 		if !m.canObserveValue(next, o, &o.found[i]) {

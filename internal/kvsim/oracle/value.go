@@ -12,6 +12,7 @@ import (
 //     digits of the remainder in base 3 say whether each addition was applied never, once or twice.
 //   - A set is PUT with a single element that starts with "=". Each insertion has a different element.
 //   - Each lease has a different holder.
+//   - Any other value, such as bytes, stands for the PUTs with the same text.
 
 const (
 	// MaxAdditions is the maximum number of additions to one counter that can be identified from the counter's value.
@@ -100,8 +101,11 @@ func parseCounter(text string) int64 {
 }
 
 // FormatValue formats a JSON value for display. A counter is followed by its terms in parentheses: the value of its
-// last PUT, and each addition.
+// last PUT, and each addition. Bytes are shown by their subtype and the size of their text.
 func FormatValue(text string) string {
+	if strings.HasPrefix(text, `{"$bytes"`) {
+		return strings.TrimSuffix(text[strings.LastIndexByte(text, '/')+1:], `"}`) + ":" + strconv.Itoa(len(text))
+	}
 	v := decodeValue(text)
 	if parseCounter(text) <= 0 || len(v.updates) == 0 || len(v.updates) == 1 && v.base == "" {
 		return text

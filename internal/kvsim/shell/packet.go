@@ -55,6 +55,8 @@ type Response struct {
 	Torn    bool         // the page is not causally complete
 	EventID string       // from which a watch resumes
 	Barrier bool         // the snapshot is not stale: it follows a barrier in each shard
+
+	Deletions []wire.Entry // the events of deletions; only Watcher.Apply sets them
 }
 
 // AppendPacket appends an encoding of p to buf. The simulator includes it in the hash that identifies a run.

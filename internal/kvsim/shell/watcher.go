@@ -38,15 +38,16 @@ func (w *Watcher) Apply(r *Response) *Response {
 	if w.position.Token == "" {
 		w.entries = make(map[string]wire.Entry)
 	}
+	whole := &Response{Response: r.Response, Torn: r.Torn, Barrier: r.Barrier}
 	for _, e := range r.Entries {
 		if e.Deleted {
 			delete(w.entries, string(e.Key))
+			whole.Deletions = append(whole.Deletions, e)
 		} else {
 			w.entries[string(e.Key)] = e
 		}
 	}
 	w.position = Watch{Token: r.EventID}
-	whole := &Response{Response: r.Response, Torn: r.Torn, Barrier: r.Barrier}
 	for _, key := range slices.Sorted(maps.Keys(w.entries)) {
 		whole.Entries = append(whole.Entries, w.entries[key])
 	}

@@ -176,6 +176,7 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
 		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all",
 		RequireQuorum: t.Quorum && t.Changes != nil, Strong: t.Quorum && t.Kind == Read, Final: c.plan[t.operation].At >= c.log.Phases.Settled,
+		Delimiter: t.Delimiter, ExpectsRevisions: c.log.Cluster.HasRevisions(),
 	}
 	if t.Stream && t.id != "" {
 		call.Stream = t.id[:strings.LastIndexByte(t.id, '.')]
@@ -268,7 +269,10 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 			c.sent[t.ID] = t
 		}
 	case t.Kind == List, t.Kind == Watch:
-		t.Keys = t.listedKeys()
+		if !c.log.Cluster.HasRevisions() {
+			t.Delimiter = "" // httpnode refuses it, so it never reaches the machine
+		}
+		t.Keys = t.ListedKeys()
 	case t.Kind == Snapshot:
 		t.Keys, t.Aside = Keys(), true
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 // DescribeCall describes the request of call i and its outcome, for a failure trace.
-func (l *Log) DescribeCall(i int) string {
-	return describeRequest(&l.Calls[i], &l.Attempts[i]) + " -> " + describeResponse(&l.Calls[i], &l.Attempts[i])
+func (l *Log) DescribeCall(i int, withRevisions bool) string {
+	return describeRequest(&l.Calls[i], &l.Attempts[i]) + " -> " + describeResponse(&l.Calls[i], &l.Attempts[i], withRevisions)
 }
 
 func describeRequest(call *oracle.Call, a *Attempt) string {
@@ -25,6 +25,9 @@ func describeRequest(call *oracle.Call, a *Attempt) string {
 		text = "snapshot"
 	} else if q := &a.Request.Query; q.After != "" || q.End != "" || q.Reverse || q.Keys == nil && q.Limit != 0 && q.Limit < len(Keys()) {
 		text = fmt.Sprintf("list up to %d keys between %q and %q%s", q.Limit, q.After, q.End, shell.WordIf(q.Reverse, ", reversed"))
+	}
+	if call.Delimiter != "" {
+		text += ", delimiter=" + call.Delimiter
 	}
 	if call.ID != "" {
 		text += ", id=" + call.ID
@@ -42,7 +45,7 @@ func describeRequest(call *oracle.Call, a *Attempt) string {
 	return text
 }
 
-func describeResponse(call *oracle.Call, a *Attempt) string {
+func describeResponse(call *oracle.Call, a *Attempt, withRevisions bool) string {
 	switch {
 	case a.Response == nil:
 		return "timed out"
@@ -67,8 +70,16 @@ func describeResponse(call *oracle.Call, a *Attempt) string {
 	if call.Torn {
 		words = append(words, "torn")
 	}
+	if call.Delimiter != "" {
+		words = append(words, fmt.Sprint(call.Listed))
+	}
 	for _, r := range call.Results {
+		if withRevisions && r.Revision != 0 {
+			words = append(words, fmt.Sprintf("%s has revision %d", r.Key, r.Revision))
+		}
 		switch {
+		case r.Previous != "":
+			words = append(words, r.Key+" was "+oracle.FormatValue(r.Previous))
 		case r.Value != "":
 			words = append(words, r.Key+" = "+oracle.FormatValue(r.Value))
 		case r.Existed:

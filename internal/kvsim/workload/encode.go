@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -39,7 +40,8 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}
 		c := &write.Changes[0]
-		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && c.Lease == 0 && !c.KeepTTL; {
+		hasOptions := c.Lease != 0 || c.KeepTTL || oracle.NeedsUpgrade(call.Changes)
+		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && !hasOptions; {
 		case single && c.Action == wire.Put:
 			r.Op, r.Key, r.Value, r.TTL, r.If = wire.OpPut, c.Key, c.Value, c.TTL, c.If
 		case single && c.Action == wire.Delete:
@@ -57,7 +59,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 }
 
 func encodeChange(c *oracle.Change) wire.Change {
-	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second), Refresh: c.Refresh, KeepTTL: c.KeepTTL}
+	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second), Refresh: c.Refresh, KeepTTL: c.KeepTTL, Previous: c.Previous}
 	switch value := []byte(c.Value); c.Action {
 	case oracle.Verify:
 		change.Action = wire.Check
@@ -85,6 +87,8 @@ func encodeChange(c *oracle.Change) wire.Change {
 		change.If = wire.Condition{Asked: true, Not: c.If == oracle.IfAbsent}
 	case oracle.IfValue:
 		change.If = wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf([]byte(c.Expected))}}
+	case oracle.IfRevision:
+		change.Revision = hlc.Time(c.Revision)
 	case oracle.IfLease:
 		change.Lease = oracle.FencingToken(c.Expected)
 	}
@@ -108,9 +112,9 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 	case op == wire.OpList:
 		decodePage(r, request, call)
 	case op == wire.OpGet:
-		call.Results = []oracle.Result{resultOf(call.Keys[0], r.Status, r.Value)}
+		call.Results = []oracle.Result{resultOf(call.Keys[0], r.Status, r.Value, revisionOf(r))}
 	case op != wire.OpChange:
-		call.Results = []oracle.Result{resultOf(call.Changes[0].Key, r.Status, r.Value)}
+		call.Results = []oracle.Result{resultOf(call.Changes[0].Key, r.Status, r.Value, revisionOf(r))}
 		if r.Status == wire.StatusUnconfirmed { // the response does not say whether the key existed
 			call.Results[0].Existed = call.Changes[0].If != oracle.IfAbsent
 			if c := &call.Changes[0]; c.Action == oracle.Delete && c.If == oracle.Always { // it may have found nothing to delete
@@ -130,7 +134,11 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 			if e.Failed() {
 				i = outcome.Failed
 			}
-			result := resultOf(call.Changes[i].Key, e.Status, e.Value)
+			result := resultOf(call.Changes[i].Key, e.Status, e.Value, e.Revision)
+			if call.Changes[i].Previous && !e.Failed() {
+				result.Previous = result.Value
+				result.Value = ""
+			}
 			if call.Changes[i].Action == oracle.Remove && !e.Failed() {
 				result.Value, result.Removed = "", result.Value == "1"
 			}
@@ -140,6 +148,19 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 			call.Results = append(call.Results, result)
 		}
 	}
+	for i := range call.Results {
+		if op != wire.OpChange && !call.ExpectsRevisions { // httpnode omits these timestamps until the upgrade
+			call.Results[i].Revision = 0
+		}
+	}
+}
+
+// revisionOf returns the revision in the response to a GET, PUT or DELETE, or zero.
+func revisionOf(r *shell.Response) hlc.Time {
+	if r.Status == wire.StatusNotFound || r.Status == wire.StatusUnmet && len(r.Value) == 0 {
+		return 0
+	}
+	return r.Clock
 }
 
 // decodeWait is like decode, for a Wait. To the oracle that is a read of no keys, which is rejected until it is ready.
@@ -169,8 +190,9 @@ func statusOf(s wire.Status) oracle.Status {
 	}
 }
 
-func resultOf(key string, s wire.Status, value []byte) oracle.Result {
+func resultOf(key string, s wire.Status, value []byte, revision hlc.Time) oracle.Result {
 	r := oracle.Result{Key: key, Value: string(value), Existed: s != wire.StatusCreated && s != wire.StatusNotFound}
+	r.Revision = uint64(revision)
 	if statusOf(s) == oracle.Failed {
 		r.Existed = r.Value != ""
 	}

@@ -37,6 +37,7 @@ type Shape struct {
 	Local         bool // some writes use w=local
 	Transactional bool // many writes are conditional, transactions or repeated
 	LateCopies    bool // many writes on streams are repeated later
+	Revisions     bool // see revisions.go
 	Consistency   Consistency
 }
 
@@ -50,7 +51,7 @@ type generator struct {
 	Shape
 	plan [Clients + 1][]lab.Operation
 
-	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends, touches netsim.Ratio
+	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends, touches, largeValues netsim.Ratio
 
 	keys            []string // that operations may write
 	reverses        bool
@@ -69,6 +70,10 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	if shape.Consistency != "" {
 		g.touches = g.drawPercentage(0, 10, 30)
 	}
+	if shape.Revisions {
+		g.conditions = g.drawPercentage(20, 50)
+		g.largeValues = g.drawPercentage(0, 30)
+	}
 	splits := shape.Failing != 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
 	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {
@@ -79,6 +84,10 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 		}
 		if last := start+2*shape.Round > shape.To; last || g.Below(4) == 0 {
 			g.addContendedRound(pick(&g, Keys()[1:]...), start)
+			continue
+		}
+		if shape.Revisions && g.Below(8) == 0 {
+			g.addRecreationRound(start)
 			continue
 		}
 		if shape.Consistency != "" && g.Below(4) == 0 {
@@ -211,7 +220,7 @@ func (g *generator) addSnapshots() {
 	snapshot := Request{Kind: Snapshot, Once: true}
 	for _, plan := range g.plan {
 		for i, o := range plan {
-			if o.Request.(Request).Kind == List && o.At != g.Probe {
+			if r := o.Request.(Request); r.Kind == List && r.Delimiter == "" && o.At != g.Probe {
 				plan[i].Request = snapshot
 			}
 		}
@@ -253,6 +262,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		}
 		if r.Kind == List && g.Consistency != "" {
 			g.drawRange(&r)
+		}
+		if g.Revisions && g.Below(5) == 0 {
+			r = g.drawDirectory()
 		}
 		slices.Sort(r.Keys)
 		r.Fresh = fresh
@@ -317,6 +329,14 @@ func (g *generator) severalKeys(key string) []string {
 // drawChange returns a change of a key, for the operation with the given name. If optional is true, it may be a mere
 // check.
 func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
+	c := g.drawBasicChange(key, name, optional)
+	if g.Revisions {
+		g.addRevisionOptions(&c, name)
+	}
+	return c
+}
+
+func (g *generator) drawBasicChange(key, name string, optional bool) oracle.Change {
 	c, ttl := oracle.Change{Key: key}, time.Duration(1+g.Below(maxTTL))*time.Second
 	if key[0] == 'l' {
 		guard := oracle.Change{Key: key, If: oracle.IfLease}

@@ -9,9 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 )
 
-// listedKeys returns the keys in the range of a List or Watch, in its order.
-func (r *Request) listedKeys() []string {
-	keys := slices.DeleteFunc(Keys(), func(key string) bool { return key <= r.After || r.End != "" && key >= r.End })
+// ListedKeys returns the keys in the range of a List or Watch, in its order.
+func (r *Request) ListedKeys() []string {
+	keys := slices.DeleteFunc(Keys(), func(key string) bool {
+		return oracle.EntryOf(key, r.Delimiter) <= r.After || r.End != "" && key >= r.End
+	})
 	if r.Reversed {
 		slices.Reverse(keys)
 	}
@@ -20,22 +22,26 @@ func (r *Request) listedKeys() []string {
 
 // query returns the query for a listing, watch or snapshot.
 func (r *Request) query() page.Query {
-	return page.Query{After: r.After, End: r.End, Reverse: r.Reversed, Limit: cmp.Or(r.Limit, len(Keys())), Values: true}
+	return page.Query{
+		After: r.After, End: r.End, Reverse: r.Reversed, Limit: cmp.Or(r.Limit, len(Keys())), Values: true, Delimiter: r.Delimiter,
+	}
 }
 
 // decodePage fills in the results of a call that has read several keys. It drops the keys of the next page.
 func decodePage(r *shell.Response, request *shell.Request, call *oracle.Call) {
 	call.Torn, call.Barrier = r.Torn, r.Barrier || request.Quorum
-	if q := &request.Query; r.More && q.Limit < len(Keys()) && q.Keys == nil {
-		call.Keys = slices.DeleteFunc(slices.Clone(call.Keys), func(key string) bool { return key != r.End && (key > r.End) != q.Reverse })
-	}
-	values := make(map[string]string)
+	var entries []oracle.Result
 	for _, e := range r.Entries {
-		call.Listed, values[string(e.Key)] = append(call.Listed, string(e.Key)), string(e.Value)
+		entries = append(entries, oracle.Result{Key: string(e.Key), Value: string(e.Value), Revision: uint64(e.Clock)})
 	}
-	for _, key := range call.Keys {
-		value, exists := values[key]
-		call.Results = append(call.Results, oracle.Result{Key: key, Value: value, Existed: exists})
+	if q := &request.Query; r.More && q.Limit < len(Keys()) && q.Keys == nil {
+		call.EndPageAt(r.End, q.Reverse)
+	}
+	call.SetPage(entries)
+	for _, e := range r.Deletions {
+		if i := slices.Index(call.Keys, string(e.Key)); i >= 0 && !call.Results[i].Existed {
+			call.Results[i].Revision = uint64(e.Clock)
+		}
 	}
 }
 

@@ -52,7 +52,7 @@ func (r *Request) isAtomic() bool { return len(r.Changes) > 1 || r.Quorum && len
 // touchedKeys returns the keys that a request names or lists.
 func (r *Request) touchedKeys() []string {
 	if r.Kind == List {
-		return r.listedKeys()
+		return r.ListedKeys()
 	}
 	return r.allKeys()
 }

@@ -14,6 +14,7 @@
 //	stream.go       generated idempotency keys that release their predecessors
 //	deadlines.go    streams with an end, their release, and late copies
 //	listing.go      the ranges of listings
+//	revisions.go    conditions on revisions, previous values, bytes and directories
 //	encode.go       converting requests for the store, and responses for the oracle
 //	describe.go     describing calls in failure traces
 package workload
@@ -68,6 +69,7 @@ type Request struct {
 	Reversed   bool   // Resend: list the changes in reverse order; List: descending order
 	After, End string // List: the exclusive bounds, or ""
 	Limit      int    // List: the most keys on the page, or zero
+	Delimiter  string // List: makes it a directory listing
 	Shards     int
 	ticket     uint64 // Wait: from the last response
 	leaves     bool   // Wait: give up the ticket
@@ -84,6 +86,7 @@ var (
 	}
 	conditionWords = []string{
 		oracle.IfAbsent: "if-absent", oracle.IfPresent: "if-present", oracle.IfValue: "if-seen", oracle.IfLease: "if-lease",
+		oracle.IfRevision: "if-revision",
 	}
 )
 
@@ -106,6 +109,7 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.After != "", "after="+r.After)
 	options = appendIf(options, r.End != "", "end="+r.End)
 	options = appendIf(options, r.Limit != 0, fmt.Sprint("limit=", r.Limit))
+	options = appendIf(options, r.Delimiter != "", "delimiter="+r.Delimiter)
 	options = appendIf(options, r.Reversed, "reversed")
 	options = appendIf(options, r.Fresh, "fresh")
 	options = appendIf(options, r.Aside, "aside")
@@ -119,15 +123,25 @@ func FormatChanges(changes []oracle.Change) string {
 	var words []string
 	for i, c := range changes {
 		words = append(appendIf(words, i > 0, "and"), c.Key, actionWords[c.Action])
-		words = appendIf(words, c.Value != "", c.Value)
+		words = appendIf(words, c.Value != "", abbreviate(c.Value))
 		words = appendIf(words, c.TTL != 0, fmt.Sprintf("ttl=%d", c.TTL/time.Second))
 		words = appendIf(words, c.Refresh, "refresh")
 		words = appendIf(words, c.KeepTTL, "keep-ttl")
 		words = appendIf(words, c.Max != 0, fmt.Sprintf("max=%d", c.Max))
 		words = appendIf(words, c.If != oracle.Always, conditionWords[c.If])
-		words = appendIf(words, c.Expected != "", c.Expected)
+		words = appendIf(words, c.Expected != "", abbreviate(c.Expected))
+		words = appendIf(words, c.Revision != 0, fmt.Sprint(c.Revision))
+		words = appendIf(words, c.Previous, "previous")
 	}
 	return strings.Join(words, " ")
+}
+
+// abbreviate spells bytes as a plan does, and leaves other values unchanged.
+func abbreviate(value string) string {
+	if strings.HasPrefix(value, "{") {
+		return oracle.FormatValue(value)
+	}
+	return value
 }
 
 func appendIf(words []string, condition bool, word string) []string {
@@ -191,6 +205,8 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.After = value
 		case name == "end" && value != "":
 			r.End = value
+		case name == "delimiter" && value != "":
+			r.Delimiter = value
 		case name == "limit":
 			if r.Limit, err = strconv.Atoi(value); err != nil || r.Limit < 1 {
 				return r, fmt.Errorf("limit must be a positive whole number, got %q", value)
@@ -214,7 +230,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, shared, after=KEY, end=KEY, limit=N, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, shared, after=KEY, end=KEY, limit=N, delimiter=TEXT, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
@@ -235,6 +251,8 @@ func parseChanges(words []string) (changes []oracle.Change, err error) {
 				c.If = oracle.Condition(slices.Index(conditionWords, word))
 			case name == "ttl" && err == nil && n > 0 && n <= maxTTL:
 				c.TTL = time.Duration(n) * time.Second
+			case word == "previous":
+				c.Previous = true
 			case word == "refresh":
 				c.Refresh = true
 			case word == "keep-ttl":
@@ -244,7 +262,7 @@ func parseChanges(words []string) (changes []oracle.Change, err error) {
 			case c.Value == "" && name != "ttl" && name != "max":
 				c.Value = word
 			default:
-				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, keep-ttl, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
+				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, keep-ttl, previous, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
 			}
 		}
 		changes = append(changes, c)
@@ -276,7 +294,9 @@ func (r *Request) validate() error {
 		return errors.New("resend needs either the option id=NAME of an earlier write or the option stream")
 	case r.Kind != List && (r.After != "" || r.End != "" || r.Limit != 0):
 		return fmt.Errorf("the option after, end or limit does not apply to %s", r.Kind)
-	case len(r.listedKeys()) == 0:
+	case r.Kind != List && r.Delimiter != "":
+		return fmt.Errorf("the option delimiter does not apply to %s", r.Kind)
+	case len(r.ListedKeys()) == 0:
 		return fmt.Errorf("no key is between %q and %q", r.After, r.End)
 	case r.Stream && r.Kind != Resend && r.ID != AutoID:
 		return errors.New("the option stream needs id=auto")
@@ -312,13 +332,16 @@ func isValid(c *oracle.Change) bool {
 	if c.KeepTTL && (c.Action != oracle.Put || c.Key[0] == 'l') {
 		return false
 	}
+	if c.Previous && c.Action != oracle.Put && c.Action != oracle.Delete {
+		return false
+	}
 	switch string(c.Key[0]) + " " + actionWords[c.Action] {
 	case "n put":
 		return n > 0 && n <= oracle.NthCounterPutValue(oracle.MaxResets) && n%oracle.NthCounterPutValue(1) == 0
 	case "n add":
 		return n > 0 && oracle.NthAdditionAmount(oracle.MaxAdditions-1)%n == 0
 	case "s put":
-		return c.Value == oracle.InitialSetValue(name) && !strings.ContainsAny(name, `",\`)
+		return c.Value == oracle.InitialSetValue(name) && !strings.ContainsAny(name, `",\`) || c.Key == bytesKey && bytesOf(c.Value) != ""
 	case "s insert":
 		return quoted
 	case "l acquire":

@@ -13,6 +13,7 @@ func generated(seeds int) (all []Request) {
 	shape := Shape{Nodes: 6, Failing: 1, Local: true, From: netsim.Second, To: 11 * netsim.Second, Round: netsim.Second, Probe: 16 * netsim.Second}
 	for seed := range netsim.Seed(seeds) {
 		shape.Consistency = []Consistency{"", Strong, AllSettings}[seed%3]
+		shape.Revisions = seed%2 == 1
 		for _, o := range Generate(seed, shape) {
 			all = append(all, o.Request.(Request))
 		}

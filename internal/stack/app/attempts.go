@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -15,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 )
 
@@ -43,6 +45,9 @@ type effect struct {
 	Removed int
 	Value   json.RawMessage
 	Expires time.Time
+
+	Previous json.RawMessage
+	Revision client.Revision
 }
 
 type attemptLogKey struct{}
@@ -55,6 +60,12 @@ func (l *attemptLog) attempts() []remote.Attempt {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.all)
+}
+
+func (l *attemptLog) last() response {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lastWrite
 }
 
 // isTorn reports whether a listing has received a torn page, or more than one page.
@@ -143,6 +154,7 @@ func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	var decoded response
 	_ = json.Unmarshal(body, &decoded) // the client handles an invalid response
+	decoded.Revision = cmp.Or(decoded.Revision, client.Revision(received.Header.Get("Sequitur-Revision")))
 	a.Status, a.Code, a.Error = received.StatusCode, decoded.Code, decoded.Error
 	a.Replayed, a.NoQuorum = received.Header.Get("Idempotent-Replayed") != "", received.Header.Get("Sequitur-Quorum") == "none"
 	if log.torn = log.torn || decoded.Torn; r.Method == log.all[0].Method { // others renew a lease, or merge tokens

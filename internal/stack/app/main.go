@@ -6,6 +6,7 @@
 //	main.go        receiving calls; stores and sessions
 //	read.go        reads, backups and watches
 //	write.go       writes
+//	revisions.go   revisions, previous values, bytes and directories
 //	attempts.go    recording the HTTP requests of a call
 //	balancer.go    the TCP load balancer
 //	patterns.go    concurrent uses of the client, and their audit
@@ -86,14 +87,14 @@ func (a *app) run(call *remote.Call) *remote.Reply {
 	var err error
 	switch call.Method {
 	case remote.Read:
-		err = s.read(ctx, call.Keys, reply)
+		err = s.read(ctx, call, reply)
 	case remote.List:
-		err = s.list(ctx, call.Range, reply)
+		err = s.list(ctx, call, reply)
 		reply.Torn = log.isTorn()
 	case remote.Watch:
-		err = newFollower(ctx, s).next(ctx, reply)
+		err = newFollower(ctx, s, call.Revisions).next(ctx, reply)
 	case remote.Follow:
-		err = a.followerOf(session, call.Session, s).next(ctx, reply)
+		err = a.followerOf(session, call, s).next(ctx, reply)
 	case remote.Backup:
 		err = s.backup(ctx, reply)
 	case remote.Write:

@@ -15,7 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 )
 
-func (s *store) read(ctx context.Context, keys []string, reply *remote.Reply) error {
+func (s *store) read(ctx context.Context, call *remote.Call, reply *remote.Reply) error {
+	keys := call.Keys
+	if call.Revisions {
+		return s.readItems(ctx, keys, reply)
+	}
 	if len(keys) == 1 {
 		var value json.RawMessage
 		exists, err := s.Get(ctx, keys[0], &value)
@@ -31,8 +35,11 @@ func (s *store) read(ctx context.Context, keys []string, reply *remote.Reply) er
 	return err
 }
 
-func (s *store) list(ctx context.Context, keys client.Range, reply *remote.Reply) error {
-	for entry, err := range s.RangeEntries(ctx, keys) {
+func (s *store) list(ctx context.Context, call *remote.Call, reply *remote.Reply) error {
+	if call.Revisions {
+		return s.listItems(ctx, call, reply)
+	}
+	for entry, err := range s.RangeEntries(ctx, call.Range) {
 		if err != nil {
 			return err
 		}
@@ -42,17 +49,18 @@ func (s *store) list(ctx context.Context, keys client.Range, reply *remote.Reply
 }
 
 // values is a copy of the store, by key.
-type values map[string]string
+type values map[string]remote.Entry
 
-func (v values) set(key string, value []byte, deleted bool) {
-	if v[key] = string(value); deleted {
+func (v values) set(key string, value []byte, revision client.Revision, deleted bool) {
+	v[key] = remote.Entry{Key: key, Value: string(value), Revision: revision}
+	if deleted {
 		delete(v, key)
 	}
 }
 
 func (v values) entries() (sorted []remote.Entry) {
 	for _, key := range slices.Sorted(maps.Keys(v)) {
-		sorted = append(sorted, remote.Entry{Key: key, Value: v[key]})
+		sorted = append(sorted, v[key])
 	}
 	return sorted
 }
@@ -88,7 +96,7 @@ func (s *store) backup(ctx context.Context, reply *remote.Reply) error {
 			clear(all)
 		default:
 			err = failure
-			all.set(entry.Key, entry.Value, entry.Deleted)
+			all.set(entry.Key, entry.Value, "", entry.Deleted)
 		}
 	}
 	return fmt.Errorf("%w %s", err, received.Trailer.Get(backup.ErrorTrailer))
@@ -98,23 +106,31 @@ func (s *store) backup(ctx context.Context, reply *remote.Reply) error {
 type follower struct {
 	store *store
 	stop  context.CancelFunc
-	steps chan client.Step // closed when the watch has failed with err
+	steps chan watchStep // closed when the watch has failed with err
 	err   error
 	copy  values // nil before the first step
 }
 
+type watchStep struct {
+	client.Step
+	revisions []client.Revision // one for each change
+}
+
 // newFollower starts a watch that lasts as long as ctx.
-func newFollower(ctx context.Context, s *store) *follower {
-	f := &follower{store: s, steps: make(chan client.Step)}
+func newFollower(ctx context.Context, s *store, withRevisions bool) *follower {
+	f := &follower{store: s, steps: make(chan watchStep)}
 	ctx, f.stop = context.WithCancel(ctx)
 	go func() {
-		for step, err := range s.Watch(ctx, "") {
+		watcher := s.NewWatcher(client.WatchConfig{Revisions: withRevisions})
+		for step, err := range watcher.Steps(ctx) {
 			if f.err = err; err != nil {
 				close(f.steps)
 				return
 			}
+			revisions := make([]client.Revision, len(step.Changes))
+			copy(revisions, watcher.StepRevisions())
 			select {
-			case f.steps <- step:
+			case f.steps <- watchStep{step, revisions}:
 			case <-ctx.Done():
 			}
 		}
@@ -123,14 +139,15 @@ func newFollower(ctx context.Context, s *store) *follower {
 }
 
 // followerOf returns the lasting watch of a session. It starts a new one if the session has moved to another store.
-func (a *app) followerOf(session context.Context, id int, s *store) *follower {
+func (a *app) followerOf(session context.Context, call *remote.Call, s *store) *follower {
+	id := call.Session
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if f := a.followers[id]; f == nil || f.store != s {
 		if f != nil {
 			f.stop()
 		}
-		a.followers[id] = newFollower(session, s)
+		a.followers[id] = newFollower(session, s, call.Revisions)
 	}
 	return a.followers[id]
 }
@@ -145,8 +162,8 @@ func (f *follower) next(ctx context.Context, reply *remote.Reply) error {
 		if step.All {
 			f.copy = values{}
 		}
-		for _, c := range step.Changes {
-			f.copy.set(c.Key, c.Value, c.Deleted)
+		for i, c := range step.Changes {
+			f.copy.set(c.Key, c.Value, step.revisions[i], c.Deleted)
 		}
 	case <-ctx.Done():
 		if reply.Unchanged = true; f.copy == nil {

@@ -17,20 +17,26 @@ func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attem
 	s.fellBack = false
 	options := writeOptions(call, reply)
 	var returned func(r *remote.Result) // overwrites the fields that the method has returned
+	outputs := keyOutputs{}
 	var err error
 	if c := &call.Changes[0]; len(call.Changes) == 1 && c.Action != oracle.Verify && c.Action != oracle.Acquire {
-		returned, err = s.writeKey(ctx, c, slices.Concat(options, keyOptions(c), a.guard(c)))
+		returned, err = s.writeKey(ctx, c, slices.Concat(options, keyOptions(c), outputs.options(call, c), a.guard(c)))
 	} else {
-		returned, err = a.writeParts(ctx, s, call, options)
+		returned, err = a.writeParts(ctx, s, call, options, outputs)
 	}
 	reply.FellBack = s.fellBack
 	if failure, _ := errors.AsType[*client.Error](err); errors.Is(err, client.NotMet) {
-		reply.Results = []remote.Result{{Key: failure.Key, Value: failure.Value, Existed: failure.Value != ""}}
+		reply.Results = []remote.Result{{Key: failure.Key, Value: failure.Value, Existed: failure.Value != "", Revision: log.last().Revision}}
+		outputs.fill(&reply.Results[0])
+	} else if last := log.last(); errors.Is(err, client.Invalid) && len(last.Value) > oracle.MaxPrevious {
+		reply.Results = []remote.Result{{Key: last.Key, Value: string(last.Value), Existed: true, Revision: last.Revision}}
+		return &client.Error{Code: client.NotMet, Reason: failure.Reason} // to the oracle, the limit is a condition
 	} else if err == nil || errors.Is(err, client.TookEffect) {
 		reply.Results = log.results(call.Changes)
 	}
 	for i := 0; err == nil && i < len(reply.Results); i++ {
 		returned(&reply.Results[i])
+		outputs.fill(&reply.Results[i])
 	}
 	return err
 }
@@ -39,7 +45,7 @@ func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attem
 func (s *store) writeKey(ctx context.Context, c *oracle.Change, options []client.Option) (returned func(*remote.Result), err error) {
 	returned = func(*remote.Result) {}
 	var existed bool
-	switch value := json.RawMessage(c.Value); c.Action {
+	switch value := valueOf(c); c.Action {
 	case oracle.Put:
 		return returned, s.Put(ctx, c.Key, value, options...)
 	case oracle.Insert:
@@ -58,7 +64,9 @@ func (s *store) writeKey(ctx context.Context, c *oracle.Change, options []client
 }
 
 // writeParts applies changes as a transaction, which may acquire a lease.
-func (a *app) writeParts(ctx context.Context, s *store, call *remote.Call, options []client.Option) (returned func(*remote.Result), err error) {
+func (a *app) writeParts(
+	ctx context.Context, s *store, call *remote.Call, options []client.Option, outputs keyOutputs,
+) (returned func(*remote.Result), err error) {
 	changes := call.Changes
 	var parts []client.Part
 	var acquire *oracle.Change
@@ -67,7 +75,7 @@ func (a *app) writeParts(ctx context.Context, s *store, call *remote.Call, optio
 		case c.Action == oracle.Acquire:
 			acquire = c
 		case c.Action != oracle.Verify || c.If != oracle.IfLease:
-			parts = append(parts, partOf(c))
+			parts = append(parts, partOf(c, append(keyOptions(c), outputs.options(call, c)...)))
 		}
 		options = append(options, a.guard(&changes[i])...)
 	}
@@ -96,8 +104,8 @@ func (a *app) writeParts(ctx context.Context, s *store, call *remote.Call, optio
 	}, err
 }
 
-func partOf(c *oracle.Change) client.Part {
-	switch value, options := json.RawMessage(c.Value), keyOptions(c); c.Action {
+func partOf(c *oracle.Change, options []client.Option) client.Part {
+	switch value := valueOf(c); c.Action {
 	case oracle.Put:
 		return client.Put(c.Key, value, options...)
 	case oracle.Delete:
@@ -139,6 +147,7 @@ func keyOptions(c *oracle.Change) (options []client.Option) {
 	options = appendIf(options, c.If == oracle.IfPresent, client.IfExists())
 	options = appendIf(options, c.If == oracle.IfValue && byTag, client.IfMatch(expected.Tag()))
 	options = appendIf(options, c.If == oracle.IfValue && !byTag, client.IfValue(expected.Value))
+	options = appendIf(options, c.If == oracle.IfRevision, client.IfRevision(client.Revision(strconv.FormatUint(c.Revision, 10))))
 	options = appendIf(options, c.TTL != 0 && !c.Refresh, client.TTL(c.TTL))
 	options = appendIf(options, c.Refresh, client.SlidingTTL(c.TTL))
 	options = appendIf(options, c.KeepTTL, client.KeepTTL())
@@ -178,7 +187,10 @@ func (l *attemptLog) results(changes []oracle.Change) (results []remote.Result) 
 			return nil
 		}
 		e := &effects[i]
-		results = append(results, remote.Result{Key: c.Key, Value: string(e.Value), Existed: e.Existed, Removed: e.Removed > 0, Expires: e.Expires})
+		results = append(results, remote.Result{
+			Key: c.Key, Value: string(e.Value), Existed: e.Existed, Removed: e.Removed > 0, Expires: e.Expires,
+			Previous: string(e.Previous), Revision: e.Revision,
+		})
 	}
 	return results
 }

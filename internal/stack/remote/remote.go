@@ -73,6 +73,9 @@ type Call struct {
 	Range   client.Range
 	Pattern Pattern
 
+	Delimiter string `json:",omitempty"` // for List
+	Revisions bool   `json:",omitempty"` // use the methods and options that return revisions
+
 	Changes    []oracle.Change
 	ID         string // the caller's idempotency key, or ""
 	WithoutID  bool   // do not generate an idempotency key either
@@ -107,13 +110,18 @@ type Reply struct {
 }
 
 // Entry is a key with its value.
-type Entry struct{ Key, Value string }
+type Entry struct {
+	Key, Value string
+	Revision   client.Revision `json:",omitempty"`
+}
 
 // Result is like oracle.Result, with a wall time.
 type Result struct {
 	Key, Value       string
 	Existed, Removed bool
 	Expires          time.Time
+	Previous         string          `json:",omitempty"`
+	Revision         client.Revision `json:",omitempty"`
 }
 
 // Attempt is an HTTP request for keys that the client has sent during a call.

@@ -122,7 +122,7 @@ var simulatorPolicies = []packagePolicy{
 	{packages: "./internal/kvsim/shell", allow: simulatedCluster, never: portable},
 	{
 		packages:  "./internal/kvsim/...",
-		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact", "./internal/storm", "./internal/kvsim/...", "./internal/base/words"},
+		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact", "./internal/storm", "./internal/kvsim/...", "./internal/base/bytesvalue", "./internal/base/words"},
 		testAllow: []string{"./netsim/netsimtest/..."},
 		never:     portable,
 	},
