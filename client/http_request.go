@@ -13,7 +13,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"slices"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -310,18 +310,15 @@ func noResponseError(ctx context.Context, n *node, key string, err error) *Error
 	return failure
 }
 
-// namesOfRelease7 are the fields and parameters that nodes before release 0.7.0 reject, as they quote them.
-var namesOfRelease7 = []string{`"if-revision"`, `"previous"`, `"delimiter"`}
+// unknownBefore070 matches the errors with which earlier nodes reject the fields and parameters of release 0.7.0.
+var unknownBefore070 = regexp.MustCompile(`^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*`)
 
 // errorReason returns the error message of the response, or a description of its status if it has none.
 func (a *nodeResponse) errorReason() string {
 	if a.Reason == "" {
 		return fmt.Sprintf("unexpected HTTP status %d %s", a.status, http.StatusText(a.status))
 	}
-	if name, _, unknown := strings.Cut(a.Reason, " is not a "); unknown && slices.Contains(namesOfRelease7, name) {
-		return name + " needs release 0.7.0 on every node; complete the upgrade"
-	}
-	return a.Reason
+	return unknownBefore070.ReplaceAllString(a.Reason, "$1 needs release 0.7.0 on every node; complete the upgrade")
 }
 
 // errorCode returns the error code of the response, or "" on success. Proxies and nodes of Sequitur's first release

@@ -44,11 +44,13 @@ Reading order:
     _watch_stall.py  reporting its stalls
     _fork.py         state that a forked process must not share
     _entry.py        Entry, and decoding it from a response
+    _bytes.py        Bytes, and their JSON form
     _escape.py       escaping keys for URLs
     _json.py         encoding and decoding JSON
 """
 
 from ._async import AsyncLease, AsyncStore, AsyncWatch
+from ._bytes import Bytes
 from ._change import Change, Result
 from ._consistency import Consistency
 from ._entry import Entry, Page
@@ -59,6 +61,7 @@ from ._transact import DELETE
 from ._watch import Step, Watch
 
 __all__ = [
-    "DELETE", "AsyncLease", "AsyncStore", "AsyncWatch", "Change", "Consistency", "Denied", "Entry", "Error", "Invalid",
-    "Lease", "NotMet", "OutcomeUnknown", "Page", "Result", "Step", "Store", "TookEffect", "Unavailable", "Watch",
+    "DELETE", "AsyncLease", "AsyncStore", "AsyncWatch", "Bytes", "Change", "Consistency", "Denied", "Entry", "Error",
+    "Invalid", "Lease", "NotMet", "OutcomeUnknown", "Page", "Result", "Step", "Store", "TookEffect", "Unavailable",
+    "Watch",
 ]

@@ -153,6 +153,7 @@ class AsyncStore:
     snapshot = _async(Store.snapshot)
     put = _async(Store.put)
     delete = _async(Store.delete)
+    take = _async(Store.take)
     delete_prefix = _async(Store.delete_prefix)
     touch = _async(Store.touch)
     write = _async(Store.write)
@@ -190,11 +191,21 @@ class AsyncStore:
 
     async def keys(
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
-        reverse: bool = False, consistency: Consistency | None = None,
+        reverse: bool = False, consistency: Consistency | None = None, delimiter: str | None = None,
     ) -> AsyncIterator[str]:
-        async for keys in self._iterate(self._store._with(consistency)._key_pages(prefix, after, end, limit, reverse)):
+        pages = self._store._with(consistency)._key_pages(prefix, after, end, limit, reverse, delimiter)
+        async for keys in self._iterate(pages):
             for key in keys:
                 yield key
+
+    async def directory(
+        self, prefix: str = "", *, delimiter: str = "/", after: str | None = None, end: str | None = None,
+        limit: int | None = None, reverse: bool = False, consistency: Consistency | None = None,
+    ) -> AsyncIterator[Entry | str]:
+        pages = self._store._with(consistency)._directory_pages(prefix, after, end, limit, reverse, delimiter)
+        async for children in self._iterate(pages):
+            for child in children:
+                yield child
 
     async def entries(
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,

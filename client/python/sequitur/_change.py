@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, cast
 
+from ._bytes import from_json
 from ._entry import expiry_of, key_of
 from ._errors import Invalid
 from ._escape import LIST_PATH, listed
-from ._json import encode
+from ._json import encode, stored
 from ._request import Reply, Request
 
 NO_TAG = '"none"'  # matches no value
@@ -23,7 +25,7 @@ class Change:
     """A change to one key in a transaction, with the conditions that the key must meet.
 
     Set at most one action: value, delete, add, insert and/or remove, lease, or touch. A change without
-    an action only checks its conditions. It may have if_lease and one other condition.
+    an action only checks its conditions. It may have if_lease, if_revision and one other condition.
     """
 
     key: str
@@ -48,6 +50,10 @@ class Change:
     """Makes an existing key expire after ttl, and keeps its value. A missing key stays missing."""
     keep_ttl: bool = False
     """With value: the key keeps its expiry time, and ttl applies only if it has none."""
+    if_revision: str | None = None
+    """The revision of an entry or a result. The key must exist, and must not have been written since."""
+    previous: bool = False
+    """With value or delete: the result has the replaced value, which may have at most 4 KiB of JSON."""
 
     def __post_init__(self) -> None:
         for name in ("insert", "remove"):
@@ -68,6 +74,10 @@ class Result:
     """Whether a quorum committed the transaction. None if the node runs release 0.4.0."""
     removed: int | None = None
     """How many distinct elements of remove were in the set. None if the node runs release 0.4.0."""
+    revision = ""  # like previous, it is not a field, so that comparisons, astuple and asdict ignore it
+    """The revision of the write, or of the checked key. It is empty until all nodes run release 0.7.0."""
+    previous = cast(Any, None)
+    """The replaced value, if the change asked for it and the key existed."""
 
 
 def transaction(
@@ -78,7 +88,8 @@ def transaction(
         raise Invalid("a write must have at least one change")
     (key, *other_keys), fields = [change.key for change in changes], [fields_of(change) for change in changes]
     return Request(
-        "POST", LIST_PATH, key, encode(key, {"changes": fields}), {}, replicas, id, _needs_quorum(fields), quorum,
+        "POST", LIST_PATH, key, encode(key, {"changes": fields}), {"Prefer": "revisions"}, replicas, id,
+        _needs_quorum(fields), quorum,
         counters=tuple(change.key for change in changes if change.add is not None),
         other_keys=tuple(other_keys), merges=any(change.keys() & {"add", "insert", "remove"} for change in fields),
     )
@@ -89,7 +100,10 @@ def results_of(reply: Reply) -> list[Result]:
 
 
 def fields_of(change: Change) -> dict[str, Any]:
-    values = {"value": change.value, "lease": change.lease, "if-value": change.if_value}
+    values = {
+        "value": stored(change.key, change.value), "lease": change.lease,
+        "if-value": stored(change.key, change.if_value),
+    }
     others = {
         "key": listed(change.key), "ttl": None if change.ttl is None else seconds(change.ttl),
         "delete": change.delete or None, "add": change.add, "min": change.min, "max": change.max,
@@ -97,6 +111,7 @@ def fields_of(change: Change) -> dict[str, Any]:
         "if-none-match": "*" if change.if_absent else None, "if-lease": change.if_lease,
         "if-match": None if change.if_match is None else tag_for(change.key, change.if_match),
         "refresh": change.refresh or None, "touch": change.touch or None, "keep-ttl": change.keep_ttl or None,
+        "if-revision": _revision_of(change), "previous": change.previous or None,
     }
     fields = {name: value for name, value in others.items() if value is not None}
     return {**fields, **{name: value for name, value in values.items() if value is not UNSET}}
@@ -110,6 +125,15 @@ def tag_for(key: str, tag: str) -> str:
     return tag
 
 
+def _revision_of(change: Change) -> str | None:
+    revision = change.if_revision
+    if revision is None or isinstance(revision, str) and re.fullmatch("0*[1-9][0-9]*", revision):
+        return revision
+    if revision == "":
+        raise Invalid("if_revision must not be empty; keys have revisions once all nodes run release 0.7.0", change.key)
+    raise Invalid(f"if_revision must be a string with a positive decimal number, got {revision!r:.100}", change.key)
+
+
 def _needs_quorum(changes: list[dict[str, Any]]) -> bool:
     """Return whether a transaction needs a quorum even without an idempotency key."""
     free = [{"key", "value", "ttl", "delete"}, {"key", "add", "insert", "remove"} if len(changes) == 1 else set()]
@@ -118,7 +142,11 @@ def _needs_quorum(changes: list[dict[str, Any]]) -> bool:
 
 def _result_of(fields: dict[str, Any], committed: bool | None) -> Result:
     key, existed, tag = key_of(fields["key"]), fields["existed"], fields.get("tag", "")
-    return Result(key, existed, fields.get("value"), tag, expiry_of(fields), committed, fields.get("removed"))
+    result = Result(key, existed, fields.get("value"), tag, expiry_of(fields), committed, fields.get("removed"))
+    object.__setattr__(result, "revision", fields.get("revision", ""))
+    if "previous" in fields:
+        object.__setattr__(result, "previous", from_json(fields["previous"]))
+    return result
 
 
 def as_list(name: str, items: Iterable[Any] | None) -> list[Any] | None:

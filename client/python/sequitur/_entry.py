@@ -7,7 +7,9 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import unquote
 
-PREFER_TAGS = {"Prefer": "tags"}  # this header adds tags to the entries of a listing or a watch
+from ._bytes import from_json
+
+PREFER_METADATA = {"Prefer": "tags, revisions"}  # this header adds both to the entries of a listing or a watch
 
 
 @dataclass(frozen=True)
@@ -19,6 +21,8 @@ class Entry:
     expires: datetime | None = None
     tag: str = ""
     """The ETag of the value, for if_match. Release 0.4.0 sends it only to get_entry."""
+    revision = ""  # not a field, so that comparisons, astuple and asdict ignore it
+    """Identifies the write, for if_revision. It is empty until all nodes run release 0.7.0."""
 
 
 @dataclass(frozen=True)
@@ -35,7 +39,9 @@ def key_of(listed: str | dict[str, str]) -> str:
 
 
 def entry_of(key: str, fields: dict[str, Any], tag: str = "") -> Entry:
-    return Entry(key, fields["value"], expiry_of(fields), fields.get("tag", tag))
+    entry = Entry(key, from_json(fields["value"]), expiry_of(fields), fields.get("tag", tag))
+    object.__setattr__(entry, "revision", fields.get("revision", ""))
+    return entry
 
 
 def page_of(fields: dict[str, Any]) -> Page:

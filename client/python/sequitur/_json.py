@@ -6,7 +6,16 @@ import json
 from decimal import Decimal
 from typing import Any
 
+from ._bytes import to_json
 from ._errors import Invalid
+
+
+def stored(key: str, value: Any) -> Any:
+    """Return the value of a key in the form for encode. Bytes can only be a whole value."""
+    try:
+        return to_json(value) if isinstance(value, (bytes, bytearray, memoryview)) else value
+    except ValueError as error:
+        raise Invalid(str(error), key) from None
 
 
 def encode(key: str, value: Any) -> bytes:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from ._entry import PREFER_TAGS
+from ._entry import PREFER_METADATA, Entry, key_of, page_of
 from ._errors import Invalid
 from ._escape import LIST_PATH, READ_PATH, escape, listed
 from ._json import encode
@@ -21,33 +20,53 @@ def read_request(keys: list[str]) -> Request:
     if "" in keys:
         raise Invalid("the keys must not include an empty key")
     query = "&".join("key=" + escape(key) for key in keys)
-    get = Request("GET", f"{LIST_PATH}?{query}", headers=PREFER_TAGS, scope=keys[0])
+    get = Request("GET", f"{LIST_PATH}?{query}", headers=PREFER_METADATA, scope=keys[0])
     if len(query) <= MAX_QUERY:
         return get
     body = encode(keys[0], {"keys": [listed(key) for key in keys]})
-    return Request("POST", READ_PATH, body=body, headers=PREFER_TAGS, scope=keys[0], as_get=get)
+    return Request("POST", READ_PATH, body=body, headers=PREFER_METADATA, scope=keys[0], as_get=get)
 
 
 def list_pages(
     call: Callable[[Request], Reply], prefix: str, *, values: bool, after: str | None = None, end: str | None = None,
-    limit: int | None = None, reverse: bool = False,
+    limit: int | None = None, reverse: bool = False, delimiter: str | None = None,
 ) -> Iterator[dict[str, Any]]:
-    """Yield the responses to a listing, with at most limit keys in total."""
+    """Yield the responses to a listing, with at most limit keys and child prefixes in total."""
     if limit is not None and not (isinstance(limit, int) and limit >= 0):
         raise Invalid(f"limit must be a whole number that is not negative, got {limit!r}")
     for name, bound in ("after", after), ("end", end):
         if bound and not isinstance(bound, str):
             raise Invalid(f"{name} must be a string, got {bound!r}")
+    if delimiter is not None and not (delimiter and isinstance(delimiter, str)):
+        raise Invalid(f"delimiter must be a non-empty string, got {delimiter!r}")
     path = "".join([
         f"{LIST_PATH}?prefix={escape(prefix)}", "&values=true" if values else "", "&reverse=true" if reverse else "",
         f"&after={escape(after)}" if after else "", f"&end={escape(end)}" if end else "",
-        f"&limit={min(limit, PAGE_KEYS)}" if limit else "",
+        f"&delimiter={escape(delimiter)}" if delimiter else "",
     ])
     field = "entries" if values else "keys"
     while path and limit != 0 and end != "":  # no key precedes the empty one
-        page = call(Request("GET", path, headers=PREFER_TAGS, scope=prefix)).fields
+        size = f"&limit={min(limit, PAGE_KEYS)}" if limit else ""
+        page = call(Request("GET", path + size, headers=PREFER_METADATA, scope=prefix)).fields
         if limit is not None:
-            page[field] = page[field][:limit]
-            limit -= len(page[field])
+            limit -= min(limit, len(page[field]) + len(page.get("prefixes", ())))
         yield page
-        path = re.sub(r"&quorum=true|(?<=\?)quorum=true&", "", page.get("next", ""))  # each call decides for itself
+        # Each page has its own limit, and its call decides whether it is linearizable.
+        route, mark, query = page.get("next", "").partition("?")
+        path = route + mark + "&".join(part for part in query.split("&") if not part.startswith(("limit=", "quorum=")))
+
+
+def names_of(page: dict[str, Any], reverse: bool) -> list[str]:
+    """Return the keys and the child prefixes of a page without values, in order."""
+    names = [key_of(name) for name in page["keys"] + page.get("prefixes", [])]
+    return sorted(names, key=byte_order, reverse=reverse) if "prefixes" in page else names
+
+
+def children_of(page: dict[str, Any], reverse: bool) -> list[Entry | str]:
+    """Return the entries and the child prefixes of a page, in order."""
+    children: list[Entry | str] = [*page_of(page).entries, *map(key_of, page.get("prefixes", ()))]
+    return sorted(children, key=byte_order, reverse=reverse)
+
+
+def byte_order(item: Entry | str) -> bytes:
+    return (item if isinstance(item, str) else item.key).encode(errors="surrogateescape")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 from typing import Any
@@ -12,6 +13,9 @@ from ._deadlines import TIME_HEADER
 from ._entry import Entry, entry_of, key_of
 from ._errors import BY_CODE, Error, Invalid, NotMet
 from ._json import decode
+
+# How a node before release 0.7.0 rejects the fields and parameters of that release.
+UNKNOWN_BEFORE_070 = re.compile(r'^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*')
 
 
 @dataclass
@@ -43,6 +47,10 @@ class Request:
     def writes(self) -> bool:
         return self.method != "GET" and not (self.long_poll or self.as_get)
 
+    @property
+    def writes_bytes(self) -> bool:
+        return b'"value":{"$bytes":' in (self.body or b"")
+
 
 @dataclass
 class Reply:
@@ -73,7 +81,8 @@ class Reply:
 
     def error(self, key: str, node: str) -> Error:
         key = key_of(self.fields.get("key", key))
-        error = BY_CODE.get(self.code, Invalid)(self.reason, key, node)
+        reason = UNKNOWN_BEFORE_070.sub(r"\1 needs release 0.7.0 on every node; complete the upgrade", str(self.reason))
+        error = BY_CODE.get(self.code, Invalid)(reason, key, node)
         error.__cause__ = self.cause
         if isinstance(error, NotMet):
             error.current = self.entry(key)
@@ -99,6 +108,8 @@ def read_reply(response: HTTPResponse, writes: bool) -> Reply:
         return Reply("", "", fields, tag, status)
     if isinstance(fields, dict) and "message" in fields:
         code, no_quorum = fields.get("code"), response.getheader("Sequitur-Quorum") == "none"
+        if revision := response.getheader("Sequitur-Revision"):
+            fields["revision"] = revision
         if status < 300 and "causal-metadata" in fields:
             return Reply("", "", fields, tag, status, no_quorum=no_quorum)
         if status >= 400 and isinstance(code, str) and "error" in fields:

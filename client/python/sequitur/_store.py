@@ -13,14 +13,14 @@ from typing import Any, Literal
 from ._call import Call
 from ._change import Change, Result, as_list, fields_of, positive, results_of, seconds, tag_for, transaction
 from ._consistency import Consistency, Level, checked
-from ._entry import Entry, Page, key_of, page_of
+from ._entry import Entry, Page, page_of
 from ._errors import Invalid, Unavailable
 from ._escape import path_of
 from ._http import Transport
-from ._json import encode
+from ._json import encode, stored
 from ._lease import Lease
 from ._lease_queue import LeaseWaiter
-from ._listing import list_pages, read_request
+from ._listing import byte_order, children_of, list_pages, names_of, read_request
 from ._nodes import Nodes, parse_node_url
 from ._release import release_streams
 from ._request import Reply, Request
@@ -121,7 +121,7 @@ class Store:
         return entry.value if entry else default
 
     def get_entry(self, key: str, *, consistency: Consistency | None = None) -> Entry | None:
-        """Return the value of a key with its ETag and expiry time, or None if the key does not exist."""
+        """Return the value of a key with its ETag, revision and expiry time, or None if the key does not exist."""
         return self._with(consistency)._call(Request("GET", path_of(key), key)).entry(key)
 
     def read(self, keys: Iterable[str], *, consistency: Consistency | None = None) -> dict[str, Entry]:
@@ -133,7 +133,7 @@ class Store:
     def put(
         self, key: str, value: Any, *, ttl: float | None = None, keep_ttl: bool = False, if_absent: bool = False,
         if_match: str | None = None, replicas: Replicas | None = None, id: str | bool = True,
-        quorum: bool = False, consistency: Consistency | None = None,
+        quorum: bool = False, consistency: Consistency | None = None, if_revision: str | None = None,
     ) -> str:
         """Write a value and return its ETag, which is empty if a proxy drops the header.
 
@@ -141,12 +141,16 @@ class Store:
         expiry time keeps it. if_absent requires that the key does not exist, and if_match that its value has
         the given ETag; otherwise NotMet is raised. replicas sets how many replicas must have the write on
         disk before the call returns.
+
+        The value is anything that JSON can encode, or bytes or Bytes. if_revision requires that the key has the
+        given revision. Use write to get the new revision, or the previous value.
         """
         store = self._with(consistency)
-        if keep_ttl:  # release 0.5.0 would ignore the option in a PUT, but rejects it in a transaction
-            change = Change(key, value, ttl, if_absent=if_absent, if_match=if_match, keep_ttl=True)
+        if keep_ttl or if_revision is not None:  # older releases ignore these in a PUT, but not in a transaction
+            change = Change(
+                key, value, ttl, if_absent=if_absent, if_match=if_match, keep_ttl=keep_ttl, if_revision=if_revision)
             return store.write([change], replicas=replicas, id=id, quorum=quorum)[0].tag
-        fields = {"value": value}
+        fields = {"value": stored(key, value)}
         if ttl is not None:
             fields["ttl"] = seconds(ttl)
         request = _write("PUT", key, if_absent, if_match, replicas, id, quorum)
@@ -156,9 +160,26 @@ class Store:
     def delete(
         self, key: str, *, if_match: str | None = None, replicas: Replicas | None = None,
         id: str | bool = True, quorum: bool = False, consistency: Consistency | None = None,
+        if_revision: str | None = None,
     ) -> bool:
         """Delete a key and return whether it existed. The options are the same as for put."""
+        if if_revision is not None:
+            change = Change(key, delete=True, if_match=if_match, if_revision=if_revision)
+            return self._with(consistency).write([change], replicas=replicas, id=id, quorum=quorum)[0].existed
         return not self._with(consistency)._call(_write("DELETE", key, False, if_match, replicas, id, quorum)).code
+
+    def take(
+        self, key: str, default: Any = None, *, if_match: str | None = None, if_revision: str | None = None,
+        replicas: Replicas | None = None, id: str | bool = True, consistency: Consistency | None = None,
+    ) -> Any:
+        """Delete a key and return its value, or default if it did not exist. This needs a quorum, and release 0.7.0.
+
+        Only one of several concurrent calls gets the value. If it has more than 4 KiB of JSON, Invalid is raised,
+        and the key remains. The options are the same as for put.
+        """
+        change = Change(key, delete=True, previous=True, if_match=if_match, if_revision=if_revision)
+        result = self._with(consistency).write([change], replicas=replicas, id=id)[0]
+        return result.previous if result.existed else default
 
     def delete_prefix(self, prefix: str, *, consistency: Consistency | None = None) -> int:
         """Delete the keys that start with prefix, which must not be empty, and return their number.
@@ -175,13 +196,13 @@ class Store:
 
     def touch(
         self, key: str, ttl: float, *, if_match: str | None = None, replicas: Replicas | None = None,
-        id: str | bool = True, consistency: Consistency | None = None,
+        id: str | bool = True, consistency: Consistency | None = None, if_revision: str | None = None,
     ) -> bool:
         """Make a key expire ttl seconds from now, and return whether it existed. This needs a quorum.
 
         The key keeps its value, and a missing key stays missing. The options are the same as for put.
         """
-        change = Change(key, touch=True, ttl=ttl, if_match=if_match)
+        change = Change(key, touch=True, ttl=ttl, if_match=if_match, if_revision=if_revision)
         return self._with(consistency).write([change], replicas=replicas, id=id)[0].existed
 
     def write(
@@ -275,15 +296,28 @@ class Store:
 
     def keys(
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
-        reverse: bool = False, consistency: Consistency | None = None,
+        reverse: bool = False, consistency: Consistency | None = None, delimiter: str | None = None,
     ) -> Iterator[str]:
         """Yield up to limit keys that start with prefix, follow after and precede end, in byte order or its reverse.
 
         To continue a listing, pass its last key as after or, in reverse, as end.
         Each page is read at a different time. A strong page includes everything committed before it began.
+        With a delimiter, child prefixes replace the keys below them, as in directory.
         """
-        for keys in self._with(consistency)._key_pages(prefix, after, end, limit, reverse):
+        for keys in self._with(consistency)._key_pages(prefix, after, end, limit, reverse, delimiter):
             yield from keys
+
+    def directory(
+        self, prefix: str = "", *, delimiter: str = "/", after: str | None = None, end: str | None = None,
+        limit: int | None = None, reverse: bool = False, consistency: Consistency | None = None,
+    ) -> Iterator[Entry | str]:
+        """Like entries, but list the prefix like a directory. This needs release 0.7.0.
+
+        Keys that contain the delimiter after the prefix are replaced by their child prefix, a str that ends with the
+        delimiter, and counts as one item.
+        """
+        for children in self._with(consistency)._directory_pages(prefix, after, end, limit, reverse, delimiter):
+            yield from children
 
     def entries(
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
@@ -310,7 +344,7 @@ class Store:
         with store._watch(WatchScope(prefix), self._timeout) as watch:  # its first step is a snapshot of any size
             for step in watch:
                 entries = [entry for entry in step.changes.values() if entry]
-                return sorted(entries, key=lambda entry: entry.key.encode(errors="surrogateescape"))
+                return sorted(entries, key=byte_order)
         raise Unavailable("no node returned a consistent snapshot in time")
 
     def watch(
@@ -333,10 +367,18 @@ class Store:
         return Watch(self._nodes, self._session, scope, timeout, self._consistency != "available", position, on_stall)
 
     def _key_pages(
-        self, prefix: str, after: str | None, end: str | None, limit: int | None, reverse: bool,
-    ) -> Iterator[Iterator[str]]:
-        pages = list_pages(self._call, prefix, values=False, after=after, end=end, limit=limit, reverse=reverse)
-        return (map(key_of, page["keys"]) for page in pages)
+        self, prefix: str, after: str | None, end: str | None, limit: int | None, reverse: bool, delimiter: str | None,
+    ) -> Iterator[list[str]]:
+        pages = list_pages(
+            self._call, prefix, values=False, after=after, end=end, limit=limit, reverse=reverse, delimiter=delimiter)
+        return (names_of(page, reverse) for page in pages)
+
+    def _directory_pages(
+        self, prefix: str, after: str | None, end: str | None, limit: int | None, reverse: bool, delimiter: str,
+    ) -> Iterator[list[Entry | str]]:
+        pages = list_pages(
+            self._call, prefix, values=True, after=after, end=end, limit=limit, reverse=reverse, delimiter=delimiter)
+        return (children_of(page, reverse) for page in pages)
 
     def _with(self, consistency: Consistency | None) -> Store:
         """Return a client with the same session and the given setting."""

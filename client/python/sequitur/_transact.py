@@ -12,7 +12,7 @@ from ._cancel import sleep
 from ._change import NO_TAG, UNSET, Change, Result
 from ._entry import Entry
 from ._errors import Invalid, NotMet
-from ._json import encode
+from ._json import encode, stored
 from ._policy import MIN_BACKOFF
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ def update(
         if entry and not entry.tag:
             raise Invalid("the response has no ETag header; check that no proxy drops it", key)
         tag = entry.tag if entry else None
-        old = encode(key, entry.value) if entry and entry.expires and ttl is None else None
+        old = encode(key, stored(key, entry.value)) if entry and entry.expires and ttl is None else None
         try:
             value = change(entry.value if entry else copy.deepcopy(default))
         except Exception:
@@ -44,7 +44,7 @@ def update(
                 raise
             continue
         # A condition that never holds writes nothing, and the response contains the committed value.
-        keep = not entry if value is DELETE else encode(key, value) == old
+        keep = not entry if value is DELETE else encode(key, stored(key, value)) == old
         try:
             if keep:
                 store.delete(key, if_match=NO_TAG)
@@ -108,6 +108,7 @@ def _tag_of(store: Store, entry: Entry) -> str:
 
 
 def _if_unchanged(change: Change, tag: str | None) -> Change:
-    if change.if_value is not UNSET or change.if_match not in (None, tag) or change.if_absent and tag:
+    has_other_condition = change.if_value is not UNSET or change.if_revision is not None
+    if has_other_condition or change.if_match not in (None, tag) or change.if_absent and tag:
         raise Invalid("transact sets the condition of each key that it reads; test the entry instead", change.key)
     return replace(change, if_match=tag, if_absent=tag is None)

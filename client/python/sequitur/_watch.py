@@ -13,7 +13,7 @@ from itertools import chain
 
 from ._cancel import raise_if_canceled
 from ._compact import COMPACT_TIMEOUT, MAX_HEADER, compact, fold, merger
-from ._entry import PREFER_TAGS, Entry, entry_of, key_of
+from ._entry import PREFER_METADATA, Entry, entry_of, key_of
 from ._fork import ProcessLocal
 from ._http import NETWORK_ERRORS, TICK
 from ._identity import FOREIGN_RESPONSE, is_foreign_token
@@ -46,6 +46,8 @@ class Step:
     """The new entry of each key, or None if the key was deleted or has expired."""
     position: str = field(default="", compare=False, repr=False)
     """Identifies the state after this step, for Store.watch. Save it together with that state."""
+    revisions: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
+    """The revision of each change, including deletions. It is empty if the node does not know it."""
 
 
 @dataclass
@@ -261,7 +263,7 @@ class Watch:
         seen = fold(tokens, MAX_HEADER, merger(self._nodes, node, request.scope, timeout))
         if isinstance(seen, Reply):
             return seen
-        headers = {"Accept": "text/event-stream", TOKEN_HEADER: ",".join(seen), **PREFER_TAGS}
+        headers = {"Accept": "text/event-stream", TOKEN_HEADER: ",".join(seen), **PREFER_METADATA}
         if self._last_event_id:
             headers["Last-Event-ID"] = self._last_event_id
         if request.body:
@@ -296,6 +298,7 @@ class Watch:
             for change in event["entries"]:
                 key = key_of(change["key"])
                 step.changes[key] = None if change.get("deleted") else entry_of(key, change)
+                step.revisions[key] = change.get("revision", "")
             no_quorum = event.get("no-quorum", [])
             if event.get("more"):
                 yield _Event(step, no_quorum)

@@ -1,4 +1,5 @@
-import { keyOf, type ListedKey } from "./entry.js";
+import { fromJson } from "./bytes.js";
+import { keyOf, withRevision, type ListedKey } from "./entry.js";
 import { StoreError } from "./errors.js";
 import { bodyKey } from "./escape.js";
 import { rejectOmitted } from "./json.js";
@@ -9,7 +10,7 @@ export const NO_TAG = '"none"'; // matches no value
  * A change to one key in a transaction, with the conditions that the key must meet.
  *
  * Set at most one action: `value`, `delete`, `touch`, `add`, `insert` and/or `remove`, or `lease`. A change without
- * an action only checks its conditions. It may have `ifLease` and one other condition.
+ * an action only checks its conditions. It may have `ifLease`, `ifRevision` and one other condition.
  */
 export interface Change {
   key: string;
@@ -35,6 +36,10 @@ export interface Change {
   ifMatch?: string;
   ifValue?: unknown;
   ifLease?: number;
+  /** The revision of an entry or a result. The key must exist, and must not have been written since. */
+  ifRevision?: string;
+  /** With `value` or `delete`: the result has the replaced value, which may have at most 4 KiB of JSON. */
+  previous?: boolean;
 }
 
 /** The effect of one change. */
@@ -49,6 +54,10 @@ export interface Result {
   committed?: boolean;
   /** How many distinct elements of `remove` were in the set. Absent if the node runs release 0.4.0. */
   removed?: number;
+  /** The revision of the write, or of the checked key. Like that of an entry, it is not enumerable. */
+  revision?: string;
+  /** The replaced value, if the change asked for it and the key existed. */
+  previous?: unknown;
 }
 
 export type ListedResult = Omit<Result, "key" | "expires" | "committed"> & { key: ListedKey; expires?: string };
@@ -67,6 +76,7 @@ export function fieldsOf(change: Change): object {
     ...same, ifMatch: undefined, key: bodyKey(key), "keep-ttl": keepTtl || undefined, touch: change.touch || undefined,
     delete: deletes || undefined, ttl: ttl === undefined ? ttl : seconds(ttl), refresh: change.refresh || undefined,
     "if-none-match": ifAbsent ? "*" : undefined, "if-match": tagFor(key, change), "if-value": ifValue, "if-lease": ifLease,
+    ifRevision: undefined, "if-revision": revisionFor(key, change), previous: change.previous || undefined,
   };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
@@ -80,6 +90,18 @@ export function tagFor(key: string, conditions: Pick<Change, "ifMatch" | "ifAbse
   throw new StoreError("invalid", reason, key);
 }
 
+/** Like `tagFor`, but returns `ifRevision`. */
+export function revisionFor(key: string, conditions: Pick<Change, "ifRevision" | "ifAbsent">): string | undefined {
+  const { ifRevision, ifAbsent } = conditions;
+  if ("if-revision" in conditions) throw new StoreError("invalid", "there is no field if-revision; use ifRevision", key);
+  if (ifRevision === undefined && (ifAbsent || !("ifRevision" in conditions))) return undefined;
+  if (typeof ifRevision === "string" && /^0*[1-9]\d*$/.test(ifRevision)) return ifRevision;
+  const reason = ifRevision
+    ? `ifRevision must be a string with a positive decimal number, got ${JSON.stringify(String(ifRevision))}`
+    : "ifRevision must not be empty; keys have revisions once all nodes run release 0.7.0";
+  throw new StoreError("invalid", reason, key);
+}
+
 /** Reports whether a transaction needs a quorum even without an idempotency key. */
 export function needsQuorum(changes: object[]): boolean {
   const free = [["key", "value", "ttl", "delete"], changes.length === 1 ? ["key", "add", "insert", "remove"] : []];
@@ -87,11 +109,12 @@ export function needsQuorum(changes: object[]): boolean {
   return !changes.map(Object.keys).every(isFree);
 }
 
-export function resultOf({ key, expires, ...same }: ListedResult, committed?: boolean): Result {
+export function resultOf({ key, expires, revision, ...same }: ListedResult, committed?: boolean): Result {
   const result: Result = { key: keyOf(key), ...same };
   if (expires) result.expires = new Date(expires);
   if (committed !== undefined) result.committed = committed;
-  return result;
+  if (result.previous) result.previous = fromJson(result.previous);
+  return withRevision(result, revision);
 }
 
 export const seconds = (ttl: number): number => Math.ceil(positive("ttl", ttl));

@@ -1,3 +1,5 @@
+import { fromJson } from "./bytes.js";
+
 /** A key with its value. A byte of a key that is not UTF-8 appears as U+DC80 to U+DCFF. */
 export interface Entry<T = unknown> {
   key: string;
@@ -5,6 +7,8 @@ export interface Entry<T = unknown> {
   expires?: Date;
   /** The ETag of the value, for `ifMatch`. Release 0.4.0 sends it only to `getEntry`. */
   tag?: string;
+  /** Identifies the write, for `ifRevision`. It is not enumerable, and absent until all nodes run release 0.7.0. */
+  revision?: string;
 }
 
 /** A page of a listing. */
@@ -14,7 +18,7 @@ export interface Page<T = unknown> {
   torn: boolean;
 }
 
-export const PREFER_TAGS = { Prefer: "tags" }; // this header adds tags to the entries of a listing or a watch
+export const PREFER_METADATA = { Prefer: "tags, revisions" }; // adds both to the entries of a listing or a watch
 
 export type ListedKey = string | { url: string };
 
@@ -23,6 +27,7 @@ export interface ListedEntry {
   value?: unknown;
   expires?: string;
   tag?: string;
+  revision?: string;
   deleted?: boolean;
 }
 
@@ -39,11 +44,16 @@ export function keyOf(listed: ListedKey): string {
   });
 }
 
-export function entryOf<T>({ key, value, expires, tag }: ListedEntry): Entry<T> {
-  const entry: Entry<T> = { key: keyOf(key), value: value as T };
+export function entryOf<T>({ key, value, expires, tag, revision }: ListedEntry): Entry<T> {
+  const entry: Entry<T> = { key: keyOf(key), value: fromJson(value) as T };
   if (expires) entry.expires = new Date(expires);
   if (tag) entry.tag = tag;
-  return entry;
+  return withRevision(entry, revision);
+}
+
+/** Sets the revision of an entry or a result. It is not enumerable, so that programs can compare those. */
+export function withRevision<T extends { revision?: string }>(target: T, value?: string): T {
+  return value ? Object.defineProperty(target, "revision", { value, writable: true, configurable: true }) : target;
 }
 
 /** Returns a text that is the same for two reads of a key unless its value or expiry time differs. */

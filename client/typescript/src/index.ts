@@ -18,6 +18,7 @@
  *     write.ts         the requests for writes
  *     listing.ts       the requests for listings and reads of several keys
  *     json.ts          encoding values without loss
+ *     bytes.ts         Bytes, and their JSON form
  *     update.ts        compare-and-swap of one key
  *     transact.ts      optimistic read-modify-write transactions
  *     lease.ts         Lease and its renewal
@@ -55,14 +56,15 @@
  *
  * @module
  */
+export { Bytes } from "./bytes.js";
 export type { Change, Result } from "./change.js";
 export type { Entry, Page } from "./entry.js";
 export { hasCode, StoreError, type Code } from "./errors.js";
 export type { Lease } from "./lease.js";
 export { requestSession, sessionFetch, sessionHandler, type MiddlewareOptions } from "./middleware.js";
 export type {
-  AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
-  UpdateOptions, WatchOptions, WriteOptions,
+  AddOptions, CallOptions, Config, Consistency, DeleteOptions, DirectoryOptions, LeaseOptions, ListOptions, PutOptions,
+  SetOptions, UpdateOptions, WatchOptions, WriteOptions,
 } from "./options.js";
 export { Store } from "./store.js";
 export type { Step, Watch, WatchStep } from "./watch.js";

@@ -1,6 +1,6 @@
-import { PREFER_TAGS } from "./entry.js";
+import { keyOf, PREFER_METADATA } from "./entry.js";
 import { StoreError } from "./errors.js";
-import { bodyKey, escape, KEYS_PATH } from "./escape.js";
+import { bodyKey, escape, inByteOrder, KEYS_PATH } from "./escape.js";
 import type { ListOptions } from "./options.js";
 import type { Fields, Reply, Request } from "./request.js";
 
@@ -12,15 +12,29 @@ const MAX_PAGE = 10_000; // the largest limit that a node accepts
 export function readRequest(keys: readonly string[]): Request {
   const distinct = [...new Set(keys)];
   const query = distinct.map((key) => "key=" + escape(key)).join("&");
-  const get: Request = { method: "GET", path: `${KEYS_PATH}?${query}`, key: "", scope: keys[0], headers: PREFER_TAGS };
+  const get: Request = {
+    method: "GET", path: `${KEYS_PATH}?${query}`, key: "", scope: keys[0], headers: PREFER_METADATA,
+  };
   if (query.length <= MAX_QUERY) return get;
   const body = JSON.stringify({ keys: distinct.map(bodyKey) });
   return { ...get, method: "POST", path: READ_PATH, body, getPath: get.path };
 }
 
+/** Merges the child prefixes of a page into its keys or entries. */
+export function withPrefixes<T extends string | { key: string }>(
+  items: T[], { prefixes }: Fields, { reverse }: ListOptions,
+): (T | string)[] {
+  if (!prefixes) return items;
+  const nameOf = (item: string | { key: string }) => (typeof item === "string" ? item : item.key);
+  const named = [...items, ...prefixes.map(keyOf)].map((item) => ({ key: nameOf(item), item }));
+  const sorted = inByteOrder(named).map(({ item }) => item);
+  return reverse ? sorted.reverse() : sorted;
+}
+
 /** Yields the pages of a listing, with or without values. */
 export async function* listPages(
   send: (request: Request) => Promise<Reply>, prefix: string, values: boolean, options: ListOptions,
+  delimiter?: string,
 ): AsyncGenerator<Fields, void> {
   const { after, end, reverse, limit = Infinity } = options;
   if (limit !== Infinity && !(Number.isInteger(limit) && limit > 0)) {
@@ -32,14 +46,18 @@ export async function* listPages(
   if (after && typeof after !== "string") {
     throw new StoreError("invalid", `after must be a string, got ${JSON.stringify(after)}`);
   }
-  const since060 = Boolean(end || reverse);
+  if (delimiter !== undefined && (typeof delimiter !== "string" || !delimiter)) {
+    throw new StoreError("invalid", `delimiter must be a non-empty string, got ${JSON.stringify(delimiter)}`);
+  }
+  const since060 = Boolean(end || reverse) && !delimiter;
   const range = [`prefix=${escape(prefix)}`, end && `end=${escape(end)}`, reverse && "reverse=true"];
   let query = [...range, after && `after=${escape(after)}`, values && "values=true"];
+  if (delimiter) query.push(`delimiter=${escape(delimiter)}`);
   for (let left = limit; left > 0; ) {
     const path = `${KEYS_PATH}?${[...query, left < MAX_PAGE && `limit=${left}`].filter(Boolean).join("&")}`;
-    const request: Request = { method: "GET", path, key: "", scope: prefix, headers: PREFER_TAGS, since060 };
+    const request: Request = { method: "GET", path, key: "", scope: prefix, headers: PREFER_METADATA, since060 };
     const page = (await send(request)).fields ?? {};
-    left -= (page.entries ?? page.keys ?? []).length;
+    left -= (page.entries ?? page.keys ?? []).length + (page.prefixes?.length ?? 0);
     yield page;
     if (!page.next) return;
     // Each page has its own limit, and its call decides whether it is linearizable.

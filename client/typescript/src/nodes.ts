@@ -97,6 +97,7 @@ export class Nodes {
     const cluster = headers[CLUSTER_HEADER] || this.identity.cluster;
     if (cluster && !this.#crossOrigin) headers[CLUSTER_HEADER] = cluster;
     else delete headers[CLUSTER_HEADER];
+    if (this.#crossOrigin && headers.Prefer === "revisions") delete headers.Prefer; // a write must not depend on it
     const request = this.#fetch(node.base + path, { ...init, headers, redirect: "manual" });
     const response = await node.track(abortable(request, init.signal));
     this.#crossOrigin ||= response.type === "cors";

@@ -1,9 +1,10 @@
 import { StoreError } from "./errors.js";
-import type { AddOptions, Config, LeaseOptions, ListOptions, PutOptions, WatchOptions } from "./options.js";
+import type { AddOptions, Config, DirectoryOptions, LeaseOptions, PutOptions, WatchOptions } from "./options.js";
 
-type Name = keyof (AddOptions & Config & LeaseOptions & ListOptions & PutOptions & WatchOptions) | "waitMs";
+type Name = keyof (AddOptions & Config & DirectoryOptions & LeaseOptions & PutOptions & WatchOptions) | "waitMs";
 
 const call = ["signal", "consistency"] as const;
+const list = [...call, "after", "end", "limit", "reverse"] as const;
 const write = [...call, "replicas", "id", "quorum"] as const;
 
 /** The options of each kind of method. */
@@ -11,10 +12,11 @@ export const OPTIONS = {
   config: ["consistency", "onFallback", "secret", "timeoutMs", "discover", "region", "zone", "fetch"],
   call,
   write,
-  list: [...call, "after", "end", "limit", "reverse"],
+  list,
+  directory: [...list, "delimiter"],
   watch: [...call, "position", "onStall"],
-  delete: [...write, "ifMatch", "ifAbsent"],
-  put: [...write, "ifMatch", "ifAbsent", "ttl", "keepTtl"],
+  delete: [...write, "ifMatch", "ifAbsent", "ifRevision"],
+  put: [...write, "ifMatch", "ifAbsent", "ifRevision", "ttl", "keepTtl"],
   add: [...write, "min", "max", "ttl", "refresh"],
   set: [...write, "ttl", "refresh"],
   update: [...call, "ttl", "keepTtl"],

@@ -73,6 +73,14 @@ export interface ListOptions extends CallOptions {
   reverse?: boolean;
 }
 
+export interface DirectoryOptions extends ListOptions {
+  /**
+   * Keys that contain the delimiter after the prefix are replaced by their child prefix, which ends with the delimiter,
+   * and counts as one item. Needs release 0.7.0.
+   */
+  delimiter?: string;
+}
+
 export interface WriteOptions extends CallOptions {
   /** How many replicas must have the write on disk before the call returns. */
   replicas?: "local" | "majority" | "all";
@@ -93,6 +101,8 @@ export interface WriteOptions extends CallOptions {
 export interface DeleteOptions extends WriteOptions {
   /** The ETag of an entry. The write fails with "not-met" unless the key still has that value. */
   ifMatch?: string;
+  /** The revision of an entry. The write fails with "not-met" unless the key still has it. Needs release 0.7.0. */
+  ifRevision?: string;
 }
 
 export interface SetOptions extends WriteOptions {

@@ -33,6 +33,11 @@ export interface Request {
 
 export const isRead = ({ method, getPath }: Request): boolean => method === "GET" || getPath !== undefined;
 export const isWrite = (request: Request): boolean => !isRead(request) && !request.longPoll;
+export const writesBytes = ({ body = "" }: Request): boolean => body.includes('"value":{"$bytes":');
+
+/** How a node before release 0.7.0 rejects the fields and parameters of that release. */
+const UNKNOWN_BEFORE_070 = /^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*/;
+const NEEDS_070 = "$1 needs release 0.7.0 on every node; complete the upgrade";
 
 /** The JSON body of a response. */
 export interface Fields {
@@ -44,6 +49,8 @@ export interface Fields {
   doesExist?: boolean;
   value?: unknown;
   expires?: string;
+  revision?: string; // from the header, or of the change that failed
+  prefixes?: ListedKey[];
   keys?: ListedKey[];
   entries?: ListedEntry[];
   results?: ListedResult[];
@@ -92,7 +99,8 @@ export function errorOf(reply: Reply, requestKey: string, node: Node): StoreErro
   const key = keyOf(reply.fields?.key ?? requestKey);
   const codes: Code[] = ["denied", "not-met", "unavailable", "took-effect", "unknown"];
   const code = codes.find((known) => known === reply.code) ?? "invalid";
-  const error = new StoreError(code, reply.reason ?? "", key, node.base, reply.cause);
+  const reason = String(reply.reason ?? "").replace(UNKNOWN_BEFORE_070, NEEDS_070);
+  const error = new StoreError(code, reason, key, node.base, reply.cause);
   if (code === "not-met") error.current = entryIn(reply, key);
   return error;
 }
@@ -108,6 +116,7 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
   } catch {
     // Not JSON, so classify the response by its status.
   }
+  if (fields?.message) fields.revision ??= response.headers.get("Sequitur-Revision") ?? undefined;
   if (response.ok && fields?.ticket !== undefined) return { code: "", fields };
   if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag, noQuorum };
   if (status >= 400 && fields?.message && fields.error && fields.code) {

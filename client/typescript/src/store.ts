@@ -6,12 +6,12 @@ import { inByteOrder, pathOf } from "./escape.js";
 import { encode } from "./json.js";
 import { Lease, type Write } from "./lease.js";
 import { LeaseWaiter } from "./lease_queue.js";
-import { listPages, readRequest } from "./listing.js";
+import { listPages, readRequest, withPrefixes } from "./listing.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
 import { checkWriteOptions, OPTIONS, warnOfUnknown } from "./option_names.js";
 import type {
-  AddOptions, CallOptions, Config, Consistency, DeleteOptions, LeaseOptions, ListOptions, PutOptions, SetOptions,
-  UpdateOptions, WatchOptions, WriteOptions,
+  AddOptions, CallOptions, Config, Consistency, DeleteOptions, DirectoryOptions, LeaseOptions, ListOptions, PutOptions,
+  SetOptions, UpdateOptions, WatchOptions, WriteOptions,
 } from "./options.js";
 import { releaseStreams } from "./release.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
@@ -31,6 +31,7 @@ const MAX_CHANGES = 128; // in a transaction
  *
  * Values are stored as JSON. One whose content JSON would lose is "invalid", at any depth: a Map, a Set, binary data,
  * an Error or NaN, for example. An object with a `toJSON` method, such as a Date, is stored as that method's result.
+ * Wrap binary data in `Bytes`.
  */
 export class Store {
   #nodes: Nodes;
@@ -81,7 +82,7 @@ export class Store {
     return (await this.getEntry<T>(key, options))?.value;
   }
 
-  /** Returns the value of a key with its ETag and expiry time, or `undefined` if the key does not exist. */
+  /** Returns the value of a key with its ETag, revision and expiry time, or `undefined` if the key does not exist. */
   async getEntry<T = unknown>(key: string, options: CallOptions = {}): Promise<Entry<T> | undefined> {
     warnOfUnknown(options, OPTIONS.call);
     return this.#getEntry(key, options);
@@ -106,14 +107,21 @@ export class Store {
     return new Map(pageOf<T>(fields).entries.map((entry) => [entry.key, entry]));
   }
 
-  /** Writes a value and returns its ETag, or `undefined` if a proxy drops the header. */
+  /**
+   * Writes a value and returns its ETag, or `undefined` if a proxy drops the header. Use `write` to get the new
+   * revision, or the previous value.
+   */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
     checkWriteOptions(key, options, OPTIONS.put);
-    const { ttl, keepTtl } = options;
-    if (!keepTtl) return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
-    // A node of release 0.5.0 would ignore the option in a PUT, but rejects it in a transaction.
-    const [conditions, others] = splitConditions(key, options);
-    return (await this.#write([{ key, value, ttl, keepTtl, ...conditions }], others))[0]?.tag;
+    const { ttl, keepTtl, ifRevision } = options;
+    if (keepTtl || ifRevision) return (await this.#writeOne({ key, value, ttl, keepTtl }, options))?.tag;
+    return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
+  }
+
+  /** Sends one change as a transaction, where an older node rejects the options that it would otherwise ignore. */
+  async #writeOne(change: Change, options: DeleteOptions): Promise<Result | undefined> {
+    const [conditions, others] = splitConditions(change.key, options);
+    return (await this.#write([{ ...change, ...conditions }], others))[0];
   }
 
   /**
@@ -122,15 +130,23 @@ export class Store {
    */
   async touch(key: string, ttl: number, options: DeleteOptions = {}): Promise<boolean> {
     checkWriteOptions(key, options, OPTIONS.delete);
-    const [conditions, others] = splitConditions(key, options);
-    const [result] = await this.#write([{ key, touch: true, ttl: seconds(ttl), ...conditions }], others);
-    return result?.existed === true;
+    return (await this.#writeOne({ key, touch: true, ttl: seconds(ttl) }, options))?.existed === true;
   }
 
   /** Deletes a key and reports whether it existed. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
     checkWriteOptions(key, options, OPTIONS.delete);
+    if (options.ifRevision) return (await this.#writeOne({ key, delete: true }, options))?.existed === true;
     return !(await this.#call(deleteRequest(key, options, this.#consistency(options)), options)).code;
+  }
+
+  /**
+   * Deletes a key and returns its value, or `undefined` if it did not exist. Only one of several concurrent calls gets
+   * the value. One with more than 4 KiB of JSON is "invalid", and remains. Needs a quorum, and release 0.7.0.
+   */
+  async take<T = unknown>(key: string, options: DeleteOptions = {}): Promise<T | undefined> {
+    checkWriteOptions(key, options, OPTIONS.delete);
+    return (await this.#writeOne({ key, delete: true, previous: true }, options))?.previous as T | undefined;
   }
 
   /**
@@ -278,8 +294,19 @@ export class Store {
   }
 
   /** Yields the keys that start with `prefix`, in byte order. Each page is read at a different time. */
-  async *keys(prefix = "", options: ListOptions = {}): AsyncIterableIterator<string> {
-    for await (const page of this.#pages(prefix, false, options)) yield* (page.keys ?? []).map(keyOf);
+  async *keys(prefix = "", options: DirectoryOptions = {}): AsyncIterableIterator<string> {
+    warnOfUnknown(options, OPTIONS.directory);
+    for await (const page of this.#pages(prefix, false, options, options.delimiter)) {
+      yield* withPrefixes((page.keys ?? []).map(keyOf), page, options);
+    }
+  }
+
+  /** Lists a prefix like a directory: yields entries, and child prefixes as strings. The default delimiter is "/". */
+  async *directory<T = unknown>(prefix = "", options: DirectoryOptions = {}): AsyncIterableIterator<Entry<T> | string> {
+    warnOfUnknown(options, OPTIONS.directory);
+    for await (const page of this.#pages(prefix, true, options, options.delimiter ?? "/")) {
+      yield* withPrefixes(pageOf<T>(page).entries, page, options);
+    }
   }
 
   /** Like `keys`, but yields entries, which include the values. */
@@ -289,6 +316,7 @@ export class Store {
 
   /** Like `entries`, but yields whole pages. Each is causally consistent unless it is torn. */
   async *pages<T = unknown>(prefix = "", options: ListOptions = {}): AsyncIterableIterator<Page<T>> {
+    warnOfUnknown(options, OPTIONS.list);
     for await (const page of this.#pages(prefix, true, options)) yield pageOf(page);
   }
 
@@ -321,9 +349,8 @@ export class Store {
     return new Watch(this.#nodes, this.#session, new WatchScope(prefixOrKeys), settings);
   }
 
-  #pages(prefix: string, values: boolean, options: ListOptions): AsyncGenerator<Fields, void> {
-    warnOfUnknown(options, OPTIONS.list);
-    return listPages((request) => this.#call(request, options), prefix, values, options);
+  #pages(prefix: string, values: boolean, options: ListOptions, delimiter?: string): AsyncGenerator<Fields, void> {
+    return listPages((request) => this.#call(request, options), prefix, values, options, delimiter);
   }
 
   #consistency({ consistency = this.#config.consistency ?? "default" }: CallOptions): Consistency {

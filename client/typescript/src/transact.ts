@@ -63,7 +63,8 @@ async function tagOf(store: TransactStore, entry: Entry | undefined, options: Ca
 }
 
 function ifUnchanged(change: Change, tag?: string): Change {
-  if ("ifValue" in change || (change.ifMatch ?? tag) !== tag || (change.ifAbsent && tag)) {
+  const hasOtherCondition = "ifValue" in change || "ifRevision" in change;
+  if (hasOtherCondition || (change.ifMatch ?? tag) !== tag || (change.ifAbsent && tag)) {
     const reason = "transact sets the condition of each key that it reads; test the entry instead";
     throw new StoreError("invalid", reason, change.key);
   }

@@ -1,5 +1,5 @@
 import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
-import { entryOf, keyOf, PREFER_TAGS, type Entry, type ListedEntry } from "./entry.js";
+import { entryOf, keyOf, PREFER_METADATA, type Entry, type ListedEntry } from "./entry.js";
 import { checkTokenCluster } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
@@ -32,6 +32,8 @@ export interface Step<T = unknown> {
 export interface WatchStep<T = unknown> extends Step<T> {
   /** Identifies the state after this step, for `WatchOptions`. Save it together with that state. */
   readonly position: string;
+  /** The revision of each change, including deletions, if the node knows it. */
+  readonly revisions: Map<string, string | undefined>;
 }
 
 interface EventData {
@@ -52,6 +54,7 @@ interface Event<T> {
 
 interface Completed<T> {
   step: Step<T>;
+  revisions: WatchStep["revisions"];
   id: string;
   token: string;
   asOf: number;
@@ -192,7 +195,8 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
   }
 
   /** Yields a step, unless it is only a heartbeat, and advances the position. */
-  async *#deliver(node: Node, { step, id, token, asOf }: Completed<T>): AsyncGenerator<WatchStep<T>, void> {
+  async *#deliver(node: Node, completed: Completed<T>): AsyncGenerator<WatchStep<T>, void> {
+    const { step, revisions, id, token, asOf } = completed;
     const hasChanges = step.all || step.changes.size > 0;
     if (hasChanges || this.#asOf === -Infinity) { // the first event covers the state at a saved position
       this.session.replace([], token); // it need not cover the previous event's clock
@@ -202,8 +206,9 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
     this.#asOf = asOf;
     this.#lastEventId = id;
     this.nodes.discoverIfDue();
-    // The position is not enumerable, so that programs can compare steps.
-    if (hasChanges) yield Object.defineProperty(step, "position", { value: this.watched.position(id) }) as WatchStep<T>;
+    // These are not enumerable, so that programs can compare steps.
+    const hidden = { position: { value: this.watched.position(id) }, revisions: { value: revisions } };
+    if (hasChanges) yield Object.defineProperties(step, hidden) as WatchStep<T>;
     this.#consumedId = id;
   }
 
@@ -227,7 +232,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
 
   async *#listen(node: Node, tokens: string[], scope: Scope, timeout: number): AsyncGenerator<Event<T>, Reply> {
     const { method, path, body, scope: readable = "" } = this.watched.request;
-    const headers: Record<string, string> = { Accept: "text/event-stream", ...PREFER_TAGS };
+    const headers: Record<string, string> = { Accept: "text/event-stream", ...PREFER_METADATA };
     if (this.#lastEventId) headers["Last-Event-ID"] = this.#lastEventId;
     if (body) headers["Content-Type"] = "application/json";
     let hasHeartbeat = false;
@@ -257,6 +262,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
 
   async *#read(stream: AsyncIterable<string>): AsyncGenerator<Event<T>, void> {
     let step: Step<T> = { all: false, changes: new Map() };
+    let revisions: WatchStep["revisions"] = new Map();
     let id = "";
     let began = Infinity;
     let elapsed = 0;
@@ -267,8 +273,10 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       const event: EventData = JSON.parse(line.slice("data:".length));
       checkTokenCluster(event["causal-metadata"] ?? "", this.nodes.identity.cluster);
       if (event.all) step = { all: true, changes: new Map() };
+      if (step.changes.size === 0) revisions = new Map();
       for (const change of event.entries) {
         step.changes.set(keyOf(change.key), change.deleted ? undefined : entryOf(change));
+        revisions.set(keyOf(change.key), change.revision);
       }
       const noQuorum = event["no-quorum"];
       if (event.more) {
@@ -280,7 +288,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       elapsed = event["elapsed-ms"];
       const token = event["causal-metadata"];
       if (typeof token !== "string") throw new Error("the watch stream is not from a Sequitur node");
-      const completes = { step, id: id || token, token, asOf: began + elapsed - event["age-ms"] };
+      const completes = { step, revisions, id: id || token, token, asOf: began + elapsed - event["age-ms"] };
       yield { all: step.all, noQuorum, completes };
       step = { all: false, changes: new Map() };
       id = "";

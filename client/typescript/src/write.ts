@@ -1,4 +1,4 @@
-import { fieldsOf, needsQuorum, seconds, tagFor, type Change } from "./change.js";
+import { fieldsOf, needsQuorum, revisionFor, seconds, tagFor, type Change } from "./change.js";
 import { StoreError } from "./errors.js";
 import { inByteOrder, KEYS_PATH, pathOf } from "./escape.js";
 import { encode } from "./json.js";
@@ -29,7 +29,7 @@ export function transactionRequest(
     method: "POST", path: KEYS_PATH, key, severalKeys: changes.length > 1, body: encode(key, { changes: fields }),
     needsQuorum: needsQuorum(fields), since060: changes.some((change) => change.touch || change.keepTtl),
     smallestCounter: inByteOrder(changes.filter((change) => typeof change.add === "number"))[0]?.key,
-    smallestKey: inByteOrder(changes)[0]?.key, ...common(key, options, consistency),
+    smallestKey: inByteOrder(changes)[0]?.key, headers: { Prefer: "revisions" }, ...common(key, options, consistency),
   };
   if (request.needsQuorum || request.quorum) return request;
   const merges = !changes.every((change) => "value" in change || change.delete); // it changes a counter or a set
@@ -45,7 +45,11 @@ export function transactionRequest(
 export function splitConditions(key: string, options: PutOptions): [Partial<Change>, WriteOptions] {
   const { ifAbsent, id, quorum, replicas, signal, consistency } = options;
   const ifMatch = tagFor(key, options);
-  return [ifMatch === undefined ? { ifAbsent } : { ifAbsent, ifMatch }, { id, quorum, replicas, signal, consistency }];
+  const ifRevision = revisionFor(key, options);
+  const conditions: Partial<Change> = { ifAbsent };
+  if (ifMatch !== undefined) conditions.ifMatch = ifMatch;
+  if (ifRevision !== undefined) conditions.ifRevision = ifRevision;
+  return [conditions, { id, quorum, replicas, signal, consistency }];
 }
 
 function common(key: string, options: WriteOptions, consistency: Consistency): Partial<Request> {

@@ -35,6 +35,7 @@
 //	balancer_test.go      cases: a TCP load balancer; a slow node
 //	detour_test.go        a case: an isolated node of a shard that spans regions
 //	ranges_test.go        cases: ranges, many keys, Touch and KeepTTL, cookies
+//	revisions_test.go     cases: revisions, previous values, bytes, directories
 //	examples_test.go      a case that runs the examples while nodes are killed
 //	packages_test.go      installing the packages; Python's asyncio client
 //	python_test.go        runs the tests of forks and cookies, for what only the Python client has

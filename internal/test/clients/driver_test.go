@@ -56,6 +56,8 @@ var cases = map[string]func(*testing.T, *driver){
 	"no key after isolation": testNoKeyAfterIsolation, "streams by slot": testStreamsBySlot,
 	"shared stream": testSharedStream, "release on close": testReleaseOnClose, "end of stream": testEndOfStream, "late attempt": testLateAttempt,
 	"lost fallback": testLostFallback, "lost acquire": testLostAcquire, "leader": testLeader, "bad leader": testBadLeader,
+	"revisions": testRevisions, "previous value": testPreviousValue, "bytes": testBytes, "directory": testDirectory,
+	"no weaker write": testNoWeakerWrite,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -25,7 +26,7 @@ func (s *goSession) run(ctx context.Context, command arguments) (any, error) {
 		ctx = client.WithConsistency(ctx, client.Consistency(setting))
 	}
 	for _, group := range []func(context.Context, string, arguments) (any, error){
-		s.runSession, s.runRead, s.runWatch, s.runWrite, s.runUpdate, s.runLease, s.runExample,
+		s.runSession, s.runRead, s.runWatch, s.runWrite, s.runUpdate, s.runItems, s.runBytes, s.runLease, s.runExample,
 	} {
 		if result, err := group(ctx, command.text(0), command[1:]); !errors.Is(err, errUnknownCommand) {
 			return result, err
@@ -153,6 +154,7 @@ func (s *goSession) watchConfig(a arguments) (config client.WatchConfig) {
 		config.Prefix = a.text(0)
 	}
 	config.Position, _ = a.option("position").(string)
+	config.Revisions = true
 	stalls := new(callbackLog)
 	s.stalls = stalls
 	config.OnStall = func(stall *client.Error) {
@@ -185,6 +187,9 @@ func (s *goSession) runWatch(ctx context.Context, command string, a arguments) (
 	case "step position":
 		_, err, _ := s.nextStep()
 		return s.watcher.StepPosition(), err
+	case "step revision":
+		_, err, _ := s.nextStep()
+		return s.watcher.StepRevisions()[0], err
 	case "position":
 		result = s.watcher.Position()
 	case "stalls":
@@ -223,6 +228,76 @@ func (s *goSession) runWrite(ctx context.Context, command string, a arguments) (
 		return s.write(ctx, command, a)
 	}
 	return nil, errUnknownCommand
+}
+
+func (s *goSession) runItems(ctx context.Context, command string, a arguments) (result any, err error) {
+	switch command {
+	case "revisions":
+		got, _, errGet := s.GetItem(ctx, a.text(0))
+		read, errRead := s.ReadItems(ctx, a.text(0))
+		listed, errList := collect(s.List(ctx, client.Listing{Range: a.keyRange()}), func(i client.Item) any { return i.Revision })
+		return append(listed, got.Revision, read[a.text(0)].Revision), errors.Join(errGet, errRead, errList)
+	case "write revision":
+		var revision client.Revision
+		key := a.option("key").(string)
+		options := append(a.options(0), client.ReturnRevision(&revision))
+		if a.option("delete") == true {
+			_, err = s.Delete(ctx, key, options...)
+		} else {
+			err = s.Put(ctx, key, a.option("value"), options...)
+		}
+		if errors.Is(err, client.NotMet) {
+			return "not met at " + revision, nil
+		}
+		result = revision
+	case "swap":
+		result = "absent"
+		err = s.Put(ctx, a.text(0), a[1], client.Previous(&result))
+	case "take":
+		result = "absent"
+		_, err = s.Take(ctx, a.text(0), &result, a.options(1)...)
+	case "names":
+		listing := client.Listing{Range: a.keyRange(), Delimiter: a.option("delimiter").(string), KeysOnly: true}
+		return collect(s.List(ctx, listing), func(i client.Item) any { return i.Key })
+	case "directory":
+		return collect(s.List(ctx, client.Listing{Range: a.keyRange(), Delimiter: "/"}), func(i client.Item) any {
+			if i.IsPrefix {
+				return i.Key
+			}
+			return shown(i.Entry)
+		})
+	default:
+		err = errUnknownCommand
+	}
+	return result, err
+}
+
+// runBytes runs the commands whose first argument names a method. Their data is hexadecimal.
+func (s *goSession) runBytes(ctx context.Context, command string, a arguments) (_ any, err error) {
+	var value client.Bytes
+	if command == "put bytes" {
+		value.ContentType = a.text(3)
+		if value.Data, err = hex.DecodeString(a.text(2)); err != nil {
+			return nil, err
+		}
+	} else if command != "get bytes" {
+		return nil, errUnknownCommand
+	}
+	switch key := a.text(1); a.text(0) {
+	case "put":
+		return nil, s.Put(ctx, key, value)
+	case "write":
+		return s.Write(ctx, client.Put(key, &value))
+	case "get":
+		_, err = s.Get(ctx, key, &value)
+	case "take":
+		_, err = s.Take(ctx, key, &value)
+	case "read":
+		read, errRead := s.Read(ctx, key)
+		e := read[key]
+		err = errors.Join(errRead, e.Decode(&value))
+	}
+	return list{hex.EncodeToString(value.Data), value.ContentType}, err
 }
 
 // orRefused returns the result of a command whose callback may refuse to write.

@@ -227,7 +227,7 @@ func (a arguments) options(i int) (options []client.Option) {
 			"ttl": client.TTL(seconds(value)), "min": client.AtLeast(integer(value)), "max": client.AtMost(integer(value)),
 			"ifAbsent": client.IfAbsent(), "ifMatch": client.IfMatch(text), "ifValue": client.IfValue(value),
 			"quorum": client.RequireQuorum(), "id": client.IdempotencyKey(text), "replicas": client.WaitForMajority(),
-			"keepTtl": client.KeepTTL(),
+			"keepTtl": client.KeepTTL(), "ifRevision": client.IfRevision(client.Revision(text)),
 		}
 		switch option, ok := byName[name]; {
 		case name == "ttl" && a[i].(object)["refresh"] == true:

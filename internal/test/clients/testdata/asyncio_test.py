@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 from collections.abc import Callable
+from dataclasses import astuple
 from http.client import HTTPResponse
 from typing import Any
 from unittest import mock
@@ -54,6 +55,16 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         entries = [(e.value, bool(e.expires)) async for e in store.entries(self.key, end=keys[2], consistency="strong")]
         self.assertEqual(entries, [(1, False), (2, True)])
         self.assertEqual(await store.delete_prefix(self.key), 3)
+
+    async def test_directory_and_take(self) -> None:
+        store, key = self.store, self.key + "b"
+        _, result = await store.write([Change(self.key + "a/1", 1), Change(key, b"\xff")])
+        children = [child async for child in store.directory(self.key)]
+        self.assertEqual(children, [self.key + "a/", Entry(key, b"\xff", None, result.tag)])  # without its revision
+        self.assertEqual(astuple(result), (key, False, None, result.tag, None, True, None))
+        self.assertEqual([name async for name in store.keys(self.key, delimiter="/")], [self.key + "a/", key])
+        await store.update(key, lambda old: old + b"\0")
+        self.assertEqual(await store.take(key), b"\xff\0")
 
     async def test_fallback_runs_on_the_loop(self) -> None:
         async def report(key: str) -> None:

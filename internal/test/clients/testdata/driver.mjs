@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { createInterface } from "node:readline";
-import { requestSession, sessionFetch, sessionHandler, Store, StoreError } from "sequitur-kv";
+import { Bytes, requestSession, sessionFetch, sessionHandler, Store, StoreError } from "sequitur-kv";
 import { balances, openAccounts, transfer } from "./examples/typescript/bank.mjs";
 import { drain, submit } from "./examples/typescript/job_queue.mjs";
 import { allow } from "./examples/typescript/rate_limiter.mjs";
@@ -129,6 +129,26 @@ const commands = {
     const maps = [await stores[n].read([key]), (await watches[n].steps.next()).value.changes];
     return [...(await all(stores[n].entries(key))), ...maps.map((map) => map.get(key))].map((entry) => entry.tag);
   },
+  async revisions(n, key) {
+    const read = [await stores[n].getEntry(key), (await stores[n].read([key])).get(key)];
+    return [...(await all(stores[n].entries(key))), ...read].map((entry) => entry.revision);
+  },
+  "write revision": (n, change) =>
+    stores[n].write([change]).then(([result]) => result.revision, (error) => `not met at ${error.current.revision}`),
+  "step revision": async (n, key) => (await watches[n].steps.next()).value.revisions.get(key),
+  swap: (n, key, value) => stores[n].write([{ key, value, previous: true }]).then(([{ previous = "absent" }]) => previous),
+  take: (n, key, options) => stores[n].take(key, options).then((value = "absent") => value),
+  "put bytes"(n, how, key, text, contentType) {
+    const value = new Bytes(Buffer.from(text, "hex"), contentType); // a small Buffer is a view of a larger one
+    return how === "put" ? stores[n].put(key, value) : stores[n].write([{ key, value }]);
+  },
+  async "get bytes"(n, how, key) {
+    const value = how === "read" ? (await stores[n].read([key])).get(key).value : await stores[n][how](key);
+    return [Buffer.from(value.data).toString("hex"), value.contentType];
+  },
+  names: (n, prefix, options) => all(stores[n].keys(prefix, options)),
+  directory: async (n, prefix, options) =>
+    (await all(stores[n].directory(prefix, options))).map((child) => (typeof child === "string" ? child : shown(child))),
   "try acquire": async (n, key, holder, ttl, changes) =>
     (leases[n] = await stores[n].tryAcquire(key, holder, { ttl, changes })).number,
   acquire: async (n, key, holder, ttl, wait, changes) =>

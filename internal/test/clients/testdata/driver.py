@@ -128,6 +128,37 @@ def listed_tags(name: str, key: str) -> list[str]:
     return [entry.tag for entry in entries if entry]
 
 
+def revisions(name: str, key: str) -> list[str]:
+    entries = [*stores[name].entries(key), stores[name].get_entry(key), stores[name].read([key])[key]]
+    return [entry.revision for entry in entries if entry]
+
+
+def write_revision(name: str, change: Object) -> str:
+    try:
+        return stores[name].write(changes_of([change]))[0].revision
+    except sequitur.NotMet as error:
+        return f"not met at {error.current and error.current.revision}"
+
+
+def swap(name: str, key: str, value: Any) -> Any:
+    [result] = stores[name].write([sequitur.Change(key, value, previous=True)])
+    return result.previous if result.existed else "absent"
+
+
+def put_bytes(name: str, how: str, key: str, text: str, content_type: str) -> None:
+    data = bytes.fromhex(text)
+    value = sequitur.Bytes(data, content_type) if content_type else data
+    if how == "put":
+        stores[name].put(key, value)
+    else:
+        stores[name].write([sequitur.Change(key, value)])
+
+
+def get_bytes(name: str, how: str, key: str) -> list[str]:
+    value = stores[name].read([key])[key].value if how == "read" else getattr(stores[name], how)(key)
+    return [value.hex(), value.content_type]
+
+
 def write_sum(name: str, key: str, keys: list[str], more: list[Object] = []) -> None:
     stores[name].transact(keys, lambda read: changes_of([
         {"key": key, "value": sum(entry.value for entry in read.values())}, *more,
@@ -200,6 +231,16 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "removed": lambda n, changes: [r.removed for r in stores[n].write(changes_of(changes))],
     "sum": write_sum,
     "listed tags": listed_tags,
+    "revisions": revisions,
+    "write revision": write_revision,
+    "step revision": lambda n, key: next(watches[n]).revisions[key],
+    "swap": swap,
+    "take": lambda n, key, options={}: stores[n].take(key, "absent", **snake(options)),
+    "put bytes": put_bytes,
+    "get bytes": get_bytes,
+    "names": lambda n, prefix, options: list(stores[n].keys(prefix, **options)),
+    "directory": lambda n, prefix, options={}: [
+        child if isinstance(child, str) else shown(child) for child in stores[n].directory(prefix, **options)],
     "as read": as_read,
     "write no JSON": write_no_json,
     "read": lambda n, keys, options={}: {key: e.value for key, e in stores[n].read(keys, **options).items()},

@@ -100,6 +100,15 @@ test("values that JSON can represent are stored", async () => {
   }
 });
 
+test("a revision does not show in comparisons, and a missing one is not a condition", async () => {
+  const [result] = await store.write([{ key: "revised", value: 1 }]);
+  assert.deepEqual(result, { key: "revised", existed: false, tag: result.tag, committed: true });
+  await assert.rejects(store.put("revised", 2, { ifRevision: undefined }), { code: "invalid" });
+  await assert.rejects(store.delete("revised", { ifRevision: null }), { code: "invalid" });
+  await assert.rejects(store.write([{ key: "revised", value: 2, ifRevision: undefined }]), { code: "invalid" });
+  assert.deepEqual(await store.getEntry("revised"), { key: "revised", value: 1, tag: result.tag });
+});
+
 test("a typed array is stored as an object with its indexes as names", async () => {
   const arrays = [
     [Uint8Array.of(7, 8), { 0: 7, 1: 8 }],
