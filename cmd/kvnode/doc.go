@@ -48,6 +48,7 @@
 //	import_expiry.go            warnings about unknown expiry fields, and about a Unix time as a time to live
 //	usage.go                    kvnode usage; usage_listing.go fetches the keys
 //	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
+//	key_files.go                put --file and get --output; key_write_result.go has --previous and --print-revision
 //	key_lock.go                 kvnode lock; key_lock_supervisor.go stops its command before the lease ends
 //	process_tree.go             tracking the processes that the command starts
 //	process_list_linux.go       reading the process table (also process_list_other.go)

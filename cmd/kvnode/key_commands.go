@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,7 +24,8 @@ func missingKeyError(key string) error { return fmt.Errorf("the key %.100q does 
 
 func newGetCommand(env environment) *cobra.Command {
 	k, prefix := &keyClient{env: env}, false
-	var keys client.Range
+	var keys client.Listing
+	var output string
 	command := k.newKeyCommand(&cobra.Command{
 		Use:   "get KEY",
 		Short: "Print a key and its value",
@@ -37,6 +39,14 @@ With --prefix, get reads the keys page by page. Use kvnode export for a consiste
 				return usagef("--print-value-only cannot be used with --keys-only or --json")
 			case k.tags && (k.keysOnly || k.valueOnly):
 				return usagef("--tags cannot be used with --keys-only or --print-value-only")
+			case k.revisions && (k.keysOnly || k.valueOnly):
+				return usagef("--print-revision cannot be used with --keys-only or --print-value-only")
+			case cmd.Flags().Changed("output") && output == "":
+				return usagef("--output must not be empty")
+			case output != "" && cmp.Or(prefix, k.asJSON, k.keysOnly, k.valueOnly, k.tags, k.revisions):
+				return usagef("--output cannot be used with --prefix, or with flags that select what is printed")
+			case output == "-" && isTerminal(env.stdout):
+				return usagef("--output - does not write to a terminal; redirect it, or name a file")
 			case !prefix && slices.ContainsFunc([]string{"after", "end", "limit", "reverse"}, cmd.Flags().Changed):
 				return usagef("--after, --end, --limit and --reverse require --prefix")
 			}
@@ -47,31 +57,38 @@ With --prefix, get reads the keys page by page. Use kvnode export for a consiste
 			keys.Prefix = args[0]
 			return k.list(ctx, keys)
 		}
-		entry, exists, err := k.store.GetEntry(ctx, args[0])
+		item, exists, err := k.store.GetItem(ctx, args[0])
 		if err != nil {
 			return err
 		}
 		if !exists {
 			return missingKeyError(args[0])
 		}
-		k.printEntry(entry)
-		return nil
+		if output != "" {
+			return k.writeFileValue(output, item.Value)
+		}
+		return k.printItem(item)
 	})
 	command.Flags().BoolVar(&prefix, "prefix", false, "print all keys that begin with KEY")
 	command.Flags().BoolVar(&k.keysOnly, "keys-only", false, "print only the keys")
 	command.Flags().BoolVar(&k.valueOnly, "print-value-only", false, "print only the values")
 	command.Flags().BoolVar(&k.tags, "tags", false, "also print the tag of each value, for --if-match")
-	addRangeFlags(command, &keys)
+	command.Flags().BoolVar(&k.revisions, printRevisionFlag, false, "also print the revision of each key, for --if-revision")
+	command.Flags().StringVar(&output, "output", "", "write the bytes of the value to `FILE`, or with - to standard output")
+	addRangeFlags(command, &keys.Range)
 	return command
 }
 
 func newListCommand(env environment) *cobra.Command {
 	k := &keyClient{env: env, keyPrinter: keyPrinter{keysOnly: true}}
-	var keys client.Range
+	var keys client.Listing
 	command := k.newKeyCommand(&cobra.Command{
 		Use:   "list [PREFIX]",
 		Short: "List keys in byte order",
-		Args: func(_ *cobra.Command, args []string) error {
+		Args: func(cmd *cobra.Command, args []string) error {
+			if keys.Delimiter == "" && cmd.Flags().Changed("delimiter") {
+				return usagef("--delimiter must not be empty")
+			}
 			if len(args) > 1 {
 				return usagef("list takes at most one prefix, got %d", len(args))
 			}
@@ -81,7 +98,8 @@ func newListCommand(env environment) *cobra.Command {
 		keys.Prefix = strings.Join(args, "")
 		return k.list(ctx, keys)
 	})
-	addRangeFlags(command, &keys)
+	command.Flags().StringVar(&keys.Delimiter, "delimiter", "", "list a directory: cut each key after the first `TEXT` that follows PREFIX")
+	addRangeFlags(command, &keys.Range)
 	return command
 }
 
@@ -99,21 +117,15 @@ func addRangeFlags(command *cobra.Command, r *client.Range) {
 	}
 }
 
-func (k *keyClient) list(ctx context.Context, keys client.Range) error {
-	if k.keysOnly {
-		for key, err := range k.store.RangeKeys(ctx, keys) {
-			if err != nil {
-				return err
-			}
-			k.printEntry(client.Entry{Key: key})
-		}
-		return nil
-	}
-	for entry, err := range k.store.RangeEntries(ctx, keys) {
+func (k *keyClient) list(ctx context.Context, keys client.Listing) error {
+	keys.KeysOnly = k.keysOnly
+	for item, err := range k.store.List(ctx, keys) {
 		if err != nil {
 			return err
 		}
-		k.printEntry(entry)
+		if err := k.printItem(item); err != nil {
+			return err
+		}
 	}
 	return nil
 }

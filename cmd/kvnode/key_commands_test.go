@@ -95,6 +95,27 @@ func TestKeyCommands(t *testing.T) {
 		{"get|n/|--prefix|--reverse|--end=n/3|--print-value-only", exitOK, "5\n-2\n"},
 		{"get|n/1|--reverse", exitUsage, "require --prefix"},
 		{"list|--limit=0", exitUsage, "must be positive"},
+		{"list|--after=b\xff\n|--delimiter=/", exitOK, "c\nn/\n"},
+		{"list|--delimiter=/|--reverse|--limit=2|--json", exitOK, `{"key":"n/","prefix":true}` + "\n" + `{"key":"c"}` + "\n"},
+		{"list|--delimiter=", exitUsage, "must not be empty"},
+
+		{"put|p|null|--previous", exitOK, "OK\n"},
+		{"put|p|\x1b|--previous|--json", exitOK, `{"key":"p","previous":null}` + "\n"},
+		{"delete|p|--previous", exitOK, "1\n" + `"\x1b"` + "\n"},
+		{"delete|p|--previous|--print-revision|--json", exitOK, `{"deleted":0}` + "\n"},
+		{"delete|p|--previous|--prefix", exitUsage, "cannot be used with --previous"},
+		{"put|p|1|--if-revision=", exitUsage, "positive decimal number"},
+		{"put|p|1|--if-revision=0", exitUsage, "positive decimal number"},
+
+		{"put|f|--file|" + file(t, "logo.png", "\x89\x00\n"), exitOK, "OK\n"},
+		{"get|f|--print-value-only", exitOK, `{"$bytes":"iQAK","content-type":"image/png"}` + "\n"},
+		{"get|f|--output=-", exitOK, "\x89\x00\n"},
+		{"put|f|--content-type=a/b|--file|" + file(t, "empty.png", ""), exitOK, "OK\n"},
+		{"get|f|--print-value-only", exitOK, `{"$bytes":"","content-type":"a/b"}` + "\n"},
+		{"put|f|--file=", exitUsage, "no such file"},
+		{"put|f|1|--file=-", exitUsage, "either a value or --file"},
+		{"put|f|1|--content-type=a/b", exitUsage, "requires --file"},
+		{"get|f|--prefix|--output=-", exitUsage, "cannot be used with --prefix"},
 	} {
 		code, stdout, stderr := execute(t.Context(), variables, strings.Split(test.args, "|")...)
 		if code != test.code || code == exitOK && stdout+stderr != test.want || code != exitOK && !strings.Contains(stderr, test.want) {
@@ -108,6 +129,54 @@ func TestKeyCommands(t *testing.T) {
 	}
 	if _, stdout, _ := execute(t.Context(), variables, "get", "piped", "--json"); !strings.HasPrefix(stdout, `{"key":"piped","value":[1,2],"expires":`) {
 		t.Errorf("the value from standard input is %s", stdout)
+	}
+}
+
+func TestRevisionFlags(t *testing.T) {
+	t.Parallel()
+	common := " --no-session --endpoints " + storetest.Start(t, 1, 1).Nodes[0].Address
+	lastLine := func(code int, args string) string {
+		t.Helper()
+		stdout, _ := command(t, code, strings.Fields(args+common)...)
+		lines := strings.Split(strings.TrimSpace(stdout), "\n")
+		return lines[len(lines)-1]
+	}
+	revision := lastLine(exitOK, "put k 1 --print-revision")
+	for _, write := range []string{"touch k --ttl 1h", "add k 1", "put k 1"} {
+		write += " --print-revision --if-revision " + revision
+		revision = lastLine(exitOK, write)
+		lastLine(exitNotMet, write)
+	}
+	want := fmt.Sprintf(`{"key":"k","value":1,"revision":%q}`, revision)
+	for _, read := range []string{"get k", "get k --prefix"} {
+		if got := lastLine(exitOK, read+" --print-revision --json"); got != want {
+			t.Errorf("%s printed %s, want %s", read, got, want)
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	watched := ""
+	output := outputFunc(func(text string) {
+		watched += text
+		stop()
+	})
+	env := environment{getenv: func(string) string { return "" }, stdout: output, stderr: output}
+	run(ctx, strings.Fields("watch k --initial --print-revision"+common), env)
+	if watched != "PUT\nk\n1\n"+revision+"\n" {
+		t.Errorf("watch printed %q, want the revision %s", watched, revision)
+	}
+}
+
+func TestFileFlags(t *testing.T) {
+	t.Parallel()
+	endpoints := "--endpoints=" + storetest.Start(t, 1, 1).Nodes[0].Address
+	data := strings.Repeat("\xff\x00\r\n", 1<<18)
+	output := filepath.Join(t.TempDir(), "output")
+	command(t, exitOK, "put", "k", "--file", file(t, "input", data), "--no-session", endpoints)
+	command(t, exitOK, "get", "k", "--output", output, "--no-session", endpoints)
+	command(t, exitFailed, "get", "missing", "--output", output, "--no-session", endpoints)
+	if got, err := os.ReadFile(output); string(got) != data {
+		t.Errorf("got %d bytes that differ from the %d stored ones: %v", len(got), len(data), err)
 	}
 }
 
@@ -281,13 +350,14 @@ func TestWatchFromPosition(t *testing.T) {
 }
 
 func TestWatchStartsOver(t *testing.T) {
-	put := func(key, value string) client.Change {
-		return client.Change{Entry: client.Entry{Key: key, Value: []byte(value)}}
+	put := func(key, value string) watchedChange {
+		return watchedChange{Change: client.Change{Entry: client.Entry{Key: key, Value: []byte(value)}}}
 	}
 	known := watchedKeys{}
-	known.apply(client.Step{All: true, Changes: []client.Change{put("same", "1"), put("changed", "1"), put("gone", "1")}})
-	got := known.apply(client.Step{All: true, Changes: []client.Change{put("same", "1"), put("changed", "2"), put("new", "1")}})
-	if want := []client.Change{put("changed", "2"), put("new", "1"), {Entry: client.Entry{Key: "gone"}, Deleted: true}}; !reflect.DeepEqual(got, want) {
+	known.apply(watchedStep{all: true, changes: []watchedChange{put("same", "1"), put("changed", "1"), put("gone", "1")}})
+	got := known.apply(watchedStep{all: true, changes: []watchedChange{put("same", "1"), put("changed", "2"), put("new", "1")}})
+	gone := watchedChange{Change: client.Change{Entry: client.Entry{Key: "gone"}, Deleted: true}}
+	if want := []watchedChange{put("changed", "2"), put("new", "1"), gone}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -50,6 +50,7 @@ with every --consistency.`,
 	}, w.run)
 	command.Flags().BoolVar(&w.prefix, "prefix", false, "watch all keys that begin with KEY")
 	command.Flags().BoolVar(&w.initial, "initial", false, "begin with a PUT for each existing key")
+	command.Flags().BoolVar(&w.revisions, printRevisionFlag, false, "also print the revision of each change")
 	command.Flags().StringVar(&w.position, "position", "", "resume from this position, and print positions; requires --json")
 	return command
 }
@@ -83,6 +84,7 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	config.Position = w.position
+	config.Revisions = w.revisions
 	config.OnStall = func(stall *client.Error) {
 		text := "the watch is up to date again"
 		if stall != nil {
@@ -100,18 +102,25 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 	})
 	defer startTimer.Stop()
 	known, show := watchedKeys{}, w.initial
-	for step, err := range watcher.Steps(running) {
+	for next, err := range watcher.Steps(running) {
 		if err != nil {
 			return err
 		}
 		startTimer.Stop()
-		if !w.prefix && config.Keys == nil {
-			step.Changes = slices.DeleteFunc(step.Changes, func(c client.Change) bool { return c.Key != args[0] })
+		step := watchedStep{all: next.All}
+		for i, revision := range watcher.StepRevisions() {
+			c := next.Changes[i]
+			if w.revisions && revision == "" && !c.Deleted {
+				return errNoRevision
+			}
+			if w.prefix || config.Keys != nil || c.Key == args[0] {
+				step.changes = append(step.changes, watchedChange{c, revision})
+			}
 		}
 		if w.resumable {
 			w.printStep(step, watcher.StepPosition())
 		} else if changes := known.apply(step); show {
-			w.printStep(client.Step{Changes: changes}, "")
+			w.printStep(watchedStep{changes: changes}, "")
 		}
 		if err := w.out.Flush(); err != nil {
 			return err
@@ -123,7 +132,7 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 		return fmt.Errorf("the watch did not start within %v: %s", w.timeout, cmp.Or(w.diagnose(ctx, config), guess))
 	}
 	if w.resumable {
-		w.printStep(client.Step{}, watcher.Position())
+		w.printStep(watchedStep{}, watcher.Position())
 	}
 	return w.out.Flush()
 }
@@ -155,30 +164,41 @@ func (w *watchCommand) diagnose(ctx context.Context, config client.WatchConfig) 
 	return ""
 }
 
-// watchedKeys holds the ETag of each existing key.
+// watchedStep is a step of a watch with its revisions.
+type watchedStep struct {
+	all     bool
+	changes []watchedChange
+}
+
+type watchedChange struct {
+	client.Change
+	revision client.Revision // empty without --print-revision
+}
+
+// watchedKeys holds the ETag of each existing key, followed by its revision.
 type watchedKeys map[string]string
 
 // apply records a step and returns its changes. After a long interruption a watch starts over with all keys, and apply
 // returns the difference.
-func (w watchedKeys) apply(step client.Step) (changes []client.Change) {
+func (w watchedKeys) apply(step watchedStep) (changes []watchedChange) {
 	var before watchedKeys
-	if step.All {
+	if step.all {
 		before = maps.Clone(w)
 		clear(w)
 	}
-	for _, c := range step.Changes {
+	for _, c := range step.changes {
 		if c.Deleted {
 			delete(w, c.Key)
 		} else {
-			w[c.Key] = c.Tag()
+			w[c.Key] = c.Tag() + string(c.revision)
 		}
-		if !step.All || w[c.Key] != before[c.Key] {
+		if !step.all || w[c.Key] != before[c.Key] {
 			changes = append(changes, c)
 		}
 		delete(before, c.Key)
 	}
 	for _, key := range slices.Sorted(maps.Keys(before)) {
-		changes = append(changes, client.Change{Entry: client.Entry{Key: key}, Deleted: true})
+		changes = append(changes, watchedChange{Change: client.Change{Entry: client.Entry{Key: key}, Deleted: true}})
 	}
 	return changes
 }

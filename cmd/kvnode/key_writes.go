@@ -33,6 +33,7 @@ the exit code is 4.`
 type conditionFlags struct {
 	absent, exists bool
 	value, tag     string
+	revision       string
 	given          []client.Option // the condition, if there is one; set by parse
 }
 
@@ -41,6 +42,7 @@ func (c *conditionFlags) addTo(command *cobra.Command) {
 	command.Flags().BoolVar(&c.exists, "if-exists", false, "write only if KEY exists")
 	command.Flags().StringVar(&c.value, "if-value", "", "write only if KEY has this `VALUE`, given as for kvnode put")
 	command.Flags().StringVar(&c.tag, "if-match", "", "write only if the value of KEY has this `TAG`, from kvnode get --tags")
+	command.Flags().StringVar(&c.revision, "if-revision", "", "write only if KEY has this `REVISION`, from --print-revision")
 	command.Long += conditionHelp
 }
 
@@ -66,8 +68,14 @@ func (c *conditionFlags) parse(cmd *cobra.Command, asString bool) error {
 		}
 		c.given = append(c.given, client.IfMatch(`"`+tag+`"`))
 	}
+	if cmd.Flags().Changed("if-revision") {
+		if n, err := strconv.ParseUint(c.revision, 10, 64); err != nil || n == 0 {
+			return usagef("--if-revision must be a positive decimal number, got %.100q", c.revision)
+		}
+		c.given = append(c.given, client.IfRevision(client.Revision(c.revision)))
+	}
 	if len(c.given) > 1 {
-		return usagef("a write takes at most one of --if-absent, --if-exists, --if-value and --if-match; got %d", len(c.given))
+		return usagef("a write takes at most one of --if-absent, --if-exists, --if-value, --if-match and --if-revision; got %d", len(c.given))
 	}
 	return nil
 }
@@ -94,22 +102,34 @@ func optionIf(on bool, option client.Option) client.Option {
 func newPutCommand(env environment) *cobra.Command {
 	k := &keyClient{env: env}
 	var condition conditionFlags
+	var result writeResult
 	var asString, keepTTL bool
 	var ttl time.Duration
+	var path, contentType string
 	var value json.RawMessage
 	command := k.newKeyCommand(&cobra.Command{
 		Use:   "put KEY [VALUE]",
 		Short: "Set the value of a key",
 		Long: `put sets KEY to VALUE, or to the contents of standard input. Valid JSON, such as 7 or {"a":1}, is stored as that
-JSON value, and other text as a string. Put -- before a key or value that begins with a dash.`,
+JSON value, and other text as a string. Put -- before a key or value that begins with a dash.
+
+With --file, it stores bytes with a content type, which kvnode get --output returns unchanged.`,
 		Args: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) < 1 || len(args) > 2 {
 				return usagef("put requires a key and at most one value; got %s", words.Counted(len(args), "argument"))
 			}
 			return cmp.Or(checkTTL(cmd, ttl), checkKeyArgument(cmd, args[:1], false), condition.parse(cmd, asString))
 		},
-		PreRunE: func(_ *cobra.Command, args []string) (err error) {
-			if len(args) == 2 {
+		PreRunE: func(cmd *cobra.Command, args []string) (err error) {
+			switch fromFile := cmd.Flags().Changed("file"); {
+			case fromFile && len(args) == 2:
+				return usagef("put takes either a value or --file")
+			case fromFile:
+				value, err = readFileValue(path, contentType)
+				return err
+			case cmd.Flags().Changed("content-type"):
+				return usagef("--content-type requires --file")
+			case len(args) == 2:
 				value, err = readValue(strings.NewReader(args[1]), asString)
 				return err
 			}
@@ -121,30 +141,45 @@ JSON value, and other text as a string. Put -- before a key or value that begins
 			return err
 		},
 	}, func(ctx context.Context, args []string) error {
-		if err := k.store.Put(ctx, args[0], value, append(condition.given, optionIf(ttl > 0, client.TTL(ttl)), optionIf(keepTTL, client.KeepTTL()))...); err != nil {
+		options := append(result.options(condition.given), optionIf(ttl > 0, client.TTL(ttl)), optionIf(keepTTL, client.KeepTTL()))
+		if err := k.store.Put(ctx, args[0], value, options...); err != nil {
 			return err
 		}
-		k.printResult(client.Entry{Key: args[0]}, "OK")
+		k.printResult(keyMember(args[0]), "OK", &result)
 		return nil
 	})
 	command.Flags().BoolVar(&asString, "string", false, "treat VALUE and --if-value as strings, even if they look like JSON")
 	command.Flags().DurationVar(&ttl, "ttl", 0, "delete the key after this time, such as 90s")
 	command.Flags().BoolVar(&keepTTL, "keep-ttl", false, "keep the key's expiry time; --ttl then applies only if it has none")
+	command.Flags().StringVar(&path, "file", "", "store the bytes of `FILE`, or with - those of standard input")
+	command.Flags().StringVar(&contentType, "content-type", "", "the `TYPE` of --file (default: by its extension)")
+	result.addPreviousFlag(command)
+	result.addRevisionFlag(command)
 	condition.addTo(command)
 	return command
 }
 
-// readValue returns the JSON value for kvnode put.
-func readValue(from io.Reader, asString bool) (json.RawMessage, error) {
-	text, err := io.ReadAll(io.LimitReader(from, maxValueInput+1))
-	trimmed := bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
+// readValueInput reads the input for one value.
+func readValueInput(from io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(from, maxValueInput+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("cannot read the value: %w", err)
-	case len(text) > maxValueInput:
+	case len(data) > maxValueInput:
 		return nil, usagef("the value is larger than %d MiB", maxValueInput>>20)
+	}
+	return data, nil
+}
+
+// readValue returns the JSON value for kvnode put.
+func readValue(from io.Reader, asString bool) (json.RawMessage, error) {
+	text, err := readValueInput(from)
+	trimmed := bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
+	switch {
+	case err != nil:
+		return nil, err
 	case !utf8.Valid(text):
-		return nil, usagef("the value must be UTF-8 text; encode binary data, for example with base64")
+		return nil, usagef("the value must be UTF-8 text; use put --file for binary data")
 	case asString:
 	case json.Valid(trimmed):
 		return trimmed, nil
@@ -158,6 +193,7 @@ func readValue(from io.Reader, asString bool) (json.RawMessage, error) {
 func newDeleteCommand(env environment) *cobra.Command {
 	k := &keyClient{env: env}
 	var condition conditionFlags
+	var result writeResult
 	var prefix, asString bool
 	command := k.newKeyCommand(&cobra.Command{
 		Use:     "delete KEY",
@@ -166,6 +202,9 @@ func newDeleteCommand(env environment) *cobra.Command {
 		Long: `delete deletes KEY, and prints the number of deleted keys. With --prefix, it lists the keys and deletes them in
 batches, so a key that is written in the meantime may remain.`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if prefix && (result.wantPrevious || result.wantRevision) {
+				return usagef("--prefix cannot be used with --previous or --print-revision")
+			}
 			err := cmp.Or(checkKeyArgument(cmd, args, false), condition.parse(cmd, asString))
 			if err == nil && prefix && len(condition.given) > 0 {
 				return usagef("--prefix cannot be used with a condition")
@@ -176,7 +215,7 @@ batches, so a key that is written in the meantime may remain.`,
 		deleted, existed := 0, false
 		if prefix {
 			deleted, err = k.store.DeletePrefix(ctx, args[0])
-		} else if existed, err = k.store.Delete(ctx, args[0], condition.given...); existed {
+		} else if existed, err = k.store.Delete(ctx, args[0], result.options(condition.given)...); existed {
 			deleted = 1
 		}
 		switch {
@@ -184,15 +223,15 @@ batches, so a key that is written in the meantime may remain.`,
 			return fmt.Errorf("%w (after deleting %s)", err, words.Counted(deleted, "key"))
 		case err != nil:
 			return err
-		case k.asJSON:
-			fmt.Fprintf(k.out, "{\"deleted\":%d}\n", deleted)
-		default:
-			fmt.Fprintln(k.out, deleted)
 		}
+		result.noEffect = deleted == 0
+		k.printResult(fmt.Appendf(nil, `"deleted":%d`, deleted), strconv.Itoa(deleted), &result)
 		return nil
 	})
 	command.Flags().BoolVar(&prefix, "prefix", false, "delete all keys that begin with KEY")
 	command.Flags().BoolVar(&asString, "string", false, "treat --if-value as a string, even if it looks like JSON")
+	result.addPreviousFlag(command)
+	result.addRevisionFlag(command)
 	condition.addTo(command)
 	return command
 }
@@ -200,6 +239,7 @@ batches, so a key that is written in the meantime may remain.`,
 func newAddCommand(env environment) *cobra.Command {
 	k, amount := &keyClient{env: env}, int64(1)
 	var condition conditionFlags
+	var result writeResult
 	var least, most int64
 	var ttl time.Duration
 	var refresh, hasMin, hasMax bool
@@ -227,20 +267,21 @@ amount. If the sum would be outside --min and --max, nothing is written, and the
 			return cmp.Or(checkTTL(cmd, ttl), checkKeyArgument(cmd, args[:1], false), condition.parse(cmd, false))
 		},
 	}, func(ctx context.Context, args []string) error {
-		sum, err := k.store.Add(ctx, args[0], amount, append(condition.given,
+		sum, err := k.store.Add(ctx, args[0], amount, append(result.options(condition.given),
 			optionIf(hasMin, client.AtLeast(least)), optionIf(hasMax, client.AtMost(most)),
 			optionIf(ttl > 0, client.TTL(ttl)), optionIf(refresh, client.SlidingTTL(ttl)))...)
 		if err != nil {
 			return err
 		}
 		text := strconv.FormatInt(sum, 10)
-		k.printResult(client.Entry{Key: args[0], Value: json.RawMessage(text)}, text)
+		k.printResult(entryMembers(client.Entry{Key: args[0], Value: json.RawMessage(text)}), text, &result)
 		return nil
 	})
 	command.Flags().Int64Var(&least, "min", 0, "fail if the sum would be less than `N`")
 	command.Flags().Int64Var(&most, "max", 0, "fail if the sum would be greater than `N`")
 	command.Flags().DurationVar(&ttl, "ttl", 0, "delete the counter after this time, unless it already has an expiry time")
 	command.Flags().BoolVar(&refresh, "refresh", false, "restart --ttl, even if the counter has an expiry time")
+	result.addRevisionFlag(command)
 	condition.addTo(command)
 	return command
 }
@@ -248,6 +289,7 @@ amount. If the sum would be outside --min and --max, nothing is written, and the
 func newTouchCommand(env environment) *cobra.Command {
 	k := &keyClient{env: env}
 	var condition conditionFlags
+	var result writeResult
 	var ttl time.Duration
 	command := k.newKeyCommand(&cobra.Command{
 		Use:   "touch KEY --ttl DURATION",
@@ -260,17 +302,18 @@ func newTouchCommand(env environment) *cobra.Command {
 			return cmp.Or(checkTTL(cmd, ttl), checkKeyArgument(cmd, args, false), condition.parse(cmd, false))
 		},
 	}, func(ctx context.Context, args []string) error {
-		exists, err := k.store.Touch(ctx, args[0], ttl, condition.given...)
+		exists, err := k.store.Touch(ctx, args[0], ttl, result.options(condition.given)...)
 		if err != nil {
 			return err
 		}
 		if !exists {
 			return missingKeyError(args[0])
 		}
-		k.printResult(client.Entry{Key: args[0]}, "OK")
+		k.printResult(keyMember(args[0]), "OK", &result)
 		return nil
 	})
 	command.Flags().DurationVar(&ttl, "ttl", 0, "delete the key after this time, such as 90s")
+	result.addRevisionFlag(command)
 	condition.addTo(command)
 	return command
 }
