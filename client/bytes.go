@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"errors"
 
 	"github.com/sequitur-kv/sequitur/internal/base/bytesvalue"
@@ -27,6 +26,3 @@ func (b *Bytes) UnmarshalJSON(text []byte) error {
 	*b = Bytes{Data: data, ContentType: contentType}
 	return nil
 }
-
-// writesBytes reports whether the request puts a value that Bytes has encoded.
-func (r *request) writesBytes() bool { return bytes.Contains(r.body, []byte(`"value":{"$bytes":`)) }

@@ -119,8 +119,6 @@ func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) 
 		}
 	}
 	switch {
-	case needs == needsRelease && c.request.writesBytes(): // a plain write would be rejected too
-		return false
 	case o.sendQuorum && c.prefersCommand() && (needs == needsRelease || o.rejectsQuorumParameter()):
 		c.oldCluster = true
 		return true

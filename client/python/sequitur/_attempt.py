@@ -87,8 +87,6 @@ class WritePlan:
         """Report whether a node rejected only what the client added to the write, and should get it again without."""
         if self.requires_quorum or maybe_applied:
             return False
-        if reply.needs == "release" and self._request.writes_bytes:  # a plain write would be rejected too
-            return False
         if "quorum" in attempt.query and not attempt.window:
             self._old_cluster = reply.needs == "release" or reply.code == "invalid" and "quorum" in reply.reason.lower()
             if self._old_cluster:

@@ -47,10 +47,6 @@ class Request:
     def writes(self) -> bool:
         return self.method != "GET" and not (self.long_poll or self.as_get)
 
-    @property
-    def writes_bytes(self) -> bool:
-        return b'"value":{"$bytes":' in (self.body or b"")
-
 
 @dataclass
 class Reply:

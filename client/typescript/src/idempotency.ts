@@ -3,7 +3,7 @@ import { ATTEMPT_LIFETIME, CLEANUP_TIMEOUT, DEADLINE_HEADER, recordLifetime } fr
 import { CLUSTER_HEADER } from "./identity.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
-import { isWrite, writesBytes, type Reply, type Request } from "./request.js";
+import { isWrite, type Reply, type Request } from "./request.js";
 import { slotOf } from "./slot.js";
 import { GENERATED_PREFIX, GENERATED_WINDOW, type Stream } from "./streams.js";
 import { now } from "./time.js";
@@ -190,7 +190,6 @@ export class RetryState {
   /** Reports whether the write was rejected only for what the client has added, and is to be resent without it. */
   retryWithLess(node: Node, { code, fields }: Reply): boolean {
     if (this.#idRequired || this.request.quorum) return false;
-    if (fields?.needs === "release" && writesBytes(this.request)) return false; // a plain write would fail too
     const mayBeOld = node.before060 || !node.status;
     if (this.#addedQuorum && (fields?.needs === "release" || (code === "invalid" && mayBeOld))) {
       this.#commandRejected = true; // release 0.4.0 has no such option

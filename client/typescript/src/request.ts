@@ -33,7 +33,6 @@ export interface Request {
 
 export const isRead = ({ method, getPath }: Request): boolean => method === "GET" || getPath !== undefined;
 export const isWrite = (request: Request): boolean => !isRead(request) && !request.longPoll;
-export const writesBytes = ({ body = "" }: Request): boolean => body.includes('"value":{"$bytes":');
 
 /** How a node before release 0.7.0 rejects the fields and parameters of that release. */
 const UNKNOWN_BEFORE_070 = /^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*/;

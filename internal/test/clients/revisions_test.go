@@ -134,7 +134,6 @@ func testNoWeakerWrite(t *testing.T, d *driver) {
 		})
 		c.do(command...).succeeds()
 	}
-	rejectOften("release", "put bytes", "put", "k", "00", "")
 	rejectOften("release", "swap", "other", 1)
 	rejectOften("quorum", "take", "other")
 
