@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// writeResult receives what a write returns for the flags --print-revision and --previous.
+// writeResult receives the results of a write for the flags --print-revision and --previous.
 type writeResult struct {
 	wantRevision, wantPrevious bool
 

@@ -75,7 +75,8 @@ func (c *conditionFlags) parse(cmd *cobra.Command, asString bool) error {
 		c.given = append(c.given, client.IfRevision(client.Revision(c.revision)))
 	}
 	if len(c.given) > 1 {
-		return usagef("a write takes at most one of --if-absent, --if-exists, --if-value, --if-match and --if-revision; got %d", len(c.given))
+		return usagef("a write takes at most one of --if-absent, --if-exists, --if-value, --if-match and --if-revision; got %d",
+			len(c.given))
 	}
 	return nil
 }
