@@ -2,6 +2,7 @@ package apply
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
@@ -109,9 +110,13 @@ func (e *evaluation) admitBesideIntents(next []store.Version) bool {
 	return false
 }
 
-// admitRecord admits a step whose record the budget allows. mustGoOn is set if the step changes a key without adding
-// data, as a deletion or the renewal of a lease does.
-func (e *evaluation) admitRecord(mustGoOn bool) bool {
+// admitRecord admits a step with the given effects if the budget allows its record. A step that changes a key without
+// adding data, as a deletion or the renewal of a lease does, may exceed the budget, and so may one that replaces the
+// record of its stream. Neither may do so to store previous values.
+func (e *evaluation) admitRecord(addsData bool, effects ...wire.Effect) bool {
+	previous := previousBytes(effects)
+	changesKey := slices.ContainsFunc(effects, func(f wire.Effect) bool { return IsWrite(f.Status) })
+	mustGoOn := changesKey && !addsData && previous == 0
 	if e.in.Records == Free || mustGoOn {
 		return true
 	}
@@ -120,7 +125,8 @@ func (e *evaluation) admitRecord(mustGoOn bool) bool {
 	replaced, _ := e.streamRecord(e.step.Call)
 	isBarrier := onStream && e.step.Change.Action == wire.Check // of a snapshot, which must work at a full node
 	mayUseReserve := e.in.Records == Short && (onStream || !hasID)
-	if replaced.Number != 0 || isBarrier || mayUseReserve {
+	fitsInPlace := replaced.Number != 0 && previous <= len(replaced.Result)
+	if fitsInPlace || isBarrier || mayUseReserve {
 		return true
 	}
 	return e.lack(RecordBudget)
@@ -129,17 +135,15 @@ func (e *evaluation) admitRecord(mustGoOn bool) bool {
 // maxExemptValue is the size of the largest value in a record that may exceed the budget. It suffices for any count.
 const maxExemptValue = 32
 
-// mayExceedBudget reports whether a write that adds no data may add its record regardless of the budget. It must change
-// a key, and no previous value may make the record large.
-func mayExceedBudget(effects ...wire.Effect) bool {
-	changesKey := false
-	for i := range effects {
-		if len(effects[i].Value) > maxExemptValue {
-			return false
+// previousBytes returns the size of the previous values in effects that exceed maxExemptValue.
+func previousBytes(effects []wire.Effect) (size int) {
+	for _, f := range effects {
+		replaces := f.Status == wire.StatusReplaced || f.Status == wire.StatusDeleted
+		if replaces && len(f.Value) > maxExemptValue {
+			size += len(f.Value)
 		}
-		changesKey = changesKey || IsWrite(effects[i].Status)
 	}
-	return changesKey
+	return size
 }
 
 // lack ends the request with the verdict Lacking, and returns false.

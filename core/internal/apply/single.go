@@ -30,7 +30,7 @@ func (e *evaluation) writeKey(change *wire.Change) {
 		e.out.LostTo = current
 	}
 	writes := IsWrite(effect.Status)
-	if !e.admitChange(change, current, &effect) || hasID && !e.admitRecord(mayExceedBudget(effect) && !e.addsData) {
+	if !e.admitChange(change, current, &effect) || hasID && !e.admitRecord(e.addsData, effect) {
 		return
 	}
 

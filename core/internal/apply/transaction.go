@@ -91,7 +91,7 @@ func (e *evaluation) transact() {
 		return
 	}
 	next, outcome, ok := e.evaluateAll()
-	if !ok || hasID && !e.admitRecord(mayExceedBudget(outcome.Effects...) && !e.addsData) {
+	if !ok || hasID && !e.admitRecord(e.addsData, outcome.Effects...) {
 		return
 	}
 	e.writeAll(next, &outcome)
@@ -177,7 +177,7 @@ func (e *evaluation) commit() {
 		e.reject(wire.StatusInvalid, MalformedStep)
 	case slices.ContainsFunc(d.Keys, lacksPlainWrite): // these keys would stay locked until that write arrives
 		e.reject(wire.StatusUnsatisfied, "")
-	case e.admitRecord(e.mustDecide(&d)):
+	case e.admitDecision(&d):
 		e.writeAll(next, &outcome)
 		e.recordVerdict(&d)
 	}
@@ -208,7 +208,7 @@ func (e *evaluation) decide() {
 		e.respondWithFloor()
 	case earlier.use != unused:
 		e.respondFromRecord(&earlier)
-	case e.admitRecord(e.mustDecide(&d)):
+	case e.admitDecision(&d):
 		e.recordVerdict(&d)
 	}
 }
@@ -220,12 +220,13 @@ func (e *evaluation) isTooLateToCommit(d *hidden.Decision) bool {
 	return d.Verdict == hidden.Committed && (isOld || e.wouldDelayExpiries(&d.Attempt))
 }
 
-// mustDecide reports whether the transaction of the proposal d goes on despite the budget for records. While memory is
-// short, its locks have shown that it adds no data.
-func (e *evaluation) mustDecide(d *hidden.Decision) bool {
+// admitDecision is admitRecord for the proposal d. While memory is short, the locks of its transaction have shown that it
+// adds no data.
+func (e *evaluation) admitDecision(d *hidden.Decision) bool {
 	outcome, _ := wire.ReadOutcome(d.Outcome)
 	writesValue := func(f wire.Effect) bool { return f.Status == wire.StatusCreated || f.Status == wire.StatusReplaced }
-	return mayExceedBudget(outcome.Effects...) && (e.in.Memory != Free || !slices.ContainsFunc(outcome.Effects, writesValue))
+	mayAddData := e.in.Memory == Free && slices.ContainsFunc(outcome.Effects, writesValue)
+	return e.admitRecord(mayAddData, outcome.Effects...)
 }
 
 // recordVerdict makes d the decision of its transaction, and responds. A commit also resolves the intents in this shard.
