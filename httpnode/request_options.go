@@ -118,8 +118,8 @@ func (opts *requestOptions) recordError(format string, args ...any) {
 	}
 }
 
-// parseBodyField parses one top-level JSON field of a request body. It ignores an option whose value is null, and an
-// option of another database whose value is false.
+// parseBodyField parses one top-level JSON field of a request body. It ignores an option whose value is null, except
+// if-revision, and an option of another database whose value is false.
 func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 	if string(name) == "value" {
 		opts.value = value
@@ -131,9 +131,9 @@ func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
 		opts.recordError("causal-metadata is given twice")
 	case m == optMetadata:
 		opts.token = value
-	case value.isNull(), m > optTTL && string(value.text) == "false":
-	case m == optRevision && opts.op.Writes():
+	case m == optRevision && opts.op.Writes(): // a client that has got no revision must not write unconditionally
 		opts.parseRevisionField(value)
+	case value.isNull(), m > optTTL && string(value.text) == "false":
 	case (m == optWriteConcern || m == optUntil || m == optQuorum || m == optKeepTTL || !opts.op.Writes()) && value.isString():
 		opts.setOption(m, string(name), value.stringValue())
 	default:

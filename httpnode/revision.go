@@ -73,10 +73,10 @@ func (opts *requestOptions) setRevision(text string) {
 	}
 }
 
-// parseRevisionField is like setRevision, for a JSON value.
+// parseRevisionField is like setRevision, for a JSON value. It rejects a number, which JSON libraries would round.
 func (opts *requestOptions) parseRevisionField(value jsonSpan) {
 	if !value.isString() {
-		opts.recordError("if-revision is %.100s; it must be a string, because JSON libraries round such large numbers", value.text)
+		opts.recordError("if-revision is %.100s; it must be a revision from a response, as a string", value.text)
 		return
 	}
 	opts.setRevision(value.stringValue())

@@ -43,3 +43,19 @@ func TestRevisionsOfEvents(t *testing.T) {
 		readUntil(t, stream, `{"key":"a","deleted":true,`+write("DELETE"))
 	}
 }
+
+// A program gets null if it looks for the revision of a missing key, or during an upgrade.
+func TestNullRevisionIsRejected(t *testing.T) {
+	for method, body := range map[string]string{
+		"PUT":    `{"value":1,"if-revision":null}`,
+		"DELETE": `{"if-revision":null}`,
+		"POST":   `{"add":1,"if-revision":null}`,
+	} {
+		var requests []core.Request
+		m := respondingMachine(core.Response{Status: wire.StatusReplaced}, &requests)
+		response := do(fakeNode(t, m, Config{}).Handler(), method, keyX, body)
+		if response.Code != http.StatusBadRequest || len(requests) > 0 {
+			t.Errorf("%s %s: got status %d and %d writes, want 400 and none", method, body, response.Code, len(requests))
+		}
+	}
+}
