@@ -110,7 +110,8 @@ func BenchmarkCommand(b *testing.B) {
 			b.ReportAllocs()
 			for call := 1; b.Loop(); call++ {
 				in.Kind = core.InputRequest
-				in.Request = core.Request{ID: 1, Op: wire.OpChange, Value: wire.AppendWrite(nil, &wire.Write{ID: streamKey(call), Changes: changes})}
+				write := wire.Write{ID: streamKey(call), Changes: changes}
+				in.Request = core.Request{ID: 1, Op: wire.OpChange, Value: wire.AppendWrite(nil, &write)}
 				machine.Step(in, &out)
 				in.Durable = out.Position
 				if len(out.Replies) != 1 || out.Replies[0].Status != wire.StatusAnswered {

@@ -44,7 +44,8 @@ func (px *plainExecutor) readDecision(c *call) {
 	_, v, after := px.decisionAt(c.key)
 	if v == nil {
 		finished := px.finishedIn(c.key)
-		px.responder.respond(c, callResult{status: wire.StatusNotFound, context: causal.Pack(finished), joined: true, clock: finished.Clock, after: after})
+		r := callResult{status: wire.StatusNotFound, context: causal.Pack(finished), joined: true, clock: finished.Clock, after: after}
+		px.responder.respond(c, r)
 		return
 	}
 	px.responder.respond(c, resultForVersion(wire.StatusFound, v, after))

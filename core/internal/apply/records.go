@@ -18,7 +18,8 @@ const plainWindow = time.Minute
 
 const (
 	reasonLate       = "Outcome unknown: this request came after its deadline and wrote nothing, but an earlier copy may have taken effect"
-	reasonSuperseded = "A later call has used the stream of this idempotency key, so this request is a late copy" + coordinator.NothingWritten
+	reasonSuperseded = "A later call has used the stream of this idempotency key, so this request is a late copy" +
+		coordinator.NothingWritten
 )
 
 // keyUse is the state of a request's idempotency key.
