@@ -19,6 +19,18 @@ func (s *Store) FirstSlots(slots *shard.Set, limit int) (first shard.Set, cost i
 	return *slots, cost
 }
 
+// VisitKeys calls visit for each key in a slot, including tombstones and system keys. visit must not modify key or the
+// store.
+func (s *Store) VisitKeys(slot shard.Slot, visit func(key []byte)) {
+	st := s.tables.at(slot)
+	if st == nil {
+		return
+	}
+	for e := range st.all {
+		visit(e.key())
+	}
+}
+
 // Scan calls visit for each current version in slots. It does not allocate per key: v is reused, and its Key is empty.
 // visit must not modify key or the store.
 //

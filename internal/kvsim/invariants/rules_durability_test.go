@@ -180,6 +180,14 @@ func changeAddress(r *run, o *harness.Observation) func() {
 	return replace(&o.Server.Settings.Address, "another")
 }
 
+var _ = injectDuringRun("disk.repair_equals_records", func(_ *run, o *harness.Observation) func() {
+	if o.Server.Machine.LiveKeys() == 0 {
+		return nil
+	}
+	empty := noderules.DiskRepair{Scan: o.Server.Machine.ScanRecords(nil, nil), BatchBytes: 1 << 30, Records: map[string]string{"vrevived": "1"}}
+	return replace(harness.ProcessState[noderules.DiskRepair](o.Server), empty)
+})
+
 // TestHangingDisks checks that hang.others_serve requires other nodes to serve as soon as they can detect the hang.
 func TestHangingDisks(t *testing.T) {
 	r, _ := runWritesWithFaults(t, "at 20s for 10s slow-sync 10s n1")
