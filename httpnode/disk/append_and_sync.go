@@ -63,13 +63,13 @@ const busyGroupRecords = 16
 // runCommitLoop is the group commit loop. The records appended during one commit form the next group.
 func (l *Log) runCommitLoop() {
 	defer close(l.written)
-	batch, pacer := l.store.db.NewBatch(), writePacer{sublevels: l.store.sublevels}
+	pacer := writePacer{sublevels: l.store.sublevels}
 	for g, busy := new(commitGroup), false; ; {
 		position, more := l.takePendingRecords(g, busy)
 		if !more {
 			return
 		}
-		if err := l.commit(g, position, batch, &pacer); err != nil {
+		if err := l.betweenCommits(func() error { return l.commit(g, position, &pacer) }); err != nil {
 			l.store.fail(err)
 			return
 		}
@@ -82,10 +82,23 @@ func (l *Log) runCommitLoop() {
 	}
 }
 
-// commit makes g durable, using an empty batch. If g discards the earlier records, it first sets them aside.
-func (l *Log) commit(g *commitGroup, position core.Position, batch *pebble.Batch, pacer *writePacer) error {
+// betweenCommits calls f while no other commit or step of a repair is running, unless the log has failed.
+func (l *Log) betweenCommits(f func() error) error {
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-l.store.failed: // the holder may never return
+	}
+	if err := l.store.err(); err != nil {
+		return err
+	}
+	return f()
+}
+
+// commit makes g durable. If g discards the earlier records, it first sets them aside.
+func (l *Log) commit(g *commitGroup, position core.Position, pacer *writePacer) error {
 	if len(g.earlier) > 0 {
-		if err := l.commit(&commitGroup{records: g.earlier}, g.earlierAt, batch, pacer); err != nil {
+		if err := l.commit(&commitGroup{records: g.earlier}, g.earlierAt, pacer); err != nil {
 			return err
 		}
 	}
@@ -95,6 +108,7 @@ func (l *Log) commit(g *commitGroup, position core.Position, batch *pebble.Batch
 		}
 	}
 	ended := l.membershipEndedBy(g)
+	batch := l.store.db.NewBatch()
 	if err := g.addToBatch(batch, position); err != nil {
 		return err
 	}
@@ -105,8 +119,10 @@ func (l *Log) commit(g *commitGroup, position core.Position, batch *pebble.Batch
 		l.saveLastMembership(ended)
 	}
 	l.reclaim.noteCommitted(g.records)
-	batch.Reset()
-	return nil
+	l.committed = position
+	l.unscanned.apply(g)
+	l.writeToReplacement(g)
+	return batch.Close()
 }
 
 func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position, pacer *writePacer) error {

@@ -28,6 +28,10 @@ func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, rec
 		return ErrClosed
 	}
 	defer l.reading.Done()
+	if err := l.store.beginRead(); err != nil {
+		return l.wrapErrorForOperator(err)
+	}
+	defer l.store.endRead()
 	select {
 	case l.committing <- struct{}{}: // no unsynced commit is in progress
 	case <-l.store.failed: // the commit in progress may never finish
@@ -41,7 +45,7 @@ func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, rec
 	}
 	position, err := readPosition(snapshot)
 	if err != nil {
-		return l.wrapErrorForOperator(err)
+		return l.wrapReadError(err)
 	}
 	if err := begin(position); err != nil {
 		return err
@@ -85,11 +89,11 @@ func readPosition(snapshot pebble.Reader) (position core.Position, err error) {
 func (l *Log) forEachRecord(ctx context.Context, snapshot *pebble.Snapshot, record func(core.Record) error) (err error) {
 	iterator, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: firstRecord, UpperBound: recordsEnd})
 	if err != nil {
-		return l.wrapErrorForOperator(err)
+		return l.wrapReadError(err)
 	}
 	defer func() {
 		if closing := iterator.Close(); err == nil {
-			err = l.wrapErrorForOperator(closing)
+			err = l.wrapReadError(closing)
 		}
 	}()
 	n := 0
@@ -104,11 +108,19 @@ func (l *Log) forEachRecord(ctx context.Context, snapshot *pebble.Snapshot, reco
 		}
 		value, err := iterator.ValueAndErr()
 		if err != nil {
-			return l.wrapErrorForOperator(err)
+			return l.wrapReadError(err)
 		}
 		if err := record(core.Record{Key: iterator.Key(), Value: value}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// wrapReadError is like wrapErrorForOperator, but starts a repair if the read has met damage.
+func (l *Log) wrapReadError(err error) error {
+	if err != nil && l.store.reportDamage(err) {
+		return fmt.Errorf("%w in %s; try again when the node has repaired it (%w)", ErrCorrupt, l.dir, err)
+	}
+	return l.wrapErrorForOperator(err)
 }

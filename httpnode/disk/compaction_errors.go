@@ -49,8 +49,12 @@ func (s *logLimiter) allow() bool {
 }
 
 // onBackgroundError handles a failed flush or compaction in Pebble. While the database is being opened the first
-// failure is fatal, because opening waits for a flush and would otherwise hang.
+// failure is fatal, because opening waits for a flush and would otherwise hang. It is also fatal to a replacement,
+// whose memtables would grow without bound.
 func (s *pebbleStore) onBackgroundError(err error) {
+	if errors.Is(err, ErrClosed) || s.reportDamage(err) {
+		return
+	}
 	c := &s.background
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,7 +69,7 @@ func (s *pebbleStore) onBackgroundError(err error) {
 			c.since = now
 		}
 		c.err, c.last = err, now
-		if !s.ready.Load() || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
+		if !s.ready.Load() || s.isReplacement || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
 			s.fail(err)
 			return
 		}

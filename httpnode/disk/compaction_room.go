@@ -29,6 +29,7 @@ type compactionRoom struct {
 	dir       string
 	tableSize uint64
 	borrowed  atomic.Uint64 // bytes that the running compaction has written
+	aborts    atomic.Bool   // compactions are aborted, because Pebble waits for them when it opens or closes
 }
 
 // free returns the free bytes of the file system, if it reports them.
@@ -51,6 +52,9 @@ type compactionOutput struct {
 
 // Write measures the free space eight times per table.
 func (f compactionOutput) Write(p []byte) (int, error) {
+	if f.room.aborts.Load() {
+		return 0, ErrClosed
+	}
 	size, interval := uint64(len(p)), f.room.tableSize/8
 	if total := f.room.borrowed.Add(size); total%interval < size && !f.room.hasRoomFor(spareTables) {
 		return 0, errNoRoomToCompact

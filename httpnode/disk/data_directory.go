@@ -26,6 +26,9 @@ const (
 	tmpSuffix     = ".new"       // for a file that is still being written
 	asidePrefix   = "set-aside-" // followed by a timestamp; holds corrupt data that was set aside
 
+	replacementName = storeName + tmpSuffix // the database that a repair is building
+	replacedName    = storeName + ".old"    // the damaged one, until it is removed
+
 	incarnationPrefix = asidePrefix + "incarnation-" // followed by a number; holds the records of an earlier incarnation
 	scratchName       = "set-aside" + tmpSuffix      // such a directory while it is being created or removed
 	uniqueKeysName    = "UNIQUE-KEYS"                // in such a directory: the keys for which it is kept
@@ -146,10 +149,7 @@ func firstUnexpectedFile(names []string) string {
 // writeMarkerFile writes the marker file, which identifies the directory as a node's data directory. It is always
 // written before any data.
 func (l *Log) writeMarkerFile(text string) error {
-	if err := writeFileAtomically(l.fs, l.path(markerName), []byte(text)); err != nil {
-		return l.dirError("cannot be written", err)
-	}
-	return nil
+	return l.writeSmallFile(markerName, text)
 }
 
 // writeFileAtomically atomically and durably replaces the contents of a file.

@@ -28,6 +28,14 @@
 //	compaction_errors.go  failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
 //	compaction_room.go    aborting a compaction before it takes the last free space
 //	reclaim.go            compacting on a full disk, to free the space of deleted values
+//	scrub.go              when files are checked and repaired, and the status of that
+//	scrub_files.go        checking each kind of file; past the cache: page_cache_linux.go, page_cache_other.go
+//	written_files.go      the checksums of Pebble's files other than tables
+//	table_errors.go       damage that a compaction or a read meets first
+//	repair.go             choosing the repair for each damaged file
+//	repair_copies.go      the copies in memory of votes, log entries and small files
+//	repair_rebuild.go     building a replacement for a damaged database
+//	repair_switch.go      putting it in place, also after a crash
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore
 //	read_only.go          reading the directory of a stopped node; its lock: read_lock_unix.go, read_lock_other.go

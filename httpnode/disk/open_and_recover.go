@@ -69,6 +69,16 @@ type Log struct {
 	reading    sync.WaitGroup // open snapshots, and removeReplacedCopies
 	aside      setAsideState
 	reclaim    reclaimer
+	scrub      scrubber
+	small      smallFiles
+
+	background     sync.WaitGroup     // the reclaimer and the scrubber
+	stopBackground context.CancelFunc // nil before Start
+
+	turn        chan struct{} // semaphore that guards the next fields; see betweenCommits
+	committed   core.Position
+	unscanned   unscannedRecords
+	replacement *pebbleStore // nil unless a repair is building one; only the scrubber assigns it
 
 	restored     atomic.Uint64 // records read by Restore
 	lastProgress time.Time     // when Restore last logged its progress
@@ -98,6 +108,7 @@ func Open(dir string, options Options) (*Log, error) {
 func newLog(dir string, options Options) *Log {
 	l := &Log{dir: dir, fs: options.FS, logger: options.Logger, setsAside: options.SetAside, minFree: options.MinFree, maxMemory: options.MaxMemory, committing: make(chan struct{}, 1)}
 	l.work.L, l.reclaim.wanted = &l.mu, make(chan struct{}, 1)
+	l.turn = make(chan struct{}, 1)
 	if l.fs == nil {
 		l.fs = vfs.Default
 	}
@@ -121,6 +132,9 @@ func (l *Log) open() (err error) {
 // Restore reads all stored records when the node starts, before anything in the database is modified. It returns
 // ErrCorrupt, an operating system error, or an error if the records exceed Options.MaxMemory.
 func (l *Log) Restore() ([]core.Record, core.Position, error) {
+	if err := l.resumeSwitch(); err != nil {
+		return nil, 0, l.dirError("cannot be written", err)
+	}
 	records, position, err := l.readRecords()
 	if errors.Is(err, ErrCorrupt) && l.setsAside {
 		records, position, err = nil, 0, l.discardDamagedStore(err)
@@ -128,6 +142,12 @@ func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	l.end, l.durable = position, position
 	if err == nil {
 		err = l.resumeSetAside()
+	}
+	if err == nil {
+		err = l.wrapErrorForOperator(l.removeRepairLeftovers())
+	}
+	if err == nil && l.scrub.source != nil {
+		err = l.keepCopies(records)
 	}
 	if err == nil {
 		l.store, err = l.openStore(forWriting)
@@ -163,6 +183,9 @@ func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 		return nil, 0, l.checkNoDataWithoutManifest()
 	case err != nil:
 		return nil, 0, err
+	}
+	if err := l.checkFooters(s); err != nil {
+		return nil, 0, l.wrapErrorForOperator(errors.Join(err, s.close()))
 	}
 	limit := &loadLimit{maxMemory: l.maxMemory}
 	records, position, err := s.readAllRecords(limit, l.countRestoredRecord)
@@ -241,6 +264,7 @@ func (l *Log) Replace(damage error) error {
 		return err
 	}
 	l.end, l.durable = 0, 0
+	clear(l.unscanned)
 	l.store, err = l.openStore(forWriting)
 	return err
 }
@@ -249,13 +273,17 @@ func (l *Log) Replace(damage error) error {
 // position, or with an error if writing fails.
 func (l *Log) Start(advanced func(core.Position, error)) {
 	l.advanced = advanced
+	l.committed = l.durable
 	l.written = make(chan struct{})
 	l.postponeTimer = time.AfterFunc(maxPostpone, l.Hurry)
 	go l.runCommitLoop()
 	go l.reportFailure()
 	ctx, stop := context.WithCancel(context.Background())
-	l.reclaim.stop = stop
-	l.reclaim.running.Go(func() { l.runReclaimLoop(ctx) })
+	l.stopBackground = stop
+	l.background.Go(func() { l.runReclaimLoop(ctx) })
+	if l.scrub.source != nil {
+		l.background.Go(func() { l.runScrubLoop(ctx) })
+	}
 }
 
 // DefaultMinFree is the default of Options.MinFree on a large disk. It leaves room for deletions, and for the
@@ -319,15 +347,15 @@ func (l *Log) closeStore() error {
 		return nil
 	}
 	l.storeClosed = true
-	if l.reclaim.stop != nil {
-		l.reclaim.stop()
+	if l.stopBackground != nil {
+		l.stopBackground()
 	}
 	_ = l.store.runUntilFatalError(func() error { // reportFailure reports the error
 		if l.written != nil {
 			<-l.written
 		}
 		l.reading.Wait()
-		l.reclaim.running.Wait()
+		l.background.Wait()
 		return nil
 	})
 	return l.store.close()

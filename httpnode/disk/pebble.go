@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -28,13 +29,21 @@ const (
 
 // pebbleStore is an open Pebble database.
 type pebbleStore struct {
-	db         *pebble.DB
-	logger     *slog.Logger
-	watermark  *watermarkFile
-	checkpoint string        // the directory in which checkpoints are created
-	health     io.Closer     // stops the slow-disk checks
-	failed     chan struct{} // closed on a fatal error
-	ending     chan struct{} // closed when close is called
+	// A repair replaces db. Only the commit loop and the scrubber may use it without calling beginRead.
+	db      *pebble.DB
+	readers sync.RWMutex
+	options *pebble.Options
+	written writtenFiles
+
+	onDamage      func(path string, cause error) // nil if a damaged table is a fatal error
+	isReplacement bool                           // a repair is building the database; see repair_rebuild.go
+
+	logger    *slog.Logger
+	watermark *watermarkFile
+	dir       string
+	health    io.Closer     // stops the slow-disk checks
+	failed    chan struct{} // closed on a fatal error
+	ending    chan struct{} // closed when close is called
 
 	once  sync.Once
 	fault error       // the fatal error; set before failed is closed
@@ -58,18 +67,28 @@ const (
 // openPebbleStore opens the database in the named subdirectory. When it opens for writing, it creates the database if
 // necessary.
 func openPebbleStore(l *Log, name string, readOnly bool) (*pebbleStore, error) {
-	s := &pebbleStore{logger: l.logger, watermark: l.watermark, checkpoint: l.path(scratchName), failed: make(chan struct{}), ending: make(chan struct{})}
+	s := &pebbleStore{logger: l.logger, watermark: l.watermark, dir: l.path(name), failed: make(chan struct{}), ending: make(chan struct{})}
+	switch {
+	case readOnly:
+	case name == replacementName:
+		s.isReplacement = true
+		s.room.aborts.Store(true) // commits are waiting
+		defer s.room.aborts.Store(false)
+		s.onDamage = func(string, error) {} // the repair removes the table, or else the next check finds it
+	case l.scrub.source != nil:
+		s.onDamage = l.onTableDamage
+	}
 	s.background.noSpaceIsFatal = l.filling
 	s.room.fs, s.room.dir, s.room.tableSize = l.fs, l.dir, l.diskTableSize()
 	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
 	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowDiskThreshold, nil, s.onDiskSlow)
+	s.options = s.pebbleOptions(fs, readOnly, l.maxMemory)
 	err := s.runUntilFatalError(func() (err error) {
-		if s.db, err = pebble.Open(l.path(name), s.pebbleOptions(fs, readOnly, l.maxMemory)); err != nil {
+		if err = s.openDatabase(); err != nil {
 			return err // Pebble has cleaned up
 		}
-		s.open.Store(true)
-		if readOnly || l.end > 0 {
+		if readOnly || s.isReplacement || l.end > 0 {
 			return nil
 		}
 		// Flush to make Pebble start a new write-ahead log file before any data is written. It writes the first such
@@ -85,6 +104,24 @@ func openPebbleStore(l *Log, name string, readOnly bool) (*pebbleStore, error) {
 	s.ready.Store(true)
 	return s, nil
 }
+
+func (s *pebbleStore) openDatabase() (err error) {
+	s.db, err = pebble.Open(s.dir, s.options)
+	s.open.Store(err == nil)
+	return err
+}
+
+// beginRead keeps a repair from replacing s.db until endRead is called, unless it returns the store's fatal error.
+func (s *pebbleStore) beginRead() error {
+	s.readers.RLock()
+	err := s.err()
+	if err != nil {
+		s.endRead()
+	}
+	return err
+}
+
+func (s *pebbleStore) endRead() { s.readers.RUnlock() }
 
 // runUntilFatalError runs f in a new goroutine and returns its result. If Pebble hits a fatal error meanwhile, f may
 // block forever. In that case runUntilFatalError returns the fatal error after a second, and abandons both f and the
@@ -160,11 +197,16 @@ func (l *Log) diskTableSize() uint64 {
 	return min(memTableSize, max(l.minFreeOf(usage)/tablesInMinFree, memTableSize/16))
 }
 
-func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options {
-	tableSize := s.room.tableSize
-	if memory > 0 {
-		tableSize = min(tableSize, max(memory/64, memTableSize/16))
+// memTableSize returns the size of memtables and tables under the given memory limit, which is 0 for none.
+func (s *pebbleStore) memTableSize(memory uint64) uint64 {
+	if memory == 0 {
+		return s.room.tableSize
 	}
+	return min(s.room.tableSize, max(memory/64, memTableSize/16))
+}
+
+func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options {
+	tableSize := s.memTableSize(memory)
 	options := &pebble.Options{
 		FS: monitoredFS{fs, s}, ReadOnly: readOnly, Logger: s, CacheSize: cacheSize, MemTableSize: tableSize,
 		L0StopWritesThreshold: maxSublevels,
@@ -179,10 +221,13 @@ func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pe
 				s.room.borrowed.Store(0)
 				s.onBackgroundDone(info.Err)
 			},
-			DataCorruption: func(info pebble.DataCorruptionInfo) {
-				s.fail(fmt.Errorf("%s: %w", info.Path, info.Details))
-			},
+			DataCorruption: s.onCorruption,
 		},
+	}
+	if s.isReplacement { // it need not survive a crash, and must not stall the commit loop
+		options.DisableWAL = true
+		options.MemTableStopWritesThreshold = math.MaxInt32
+		options.L0StopWritesThreshold = math.MaxInt32
 	}
 	// Writes wait for a flush that falls behind, and a flush syncs each of its files, so it should write few.
 	for level := range options.TargetFileSizes {
@@ -215,6 +260,7 @@ func (s *pebbleStore) close() error {
 	if s.stuck.Load() {
 		return s.health.Close()
 	}
+	s.room.aborts.Store(true)
 	return errors.Join(s.runUntilFatalError(s.db.Close), s.health.Close())
 }
 

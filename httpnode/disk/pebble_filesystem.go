@@ -2,15 +2,17 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// monitoredFS wraps the file system that Pebble uses, to intercept errors and manifest writes.
+const manifestPrefix = "MANIFEST-"
+
+// monitoredFS wraps the file system that Pebble uses, to intercept errors and to compute checksums.
 type monitoredFS struct {
 	vfs.FS
 	store *pebbleStore
@@ -19,6 +21,19 @@ type monitoredFS struct {
 // Lock does nothing. Log has already locked the parent directory, and a database that cannot be closed would never
 // release its own lock.
 func (monitoredFS) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
+
+// Open opens a file for reading.
+func (fs monitoredFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.Open(name, options...)
+	switch {
+	case fs.store.onDamage == nil || !strings.HasSuffix(name, ".sst"):
+		return f, err
+	case err != nil:
+		return nil, markCorruption(err)
+	default:
+		return tableFile{f}, nil
+	}
+}
 
 // OpenDir opens a directory, in order to sync it.
 func (fs monitoredFS) OpenDir(name string) (vfs.File, error) {
@@ -33,20 +48,22 @@ func (fs monitoredFS) OpenDir(name string) (vfs.File, error) {
 // sstable after a failure, it pauses, which slows down Pebble's retries.
 func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	fs.store.blockIfRemoved()
-	if fs.PathDir(name) == fs.store.checkpoint { // its manifest must not reach the watermark, and its errors are not fatal
+	if fs.PathDir(name) != fs.store.dir { // a checkpoint's manifest must not reach the watermark, and its errors are not fatal
 		return fs.FS.Create(name, category)
 	}
-	if base := fs.PathBase(name); strings.HasPrefix(base, "MANIFEST-") {
+	base := fs.PathBase(name)
+	if strings.HasPrefix(base, manifestPrefix) && !fs.store.isReplacement {
 		return fs.createManifest(name, base, category)
 	}
 	if strings.HasSuffix(name, ".sst") {
 		fs.store.throttleRetry(category)
+		fs.store.blockIfRemoved() // the pause may have been long
 	}
 	f, err := fs.FS.Create(name, category)
 	if err == nil && category == compactionCategory && !fs.store.background.noSpaceIsFatal {
 		return compactionOutput{f, &fs.store.room}, nil
 	}
-	return fs.wrapWAL(name, f, err)
+	return fs.wrapFile(name, f, err)
 }
 
 func (fs monitoredFS) createManifest(name, base string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -57,13 +74,20 @@ func (fs monitoredFS) createManifest(name, base string, category vfs.DiskWriteCa
 	if err != nil {
 		return nil, err
 	}
-	return &manifestFile{File: f, watermark: fs.store.watermark, name: base, sum: xxhash.New()}, nil
+	// Pebble syncs the directory only after it has created the marker that names this file.
+	if err := syncDirectory(fs.FS, fs.store.dir); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &manifestFile{summedFile: fs.store.written.add(name, f), watermark: fs.store.watermark, name: base}, nil
 }
 
 // Link creates a hard link for a checkpoint. Some file systems without links report a missing permission, after which
-// Pebble would give up instead of copying the file.
+// Pebble would give up instead of copying the file. For a repair it must give up, because the copies could fill the disk.
 func (fs monitoredFS) Link(old, name string) error {
 	err := fs.FS.Link(old, name)
+	if err != nil && fs.PathBase(fs.PathDir(name)) == replacementName {
+		return fmt.Errorf("%s: %w", err.Error(), os.ErrPermission)
+	}
 	if errors.Is(err, os.ErrPermission) {
 		return vfs.ErrUnsupported
 	}
@@ -73,20 +97,36 @@ func (fs monitoredFS) Link(old, name string) error {
 // Remove removes a file.
 func (fs monitoredFS) Remove(name string) error {
 	fs.store.blockIfRemoved()
+	fs.store.written.remove(name)
 	return fs.FS.Remove(name)
+}
+
+// Rename renames a file.
+func (fs monitoredFS) Rename(old, name string) error {
+	file := fs.store.written.get(old)
+	fs.store.written.remove(old)
+	err := fs.FS.Rename(old, name)
+	if err == nil && file != nil {
+		fs.store.written.put(name, file)
+	}
+	return err
 }
 
 // ReuseForWrite renames an obsolete file and opens it for writing. Pebble uses it to recycle write-ahead log files.
 func (fs monitoredFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	fs.store.blockIfRemoved()
+	fs.store.written.remove(old)
 	f, err := fs.FS.ReuseForWrite(old, name, category)
-	return fs.wrapWAL(name, f, err)
+	return fs.wrapFile(name, f, err)
 }
 
-// wrapWAL wraps f in a walFile if it belongs to the write-ahead log. It also checks the error from creating such a
-// file.
-func (fs monitoredFS) wrapWAL(name string, f vfs.File, err error) (vfs.File, error) {
-	if !strings.HasSuffix(name, ".log") {
+// wrapFile adds f to writtenFiles unless it is a table, and wraps it in a walFile if it belongs to the write-ahead log.
+// It also checks the error from creating such a file.
+func (fs monitoredFS) wrapFile(name string, f vfs.File, err error) (vfs.File, error) {
+	if err == nil && !strings.HasSuffix(name, ".sst") {
+		f = fs.store.written.add(name, f)
+	}
+	if !strings.HasSuffix(name, ".log") || fs.store.isReplacement {
 		return f, err
 	}
 	if err = fs.store.blockOnWALError(err); err != nil {
@@ -152,22 +192,19 @@ func (d monitoredDir) Sync() error {
 // manifestFile wraps Pebble's manifest, the file that lists its tables. Each Sync records the manifest's size and
 // checksum in the watermarkFile, so that later truncation is detected. Pebble uses it from one goroutine at a time.
 type manifestFile struct {
-	vfs.File
+	*summedFile
 	watermark *watermarkFile
 	name      string
-	size      int
-	sum       *xxhash.Digest
-}
-
-func (m *manifestFile) Write(p []byte) (int, error) {
-	_, _ = m.sum.Write(p) // never fails
-	m.size += len(p)
-	return m.File.Write(p)
 }
 
 func (m *manifestFile) Sync() error {
 	if err := m.File.Sync(); err != nil {
 		return err
 	}
-	return m.watermark.update(func(to *syncWatermark) { to.manifest, to.size, to.sum = m.name, m.size, m.sum.Sum64() })
+	size, sum := m.written()
+	return m.watermark.update(func(to *syncWatermark) {
+		to.manifest = m.name
+		to.size = int(size)
+		to.sum = sum
+	})
 }

@@ -18,8 +18,5 @@ func (l *Log) Protections() ([]string, error) {
 // SetProtections durably stores the names of the security features that guard the directory's data, so that a later
 // process can notice that one is missing. The names must not contain white space. They outlast the node's incarnation.
 func (l *Log) SetProtections(names []string) error {
-	if err := writeFileAtomically(l.fs, l.path(protectionsName), []byte(strings.Join(names, "\n")+"\n")); err != nil {
-		return l.dirError("cannot be written", err)
-	}
-	return nil
+	return l.writeSmallFile(protectionsName, strings.Join(names, "\n")+"\n")
 }

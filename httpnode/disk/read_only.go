@@ -88,6 +88,9 @@ func (d *ReadOnlyDirectory) addStore(l *Log, faults []string) error {
 		return err
 	}
 	synced := decodeWatermark(text)
+	if l.isBetweenRenames() {
+		return d.add(l.dir, l.path(replacementName), salvage.Known{Position: synced.position}, faults)
+	}
 	isIntact, err := synced.isManifestIntact(l.fs, l.path(storeName))
 	if err != nil && !isDamage(err) {
 		return err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,10 +28,8 @@ const reclaimFlushInterval = 10 * time.Second
 
 // reclaimer frees the space of deleted and overwritten values.
 type reclaimer struct {
-	isClean atomic.Bool        // no key has changed since the last pass began, or flushed
-	wanted  chan struct{}      // holds a request for a pass
-	stop    context.CancelFunc // nil before Start
-	running sync.WaitGroup
+	isClean atomic.Bool   // no key has changed since the last pass began, or flushed
+	wanted  chan struct{} // holds a request for a pass
 }
 
 var versionPrefix = core.VersionRecordKey("")
@@ -63,6 +60,9 @@ func (l *Log) runReclaimLoop(ctx context.Context) {
 			return
 		}
 		begin := time.Now()
+		if l.store.beginRead() != nil {
+			return
+		}
 		if l.store.db.Metrics().Snapshots.Count == 0 && !l.reclaim.isClean.Swap(true) { // a backup would keep the old values
 			before, _ := l.store.room.free()
 			err := l.runReclaimPass(ctx)
@@ -72,6 +72,7 @@ func (l *Log) runReclaimLoop(ctx context.Context) {
 				l.reclaim.isClean.Store(false)
 			}
 		}
+		l.store.endRead()
 		select {
 		case <-time.After(min(max(reclaimPauseFactor*time.Since(begin), minReclaimPause), maxReclaimPause)):
 		case <-ctx.Done():
@@ -83,6 +84,8 @@ func (l *Log) runReclaimLoop(ctx context.Context) {
 // runReclaimPass compacts the store, and meanwhile flushes new tombstones. Pebble runs its own compactions first, and
 // retries an aborted one forever, so the pass may wait until enough tombstones are flushed for that one to fit.
 func (l *Log) runReclaimPass(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- l.store.compactInRanges(ctx) }()
 	for hasFlushed := false; ; {
@@ -93,6 +96,11 @@ func (l *Log) runReclaimPass(ctx context.Context) error {
 			}
 			return err
 		case <-time.After(reclaimFlushInterval):
+			if l.isDamaged() { // that compaction may never succeed, and the repair waits for this pass
+				l.reclaim.isClean.Store(false)
+				cancel()
+				continue
+			}
 			if l.store.canFlush() && !l.reclaim.isClean.Swap(true) {
 				hasFlushed = true
 				_, _ = l.store.db.AsyncFlush() // onBackgroundError gets the errors of the flush

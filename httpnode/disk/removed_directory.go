@@ -58,8 +58,12 @@ func (s *pebbleStore) checkDirectory() error {
 	return nil
 }
 
-// blockIfRemoved records a fatal error and blocks forever if checkDirectory fails.
+// blockIfRemoved records a fatal error and blocks forever if checkDirectory fails. It also stops an abandoned
+// replacement, whose path the next repair uses again.
 func (s *pebbleStore) blockIfRemoved() {
+	if s.isReplacement && s.stuck.Load() {
+		s.failAndBlockForever(ErrClosed)
+	}
 	if err := s.checkDirectory(); err != nil {
 		s.failAndBlockForever(err)
 	}

@@ -224,6 +224,8 @@ func (l *Log) compareWaitingCopies(incarnation int) bool {
 		switch {
 		case errors.Is(err, ErrClosed), errors.Is(err, errClusterUnavailable):
 			return false
+		case err != nil && l.isDamaged(): // the copy may be intact
+			return false
 		case err != nil:
 		case len(unique) > 0:
 			err = writeFileAtomically(l.fs, l.uniqueKeysPath(name), unique.Append(nil))

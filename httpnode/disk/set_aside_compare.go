@@ -51,6 +51,10 @@ func (l *Log) findUniqueWrites(ctx context.Context, name string, incarnation int
 		return nil, err
 	}
 	defer func() { _ = s.close() }() // nothing was written
+	if l.store.beginRead() != nil {
+		return nil, ErrClosed
+	}
+	defer l.store.endRead()
 	snapshot := l.store.db.NewSnapshot()
 	defer func() { _ = snapshot.Close() }()
 	if !l.isRunningAs(incarnation) { // the snapshot may be of the next one

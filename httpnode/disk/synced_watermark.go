@@ -28,9 +28,8 @@ type syncWatermark struct {
 // The file is written after each sync but is not synced itself, so it costs almost nothing. It survives a process
 // crash, and after a power failure it can only understate the synced data.
 type watermarkFile struct {
-	file vfs.File
-
 	mu   sync.Mutex
+	file vfs.File
 	mark syncWatermark
 }
 
@@ -65,9 +64,15 @@ func (w *watermarkFile) setPosition(position core.Position) error {
 // clear resets the watermark to that of an empty database. It syncs the file, because the old watermark could otherwise
 // reappear after a power failure and make the new database look corrupt.
 func (w *watermarkFile) clear() error {
-	if err := w.update(func(m *syncWatermark) { *m = syncWatermark{} }); err != nil {
+	return w.updateAndSync(func(m *syncWatermark) { *m = syncWatermark{} })
+}
+
+func (w *watermarkFile) updateAndSync(change func(*syncWatermark)) error {
+	if err := w.update(change); err != nil {
 		return err
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	return w.file.Sync()
 }
 
@@ -82,10 +87,35 @@ func (w *watermarkFile) clearManifestChecksum(manifest string) error {
 	if !named {
 		return nil
 	}
-	if err := w.update(func(m *syncWatermark) { m.manifest, m.size, m.sum = "", 0, 0 }); err != nil {
+	return w.clearManifest()
+}
+
+// clearManifest durably removes the name, size and checksum of the manifest from the watermark.
+func (w *watermarkFile) clearManifest() error {
+	return w.updateAndSync(func(m *syncWatermark) { *m = syncWatermark{position: m.position} })
+}
+
+// check returns an error unless the file at path holds the watermark.
+func (w *watermarkFile) check(fs vfs.FS, path string) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return compareFile(fs, path, w.mark.encode())
+}
+
+// rewrite replaces the file at path with a new one. A crash meanwhile does no harm, since the old one is unusable too.
+func (w *watermarkFile) rewrite(fs vfs.FS, path string) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	file, err := fs.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
 		return err
 	}
-	return w.file.Sync()
+	if _, err := file.WriteAt(w.mark.encode(), 0); err != nil {
+		return errors.Join(err, file.Close())
+	}
+	_ = w.file.Close() // its contents no longer matter
+	w.file = file
+	return errors.Join(file.Sync(), syncDirectory(fs, fs.PathDir(path)))
 }
 
 func (w *watermarkFile) close() error { return w.file.Close() }

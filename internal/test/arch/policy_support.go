@@ -19,6 +19,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/bytesvalue"},
 	{packages: "./internal/base/cookie"},
 	{packages: "./internal/base/inlinehttp"},
+	{packages: "./internal/base/diskcheck", allow: []string{"./core"}},
 	{packages: "./internal/base/errno"},
 	{packages: "./internal/base/keylist"},
 	{packages: "./internal/base/lines"},
