@@ -104,6 +104,7 @@
 //	removed_directory.go        staying read-only after the data directory was removed
 //	set_aside.go                /sequitur/set-aside: the writes that only the node's earlier data has
 //	verification.go             /sequitur/verification: comparing the replicas
+//	disk_check.go               reporting damaged files, and supplying the records for their repair
 //	sync_latency.go             the latency of the log's syncs
 //	placement_risks.go          the shards and quorums that depend on one zone, host or copy
 //	placement_advice.go         the next step against these risks

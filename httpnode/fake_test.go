@@ -33,6 +33,8 @@ type fakeMachine struct {
 	down          int // index of the member that is down
 }
 
+func (m *fakeMachine) ScanRecords(_, _ []byte) *core.RecordScan { return nil }
+
 func (m *fakeMachine) Step(input core.Input, out *core.Output) {
 	*out = core.Output{Position: m.position, WakeAt: input.Mono + time.Hour}
 	if m.onStep != nil {

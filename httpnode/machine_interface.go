@@ -28,6 +28,7 @@ type stateMachine interface {
 	ShardLeader() string
 	DeadlineTime() (millis int64, ok bool)
 	RecordBytesOf(account store.Account) store.RecordBytes
+	ScanRecords(from, to []byte) *core.RecordScan
 
 	// The following methods supply the data for the /metrics and /sequitur/status endpoints.
 	Incarnation() view.IncarnationID

@@ -191,6 +191,7 @@ func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot
 	sendGauge(out, "idempotency_budget_bytes", s.memory.recordBudget(), "Memory that idempotency records may use, of which a third is only for streams; 0 without a memory limit.")
 	sendGauge(out, "clock_lead_seconds", uint64(s.ClockLead/time.Second), "How far the timestamp of the newest known write is ahead of this node's clock.")
 	collectVerificationMetrics(out, &s.verification)
+	collectDiskCheckMetrics(out, s.diskCheck)
 	for probe, count := range s.probes {
 		sendCounter(out, "situations_total", count, "Rare events in the state machine (coverage probes), by name.", "name", string(probe))
 	}

@@ -98,6 +98,9 @@ func (n *Node) Start() error {
 
 func (n *Node) bootMachine() error {
 	begin := time.Now()
+	if log, ok := n.config.Log.(checkedLog); ok {
+		log.RepairFrom(n.engine.scanRecords)
+	}
 	records, position, err := n.config.Log.Restore()
 	if err != nil {
 		return fmt.Errorf("httpnode: cannot load the stored data: %w", err)

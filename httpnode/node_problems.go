@@ -34,6 +34,11 @@ func (n *Node) snapshotStats() statsSnapshot {
 		add(problemDataLost, address, "a shard has lost all its replicas, and "+address+" has started it without a complete copy; "+
 			"restore a backup, and restart that node to end this report")
 	}
+	s.diskCheck = n.engine.diskCheck(false)
+	damage := describeDiskDamage(s.diskCheck, address)
+	if damage != "" {
+		add(problemDiskDamaged, address, damage)
+	}
 	for _, mistake := range n.placement.current() {
 		add(problemMisspelledLocation, "", mistake)
 	}

@@ -965,7 +965,9 @@ paths:
       operationId: startVerification
       tags: [node]
       summary: Start to compare the node's keys with the other replicas of its shard.
-      description: The node repairs its own copy only. The request also ends the problem replicas-differed.
+      description: >-
+        The node repairs its own copy only. It also checks and repairs its files. The request ends the problem
+        replicas-differed, and disk-damaged if the files are repaired.
       security: [{secret: [administer]}, {}]
       responses:
         "200":
@@ -1753,6 +1755,16 @@ components:
           type: array
           description: The keys of the last 100 repairs, oldest first. An internal key is an empty string.
           items: {type: string}
+        disk:
+          type: object
+          description: The check of the node's files; absent for a node in memory.
+          required: [checking, bytes, damaged, repaired, error]
+          properties:
+            checking: {type: boolean, description: True until a requested check and its repairs have ended.}
+            bytes: {type: integer, description: Bytes read or rewritten since the node started.}
+            damaged: {type: array, items: {type: string}, description: The files that are not repaired yet.}
+            repaired: {type: array, items: {type: string}, description: The last 100 files repaired since the previous POST.}
+            error: {type: string, description: Why the last check or repair failed; empty if it did not.}
     Status:
       type: object
       required: [message, address, serving, members]
@@ -1840,7 +1852,7 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            replicas-differed, volume-missing, volume-outdated, second-cluster,
+            replicas-differed, disk-damaged, volume-missing, volume-outdated, second-cluster,
             tombstones-blocked, replacement-blocked, removal-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, data-lost, disk-full, memory-full, records-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.

@@ -22,7 +22,7 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemOneWayLink, core.ProblemBrokenLink, core.ProblemLossyLink, core.ProblemSlowDisk, core.ProblemNoQuorum, core.ProblemFailingCommands,
 	core.ProblemLag, problemRestoreTooLarge, problemDataSetAside,
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
-	problemDiskFull, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
+	problemDiskFull, problemDiskDamaged, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
 	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster, problemRecordsFull,
 	core.ProblemRemovalBlocked,

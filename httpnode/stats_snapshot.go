@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/base/diskcheck"
 )
 
 // statsSnapshot holds the state and counters of a node, and what it knows about the other members, at one instant. The
@@ -30,6 +31,7 @@ type statsSnapshot struct {
 
 	configuration *view.Configuration // nil before bootstrap
 	verification  core.Verification
+	diskCheck     *diskcheck.Status // nil for an in-memory node
 
 	core.Stats
 	engineStats

@@ -7,6 +7,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/base/diskcheck"
 )
 
 // VerificationStatus is the response to GET and POST /sequitur/verification. See core.Verification for its fields.
@@ -17,6 +18,8 @@ type VerificationStatus struct {
 	Repaired   uint64            `json:"repaired"`
 	Unreviewed uint64            `json:"unreviewed"`
 	Keys       []string          `json:"keys"`
+
+	Disk *diskcheck.Status `json:"disk,omitempty"` // the check of the node's files; nil if it has none
 }
 
 // ReplicaProgress is the progress of the comparison with another replica; see core.SiblingVerification.
@@ -27,8 +30,8 @@ type ReplicaProgress struct {
 	Left    int    `json:"slots-left"`
 }
 
-// serveVerification reports the comparison of replicas. A POST starts one, and its response counts the repairs that
-// were unreviewed until then.
+// serveVerification reports the comparison of replicas and the check of the disk. A POST starts both, and its response
+// counts the repairs that were unreviewed until then.
 func (a *clientAPI) serveVerification(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	v, err := a.engine.verification(r.Method == http.MethodPost)
 	if err != nil {
@@ -39,6 +42,7 @@ func (a *clientAPI) serveVerification(w http.ResponseWriter, r *http.Request, _ 
 		Message: "Verification retrieved successfully", Obstacle: v.Obstacle, Replicas: []ReplicaProgress{},
 		Repaired: v.Repaired, Unreviewed: v.Unreviewed, Keys: append([]string{}, v.Keys...),
 	}
+	status.Disk = a.engine.diskCheck(r.Method == http.MethodPost)
 	for _, s := range v.Siblings {
 		status.Replicas = append(status.Replicas, ReplicaProgress(s))
 	}

@@ -36,6 +36,7 @@
 //	restore_records.go          converting backups to the records that a node imports
 //	recover.go                  kvnode recover
 //	verify.go                   kvnode verify
+//	verify_disk.go              its check of each node's files
 //	set_aside.go                kvnode set-aside
 //	stopped_nodes.go            reading the directories of stopped nodes, for recover and backup --data-dir
 //	snapshot.go                 downloading a snapshot of the cluster; snapshot_sorter.go sorts it in bounded memory

@@ -21,7 +21,7 @@ const disasterEntry = "lost-majority"
 // drills has a function for each other entry, which causes its failure, and repairs it with the entry's commands.
 var drills = map[string]func(*testing.T, *drill){
 	"node-down": drillNodeDown, "node-not-ready": drillNodeNotReady, "no-quorum": drillNoQuorum, "bad-link": drillBadLink,
-	"slow-disk": drillSlowDisk, "lag": drillLag, "disk-full": drillDiskFull, "memory-full": drillMemoryFull,
+	"slow-disk": drillSlowDisk, "lag": drillLag, "disk-full": drillDiskFull, "disk-damaged": drillDiskDamaged, "memory-full": drillMemoryFull,
 	"restore-too-large": drillRestoreTooLarge, "data-set-aside": drillDataSetAside, "mixed-settings": drillMixedSettings,
 	"placement-risk": drillPlacementRisk, "certificate-expiring": drillCertificateExpiring,
 	"missing-replica": drillMissingReplica, "restore-incomplete": drillRestoreIncomplete, "wrong-clock": drillWrongClock,

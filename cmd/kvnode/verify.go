@@ -31,7 +31,7 @@ func newVerifyCommand(env environment) *cobra.Command {
 	var asJSON bool
 	command := &cobra.Command{
 		Use:   "verify [ADDRESS]",
-		Short: "Compare the replicas of all shards, and repair their differences",
+		Short: "Compare the replicas of all shards, check their disks, and repair both",
 		Long: `verify makes each member of the cluster at ADDRESS compare its keys with the other replicas of its shard, and waits
 for the result. Without ADDRESS, it finds a node as kvnode status does: among --endpoints, or else the local one.
 The cluster keeps serving. verify needs the permission to administer.
@@ -39,10 +39,14 @@ The cluster keeps serving. verify needs the permission to administer.
 A node repairs each key that it has lost, and verify lists the last 100 of each node. It also lists the keys that a node
 has repaired in the background since the last verify, which ends the problem replicas-differed.
 
+Each of these nodes also reads the files of its data directory, and repairs the damaged ones. verify lists them in the
+same way, which ends the problem disk-damaged.
+
 Exit codes:
   0  the replicas agree, and needed no repair during this run; earlier repairs in the background do not count
-  1  some replicas could not be compared, for example because a node is down or a restore is incomplete
-  6  replicas differed, and were repaired during this run`,
+  1  some replicas could not be compared, for example because a node is down or a restore is incomplete;
+     or a file could not be checked or repaired
+  6  replicas differed or files were damaged, and were repaired during this run`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			status, err := findClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args, env.stderr)
@@ -76,10 +80,12 @@ type nodeVerification struct {
 	Repaired repairedKeys `json:"repaired"`
 	Earlier  repairedKeys `json:"repaired-earlier"` // in the background, since the last kvnode verify
 
+	Disk diskVerification `json:"disk"`
+
 	before      uint64 // the node's count of repairs at the start
 	slots, left int    // summed over the replicas that are up
 	progressAt  time.Time
-	failed      bool // the node is no longer polled
+	failed      bool // the comparison is no longer followed
 	hasObstacle bool // it has reported that it cannot compare
 }
 
@@ -135,7 +141,8 @@ func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Write
 		for _, n := range nodes {
 			slots, left, obstructed[n.Address] = slots+n.slots, left+n.left, n.hasObstacle
 		}
-		if idleRounds++; left > 0 {
+		idleRounds++
+		if left > 0 || slices.ContainsFunc(nodes, func(n *nodeVerification) bool { return n.Disk.checking }) {
 			idleRounds = 0
 		} else if idleRounds == 2 {
 			return nodes, nil
@@ -154,11 +161,16 @@ func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Write
 
 // poll updates n from the node. The method POST starts its comparison. obstructed has the nodes that cannot compare.
 func (n *nodeVerification) poll(ctx context.Context, client *http.Client, method, baseURL string, obstructed map[string]bool) {
-	if n.failed {
+	if n.failed && !n.Disk.checking {
 		return
 	}
 	s, err := requestVerification(ctx, client, method, baseURL)
-	if err == nil {
+	if err != nil {
+		n.Disk.abandon("the node " + err.Error())
+	} else {
+		n.Disk.update(s.Disk, method == http.MethodPost)
+	}
+	if err == nil && !n.failed {
 		err = n.update(s, method == http.MethodPost, obstructed)
 	}
 	if err != nil {
@@ -238,6 +250,7 @@ func describeVerification(nodes []*nodeVerification) string {
 		fmt.Fprintf(&text, "%s\n", printableText(fmt.Sprintf("shard %s: %s %s", n.Shard, n.Address, result)))
 		n.Earlier.describe(&text, "repaired earlier, in the background")
 		n.Repaired.describe(&text, "repaired")
+		n.Disk.describe(&text)
 	}
 	if verificationError(nodes) == nil {
 		text.WriteString("all replicas agree\n")
@@ -258,7 +271,12 @@ func (r *repairedKeys) describe(text *strings.Builder, label string) {
 // verificationError returns the reason why kvnode verify does not exit with 0, or nil.
 func verificationError(nodes []*nodeVerification) error {
 	incomplete, repairs := 0, uint64(0)
+	var failedDisks, repairedFiles int
 	for _, n := range nodes {
+		repairedFiles += len(n.Disk.Repaired)
+		if n.Disk.hasFailed() {
+			failedDisks++
+		}
 		if repairs += n.Repaired.Count; n.Error != "" {
 			incomplete++
 		}
@@ -266,8 +284,12 @@ func verificationError(nodes []*nodeVerification) error {
 	switch {
 	case incomplete > 0:
 		return errors.New("the comparison is incomplete at " + words.Counted(incomplete, "node"))
+	case failedDisks > 0:
+		return errors.New("files are damaged or unchecked at " + words.Counted(failedDisks, "node"))
 	case repairs > 0:
 		return exitError{code: exitDiffered, cause: errors.New("the replicas differed, and agree after " + words.Counted(repairs, "repair"))}
+	case repairedFiles > 0:
+		return exitError{code: exitDiffered, cause: errors.New("repaired " + words.Counted(repairedFiles, "damaged file"))}
 	}
 	return nil
 }

@@ -236,6 +236,13 @@ groups:
           summary: "A second process has run as {{ $labels.member }}, from a copy of its data directory"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#clone
 
+      - alert: SequiturDiskDamaged
+        expr: sequitur_problems{kind="disk-damaged"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged file in its data directory"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#disk-damaged
+
       - alert: SequiturReplicasDiffered
         expr: sequitur_problems{kind="replicas-differed"} > 0
         labels: {severity: critical}
