@@ -184,9 +184,6 @@ func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	case err != nil:
 		return nil, 0, err
 	}
-	if err := l.checkFooters(s); err != nil {
-		return nil, 0, l.wrapErrorForOperator(errors.Join(err, s.close()))
-	}
 	limit := &loadLimit{maxMemory: l.maxMemory}
 	records, position, err := s.readAllRecords(limit, l.countRestoredRecord)
 	if err == nil && !limit.fits() { // not wrapped, which would report the data as corrupt

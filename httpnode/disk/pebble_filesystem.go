@@ -24,15 +24,10 @@ func (monitoredFS) Lock(string) (io.Closer, error) { return io.NopCloser(nil), n
 
 // Open opens a file for reading.
 func (fs monitoredFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	f, err := fs.FS.Open(name, options...)
-	switch {
-	case fs.store.onDamage == nil || !strings.HasSuffix(name, ".sst"):
-		return f, err
-	case err != nil:
-		return nil, markCorruption(err)
-	default:
-		return tableFile{f}, nil
+	if strings.HasSuffix(name, ".sst") {
+		return openTable(fs.FS, name, options...)
 	}
+	return fs.FS.Open(name, options...)
 }
 
 // OpenDir opens a directory, in order to sync it.
@@ -115,6 +110,10 @@ func (fs monitoredFS) Rename(old, name string) error {
 // ReuseForWrite renames an obsolete file and opens it for writing. Pebble uses it to recycle write-ahead log files.
 func (fs monitoredFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	fs.store.blockIfRemoved()
+	if fs.store.written.get(old) == nil { // it is damaged; see retireWAL
+		_ = fs.FS.Remove(old) // it may be missing
+		return fs.Create(name, category)
+	}
 	fs.store.written.remove(old)
 	f, err := fs.FS.ReuseForWrite(old, name, category)
 	return fs.wrapFile(name, f, err)

@@ -71,7 +71,7 @@ func (l *Log) repairStore(ctx context.Context, names []string) error {
 // damagedRange returns a range with all keys that depend on the named files. It is not valid if there are none, because
 // compactions have dropped the files.
 func (l *Log) damagedRange(names []string) (span pebble.KeyRange, err error) {
-	tables, err := l.tablesOf(l.store)
+	tables, err := l.tablesByFile()
 	for _, name := range names {
 		if !strings.HasSuffix(name, ".sst") {
 			return allKeys, nil

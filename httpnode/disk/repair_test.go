@@ -149,7 +149,7 @@ func (l *repairedLog) source(from, to []byte) func() ([]core.Record, bool, error
 
 // file returns the oldest or the newest of the files whose names contain part.
 func (l *repairedLog) file(part string, newest bool) string {
-	tables, err := l.tablesOf(l.store)
+	tables, err := l.tablesByFile()
 	must(l.t, err)
 	names := slices.AppendSeq([]string{markerName, watermarkName, protectionsName}, maps.Keys(tables))
 	for _, path := range l.store.written.paths() {

@@ -17,7 +17,8 @@ const (
 	scrubBytesPerSecond = 4 << 20 // unless the check was requested, or damage is known
 	scrubPauseFactor    = 9       // the pause after a round is this multiple of its duration
 	minScrubPause       = time.Minute
-	minRepairPause      = 10 * time.Second // replaces minScrubPause while damage remains
+	minRepairPause      = 10 * time.Second // while damage remains, the pause equals the duration, within these bounds
+	maxRepairPause      = 5 * time.Minute
 	maxRepairedNames    = 100
 )
 
@@ -148,11 +149,10 @@ func (l *Log) runScrubLoop(ctx context.Context) {
 			return
 		}
 		l.endRound(err)
-		pause = minScrubPause
+		pause = max(minScrubPause, scrubPauseFactor*time.Since(begin))
 		if l.isDamaged() {
-			pause = minRepairPause
+			pause = min(max(minRepairPause, time.Since(begin)), maxRepairPause)
 		}
-		pause = max(pause, scrubPauseFactor*time.Since(begin))
 	}
 }
 

@@ -8,6 +8,9 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
 	"slices"
 	"time"
 
@@ -39,7 +42,7 @@ func (l *Log) checkFiles(ctx context.Context) error {
 	for _, path := range l.store.written.paths() {
 		c.report(l.nameInStore(path), c.checkWrittenFile(path))
 	}
-	tables, err := l.tablesOf(l.store)
+	tables, err := l.tablesByFile()
 	if err != nil {
 		return err
 	}
@@ -48,7 +51,7 @@ func (l *Log) checkFiles(ctx context.Context) error {
 		if damage == nil {
 			continue
 		}
-		current, err := l.tablesOf(l.store)
+		current, err := l.tablesByFile()
 		if err := cmp.Or(ctx.Err(), err); err != nil {
 			return err
 		}
@@ -75,9 +78,9 @@ func (c *fileCheck) report(name string, err error) {
 	}
 }
 
-// tablesOf returns the tables of s by the names of their files. A repair can leave several in one file.
-func (l *Log) tablesOf(s *pebbleStore) (map[string][]pebble.SSTableInfo, error) {
-	levels, err := s.db.SSTables()
+// tablesByFile returns the current tables by the names of their files. A repair can leave several in one file.
+func (l *Log) tablesByFile() (map[string][]pebble.SSTableInfo, error) {
+	levels, err := l.store.db.SSTables()
 	tables := make(map[string][]pebble.SSTableInfo)
 	for _, table := range slices.Concat(levels...) {
 		name := l.nameInStore(table.BackingSSTNum.String() + ".sst")
@@ -147,24 +150,9 @@ func (c *fileCheck) checkTable(name string) error {
 	return readTable(f, (*sstable.Reader).ValidateBlockChecksums)
 }
 
-// checkFooters checks what reading the records of s does not; see readTable.
-func (l *Log) checkFooters(s *pebbleStore) error {
-	tables, err := l.tablesOf(s)
-	for _, name := range slices.Sorted(maps.Keys(tables)) {
-		f, err := l.fs.Open(l.path(name))
-		if err == nil {
-			err = readTable(f, func(*sstable.Reader) error { return nil })
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return err
-}
-
 // readTable calls read with the table in f, and closes f. The format number in the footer has no checksum. If it is
 // wrong, Pebble can panic, or take the table for empty.
-func readTable(f vfs.File, read func(*sstable.Reader) error) (err error) {
+func readTable(f sstable.ReadableFile, read func(*sstable.Reader) error) (err error) {
 	var closer io.Closer = f
 	defer func() {
 		failure := recover()
@@ -196,6 +184,10 @@ func readTable(f vfs.File, read func(*sstable.Reader) error) (err error) {
 }
 
 func (c *fileCheck) open(path string) (pacedFile, error) {
+	if runtime.GOOS == "windows" && c.log.fs == vfs.Default { // os.Open would keep Pebble from renaming or removing the file
+		f, err := os.OpenInRoot(filepath.Split(path))
+		return pacedFile{osFile{f}, c}, err
+	}
 	f, err := c.log.fs.Open(path)
 	if err == nil {
 		dropCachedPages(f)
@@ -203,9 +195,13 @@ func (c *fileCheck) open(path string) (pacedFile, error) {
 	return pacedFile{f, c}, err
 }
 
+type osFile struct{ *os.File }
+
+func (f osFile) Stat() (vfs.FileInfo, error) { return vfs.Default.Stat(f.Name()) }
+
 // pacedFile is a file that is read at the pace of a check.
 type pacedFile struct {
-	vfs.File
+	sstable.ReadableFile
 	check *fileCheck
 }
 
@@ -221,7 +217,7 @@ func (f pacedFile) ReadAt(p []byte, offset int64) (int, error) {
 	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return f.File.ReadAt(p, offset)
+	return f.ReadableFile.ReadAt(p, offset)
 }
 
 // sleep returns after d, or when ctx is done.

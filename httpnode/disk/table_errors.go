@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -31,6 +32,21 @@ func (s *pebbleStore) reportDamage(err error) bool {
 		s.onDamage("", err)
 	}
 	return true
+}
+
+// openTable opens a table for Pebble, unless it has a footer that Pebble would misread; see readTable.
+func openTable(fs vfs.FS, path string, options ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.Open(path)
+	if err == nil {
+		err = readTable(f, func(*sstable.Reader) error { return nil })
+	}
+	if err == nil {
+		f, err = fs.Open(path, options...)
+	}
+	if err != nil {
+		return nil, markCorruption(err)
+	}
+	return tableFile{f}, nil
 }
 
 // tableFile is a table that Pebble reads. It makes Pebble treat an unreadable sector or a missing end as corruption.
