@@ -155,6 +155,23 @@ func TestHangingNodeInIsolatedRegion(t *testing.T) {
 }
 
 // TestCloseReleasesAbandonedLease closes the client right after an acquisition has timed out, as a command does.
+func TestAbandonedLeaseLeavesVariablesAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keyIsUsed = `422 {"code":"invalid"}`
+		const acquired = `200 {"results":[{"value":{"number":7,"holder":1}},{"existed":true,"previous":1,"revision":"9"}]}`
+		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{"broken after 5s", keyIsUsed, acquired, done}}
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l, Patience: time.Second})
+		var previous int
+		var revision client.Revision
+		put := client.Put("k", 2, client.Previous(&previous), client.ReturnRevision(&revision))
+		wantErr(t, errOf(store.TryAcquire(t.Context(), "lease", 1, time.Hour, put)), client.Unknown)
+		store.Close()
+		if len(l.requests) != 4 || previous != 0 || revision != "" {
+			t.Errorf("after %q, the variables are %d and %q; want a release that sets neither", l.requests, previous, revision)
+		}
+	})
+}
+
 func TestCloseReleasesAbandonedLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const acquired = `201 {"value":{"number":7,"holder":1}}`

@@ -59,7 +59,7 @@ func (s *Store) reachedCluster(ctx context.Context, w *writeBuilder) bool {
 // sendUntilDefinite sends w until it has a definite result, or ctx ends. Config.Patience may be too short for that.
 func (s *Store) sendUntilDefinite(ctx context.Context, w *writeBuilder) (*nodeResponse, error) {
 	for {
-		a, err := s.sendWrite(ctx, w)
+		a, err := s.validateAndSend(ctx, w) // sendWrite would set the caller's variables after its call has returned
 		if !errors.Is(err, Unknown) && !errors.Is(err, Unavailable) || !sleepContext(ctx, policy.MinBackoff) {
 			return a, err
 		}
