@@ -44,6 +44,7 @@ Reading order:
     _watch_stall.py  reporting its stalls
     _fork.py         state that a forked process must not share
     _entry.py        Entry, and decoding it from a response
+    _extras.py       attributes of entries and results that are not fields
     _bytes.py        Bytes, and their JSON form
     _escape.py       escaping keys for URLs
     _json.py         encoding and decoding JSON

@@ -7,12 +7,13 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from ._bytes import from_json
 from ._entry import expiry_of, key_of
 from ._errors import Invalid
 from ._escape import LIST_PATH, listed
+from ._extras import Extras
 from ._json import encode, stored
 from ._request import Reply, Request
 
@@ -62,7 +63,7 @@ class Change:
 
 
 @dataclass(frozen=True)
-class Result:
+class Result(Extras):
     """The effect of one change. value is set for a counter or a lease."""
 
     key: str
@@ -74,10 +75,11 @@ class Result:
     """Whether a quorum committed the transaction. None if the node runs release 0.4.0."""
     removed: int | None = None
     """How many distinct elements of remove were in the set. None if the node runs release 0.4.0."""
-    revision = ""  # like previous, it is not a field, so that comparisons, astuple and asdict ignore it
-    """The revision of the write, or of the checked key. It is empty until all nodes run release 0.7.0."""
-    previous = cast(Any, None)
-    """The replaced value, if the change asked for it and the key existed."""
+
+    @property
+    def previous(self) -> Any:
+        """The replaced value, if the change asked for it and the key existed."""
+        return getattr(self, "_previous", None)
 
 
 def transaction(
@@ -143,9 +145,8 @@ def _needs_quorum(changes: list[dict[str, Any]]) -> bool:
 def _result_of(fields: dict[str, Any], committed: bool | None) -> Result:
     key, existed, tag = key_of(fields["key"]), fields["existed"], fields.get("tag", "")
     result = Result(key, existed, fields.get("value"), tag, expiry_of(fields), committed, fields.get("removed"))
-    object.__setattr__(result, "revision", fields.get("revision", ""))
-    if "previous" in fields:
-        object.__setattr__(result, "previous", from_json(fields["previous"]))
+    object.__setattr__(result, "_revision", fields.get("revision", ""))
+    object.__setattr__(result, "_previous", from_json(fields.get("previous")))
     return result
 
 

@@ -8,12 +8,13 @@ from typing import Any
 from urllib.parse import unquote
 
 from ._bytes import from_json
+from ._extras import Extras
 
 PREFER_METADATA = {"Prefer": "tags, revisions"}  # this header adds both to the entries of a listing or a watch
 
 
 @dataclass(frozen=True)
-class Entry:
+class Entry(Extras):
     """A key with its value. Bytes of a key that are not UTF-8 appear as surrogate escapes."""
 
     key: str
@@ -21,8 +22,6 @@ class Entry:
     expires: datetime | None = None
     tag: str = ""
     """The ETag of the value, for if_match. Release 0.4.0 sends it only to get_entry."""
-    revision = ""  # not a field, so that comparisons, astuple and asdict ignore it
-    """Identifies the write, for if_revision. It is empty until all nodes run release 0.7.0."""
 
 
 @dataclass(frozen=True)
@@ -40,7 +39,7 @@ def key_of(listed: str | dict[str, str]) -> str:
 
 def entry_of(key: str, fields: dict[str, Any], tag: str = "") -> Entry:
     entry = Entry(key, from_json(fields["value"]), expiry_of(fields), fields.get("tag", tag))
-    object.__setattr__(entry, "revision", fields.get("revision", ""))
+    object.__setattr__(entry, "_revision", fields.get("revision", ""))
     return entry
 
 

@@ -6,12 +6,13 @@ import asyncio
 import faulthandler
 import gc
 import os
+import pickle
 import queue
 import threading
 import time
 import unittest
 from collections.abc import Callable
-from dataclasses import astuple
+from dataclasses import asdict, astuple
 from http.client import HTTPResponse
 from typing import Any
 from unittest import mock
@@ -65,6 +66,16 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([name async for name in store.keys(self.key, delimiter="/")], [self.key + "a/", key])
         await store.update(key, lambda old: old + b"\0")
         self.assertEqual(await store.take(key), b"\xff\0")
+
+    async def test_revision_and_previous_are_not_fields(self) -> None:
+        await self.store.put(self.key, 1)
+        [result] = await self.store.write([Change(self.key, 2, previous=True)])
+        entry = (await self.store.read([self.key]))[self.key]
+        self.assertTrue(result.revision)
+        self.assertEqual((vars(entry), vars(result)), (asdict(entry), asdict(result)))
+        copies = pickle.loads(pickle.dumps((entry, result)))
+        self.assertEqual(copies, (entry, result))
+        self.assertEqual((copies[0].revision, copies[1].previous), (result.revision, 1))
 
     async def test_fallback_runs_on_the_loop(self) -> None:
         async def report(key: str) -> None:
