@@ -1,8 +1,6 @@
 package core
 
 import (
-	"time"
-
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -28,7 +26,7 @@ func newEvaluator(state *replicaState, collector *tombstoneCollector, expiry *ex
 	limits := apply.Limits{
 		RepeatWindow: state.recordWindow(false),
 		BriefWindow:  state.recordWindow(true),
-		ClockSlack:   clockSlack * time.Millisecond,
+		ClockSlack:   clockSlack,
 		MaxClockSkew: maxClockSkew,
 		MaxSetBytes:  state.config.MaxSetBytes,
 		CommandBytes: state.config.Limits.CommandBytes,

@@ -66,7 +66,7 @@ type Input struct {
 type Limits struct {
 	RepeatWindow time.Duration // how long an idempotency record is kept
 	BriefWindow  time.Duration // the same for a generated idempotency key; at most RepeatWindow
-	ClockSlack   time.Duration // up to this difference, two times count as equal
+	ClockSlack   int64         // up to this many milliseconds apart, two times count as equal
 	MaxClockSkew time.Duration // from this difference on, a clock is wrong
 	MaxSetBytes  int
 	CommandBytes int // bounds the versions of one command

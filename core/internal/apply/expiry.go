@@ -47,7 +47,7 @@ func (e *evaluation) start() hlc.Time {
 // commit of a transaction.
 func (e *evaluation) expiryAfter(ttl uint32) hlc.Time {
 	early := e.start().Millis() - e.time.Millis()
-	if max(early, -early) <= e.in.Limits.ClockSlack.Milliseconds() {
+	if max(early, -early) <= e.in.Limits.ClockSlack {
 		return afterSeconds(e.time, ttl)
 	}
 	return hlc.EndOf(afterSeconds(e.start(), ttl).Millis())
@@ -107,7 +107,7 @@ func (e *evaluation) extendRecord(v *store.Version) {
 		return
 	}
 	early := max(e.start(), e.step.Attempt.Time).Millis() - e.time.Millis()
-	if early > e.in.Limits.ClockSlack.Milliseconds() {
+	if early > e.in.Limits.ClockSlack {
 		v.TTL = uint32(min(int64(v.TTL)+(early+999)/1000, math.MaxUint32))
 	}
 }

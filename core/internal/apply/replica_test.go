@@ -61,7 +61,7 @@ func newReplica() *replica {
 	limits := apply.Limits{
 		RepeatWindow: time.Hour,
 		BriefWindow:  5 * time.Minute,
-		ClockSlack:   time.Second / 4,
+		ClockSlack:   250,
 		MaxClockSkew: 10 * time.Second,
 		MaxSetBytes:  16,
 		CommandBytes: 3000,
