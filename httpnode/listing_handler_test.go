@@ -100,6 +100,14 @@ func TestListing(t *testing.T) {
 	}
 }
 
+func TestDirectoryWithoutValues(t *testing.T) {
+	h := realNode(t, Config{}).Handler()
+	for _, key := range []string{"d/a/1", "d/a/2", "d/b", "d/%FF/1"} {
+		do(h, "PUT", keyPathPrefix+key, `{"value":1}`)
+	}
+	wantStatusAndText(t, do(h, "GET", listingPath+"?prefix=d/&delimiter=/", ""), 200, `"keys":["d/b"],"prefixes":["d/a/",{"url":`)
+}
+
 // A node may be deleted while it builds a page. The client must get the error even after the deadline, because an
 // empty page would come with an empty token.
 func TestLateListingWithoutStore(t *testing.T) {

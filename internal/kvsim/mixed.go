@@ -4,7 +4,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -49,12 +48,15 @@ func findMixed(name string) lab.System {
 	return nil
 }
 
-// ObserveTransactions runs a seed of a mixed scenario, and calls observe with each request that needs wire.OpChange.
-func ObserveTransactions(seed uint64, observe func(*core.Request)) {
+// ObserveMixedRequests runs a seed of a mixed scenario, and calls observe with each request for a change or a listing that
+// a machine receives.
+func ObserveMixedRequests(seed uint64, observe func(*core.Request)) {
 	s := mixedRows[0].Scenario
-	s.Observe = func(r *shell.Request) {
-		if r.Op == wire.OpChange {
-			observe(&r.Request)
+	s.Consistency = workload.AllSettings
+	s.Modifiers = []string{mixed.Revisions}
+	s.Observe = func(r *core.Request) {
+		if r.Op == wire.OpChange || r.Op == wire.OpList {
+			observe(r)
 		}
 	}
 	s.Run(seed)

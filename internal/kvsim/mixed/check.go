@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
@@ -181,8 +182,11 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 	return s
 }
 
-// afterStep records the configurations.
-func (r *run) afterStep(*harness.Run, *harness.Observation) {
+// afterStep reports a request to Scenario.Observe, and records the configurations.
+func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
+	if r.Observe != nil && o.Server.Input.Kind == core.InputRequest {
+		r.Observe(&o.Server.Input.Request)
+	}
 	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash has undone the bootstrap
 		r.layouts = nil
 	}

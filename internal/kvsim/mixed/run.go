@@ -46,9 +46,6 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
 	}
 	r, result := s.simulate(c, o)
-	for i := 0; s.Observe != nil && i < len(r.log.Attempts); i++ {
-		s.Observe(r.log.Attempts[i].Request)
-	}
 	if s.ObserveHistory != nil {
 		s.ObserveHistory(&r.log.History)
 	}

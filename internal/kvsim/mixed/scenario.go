@@ -28,13 +28,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
-	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
@@ -63,8 +63,8 @@ type Scenario struct {
 	Consistency workload.Consistency
 	// Modifiers names the modifiers of package harness that apply.
 	Modifiers []string
-	// Observe, if not nil, is called after a run with each request that a client has sent.
-	Observe func(r *shell.Request)
+	// Observe, if not nil, is called with each request that a machine receives.
+	Observe func(r *core.Request)
 	// ObserveHistory, if not nil, is called after a run with its requests and responses.
 	ObserveHistory func(h *oracle.History)
 }

@@ -26,6 +26,9 @@ func describeRequest(call *oracle.Call, a *Attempt) string {
 	} else if q := &a.Request.Query; q.After != "" || q.End != "" || q.Reverse || q.Keys == nil && q.Limit != 0 && q.Limit < len(Keys()) {
 		text = fmt.Sprintf("list up to %d keys between %q and %q%s", q.Limit, q.After, q.End, shell.WordIf(q.Reverse, ", reversed"))
 	}
+	if a.Request.Query.Prefix != "" {
+		text += ", prefix=" + a.Request.Query.Prefix
+	}
 	if call.Delimiter != "" {
 		text += ", delimiter=" + call.Delimiter
 	}

@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -12,7 +13,7 @@ import (
 // ListedKeys returns the keys in the range of a List or Watch, in its order.
 func (r *Request) ListedKeys() []string {
 	keys := slices.DeleteFunc(Keys(), func(key string) bool {
-		return oracle.EntryOf(key, r.Delimiter) <= r.After || r.End != "" && key >= r.End
+		return !strings.HasPrefix(key, r.Prefix) || oracle.EntryOf(key, r.Delimiter) <= r.After || r.End != "" && key >= r.End
 	})
 	if r.Reversed {
 		slices.Reverse(keys)
@@ -23,7 +24,13 @@ func (r *Request) ListedKeys() []string {
 // query returns the query for a listing, watch or snapshot.
 func (r *Request) query() page.Query {
 	return page.Query{
-		After: r.After, End: r.End, Reverse: r.Reversed, Limit: cmp.Or(r.Limit, len(Keys())), Values: true, Delimiter: r.Delimiter,
+		Prefix:    r.Prefix,
+		Delimiter: r.Delimiter,
+		After:     r.After,
+		End:       r.End,
+		Reverse:   r.Reversed,
+		Limit:     cmp.Or(r.Limit, len(Keys())),
+		Values:    true,
 	}
 }
 

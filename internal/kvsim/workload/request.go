@@ -69,6 +69,7 @@ type Request struct {
 	Reversed   bool   // Resend: list the changes in reverse order; List: descending order
 	After, End string // List: the exclusive bounds, or ""
 	Limit      int    // List: the most keys on the page, or zero
+	Prefix     string // List: the directory; it shares no character with Delimiter
 	Delimiter  string // List: makes it a directory listing
 	Shards     int
 	ticket     uint64 // Wait: from the last response
@@ -109,6 +110,7 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.After != "", "after="+r.After)
 	options = appendIf(options, r.End != "", "end="+r.End)
 	options = appendIf(options, r.Limit != 0, fmt.Sprint("limit=", r.Limit))
+	options = appendIf(options, r.Prefix != "", "prefix="+r.Prefix)
 	options = appendIf(options, r.Delimiter != "", "delimiter="+r.Delimiter)
 	options = appendIf(options, r.Reversed, "reversed")
 	options = appendIf(options, r.Fresh, "fresh")
@@ -205,6 +207,8 @@ func Parse(words, flags []string) (r Request, err error) {
 			r.After = value
 		case name == "end" && value != "":
 			r.End = value
+		case name == "prefix" && value != "":
+			r.Prefix = value
 		case name == "delimiter" && value != "":
 			r.Delimiter = value
 		case name == "limit":
@@ -230,7 +234,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, shared, after=KEY, end=KEY, limit=N, delimiter=TEXT, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, shared, after=KEY, end=KEY, limit=N, prefix=TEXT, delimiter=TEXT, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
@@ -296,6 +300,8 @@ func (r *Request) validate() error {
 		return fmt.Errorf("the option after, end or limit does not apply to %s", r.Kind)
 	case r.Kind != List && r.Delimiter != "":
 		return fmt.Errorf("the option delimiter does not apply to %s", r.Kind)
+	case r.Prefix != "" && (r.Delimiter == "" || strings.ContainsAny(r.Prefix, r.Delimiter)):
+		return fmt.Errorf("the prefix %q needs a delimiter with other characters, got %q", r.Prefix, r.Delimiter)
 	case len(r.ListedKeys()) == 0:
 		return fmt.Errorf("no key is between %q and %q", r.After, r.End)
 	case r.Stream && r.Kind != Resend && r.ID != AutoID:

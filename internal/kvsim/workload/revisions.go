@@ -111,6 +111,9 @@ func (g *generator) addRecreationRound(start netsim.Time) {
 func (g *generator) drawDirectory() Request {
 	for {
 		r := Request{Kind: List, Delimiter: pick(g, Delimiters()...)}
+		if r.Delimiter == "0" {
+			r.Prefix = pick(g, "", "n", "s")
+		}
 		if g.Below(2) == 0 {
 			g.drawRange(&r)
 		}

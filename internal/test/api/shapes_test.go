@@ -57,7 +57,7 @@ func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 	runner.ObserveRequests(observe)
 	for seed := uint64(1); seed <= seeds && len(missing) > 0; seed++ {
 		runner.Run(seed)
-		kvsim.ObserveTransactions(seed, observe)
+		kvsim.ObserveMixedRequests(seed, observe)
 	}
 	for _, shape := range slices.Sorted(maps.Keys(missing)) {
 		t.Errorf("no simulated client sends a request of this shape in %d seeds of %s and mixed: %s; a row does, with the key %.40q", seeds, mix, shape, missing[shape].Key)
