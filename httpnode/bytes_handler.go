@@ -38,6 +38,12 @@ func (k *keyHandler) forBytes(handle httprouter.Handle) httprouter.Handle {
 	}
 }
 
+// checkTextSize reports whether all members accept values that fit, and have this much JSON text. If not, it writes the
+// error response.
+func (k *keyHandler) checkTextSize(w http.ResponseWriter, r *http.Request, size int) bool {
+	return size <= k.maxValueSize || k.requireFeature(w, r, release.Bytes, "Counting bytes without their encoding")
+}
+
 // loadsScript reports whether a browser would execute the response in the page that requests it, where the response's
 // sandbox does not apply. Not every browser says so, but the node's own page also admits no script from a URL.
 func loadsScript(r *http.Request) bool {

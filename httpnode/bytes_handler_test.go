@@ -125,6 +125,9 @@ func TestBytesAndDirectoriesNeedRelease(t *testing.T) {
 	h := fakeNode(t, m, Config{}).Handler()
 	wantStatusAndText(t, do(h, "PUT", bytesX, "a"), 503, `"needs":"release"`)
 	wantStatusAndText(t, do(h, "GET", listingPath+"?delimiter=/", ""), 503, "release 0.7.0")
+	largest, _ := bytesvalue.Encode(make([]byte, DefaultMaxValueSize), "")
+	wantStatusAndText(t, do(h, "PUT", keyX, `{"value":`+string(largest)+`}`), 503, `"needs":"release"`)
+	wantStatusAndText(t, do(h, "POST", listingPath, `{"changes":[{"key":"x","value":`+string(largest)+`}]}`), 503, `"needs":"release"`)
 	if len(requests) > 0 {
 		t.Errorf("the machine got %d requests", len(requests))
 	}

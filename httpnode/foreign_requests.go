@@ -29,6 +29,9 @@ func rejectForeignRequests(hosts hostList, next http.Handler) http.Handler {
 			reason = fmt.Sprintf("The host %.100q is not allowed; add it to the node's --host-allowlist (HOST_ALLOWLIST)", hostName(r.Host))
 		case origins.Check(r) != nil && !needsPreflight(r):
 			reason = "A cross-site POST requires Content-Type: application/json. Nothing was written"
+			if isBytesRequest(r) {
+				reason = "A cross-site upload requires PUT. Nothing was written"
+			}
 		default:
 			next.ServeHTTP(w, r)
 			return

@@ -163,7 +163,7 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	case !k.valuesFit(len(request.Value), func() int { return bytesvalue.Size(request.Value) }):
 		writeError(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
 	default:
-		return true
+		return k.checkTextSize(w, r, len(request.Value))
 	}
 	return false
 }

@@ -130,6 +130,9 @@ func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Reque
 	}
 	switch {
 	case k.valuesFit(size, func() int { return decodedSize(drafts) }):
+		if !k.checkTextSize(w, r, size) {
+			return false
+		}
 		for i := range drafts {
 			if !drafts[i].copyValues(max(k.maxSetSize, maxSetBytes)) {
 				req.oversized = &req.Changes[i]
