@@ -64,6 +64,7 @@ test: ## run the quick tests; TIER=slow or TIER=long adds the more expensive one
 test-all: ## run the tests of all tiers, with many more random runs
 	TIER=full go test $(if $(FRESH),-count=1) -timeout 30m -vet=off ./...
 	$(IN_PEERS) TIER=full go test $(if $(FRESH),-count=1) -vet=off
+	TIER=full ./scripts/test-with adapters
 
 check: lint ## run the linter and the quick and slow tests; do this before a commit
 	TIER=slow $(MAKE) test

@@ -4,6 +4,7 @@ package valkeyriestore
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strconv"
@@ -132,6 +133,7 @@ func (s *Store) put(ctx context.Context, key string, value []byte, opts *store.W
 
 // keepAlive renews a key until ctx ends, or the key no longer has the revision of the last renewal.
 func (s *Store) keepAlive(ctx context.Context, key string, revision client.Revision, ttl time.Duration) {
+	id := client.IdempotencyKey(rand.Text()) // a renewal with an unknown outcome is repeated, to learn its revision
 	for {
 		select {
 		case <-ctx.Done():
@@ -139,12 +141,13 @@ func (s *Store) keepAlive(ctx context.Context, key string, revision client.Revis
 		case <-time.After(max(ttl, time.Second) / 3):
 		}
 		var renewed client.Revision
-		_, err := s.kv.Touch(ctx, valuePrefix+key, ttl, client.IfRevision(revision), client.ReturnRevision(&renewed))
+		_, err := s.kv.Touch(ctx, valuePrefix+key, ttl, id, client.IfRevision(revision), client.ReturnRevision(&renewed))
 		if errors.Is(err, client.NotMet) {
 			return
 		}
 		if err == nil {
 			revision = renewed
+			id = client.IdempotencyKey(rand.Text())
 		}
 	}
 }
@@ -178,7 +181,7 @@ func (s *Store) AtomicPut(
 
 // AtomicDelete deletes a key if it has not been written since previous was read.
 func (s *Store) AtomicDelete(ctx context.Context, key string, previous *store.KVPair) (bool, error) {
-	if previous == nil {
+	if previous == nil || previous.LastIndex == 0 {
 		return false, store.ErrPreviousNotSpecified
 	}
 	_, err := s.kv.Delete(ctx, valuePrefix+key, ifUnchanged(previous))
@@ -186,7 +189,7 @@ func (s *Store) AtomicDelete(ctx context.Context, key string, previous *store.KV
 }
 
 func ifUnchanged(previous *store.KVPair) client.Option {
-	if previous == nil {
+	if previous == nil || previous.LastIndex == 0 { // Watch sends such a pair for a missing key
 		return client.IfAbsent()
 	}
 	return client.IfRevision(client.Revision(strconv.FormatUint(previous.LastIndex, 10)))

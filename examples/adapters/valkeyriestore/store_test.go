@@ -26,13 +26,15 @@ func TestSuite(t *testing.T) {
 	s := connect(t, cluster)
 	t.Cleanup(func() { testsuite.RunCleanup(t, s) })
 	for name, test := range map[string]func(*testing.T, store.Store){
-		"Common":    testsuite.RunTestCommon,
-		"Atomic":    testsuite.RunTestAtomic,
-		"Watch":     testsuite.RunTestWatch,
-		"Lock":      testsuite.RunTestLock,
-		"ListLock":  testsuite.RunTestListLock,
-		"LockTTL":   func(t *testing.T, s store.Store) { testsuite.RunTestLockTTL(t, s, connect(t, cluster)) },
-		"TTL":       func(t *testing.T, s store.Store) { testsuite.RunTestTTL(t, s, connect(t, cluster)) },
+		"Common":   testsuite.RunTestCommon,
+		"Atomic":   testsuite.RunTestAtomic,
+		"Lock":     testsuite.RunTestLock,
+		"ListLock": testsuite.RunTestListLock,
+		"LockTTL":  func(t *testing.T, s store.Store) { testsuite.RunTestLockTTL(t, s, connect(t, cluster)) },
+		"WatchAndTTL": func(t *testing.T, s store.Store) {
+			testsuite.RunTestWatch(t, s) // it leaves writes in flight, which fail if t ends at once
+			testsuite.RunTestTTL(t, s, connect(t, cluster))
+		},
 		"KeepAlive": testKeepAlive,
 	} {
 		t.Run(name, func(t *testing.T) {
