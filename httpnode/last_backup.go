@@ -12,7 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
 )
 
 // A node cannot know whether a snapshot that it has sent was stored. The client therefore reports the backup once it has
@@ -36,8 +35,17 @@ func (s *statsSnapshot) lastBackup() (taken time.Time, age int64) {
 	return taken, int64(s.clusterTime().Sub(taken) / time.Second)
 }
 
+// backupReporter serves one report at a time. Every member syncs each new configuration, so clients that may only read
+// must not be able to flood the log.
+type backupReporter struct {
+	*clientAPI
+	turn chan struct{} // a semaphore
+}
+
+func newBackupReporter(a *clientAPI) backupReporter { return backupReporter{a, make(chan struct{}, 1)} }
+
 // serveBackupReport responds once the configuration has the reported time, or that of a newer backup.
-func (a *clientAPI) serveBackupReport(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+func (a backupReporter) serveBackupReport(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	stats := a.engine.snapshotStats()
 	latest := stats.clusterTime().Add(maxBackupClockLead)
 	taken, ok := a.readBackupTime(w, r, latest)
@@ -46,6 +54,11 @@ func (a *clientAPI) serveBackupReport(w http.ResponseWriter, r *http.Request, _ 
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), backupReportTimeout)
 	defer cancel()
+	select {
+	case a.turn <- struct{}{}:
+		defer func() { <-a.turn }()
+	case <-ctx.Done():
+	}
 	for ctx.Err() == nil {
 		var last hlc.Time
 		if c := a.engine.currentConfiguration(); c != nil {
@@ -56,10 +69,11 @@ func (a *clientAPI) serveBackupReport(w http.ResponseWriter, r *http.Request, _ 
 			return
 		}
 		entry := view.AppendEntry(nil, view.BackedUp{Time: taken, Instead: last})
-		if !a.submitClusterChange(w, r, core.Request{Op: wire.OpBackedUp, Value: entry}) {
+		isProposed := a.submitClusterChange(w, r, core.Request{Op: wire.OpBackedUp, Value: entry})
+		time.Sleep(backupReportInterval) // even if the client has gone
+		if !isProposed {
 			return
 		}
-		fetch.Sleep(ctx, backupReportInterval)
 	}
 	writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownChangeMessage)
 }

@@ -78,7 +78,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
 		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
 		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: newClientSemaphore(1, n.guard)}).serveBackup},
-		{post, backupPath, auth.Read, nil, true, a.serveBackupReport},
+		{post, backupPath, auth.Read, nil, true, newBackupReporter(a).serveBackupReport},
 		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, (&snapshotHandler{node: n, busy: newClientSemaphore(maxConcurrentSnapshots, n.guard)}).serveSnapshot},
 		{get, verificationPath, auth.Administer, nil, false, a.serveVerification},
 		{post, verificationPath, auth.Administer, nil, true, a.serveVerification},
