@@ -40,6 +40,14 @@ func TestSystemdAcceptsUnits(t *testing.T) {
 	}
 }
 
+// A Go program that panics or cannot allocate memory exits with 2, as kvnode does for wrong settings.
+func TestSystemdRestartsAfterAnyFailure(t *testing.T) {
+	unit := readText(t, unitsDir+"sequitur.service")
+	if !strings.Contains(unit, "\nRestart=on-failure\n") || strings.Contains(unit, "ExitStatus=") {
+		t.Errorf("some failures do not restart the node:\n%s", unit)
+	}
+}
+
 // readUnit returns the arguments and the variables of a service, with its paths under root. It creates the state directory.
 func readUnit(t *testing.T, name, root string) (args, variables []string) {
 	text := strings.NewReplacer("/var/lib", root, "/etc/sequitur", root).Replace(readText(t, unitsDir+name))
