@@ -10,15 +10,17 @@ import (
 
 // An old copy of a directory is complete by its own records. Only the other disks can show that the cluster has moved on.
 
-// findOutdatedCopies sets the current slots of each replica.
+// findOutdatedCopies sets the current and the counted slots of each replica.
 func (p *Plan) findOutdatedCopies() {
 	var current shard.Set
 	for _, r := range p.replicas {
 		r.current = r.whole
 		if r.knowsAssignments() {
 			r.current = r.current.Intersect(new(r.slotsIn(r.Configuration, p.isUnretired)))
+			r.counted = r.current.Intersect(new(r.slotsIn(p.newest, isServing)))
 		}
 		r.current = r.current.Minus(new(p.slotsBelowWatermark(r)))
+		r.counted = r.counted.Union(&r.current)
 		current = current.Union(&r.current)
 	}
 	for _, r := range p.replicas {

@@ -225,7 +225,10 @@ func TestOutdatedCopyOfShard(t *testing.T) {
 	recent.everywhere = causal.Vector{dot(2, 5)}
 	recent.collected(9)
 	p := wantKeys(t, "", recent, newDisk(c, 2).collected(1, dot(2, 4)))
-	wantWarnings(t, p, "shard 2 has no complete replica", "any key of shard 2 may be missing, outdated, or back")
+	wantWarnings(t, p, "shard 2 is missing the data of n2", "any key of shard 2 may be missing, outdated, or back")
+	if len(p.Report.MissingShards) > 0 {
+		t.Errorf("snapshots of the members' volumes are refused: %+v", p.Report)
+	}
 	wantWarnings(t, wantKeys(t, "", recent, newDisk(c, 2).collected(1, dot(2, 5))))
 }
 

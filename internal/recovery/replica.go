@@ -22,6 +22,7 @@ type replica struct {
 	held    shard.Set // the slots whose versions count; the records of dropped slots are outdated
 	whole   shard.Set // the slots of which it has a complete copy, apart from its gaps
 	current shard.Set // those of them in which it is not known to be outdated
+	counted shard.Set // the current slots, and the outdated ones that its node still serves, as in a volume snapshot
 
 	isPartlyLeftOut bool // see leaveOutMovedSlots
 

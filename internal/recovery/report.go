@@ -185,7 +185,7 @@ func (p *Plan) checkShard(s *view.Shard) bool {
 	lost := s.Slots
 	hasKeys := false
 	for _, r := range p.replicas {
-		lost = lost.Minus(&r.current)
+		lost = lost.Minus(&r.counted)
 		hasKeys = hasKeys || r.held.Intersects(&s.Slots)
 	}
 	if !lost.IsEmpty() {

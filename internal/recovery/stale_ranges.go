@@ -80,7 +80,7 @@ func (p *Plan) describeGap(r *replica, g Gap) string {
 }
 
 // findStaleRanges reports the ranges in which the gaps may hold writes of a shard that no other disk has. isComplete is
-// false if some range is intact on no current disk.
+// false if some range is intact on no disk that counts as a replica.
 func (p *Plan) findStaleRanges(id string, slots *shard.Set) (isComplete bool) {
 	bounds := []string{firstVersion, versionsEnd}
 	after := map[*replica][]*replica{} // the state after each gap
@@ -97,7 +97,7 @@ func (p *Plan) findStaleRanges(id string, slots *shard.Set) (isComplete bool) {
 	isComplete = true
 	for i, from := range bounds[:len(bounds)-1] {
 		isStale := !p.isIntactSomewhere(from, *slots, new(replica))
-		isComplete = isComplete && !isStale
+		isComplete = isComplete && p.hasReplicaAt(from, *slots)
 		for _, r := range p.replicas {
 			for j, g := range r.Gaps {
 				isStale = isStale || g.Contains(from) && !p.isIntactSomewhere(from, slots.Intersect(&r.held), after[r][j])
@@ -108,6 +108,16 @@ func (p *Plan) findStaleRanges(id string, slots *shard.Set) (isComplete bool) {
 		}
 	}
 	return isComplete
+}
+
+// hasReplicaAt reports whether each slot has a disk that counts as a replica, and has no gap at a record.
+func (p *Plan) hasReplicaAt(key string, slots shard.Set) bool {
+	for _, r := range p.replicas {
+		if len(r.gapsAt(key)) == 0 {
+			slots = slots.Minus(&r.counted)
+		}
+	}
+	return slots.IsEmpty()
 }
 
 // isIntactSomewhere reports whether each slot has a current disk that has the writes of state, and no gap at a record.
