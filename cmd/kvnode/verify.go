@@ -89,6 +89,13 @@ type nodeVerification struct {
 	hasObstacle bool // it has reported that it cannot compare
 }
 
+func (n *nodeVerification) hasShard() bool { return n.Shard != "" }
+
+// isOmitted reports whether n is a spare with nothing to report about its disk.
+func (n *nodeVerification) isOmitted() bool {
+	return !n.hasShard() && !n.Disk.hasFailed() && len(n.Disk.Repaired)+len(n.Disk.Earlier) == 0
+}
+
 // repairedKeys is a number of repairs, with the keys that the node still remembers.
 type repairedKeys struct {
 	Count uint64   `json:"count"`
@@ -102,7 +109,7 @@ func lastRepairs(s *httpnode.VerificationStatus, count uint64) repairedKeys {
 	return repairedKeys{count, slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == "" })}
 }
 
-// nodesToVerify returns the members that have a shard, sorted by shard.
+// nodesToVerify returns the members, sorted by shard.
 func nodesToVerify(status *clusterStatus) (nodes []*nodeVerification, err error) {
 	for _, p := range status.Problems {
 		if p.Kind == core.ProblemRestoreIncomplete {
@@ -110,18 +117,16 @@ func nodesToVerify(status *clusterStatus) (nodes []*nodeVerification, err error)
 		}
 	}
 	for _, m := range status.Nodes {
-		if m.Shard != "" {
-			none := repairedKeys{Keys: []string{}}
-			nodes = append(nodes, &nodeVerification{Address: m.Address, Shard: m.Shard, Repaired: none, Earlier: none})
-		}
+		none := repairedKeys{Keys: []string{}}
+		nodes = append(nodes, &nodeVerification{Address: m.Address, Shard: m.Shard, Repaired: none, Earlier: none})
 	}
-	if len(nodes) == 0 {
+	if !slices.ContainsFunc(nodes, (*nodeVerification).hasShard) {
 		return nil, errors.New("the node knows no shards: " + printableText(status.Obstacle))
 	}
 	return nodes, nil
 }
 
-// verifyCluster starts a comparison at each member that has a shard, and waits until none has anything left to do.
+// verifyCluster starts a comparison and a disk check at each member, and waits until none has anything left to do.
 func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Writer) ([]*nodeVerification, error) {
 	nodes, err := nodesToVerify(status)
 	if err != nil {
@@ -145,7 +150,7 @@ func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Write
 		if left > 0 || slices.ContainsFunc(nodes, func(n *nodeVerification) bool { return n.Disk.checking }) {
 			idleRounds = 0
 		} else if idleRounds == 2 {
-			return nodes, nil
+			return slices.DeleteFunc(nodes, (*nodeVerification).isOmitted), nil
 		}
 		if percent := 100 * (slots - left) / max(1, slots); left > 0 && percent != printed && time.Since(printedAt) >= verifyProgressInterval {
 			printed, printedAt = percent, time.Now()
@@ -169,6 +174,10 @@ func (n *nodeVerification) poll(ctx context.Context, client *http.Client, method
 		n.Disk.abandon("the node " + err.Error())
 	} else {
 		n.Disk.update(s.Disk, method == http.MethodPost)
+	}
+	if !n.hasShard() {
+		n.failed = true // it has nothing to compare
+		return
 	}
 	if err == nil && !n.failed {
 		err = n.update(s, method == http.MethodPost, obstructed)
@@ -238,6 +247,11 @@ func requestVerification(ctx context.Context, client *http.Client, method, baseU
 func describeVerification(nodes []*nodeVerification) string {
 	var text strings.Builder
 	for _, n := range nodes {
+		if !n.hasShard() {
+			fmt.Fprintf(&text, "spare: %s\n", printableText(n.Address))
+			n.Disk.describe(&text)
+			continue
+		}
 		result := "agrees with " + words.Counted(n.Replicas, "other replica")
 		switch {
 		case n.Error != "":

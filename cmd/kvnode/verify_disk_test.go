@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
@@ -56,6 +58,26 @@ func TestVerifyRepairsAllDisks(t *testing.T) {
 		}
 	}
 	command(t, exitOK, "verify", c.Addresses[0])
+}
+
+func TestVerifyChecksSpares(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1", "SHARD_REPLICAS=2")
+	spare := -1
+	poll.Until(t, "verify omits a healthy spare", func() bool {
+		code, stdout, _ := execute(t.Context(), nil, "verify", c.Addresses[0])
+		spare = slices.IndexFunc(c.Addresses, func(address string) bool { return !strings.Contains(stdout, address) })
+		return code == exitOK && spare >= 0
+	})
+	if err := os.WriteFile(filepath.Join(c.DataDir(spare), "SEQUITUR"), []byte("damage"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	owner := c.Addresses[(spare+1)%3]
+	_, stdout, _ := execute(t.Context(), nil, "verify", owner) // the exit code depends on which check comes first
+	wantText(t, stdout, "spare: "+c.Addresses[spare]+"\n  damaged file, repaired")
+	c.stop(spare)
+	command(t, exitOK, "verify", owner)
 }
 
 func drillDiskDamaged(t *testing.T, d *drill) {
