@@ -246,7 +246,7 @@ func checkCounterReserved(l *harness.DiskRecordTracker, after core.Position, cou
 }
 
 // checkListingWaitsForSync checks that a part of a listing waits for the versions that it shows and for the tombstones
-// of the keys that it omits.
+// of the keys that it omits. It says nothing about the keys of a child after the last one that it shows.
 func checkListingWaitsForSync(s *harness.Server, after core.Position, question *wire.Listing, reply *wire.Reply) error {
 	if question.Since != nil {
 		return checkWaitsForEarlierRecords(s, after, "watch events")
@@ -257,8 +257,13 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 	}
 	r := s.Run
 	shown, observed := make(map[string]string), reply.Context.Unpack()
+	directory := store.Range{Prefix: question.Prefix, Delimiter: question.Delimiter}
+	lastShown := make(map[string]string) // by child
 	for e, ok := told.Next(); ok; e, ok = told.Next() {
 		shown[string(e.Key)] = string(e.Value)
+		if child := directory.ChildOf(string(e.Key)); child != "" {
+			lastShown[child] = string(e.Key)
+		}
 	}
 	return checkWaitsForRecords(&s.Ledger, after, "a key", func(p *harness.UnsyncedRecord) bool {
 		if p.Key[0] != harness.RecordVersion || len(p.Value) == 0 { // an empty value drops a tombstone
@@ -271,7 +276,9 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		if p.At > s.Ledger.Before && (w == nil || w.Deleted || !showsRecord(s, shown[key], observed, p)) {
 			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
-		return question.PartCovers(key, told.Up, told.Last) &&
+		last, isInChild := lastShown[directory.ChildOf(key)]
+		isSkipped := isInChild && key != last && (key > last) != question.Reverse
+		return !isSkipped && question.PartCovers(key, told.Up, told.Last) &&
 			harness.HoldsSlotAtStage(s.Machine.Configuration(), s.Life, shard.SlotOf(key), view.Serving)
 	})
 }
