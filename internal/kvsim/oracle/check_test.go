@@ -293,8 +293,8 @@ func anomalyCases() []testCase {
 // TestCheck runs small histories that differ from a correct one in one respect. Together they violate every rule.
 func TestCheck(t *testing.T) {
 	seen := make(map[string]bool)
-	for _, c := range slices.Concat(readCases(), durabilityCases(), updateCases(), commandCases(), expiryCases(), anomalyCases(), strongCases(), streamCases(), touchCases(),
-		revisionCases(), previousCases(), directoryCases()) {
+	for _, c := range slices.Concat(readCases(), durabilityCases(), updateCases(), commandCases(), expiryCases(), anomalyCases(),
+		strongCases(), streamCases(), touchCases(), revisionCases(), previousCases(), directoryCases()) {
 		got := Violation{}
 		if v := Check(c.history); v != nil {
 			got = *v

@@ -70,6 +70,12 @@ func (a *historyChecker) isRemoved(w *write) bool {
 	return slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other.Action == Remove && other.label == w.label })
 }
 
+// repeatsValue reports whether w is a PUT whose value another operation writes too.
+func (a *historyChecker) repeatsValue(w *write) bool {
+	isSame := func(other *write) bool { return other.Action == Put && other.label == w.label && other.name != w.name }
+	return w.Action == Put && slices.ContainsFunc(a.writes[w.Key], isSame)
+}
+
 // String describes the write for use in the explanation of a violation.
 func (w *write) String() string {
 	return fmt.Sprintf("the %s by %s", [...]string{"check", "PUT", "DELETE", "addition", "insertion", "removal", "lease acquisition", "touch"}[w.Action], w.name)
@@ -160,7 +166,8 @@ func (a *historyChecker) initEvent(e *event) {
 		needless := change.Action == Delete && result != nil && !result.Existed
 		onlyReads := change.Action == Verify || change.Action == Touch && result != nil && !result.Existed
 		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1) {
-			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless, revision: c.Imported}
+			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
+			w.revision = c.Imported
 			if result != nil {
 				w.expires, w.removed = result.Expires, result.Removed
 				w.revision = result.Revision

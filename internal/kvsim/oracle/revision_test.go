@@ -27,6 +27,8 @@ func revisionCases() []testCase {
 			history: history(create(5), command(deletion, 6), create(7), renew(1, 5).failsOn(put1).revision(7), renew(1, 7).revision(8))},
 		{name: "an old revision of the same value holds", rule: ruleRevision,
 			history: history(create(5), command(deletion, 6), create(7), renew(1, 5).revision(8))},
+		{name: "one of two unanswered commands has written the value", history: history(send(3, put("k", put2)).creates().revision(4),
+			create(0).ends(Unknown), create(0).ends(Unknown), renew(1, 4).failsOn(put1).revision(5))},
 		{name: "the current revision fails", rule: ruleResponse, history: history(create(5), renew(1, 5).failsOn(put1).revision(5))},
 		{name: "a conditional write keeps the revision", rule: ruleResponse, history: history(create(5), renew(1, 5).revision(5))},
 		{name: "a revision holds twice", rule: ruleSerializable,
@@ -64,7 +66,8 @@ func previousCases() []testCase {
 			history: history(create(put1), take(1).id("x").replaces(put1), create(put2), take(1).id("x").replaces(put2).with(replayed))},
 		{name: "a previous value above the limit", rule: ruleResponse, history: history(create(tooLarge), take(1).replaces(tooLarge))},
 		{name: "a refusal at the limit", rule: ruleResponse, history: history(create(largest), take(1).failsOn(largest))},
-		{name: "a refusal deletes the key", rule: ruleStale, history: history(create(tooLarge), take(1).failsOn(tooLarge), read(1, "k", ""))},
+		{name: "a refusal deletes the key", rule: ruleStale,
+			history: history(create(tooLarge), take(1).failsOn(tooLarge), read(1, "k", ""))},
 		{name: "the replay of a refusal has the current value", history: history(create(tooLarge),
 			take(1).id("x").failsOn(tooLarge), send(0, put("k", put2)), take(1).id("x").failsOn(put2).with(replayed))},
 	}

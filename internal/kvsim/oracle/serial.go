@@ -128,8 +128,8 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 	}
 	for _, e := range a.events {
 		// A write whose effect appears in no response can be left out, unless it can make a key absent, renew a
-		// lease, or change an exact key.
-		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 || m.exact[w.Key] }
+		// lease, change an exact key, or be mistaken for another write.
+		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 || m.exact[w.Key] || a.repeatsValue(w) }
 		if (e.command || a.Calls[e.result].Strong) && e.status != Rejected && (e.knownAt != never || e.mayRunAgain || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
 			if !a.mayFollowLostQuorumWrite(e) {
@@ -212,8 +212,8 @@ func (s *serialState) hash() (h uint64) {
 
 func (s *serialState) equal(other *serialState) bool {
 	return slices.Equal(s.used, other.used) && slices.EqualFunc(s.keys, other.keys, func(x, y keyState) bool {
-		return x.base == y.base && x.token == y.token && x.exists == y.exists && x.expiry == y.expiry && slices.Equal(x.updates, y.updates) &&
-			x.revision == y.revision && x.hasLaterRevision == y.hasLaterRevision
+		return x.base == y.base && x.token == y.token && x.exists == y.exists && x.expiry == y.expiry &&
+			slices.Equal(x.updates, y.updates) && x.revision == y.revision && x.hasLaterRevision == y.hasLaterRevision
 	})
 }
 

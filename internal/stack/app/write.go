@@ -26,7 +26,8 @@ func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attem
 	}
 	reply.FellBack = s.fellBack
 	if failure, _ := errors.AsType[*client.Error](err); errors.Is(err, client.NotMet) {
-		reply.Results = []remote.Result{{Key: failure.Key, Value: failure.Value, Existed: failure.Value != "", Revision: log.last().Revision}}
+		reply.Results = []remote.Result{{Key: failure.Key, Value: failure.Value, Existed: failure.Value != ""}}
+		reply.Results[0].Revision = log.last().Revision
 		outputs.fill(&reply.Results[0])
 	} else if last := log.last(); errors.Is(err, client.Invalid) && len(last.Value) > oracle.MaxPrevious {
 		reply.Results = []remote.Result{{Key: last.Key, Value: string(last.Value), Existed: true, Revision: last.Revision}}
