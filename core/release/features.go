@@ -12,7 +12,7 @@ const (
 	Locations        = Feature(V050) // members have a region and a zone
 	LeavingReports   = Feature(V050) // every leaving member reports that its writes are finished
 	RecordDigests    = Feature(V050) // an idempotency record belongs to a client, and has a digest of its request
-	SetTombstones    = Feature(V050) // the insertions of a set have times, and a removal reports how many members it found
+	SetTimes         = Feature(V050) // the insertions of a set have times, and a removal reports how many members it found
 
 	HealthReports       = Feature(V060) // members measure their links and disks, and relay messages
 	LeaderTransfers     = Feature(V060) // the leader of a shard log can hand over to a voter

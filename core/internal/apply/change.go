@@ -162,7 +162,7 @@ func (e *evaluation) amend(change *wire.Change, state *merge.State, effect *wire
 		return wire.StatusUnfit
 	}
 	mark := e.mark()
-	if e.enables(release.SetTombstones) {
+	if e.enables(release.SetTimes) {
 		mark.Time = e.time
 		if len(change.Remove) > 0 { // release 0.4.0 would return the count as the key's value
 			effect.Value = strconv.AppendInt(nil, int64(state.Count(change.Remove)), 10)
