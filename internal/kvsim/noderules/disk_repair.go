@@ -1,6 +1,7 @@
 package noderules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -82,7 +83,8 @@ func canReplace(s *harness.Server, key, stored, rewritten string) bool {
 		return rewritten == "" && !held.Has(shard.SlotOf(key[1:]))
 	case key[0] == harness.RecordExecuted: // the stored write must not run again
 		id := codec.NewReader([]byte(key[1:]))
-		hasEnded := s.Adopted != nil && s.Adopted.HasEnded(view.IncarnationID(id.Fixed64()))
+		known := cmp.Or(s.Adopted, s.Run.Known.Newest) // a deleted node no longer has its configuration
+		hasEnded := known != nil && known.HasEnded(view.IncarnationID(id.Fixed64()))
 		return stored == "" || hasEnded || counterIn(rewritten) >= counterIn(stored)+uint64(s.Settings.Limits.WithDefaults().Executed)
 	default:
 		return false
