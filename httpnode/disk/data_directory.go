@@ -183,6 +183,11 @@ func (l *Log) checkMarkerFile() error {
 	version, err := strconv.Atoi(strings.TrimSpace(string(number)))
 	switch {
 	case !found || err != nil || version < 1:
+		if _, err := l.fs.Stat(l.path(storeName)); err == nil {
+			const format = "disk: %s is damaged: it contains %q instead of a format marker; start with an empty directory " +
+				"to copy the data from other replicas; " + recoverAdvice
+			return rewordedError{fmt.Sprintf(format, l.path(markerName), truncateForError(text)), ErrForeign}
+		}
 		return fmt.Errorf("%w: %s contains %q instead of a format marker; if this is not a data directory, specify another one", ErrForeign, l.path(markerName), truncateForError(text))
 	case version > directoryFormat:
 		return fmt.Errorf("%w: %s has format %d, this release reads format %d; start the newer release again", ErrNewer, l.dir, version, directoryFormat)

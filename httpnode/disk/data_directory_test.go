@@ -235,7 +235,11 @@ func TestRefused(t *testing.T) {
 			must(t, errors.Join(fs.RemoveAll(dir), fs.MkdirAll(dir, 0o700)))
 			write(t, fs, dir+"/thesis", nil)
 		}, ErrForeign, `/data contains "thesis"; specify a new or empty directory`},
-		{"marker", func(fs vfs.FS) { write(t, fs, dir+"/"+markerName, []byte("hello")) }, ErrForeign, `contains "hello"`},
+		{"marker", func(fs vfs.FS) { write(t, fs, dir+"/"+markerName, []byte("hello")) }, ErrForeign, `is damaged: it contains "hello"`},
+		{"marker without a store", func(fs vfs.FS) {
+			must(t, fs.RemoveAll(dir+"/"+storeName))
+			write(t, fs, dir+"/"+markerName, []byte("hello"))
+		}, ErrForeign, "not the data directory of a node"},
 		{"newer", func(fs vfs.FS) { write(t, fs, dir+"/"+markerName, []byte(markerText+"2\n")) }, ErrNewer, "has format 2, this release reads format 1"},
 		{"missing table", func(fs vfs.FS) {
 			for _, name := range files(t, fs, dir+"/"+storeName) {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -307,6 +308,29 @@ func (l *Log) wrapErrorForOperator(err error) error {
 	case l.filling, errors.As(err, new(syscall.Errno)) && !errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf("disk: the data directory %s: %w", l.dir, err)
 	default: // any error that is not from the operating system indicates corrupt data
-		return fmt.Errorf("%w: %s cannot be used; start with --replace-corrupt to move its data aside, rejoin as an empty node and copy the data from other replicas (%w)", ErrCorrupt, l.dir, err)
+		return fmt.Errorf("%w: %s cannot be used; start with --replace-corrupt to move its data aside, rejoin as an empty node "+
+			"and copy the data from other replicas; %s (%w)", ErrCorrupt, l.dir, recoverAdvice, firstDamage(err))
 	}
 }
+
+const recoverAdvice = "if no other replica is healthy, use kvnode recover instead"
+
+// firstDamage shortens the message of err, to which every call that has met the damage has added a line.
+func firstDamage(err error) error {
+	text := err.Error()
+	info := pebble.ExtractDataCorruptionInfo(err)
+	if info != nil {
+		text = fmt.Sprintf("%s: %v", info.Path, info.Details)
+	}
+	text, _, _ = strings.Cut(text, "\n")
+	return rewordedError{text, err}
+}
+
+// rewordedError replaces the message of an error.
+type rewordedError struct {
+	text  string
+	cause error
+}
+
+func (e rewordedError) Error() string { return e.text }
+func (e rewordedError) Unwrap() error { return e.cause }

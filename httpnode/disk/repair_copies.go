@@ -26,7 +26,7 @@ func (u unscannedRecords) apply(g *commitGroup) {
 		case len(r.Value) == 0:
 			delete(u, string(r.Key))
 		default:
-			u[string(r.Key)] = r.Value
+			u[string(r.Key)] = r.Value // Append may retain it, and only versions share a buffer
 		}
 	}
 }

@@ -161,7 +161,7 @@ func readTable(f sstable.ReadableFile, read func(*sstable.Reader) error) (err er
 		}
 		err = cmp.Or(err, closer.Close())
 	}()
-	readable, err := sstable.NewSimpleReadable(f)
+	readable, err := sstable.NewSimpleReadable(checkedBlocks{f})
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/sequitur-kv/sequitur/httpnode/disk/internal/salvage"
 )
 
 // onCorruption is called by any goroutine that reads a damaged table. Pebble repeats a failed compaction of level 0 at
@@ -53,9 +55,25 @@ func openTable(fs vfs.FS, path string, options ...vfs.OpenOption) (vfs.File, err
 type tableFile struct{ vfs.File }
 
 func (f tableFile) ReadAt(p []byte, offset int64) (int, error) {
-	n, err := f.File.ReadAt(p, offset)
+	n, err := checkedBlocks{f.File}.ReadAt(p, offset)
 	if n < len(p) {
 		err = markCorruption(err)
+	}
+	return n, err
+}
+
+// largeBlockSize exceeds the size of the footer, and of a block of small values.
+const largeBlockSize = 8 << 10
+
+// checkedBlocks is a table that withholds large damaged blocks from Pebble, which reads one whole block at a time. After a
+// mismatch, Pebble searches for a flipped bit by computing up to 327,680 more checksums of the block. That cannot be
+// interrupted, and closing a database waits for it, as do the commits during a repair.
+type checkedBlocks struct{ sstable.ReadableFile }
+
+func (f checkedBlocks) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := f.ReadableFile.ReadAt(p, offset)
+	if n == len(p) && n >= largeBlockSize && !salvage.HasValidChecksum(p) {
+		return 0, fmt.Errorf("the block at byte %d has a wrong checksum", offset)
 	}
 	return n, err
 }

@@ -43,6 +43,12 @@ func readBlock(data []byte, minSize int) (contents []byte, size int) {
 	return nil, 0
 }
 
+// HasValidChecksum reports whether stored, which is one block with its trailer, is intact.
+func HasValidChecksum(stored []byte) bool {
+	end := len(stored) - crc32.Size
+	return masked(crc32.Checksum(stored[:end], castagnoli)) == binary.LittleEndian.Uint32(stored[end:])
+}
+
 // decompress returns a new buffer, which is aligned as the decoders require.
 func decompress(stored []byte, compression block.CompressionIndicator) (contents []byte, ok bool) {
 	if compression == block.NoCompressionIndicator {
