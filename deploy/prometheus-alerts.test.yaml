@@ -208,10 +208,10 @@ tests:
   - name: a backup is overdue only once backups have begun
     interval: 1m
     input_series:
-      - {series: 'sequitur_backup_age_seconds{job="sequitur-never", instance="a"}', values: 0x20}
+      - {series: 'sequitur_backup_age_seconds{job="sequitur-never", instance="a"}', values: NaN+0x20}
       - {series: 'sequitur_backup_age_seconds{job="sequitur-daily", instance="a"}', values: 86400+60x20}
       - {series: 'sequitur_backup_age_seconds{job="sequitur-stopped", instance="a"}', values: 93600+60x20}
-      - {series: 'sequitur_backup_age_seconds{job="sequitur-stopped", instance="starting"}', values: 0x20}
+      - {series: 'sequitur_backup_age_seconds{job="sequitur-stopped", instance="starting"}', values: NaN+0x20}
       - {series: 'sequitur_backup_age_seconds{job="sequitur-future", instance="a"}', values: -999999+60x20}
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="SequiturBackupOverdue", alertstate="firing"})

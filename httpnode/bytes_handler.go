@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -60,7 +61,9 @@ func loadsScript(r *http.Request) bool {
 func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reservation, estimator memoryEstimator) ([]byte, error) {
 	b.memory.Request = r
 	decoded.Request = r
-	if err := b.readAll(r, int64(limit)); err != nil {
+	if err := b.readAll(r, int64(limit)); errors.Is(err, errBodyTooLarge) {
+		return nil, fmt.Errorf("%w; the limit of a value is %d bytes", err, limit)
+	} else if err != nil {
 		return nil, err
 	}
 	if isCompressed(r, nil) { // a reader would get the bytes without their Content-Encoding

@@ -74,6 +74,7 @@ func TestBytesCountWithoutEncoding(t *testing.T) {
 		return string(text)
 	}
 	do(h, "PUT", bytesX, "")
+	wantStatusAndText(t, do(h, "PUT", bytesX, strings.Repeat("x", limit+1)), 413, "the limit of a value is 3000 bytes")
 	for size, status := range map[int]int{limit: 200, limit + 1: 413} {
 		wantStatusAndText(t, do(h, "PUT", bytesX, strings.Repeat("x", size)), status, "")
 		wantStatusAndText(t, do(h, "PUT", keyX, `{"value":`+encoded(size)+`}`), status, "")

@@ -161,11 +161,19 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	case request.Value == nil:
 		writeError(w, r, http.StatusBadRequest, "Value is missing")
 	case !k.valuesFit(len(request.Value), func() int { return bytesvalue.Size(request.Value) }):
-		writeError(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
+		writeError(w, r, http.StatusRequestEntityTooLarge, k.explainTooLarge(request.Value))
 	default:
 		return k.checkTextSize(w, r, len(request.Value))
 	}
 	return false
+}
+
+// explainTooLarge names the limit only for bytes, since the original API specifies the message for other values.
+func (k *keyHandler) explainTooLarge(value []byte) string {
+	if _, ok := bytesvalue.Parse(value); ok {
+		return "Value is too large; the limit is " + strconv.Itoa(k.maxValueSize) + " bytes"
+	}
+	return "Value is too large"
 }
 
 // hybridToWallTime converts a hybrid logical clock timestamp to a time.Time with millisecond precision. Zero maps to

@@ -3,6 +3,7 @@ package httpnode
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"time"
 
@@ -33,6 +34,14 @@ func (s *statsSnapshot) lastBackup() (taken time.Time, age int64) {
 	}
 	taken = time.UnixMilli(s.configuration.LastBackup.Millis()).UTC()
 	return taken, int64(s.clusterTime().Sub(taken) / time.Second)
+}
+
+func (s *statsSnapshot) backupAgeOrNaN() float64 {
+	taken, age := s.lastBackup()
+	if taken.IsZero() {
+		return math.NaN()
+	}
+	return float64(age)
 }
 
 // backupReporter serves one report at a time. Every member syncs each new configuration, so clients that may only read

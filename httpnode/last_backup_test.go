@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"net/http"
+	"regexp"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -29,4 +30,13 @@ func TestBackupReportsArePaced(t *testing.T) {
 			t.Errorf("got %d proposals, want 1 to %d", len(proposals), limit)
 		}
 	})
+}
+
+func TestBackupAgeMetric(t *testing.T) {
+	h := realNode(t, Config{}).Handler()
+	wantStatusAndText(t, do(h, "GET", "/metrics", ""), http.StatusOK, "sequitur_backup_age_seconds NaN")
+	wantStatusAndText(t, do(h, "POST", backupPath, `{"time":"1999-01-01T00:00:00Z"}`), http.StatusOK, "")
+	if !regexp.MustCompile(`sequitur_backup_age_seconds [1-9]`).Match(do(h, "GET", "/metrics", "").Body.Bytes()) {
+		t.Error("the metrics have no age of the backup")
+	}
 }

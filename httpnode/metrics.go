@@ -29,8 +29,7 @@ func (m metricsCollector) Collect(out chan<- prometheus.Metric) {
 	m.collectNetworkMetrics(out)
 	collectProblemMetrics(out, s.problems)
 	collectLagMetrics(out, &s.Stats)
-	_, backupAge := s.lastBackup()
-	sendGauge(out, "backup_age_seconds", backupAge, "Age of the last backup of the cluster that was stored and verified; 0 before the first.")
+	sendGauge(out, "backup_age_seconds", s.backupAgeOrNaN(), "Age of the last verified backup of the cluster; NaN before the first.")
 	sendHistogram(out, "sync_duration_seconds", &m.node.engine.syncs.histogram, "Time to write and sync one group of records; empty for an in-memory node.")
 }
 

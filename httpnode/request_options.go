@@ -151,8 +151,7 @@ func (opts *requestOptions) parseQuery(raw string) {
 		opts.findQuorumInMalformedQuery(raw)
 	}
 	opts.cookie = parameters.Get(sessionParameter) == sessionAsCookie
-	// Applications use this name for other purposes too, so a body field and any other value are ignored.
-	opts.previous = opts.op.Writes() && strings.EqualFold(parameters.Get("previous"), "true")
+	opts.previous = opts.op.Writes() && asksForPrevious(raw, parameters)
 	for name, texts := range parameters {
 		m := optionKindOf(name)
 		if m == optUnknown && opts.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
@@ -169,6 +168,22 @@ func (opts *requestOptions) parseQuery(raw string) {
 	}
 }
 
+// asksForPrevious reports whether a query requests the replaced value, by our name or by etcd's. Applications use
+// "previous" for other purposes too, so a body field and any other value are ignored, even an empty one after "=".
+func asksForPrevious(raw string, parameters url.Values) bool {
+	for _, name := range [...]string{"previous", "prev_kv", "prev-kv", "prevKv"} {
+		switch strings.ToLower(parameters.Get(name)) {
+		case "true", "t", "1", "yes", "y", "on":
+			return true
+		case "":
+			if parameters.Has(name) && strings.Contains("&"+raw+"&", "&"+name+"&") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // parseHeaders parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.
 func (opts *requestOptions) parseHeaders(header http.Header) {
 	if opts.op.Writes() {
@@ -181,6 +196,11 @@ func (opts *requestOptions) parseHeaders(header http.Header) {
 		}
 		if values := header[deadlineHeader]; len(values) > 0 {
 			opts.setDeadline(values)
+		}
+		for _, name := range [...]string{"If-Revision", revisionHeader} {
+			if len(header[name]) > 0 {
+				opts.recordError("The request header %s is not supported; put if-revision in the query or the body. Nothing was written", name)
+			}
 		}
 	}
 	for _, name := range unsupportedConditionHeaders {

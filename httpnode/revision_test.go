@@ -1,7 +1,9 @@
 package httpnode
 
 import (
+	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -56,6 +58,42 @@ func TestNullRevisionIsRejected(t *testing.T) {
 		response := do(fakeNode(t, m, Config{}).Handler(), method, keyX, body)
 		if response.Code != http.StatusBadRequest || len(requests) > 0 {
 			t.Errorf("%s %s: got status %d and %d writes, want 400 and none", method, body, response.Code, len(requests))
+		}
+	}
+}
+
+func TestRevisionInRequestHeaderIsRejected(t *testing.T) {
+	t.Parallel()
+	_, address := serveNode(t, nil, Config{})
+	for _, name := range []string{"if-revision", revisionHeader} {
+		for method, text := range map[string]string{"PUT": `{"value":1}`, "DELETE": "", "POST": `{"add":1}`} {
+			r, _ := http.NewRequestWithContext(t.Context(), method, "http://"+address+keyX, strings.NewReader(text)) // it is valid
+			r.Header[name] = []string{"1"}
+			response, err := http.DefaultClient.Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, err := io.ReadAll(response.Body)
+			response.Body.Close()
+			if response.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "if-revision in the query") {
+				t.Errorf("%s with %s: got %d %s, %v", method, name, response.StatusCode, body, err)
+			}
+		}
+	}
+}
+
+func TestSpellingsOfPrevious(t *testing.T) {
+	h := realNode(t, Config{}).Handler()
+	for query, want := range map[string]bool{
+		"previous=1": true, "previous": true, "a=b&previous": true, "previous=Yes": true, "prev_kv=true": true,
+		"previous=": false, "previous=0": false, "previous=2": false, "prev_kv=false": false,
+	} {
+		do(h, "PUT", keyX, `{"value":7}`)
+		for _, method := range []string{"PUT", "DELETE"} {
+			w := do(h, method, keyX+"?"+query, `{"value":7}`)
+			if w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"previous":7`) != want {
+				t.Errorf("%s ?%s: got %d %s", method, query, w.Code, w.Body)
+			}
 		}
 	}
 }
