@@ -259,12 +259,15 @@ func lockBackupPath(path string, overwrite bool) (release func(), err error) {
 // checkBackupPath rejects a path that is not a valid file name, or that exists while overwrite is false. Only a
 // regular file may be overwritten.
 func checkBackupPath(path string, overwrite bool) error {
+	const keepHint = "to back up a running cluster into a directory, pass --keep N"
 	info, err := os.Lstat(path)
 	switch {
 	case path == "" || os.IsPathSeparator(path[len(path)-1]):
-		return usagef("%q is not a valid file name", path)
+		return usagef("%q is not a valid file name; %s", path, keepHint)
 	case err != nil:
 		return nil // the file does not exist, or creating it will report the error
+	case info.IsDir():
+		return usagef("%s is a directory, not a regular file; name a file in it or, %s", path, keepHint)
 	case !info.Mode().IsRegular():
 		return usagef("%s exists and is not a regular file; choose another name", path)
 	case !overwrite:

@@ -41,7 +41,8 @@ With --continue FILE, export appends the keys after the last complete line of FI
 the file as a whole is consistent only if one run has written it.`
 
 func newExportCommand(env environment) *cobra.Command {
-	var prefix, keysFile, file string
+	var selection keySelection
+	var keysFile, file string
 	var includeUnknown bool
 	command := &cobra.Command{
 		Use:   "export SOURCE...",
@@ -54,11 +55,11 @@ func newExportCommand(env environment) *cobra.Command {
 			if keysFile == stdioName && slices.Contains(args, stdioName) {
 				return usagef("the backup and --keys cannot both be standard input; pass a file for one of them")
 			}
-			source, err := newExportSource(settingSource{cmd, env.getenv}, env, args, prefix)
+			source, err := newExportSource(settingSource{cmd, env.getenv}, env, args, selection.prefix)
 			if err != nil {
 				return err
 			}
-			exp := exporter{env: env, source: source, selection: keySelection{prefix: prefix}, omitsExpired: !namesNode(args[0])}
+			exp := exporter{env: env, source: source, selection: selection, omitsExpired: !namesNode(args[0])}
 			if cmd.Flags().Changed("keys") {
 				exp.selection.listed, err = readKeyList(env, keysFile, includeUnknown)
 				if err != nil {
@@ -70,18 +71,20 @@ func newExportCommand(env environment) *cobra.Command {
 			if !cmd.Flags().Changed("continue") {
 				return exp.run(ctx, env.stdout)
 			}
-			out, after, err := openExportForResume(file, prefix)
+			out, after, err := openExportForResume(file, selection.prefix)
 			if err != nil {
 				return err
 			}
-			exp.selection.after = after
+			exp.selection.after = max(after, selection.after)
 			err = exp.run(ctx, out)
 			return errors.Join(err, out.Sync(), out.Close())
 		},
 	}
 	command.Flags().StringVar(&keysFile, "keys", "", "export only the keys that `FILE` lists, one per line; - is standard input")
 	command.Flags().BoolVar(&includeUnknown, "include-unknown", false, "with --keys, include those that kvnode set-aside lists as unknown")
-	command.Flags().StringVar(&prefix, "prefix", "", "export only the keys that begin with `PREFIX`")
+	command.Flags().StringVar(&selection.prefix, "prefix", "", "export only the keys that begin with `PREFIX`")
+	command.Flags().StringVar(&selection.after, "after", "", "export only the keys greater than `KEY`")
+	command.Flags().StringVar(&selection.end, "end", "", "export only the keys less than `KEY`")
 	command.Flags().StringVar(&file, "continue", "", "append to `FILE`, resuming after the last key in it")
 	addSettingFlags(command, []setting{{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; default and available do not"}})
 	addClientFlags(command)

@@ -17,12 +17,14 @@ import (
 // keySelection selects the keys of an export.
 type keySelection struct {
 	prefix string
-	after  string          // the last key of the export that is continued
+	after  string          // --after, or the last key of the export that is continued
+	end    string          // empty for no upper bound
 	listed map[string]bool // the keys of --keys that have yet to be exported; nil without that flag
 }
 
 func (s *keySelection) has(key string) bool {
-	return key > s.after && strings.HasPrefix(key, s.prefix) && (s.listed == nil || s.listed[key])
+	isInRange := key > s.after && (s.end == "" || key < s.end)
+	return isInRange && strings.HasPrefix(key, s.prefix) && (s.listed == nil || s.listed[key])
 }
 
 // warnOfMissingKeys names the listed keys that were selected, but not exported.

@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -94,6 +96,9 @@ func exportDirectories(ctx context.Context, env environment, dirs []string, sink
 	for _, dir := range dirs {
 		dir = filepath.Clean(dir)
 		opened, err := disk.OpenReadOnly(dir)
+		if errors.Is(err, disk.ErrForeign) {
+			return usagef("%w%s", err, backupFileHint(dir))
+		}
 		if err != nil {
 			return classifyDiskError(err)
 		}
@@ -125,4 +130,13 @@ func exportDirectories(ctx context.Context, env environment, dirs []string, sink
 		fmt.Fprintf(env.stderr, "warning: %s may be incomplete; kvnode recover --check names the keys\n", words.Counted(n, "transaction"))
 	}
 	return plan.Keys(ctx, func(e *core.BackupEntry) error { return sink.add(*e) })
+}
+
+// backupFileHint returns the end of an error message if dir holds backups, or else "".
+func backupFileHint(dir string) string {
+	names, _ := fs.Glob(os.DirFS(dir), "*.backup") // the pattern is valid
+	if len(names) == 0 {
+		return ""
+	}
+	return "; to export one of its backups, name the file, such as " + printableText(filepath.Join(dir, slices.Max(names)))
 }

@@ -67,6 +67,9 @@ func TestExportOfBackups(t *testing.T) {
 	}{
 		{[]string{snapshot}, exitOK, `{"key":"a","value":2}` + "\n" + b, "1 expired key left out"},
 		{[]string{node, "--prefix", "a"}, exitOK, `{"key":"a","value":1}`, "1 key exported"},
+		{[]string{node, "--after", "a"}, exitOK, b, "1 key exported"},
+		{[]string{node, "--after", "a", "--continue", writeInput(t, "")}, exitOK, "", "1 key exported"},
+		{[]string{node, "--end", "b\n"}, exitOK, `{"key":"a","value":1}`, "1 key exported"},
 		{[]string{later, node}, exitOK, b, ""},
 		{[]string{node, "--keys", writeInput(t, "\ufeff\"b\\n\"\r\n\r\nc\r\nunknown \"a\"")}, exitOK, b, `1 listed key; first: "c"`},
 		{[]string{node, "--keys", writeInput(t, "")}, exitOK, "", "0 keys exported"},
@@ -81,6 +84,20 @@ func TestExportOfBackups(t *testing.T) {
 		stdout, stderr := command(t, test.code, append([]string{"export"}, test.args...)...)
 		wantLines(t, stdout, test.stdout)
 		wantText(t, stderr, test.stderr)
+	}
+}
+
+func TestHintsForBackupArguments(t *testing.T) {
+	address := loopbackAddresses(t, 1)[0]
+	saved := file(t, "all.backup", encodeBackup(t, backup.Header{}, core.BackupEntry{Key: "a", Value: []byte("1"), Time: 5}))
+	dir := filepath.Dir(saved)
+	_, stderr := command(t, exitFailed, "import", address, saved)
+	wantText(t, stderr, "kvnode export FILE | kvnode import URL -")
+	_, stderr = command(t, exitUsage, "export", dir)
+	wantText(t, stderr, "such as "+saved)
+	for _, target := range []string{dir, dir + "/"} {
+		_, stderr = command(t, exitUsage, "backup", address, target)
+		wantText(t, stderr, "pass --keep N")
 	}
 }
 

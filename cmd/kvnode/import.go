@@ -19,6 +19,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 	"github.com/sequitur-kv/sequitur/internal/base/timestamp"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -165,6 +166,7 @@ type importer struct {
 	sessions [importWorkers]context.Context // the session of each worker, so that the last line for a key wins
 	reached  bool                           // the node has responded
 
+	isBackup bool // the input is a backup instead of JSON
 	objects  jsonObjectSplitter
 	expiries expiryChecker
 	batches  [importWorkers][]importEntry // the entries of the current batch, indexed by worker
@@ -201,6 +203,9 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	lastProgress := time.Now()
 	for more := true; more; {
 		more = imp.readBatch(text)
+		if imp.isBackup {
+			return fmt.Errorf("%s is a backup; to import its keys, run kvnode export FILE | kvnode import URL -", imp.name)
+		}
 		if err := imp.sendBatch(writing, stopWriting); err != nil {
 			return imp.errorWithResumeLine(ctx, err)
 		}
@@ -267,6 +272,12 @@ func (imp *importer) errorWithResumeLine(ctx context.Context, err error) error {
 		err, imp.name, next, next)
 }
 
+// beginsBackup reports whether line is the first line of a backup.
+func beginsBackup(line []byte) bool {
+	_, err := backup.NewReader(bytes.NewReader(line))
+	return !errors.Is(err, backup.ErrForeign)
+}
+
 // readBatch reads the next batch of lines. It returns false at the end of the input. Lines before --from-line are
 // scanned too, because they determine which objects and arrays are open.
 func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
@@ -284,6 +295,9 @@ func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
 		case lines.IsTooLong(text):
 			imp.objects.addTooLongLine(imp.line)
 			continue
+		case imp.line == 1 && beginsBackup(text):
+			imp.isBackup = true
+			return false
 		case imp.line == 1:
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
 		}

@@ -6,12 +6,17 @@ import (
 	"mime"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/bytesvalue"
 )
 
 // readFileValue returns the value for kvnode put --file.
 func readFileValue(path, contentType string) (value json.RawMessage, err error) {
+	mediaType, _, _ := mime.ParseMediaType(contentType) // empty if it is malformed
+	if contentType != "" && !strings.Contains(mediaType, "/") {
+		return nil, usagef("--content-type is %.100q; type/subtype is expected, such as image/png", contentType)
+	}
 	contentType = cmp.Or(contentType, mime.TypeByExtension(filepath.Ext(path)))
 	if err := bytesvalue.CheckType(contentType); err != nil {
 		return nil, usagef("--content-type: %w", err)

@@ -80,6 +80,8 @@ func newUsageCommand(env environment) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			prefix := strings.Join(args, "")
+			defer counter.warnIfAddress(env.stderr, prefix) // also if the default endpoint is unreachable
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			listing, err := newUsageListing(ctx, settingSource{cmd, env.getenv}, timeout)
@@ -87,7 +89,7 @@ func newUsageCommand(env environment) *cobra.Command {
 				return err
 			}
 			defer listing.web.CloseIdleConnections()
-			if err := counter.count(ctx, env, listing, strings.Join(args, "")); err != nil {
+			if err := counter.count(ctx, env, listing, prefix); err != nil {
 				return err
 			}
 			if asJSON {
@@ -122,6 +124,13 @@ func (c *usageCounter) count(ctx context.Context, env environment, listing *usag
 		c.report.LimitedTo = append(c.report.LimitedTo, keylist.Key(readable))
 	}
 	return err
+}
+
+// warnIfAddress prints a hint if a prefix without keys looks like the address of a node.
+func (c *usageCounter) warnIfAddress(stderr io.Writer, prefix string) {
+	if _, err := new(nodeClient).parseAddress(prefix); err == nil && c.report.Keys == 0 {
+		fmt.Fprintf(stderr, "warning: %q is taken as a prefix of keys; to name a node, use --endpoints\n", prefix)
+	}
 }
 
 func (c *usageCounter) add(key string, valueBytes int) {

@@ -52,6 +52,7 @@ func TestUsageWithinPermissions(t *testing.T) {
 		{app, "a/", exitOK, "13 2 (total)"},
 		{app, "b/", exitFailed, "outside its allowed prefixes"},
 		{"", "", exitFailed, secretHint},
+		{root, c.Addresses[0], exitOK, "to name a node, use --endpoints"},
 		{root, "--top 0", exitUsage, "--top must be"},
 		{root, "--delimiter=", exitUsage, "must not be empty"},
 	} {
