@@ -158,6 +158,8 @@ func (v *replicaVerifier) status() Verification {
 		s.Obstacle = "not all members run release 0.6.0 or later"
 	case v.serving == nil && v.configuration.Members[v.self].Shard != 0:
 		s.Obstacle = "it is still copying its shard"
+	case v.diskHangs:
+		s.Obstacle = "its disk hangs"
 	case v.isOutOfSpace():
 		s.Obstacle = "its disk or its memory is full"
 	}
