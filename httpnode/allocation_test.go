@@ -62,6 +62,9 @@ func commonShapes(size int) []shape {
 	}
 }
 
+// uploadFactor applies to any body that is stored as bytes. It is not parsed, but each copy in base64 is a third larger.
+const uploadFactor = 4
+
 // routeRow is the size of the bodies that a route reads, and the shapes that only this route decodes.
 type routeRow struct {
 	size   int
@@ -86,8 +89,8 @@ func routeShapes(size int) map[string]routeRow {
 		versions[i] = store.Version{Key: "k", Dot: dot, Context: causal.Pack(causal.Context{Vector: causal.Vector{dot}}), Deleted: true}
 	}
 	frame, _ := peers.AppendFrame(nil, &wire.Message{From: 1, To: 2, Body: &wire.State{Versions: versions}})
-	upload := routeRow{small, []shape{ // the body is not parsed, but each copy in base64 is a third larger
-		{name: "bytes", body: text, factor: 4},
+	upload := routeRow{small, []shape{
+		{name: "bytes", body: text, factor: uploadFactor},
 		{name: "bytes with an id", body: text, header: []string{idempotencyKeyHeader, "2"}, factor: 8},
 	}}
 	const shards = " /key-value-store-shard/"
@@ -219,8 +222,12 @@ func TestAllocationsOfRoutes(t *testing.T) {
 			common[row.size] = commonShapes(row.size)
 		}
 		path, _, hasKey := strings.Cut(route.path, "*")
+		isUpload := path == bytesPathPrefix && (route.method == http.MethodPut || route.method == http.MethodPost)
 		_, base := allocated(n, httptest.NewRequest(route.method, path, nil))
 		for i, s := range slices.Concat(common[row.size], row.shapes) {
+			if isUpload && s.body != "" && s.header == nil {
+				s.factor = uploadFactor
+			}
 			target := path
 			if hasKey {
 				target += route.method + strconv.Itoa(i)
