@@ -168,20 +168,17 @@ func (opts *requestOptions) parseQuery(raw string) {
 	}
 }
 
-// asksForPrevious reports whether a query requests the replaced value, by our name or by etcd's. Applications use
-// "previous" for other purposes too, so a body field and any other value are ignored, even an empty one after "=".
+// asksForPrevious reports whether a query requests the replaced value. Applications use "previous" for other purposes
+// too, so a body field and any other value are ignored, even an empty one after "=".
 func asksForPrevious(raw string, parameters url.Values) bool {
-	for _, name := range [...]string{"previous", "prev_kv", "prev-kv", "prevKv"} {
-		switch strings.ToLower(parameters.Get(name)) {
-		case "true", "t", "1", "yes", "y", "on":
-			return true
-		case "":
-			if parameters.Has(name) && strings.Contains("&"+raw+"&", "&"+name+"&") {
-				return true
-			}
-		}
+	switch strings.ToLower(parameters.Get("previous")) {
+	case "true", "t", "1", "yes", "y", "on":
+		return true
+	case "":
+		return parameters.Has("previous") && strings.Contains("&"+raw+"&", "&previous&")
+	default:
+		return false
 	}
-	return false
 }
 
 // parseHeaders parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.

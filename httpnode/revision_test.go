@@ -85,8 +85,8 @@ func TestRevisionInRequestHeaderIsRejected(t *testing.T) {
 func TestSpellingsOfPrevious(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
 	for query, want := range map[string]bool{
-		"previous=1": true, "previous": true, "a=b&previous": true, "previous=Yes": true, "prev_kv=true": true,
-		"previous=": false, "previous=0": false, "previous=2": false, "prev_kv=false": false,
+		"previous=1": true, "previous": true, "a=b&previous": true, "previous=Yes": true,
+		"previous=": false, "previous=0": false, "previous=2": false, "prev_kv=true": false,
 	} {
 		do(h, "PUT", keyX, `{"value":7}`)
 		for _, method := range []string{"PUT", "DELETE"} {

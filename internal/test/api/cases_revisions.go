@@ -92,7 +92,7 @@ func previousValueCases() []Case {
 		swap(tooLarge, largest),
 		{Method: "DELETE", Path: asking, Status: 409, Want: keyStateError("DELETE", "invalid", "*", tooLarge)},
 		// Release 0.6.0 served this request.
-		{Method: "PUT", Path: key + "?previous=page2", Body: `{"value":7,"previous":true}`, Status: 200, Want: updated + `}`, Save: "c"},
+		{Method: "PUT", Path: key + "?previous=page2&prev_kv=true", Body: `{"value":7,"previous":true}`, Status: 200, Want: updated + `}`, Save: "c"},
 	}, withIdempotentRetry("take", take), []Case{
 		{Method: "DELETE", Path: asking, Status: 404, Want: MissingKeyBody("DELETE", "*")},
 		create,
