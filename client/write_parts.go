@@ -183,7 +183,7 @@ func (c *keyChange) isConditional() bool {
 }
 
 // needsTransaction reports whether the route for one key cannot express the change, or an older release would ignore a
-// part of it there. In a transaction, all releases reject what they do not know.
+// part of it there. In a transaction, all releases reject unknown fields.
 func (c *keyChange) needsTransaction() bool {
 	return c.lease != nil || c.condition[0] == ifValue || c.condition[0] == ifRevision || c.KeepTTL || c.previousInto != nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// peerHeartbeats is what a peer's heartbeats say about its data and its disk.
+// peerHeartbeats is the state of a peer's data and disk, according to its heartbeats.
 type peerHeartbeats struct {
 	heartbeatCounter  uint64          // of the newest heartbeat from its current boot
 	healthCounter     uint64          // the same for its health reports

@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// peerNotices is what a peer's notices say about its process and its shutdown.
+// peerNotices is the state of a peer's process and shutdown, according to its notices.
 type peerNotices struct {
 	boot          uint64        // its highest known boot number, or zero if it sends none
 	noticeCounter uint64        // of the newest notice from that boot

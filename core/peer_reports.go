@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// peerReports is what a peer's durability reports say about the writes that it has on disk.
+// peerReports tracks the writes that a peer has reported as durable.
 type peerReports struct {
 	reportCounter     uint64                 // of the newest report from its current boot
 	report            *wire.DurabilityReport // its last report in this epoch, or nil

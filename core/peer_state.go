@@ -49,7 +49,7 @@ func (p *peerState) durableCoverage() causal.Coverage {
 	return slices.Concat(p.have, p.report.Have)
 }
 
-// peerMembership is what a peer knows of the configuration, and its role in the logs.
+// peerMembership holds the version of a peer's configuration, and its role in the logs.
 type peerMembership struct {
 	epoch          uint64         // highest epoch that it is known to have
 	behindSince    time.Duration  // since when its messages have had the same old epoch, although it was sent the configuration

@@ -12,7 +12,7 @@ import (
 // rest. The page applies changes and transactions to these keys as to any others, and shows the child if one remains. If
 // none does, but a shard has skipped keys, the page cannot tell whether the child exists, and starts over (SPEC §20).
 
-// child is what a page knows about the keys that share one entry.
+// child tracks the keys that share one entry of a page.
 type child struct {
 	keys      map[string]bool // those that are known to exist
 	isPartial bool            // a shard may have others

@@ -27,7 +27,7 @@ const (
 
 var errCannotShare = errors.New("the intact tables cannot be reused")
 
-// rebuild replaces the database with one in which the records of span are written anew.
+// rebuild replaces the database with one in which the records of span are rewritten.
 func (l *Log) rebuild(ctx context.Context, span pebble.KeyRange) error {
 	size, err := l.store.estimateSize(span)
 	if err := cmp.Or(err, l.removeRepairLeftovers(), l.checkRoomToRepair(size)); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// writtenFiles holds the checksums of a database's files other than tables. Pebble writes them anew whenever it opens
+// writtenFiles holds the checksums of a database's files other than tables. Pebble rewrites them whenever it opens
 // the database. Their own checksums, if they have any, cannot tell damage at the end from an unfinished write.
 type writtenFiles struct {
 	mu    sync.Mutex

@@ -59,7 +59,7 @@ func keysOfRecords(from, end string) (r KeyRange) {
 	return r
 }
 
-// describeGap returns what r may have lost in g.
+// describeGap describes the records that r may have lost in g.
 func (p *Plan) describeGap(r *replica, g Gap) string {
 	if !g.IsInLog() {
 		if g.End <= firstVersion || g.From >= versionsEnd {

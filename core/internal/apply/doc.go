@@ -21,7 +21,7 @@
 //	evaluation.go         Run; reading keys, and numbering the writes
 //	change.go             the effect of one change on one key
 //	single.go             a write of one key, plain or logged; imports
-//	admit.go              what can stop a write, and in which order
+//	admit.go              the checks that can reject a write, in order
 //	expiry.go             the expiry times that a request sets and observes
 //	records.go            finding, replaying and keeping idempotency records
 //	records_streams.go    streams, which keep only their latest record; deadlines

@@ -49,7 +49,7 @@ func CheckType(contentType string) error {
 // MaxEncodedLen returns the most that Encode returns for n bytes.
 func MaxEncodedLen(n int) int { return base64.StdEncoding.EncodedLen(n) + maxOverhead }
 
-// Encode returns the JSON value for data. The error is that of CheckType.
+// Encode returns the JSON value for data. It fails if CheckType does.
 func Encode(data []byte, contentType string) ([]byte, error) {
 	if err := CheckType(contentType); err != nil {
 		return nil, err
