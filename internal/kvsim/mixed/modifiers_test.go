@@ -25,7 +25,11 @@ func TestEveryModifierApplies(t *testing.T) {
 		seed := uint64(1)
 		cluster := s.cluster(0)
 		changesNodes := cluster.Restores.Num > 0 || cluster.VariesSettings || cluster.HasOwnClocks || cluster.TakesRareBranches || name == RareRequests || name == Deadlines
-		for ; !changesNodes && reflect.DeepEqual(s.Draw(seed).Faults, base.Draw(seed).Faults); seed++ {
+		changed := func(c lab.Case) any { return c.Faults }
+		if name == Revisions {
+			changed = func(c lab.Case) any { return c.Operations }
+		}
+		for ; !changesNodes && reflect.DeepEqual(changed(s.Draw(seed)), changed(base.Draw(seed))); seed++ {
 			if seed == 20 {
 				t.Fatalf("%s adds nothing", name)
 			}
