@@ -93,10 +93,12 @@ func TestLockStopsAllProcesses(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	worker := "sh " + file(t, "worker", `trap "" TERM INT HUP; echo $$; exec sleep 600`)
+	// The pid passes through cat, which is thus running before any signal is sent. A shell that gets SIGINT while it
+	// starts a program waits for that program to end.
 	jobs := map[string]string{
 		"foreground": worker + "; echo finished",
-		"orphan":     "(" + worker + " &); sleep 600",
-		"daemon":     "(setsid " + worker + " &); sleep 600",
+		"orphan":     "(" + worker + " &) | cat",
+		"daemon":     "(setsid " + worker + " &) | cat",
 	}
 	for name, job := range jobs {
 		for _, event := range []string{"SIGTERM", "Ctrl-C", "lost"} {
