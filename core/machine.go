@@ -152,7 +152,7 @@ func (m *Machine) stepComponents(input *Input) {
 	m.runDueTimers()
 	m.expirer.expireKeyBatch()
 	switch input.Kind {
-	case InputWake:
+	case InputWake, InputLoaded:
 	case InputRequest:
 		m.handleClientRequest(&input.Request)
 	case InputCancel:
