@@ -283,7 +283,7 @@ type Output struct {
 	Alarms    []string      // messages that require action by the operator
 	Queued    bool          // the request is a command that this node leads, and normally runs after one round trip
 	Lagging   bool          // this node has the problem ProblemLag, so clients should prefer others
-	Forget    bool          // discard the records of all earlier Steps: a new incarnation has begun
+	Forget    bool          // a new incarnation has begun: discard the records of all earlier Steps, but see SurvivesForget
 	Records   []Record      // to be persisted atomically, at Position; empty if Volatile
 	Loads     []Load        // reads to start now; the shell owns their Records, which stay valid after the next Step
 	Position  Position      // position after this Step; unchanged if no durable state changed

@@ -102,6 +102,10 @@ func ImportRecord(n uint64, s *BackupEntry) Record {
 	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendBackupEntry(nil, s)}
 }
 
+// SurvivesForget reports whether the record with the given key is an unfinished import. A shell that serves Output.Loads
+// must keep these records on Output.Forget, because the machine may not have their values.
+func SurvivesForget(key []byte) bool { return len(key) > 1 && key[0] == recordImport }
+
 // EndOfImportRecords returns the records that must follow n records made by ImportRecord. Without them a node treats
 // the restore as incomplete, and does not start.
 func EndOfImportRecords(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
