@@ -24,6 +24,7 @@
 //	machine_call.go       a request that waits for the state machine's response
 //	step_time.go          measuring the processor time of steps, for /debug/steps
 //	engine_durability.go  appending records, holding responses until they are synced, halting on a failed write
+//	engine_loads.go       the readers that load cold values
 //	excluded_clusters.go  ignoring the cluster that a recovered one replaces
 //	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go          detecting a full disk

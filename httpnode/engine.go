@@ -26,6 +26,7 @@ import (
 type engine struct {
 	address       string
 	log           Log
+	reader        recordReader // nil if the log cannot read
 	logger        *slog.Logger
 	send          func(to string, message *wire.Message) // queues a message for a peer; must not block
 	flush         func()                                 // starts sending the queued messages; must not block
@@ -56,6 +57,7 @@ type engine struct {
 	syncRequested core.Position // position up to which a prompt sync has been requested
 	replies       outbox.Queue[core.Position, core.Response]
 	sends         outbox.Queue[core.Position, core.OutgoingMessage]
+	readers       readerPool
 	space         diskSpace
 	memory        memoryMonitor
 	restore       restoreCheck
@@ -107,8 +109,10 @@ type engine struct {
 }
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
+	reader, _ := log.(recordReader)
 	return &engine{
-		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
+		reader: reader,
+		log:    log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
 		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
 		queuedCopies:    func() int { return 0 },
@@ -304,6 +308,9 @@ func (e *engine) stepMachine(input core.Input) {
 			e.heldCopies += s.Message.CopiedBytes()
 			e.requestSync(s.After)
 		}
+	}
+	for _, load := range out.Loads {
+		e.startLoad(load)
 	}
 	for _, line := range out.Warnings {
 		e.logger.Warn(line)

@@ -46,6 +46,13 @@ type ReplaceableLog interface {
 	Replace(damage error) error
 }
 
+// recordReader is a Log that can read single records, so that a node need not keep all values in memory.
+type recordReader interface {
+	// Read sets the value of each record to the stored one, or to nil if that is missing or unreadable. It returns the
+	// first error. It may block, and is called concurrently with all methods, even after Close.
+	Read(records []core.Record) error
+}
+
 // memoryLog is the log of an in-memory node. It stores nothing and reports every record as durable at once.
 type memoryLog struct{}
 

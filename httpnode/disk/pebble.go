@@ -33,6 +33,7 @@ type pebbleStore struct {
 	// A repair replaces db. Only the commit loop and the scrubber may use it without calling beginRead.
 	db      *pebble.DB
 	readers sync.RWMutex
+	reads   readGate // takes the place of readers for Log.Read
 	options *pebble.Options
 	written writtenFiles
 
@@ -258,6 +259,10 @@ func (s *pebbleStore) err() error {
 // close closes the Pebble database, unless a fatal error has made that impossible.
 func (s *pebbleStore) close() error {
 	close(s.ending)
+	if !s.reads.close() {
+		s.stuck.Store(true)
+		return errors.Join(errors.New("disk: a read hangs, so the database stays open"), s.health.Close())
+	}
 	if s.stuck.Load() {
 		return s.health.Close()
 	}
