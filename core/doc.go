@@ -58,6 +58,7 @@
 //	coverage_probes.go      the rare events that the simulator and the metrics count
 //	rare_branches.go        the hook with which the simulator forces rare actions
 //	journal.go              collecting the disk records of a step
+//	record_cold.go          the forms of a record whose value stays on disk, or is lost
 //	record_scan.go          recreating disk records, to repair a damaged disk
 //	record_format.go        the kinds and format numbers of disk records
 //	stored_state.go         reading the records of a stopped node

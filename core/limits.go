@@ -58,6 +58,9 @@ type Limits struct {
 	DeletionsKept time.Duration // how long a dropped tombstone is remembered for watchers; 10 min
 	DeletionBytes int           // memory for these; 4 MiB
 
+	MinColdBytes int // size of the smallest value that is ejected; 64
+	Ejected      int // values examined for ejection in one step, where each KiB counts as another; 2,048
+
 	Expired    int // keys expired in one step; 256
 	Tombstones int // tombstones examined in one step, which always finishes its slot; 1,024
 	Dropped    int // disk records of dropped slots that are deleted in one step; 1,024
@@ -117,6 +120,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Lapses, ofStore.Lapses)
 	setDefault(&l.DeletionsKept, 10*time.Minute)
 	setDefault(&l.DeletionBytes, 4<<20)
+	setDefault(&l.MinColdBytes, ofStore.MinColdBytes)
+	setDefault(&l.Ejected, ofStore.Ejected)
 	setDefault(&l.Expired, 256)
 	setDefault(&l.Tombstones, 1024)
 	setDefault(&l.Dropped, 1024)
@@ -142,7 +147,14 @@ func (l Limits) WithDefaults() Limits {
 }
 
 func (l *Limits) storeLimits() store.Limits {
-	return store.Limits{Growth: l.Growth, Sorted: l.Sorted, Listed: l.Listed, Lapses: l.Lapses}
+	return store.Limits{
+		Growth:       l.Growth,
+		Sorted:       l.Sorted,
+		Listed:       l.Listed,
+		Lapses:       l.Lapses,
+		MinColdBytes: l.MinColdBytes,
+		Ejected:      l.Ejected,
+	}
 }
 
 func (l *Limits) configLogLimits() consensus.Limits {

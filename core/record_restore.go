@@ -114,7 +114,11 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	case recordImport:
 		m.imports.restore(&id, &r)
 	case recordVersion:
-		m.store.Restore(&r, uint64(m.position))
+		if record.IsCold() {
+			m.store.RestoreCold(&r, readColdHeader(&r), uint64(m.position))
+		} else {
+			m.store.Restore(&r, uint64(m.position))
+		}
 		id = codec.NewReader(nil)
 	default:
 		return fmt.Errorf("%w: unknown kind %q", ErrDamaged, record.Key[0])

@@ -20,6 +20,9 @@ var errImportsRemain = errors.New("the node must first finish importing a backup
 // RecordScan recreates disk records from a machine's memory, to repair a damaged disk (SPEC §29). It does not change the
 // machine, which may take steps between the batches. The batches and the records of those steps, applied in order,
 // replace all records of the range that a restart needs.
+//
+// For a cold value, the scan returns the cold form. The shell must replace it with the record that matches it, or else
+// with the lost form; see Record.Matches and Record.AsLost.
 type RecordScan struct {
 	replica  *replicaState
 	dedup    *forwardDeduplicator
@@ -90,7 +93,11 @@ func (s *RecordScan) listNextSlot() (size int) {
 func (s *RecordScan) nextVersion() Record {
 	record := Record{Key: VersionRecordKey(s.keys[0])}
 	v, _ := s.replica.store.Lookup(s.keys[0])
-	if v != nil {
+	switch {
+	case v == nil:
+	case v.IsCold():
+		record.Value = appendColdVersion(nil, *v)
+	default:
 		record.Value = store.AppendVersion(nil, v)
 	}
 	s.keys = s.keys[1:]

@@ -101,6 +101,12 @@ func (m *Machine) LiveKeys() uint64 { return m.store.LiveKeyCount() }
 // SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys.
 func (m *Machine) SlotBytes() [shard.Slots]uint64 { return m.store.SlotBytes() }
 
+// Usage returns the sizes of the local keys, resident values and cold values, in constant time.
+func (m *Machine) Usage() store.Usage { return m.store.Usage() }
+
+// SlotUsage is like Usage for one slot.
+func (m *Machine) SlotUsage(slot shard.Slot) store.Usage { return m.store.SlotUsage(slot) }
+
 // TombstoneBytes returns the part of SlotBytes that tombstones take, in all slots together.
 func (m *Machine) TombstoneBytes() uint64 { return m.store.TombstoneBytes() }
 
@@ -156,6 +162,7 @@ type Stats struct {
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
 
+	Usage      store.Usage       // sizes of the keys, the resident values and the cold values
 	Records    store.RecordBytes // memory of the idempotency records
 	MinRelease release.Number    // oldest release that a member may run; zero without a cluster
 }
@@ -167,6 +174,7 @@ func (m *Machine) Stats() Stats {
 		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
 		Outstanding: len(m.waiting.forwarded), Copying: !m.transfers.receiver.IsIdle(),
 		Expiring:     m.schema >= expiringSchema,
+		Usage:        m.store.Usage(),
 		ClockDispute: m.clocks.dispute(),
 		ClockLead:    m.clocks.hybridClockLead(), ClockError: m.clocks.reportedError(), Records: m.store.RecordBytes(),
 	}

@@ -23,7 +23,7 @@ func mix(h, x uint64) uint64 {
 
 // fingerprint returns the hash of a version. It covers the fields that isSame compares.
 func fingerprint(keyHash uint64, v *store.Version) uint64 {
-	h := mix(keyHash, xxhash.Sum64(v.Value))
+	h := mix(keyHash, v.ValueHash())
 	if v.IsCounterOrSet() {
 		return h
 	}
