@@ -130,6 +130,8 @@ type Input struct {
 	// UnsentReplyBytes is the sum of wire.Message.CopiedBytes over the messages of earlier steps that the shell still
 	// holds. It counts against Config.MaxReplyBytes.
 	UnsentReplyBytes int
+	// StoreBytes, if positive, lowers Config.StoreBytes for this step, for example while buffers need the memory.
+	StoreBytes int
 
 	Request Request       // for InputRequest; InputCancel reads its ID
 	Message *wire.Message // for InputMessage; the machine retains parts of the body, so the caller must not reuse it
@@ -241,6 +243,9 @@ type Record struct{ Key, Value []byte }
 //
 // The shell must return each Load exactly once, in any order, and only to the Machine that made it. It may read any
 // state of a record since the Step that made the Load.
+//
+// With the ID zero, the shell reports on its own that it has repaired its files. Records then has the keys of the
+// records that are now in the lost form, if any.
 type Load struct {
 	ID      uint64
 	Records []Record

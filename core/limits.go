@@ -77,6 +77,9 @@ type Limits struct {
 
 	VerifyPeriod time.Duration // time between two routine comparisons with a sibling; 10 min
 
+	LoadBytes int // values that are pinned, or being read, for point reads, scans and siblings each; one request may exceed it; 2 MiB
+	LoadBatch int // cold values in one Load; 64
+
 	ImportBatch  int // imports started in one step; 256
 	ImportWindow int // imports in flight, if the round trip is long enough; 16,384
 
@@ -134,6 +137,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.WindowBytes, 8<<20)
 	setDefault(&l.Pulls, 64)
 	setDefault(&l.VerifyPeriod, 10*time.Minute)
+	setDefault(&l.LoadBytes, 2<<20)
+	setDefault(&l.LoadBatch, 64)
 	setDefault(&l.ImportBatch, 256)
 	setDefault(&l.ImportWindow, 1<<14)
 	setDefault(&l.FullMesh, 16)

@@ -36,6 +36,7 @@ type Machine struct {
 	disk            diskHangDetector
 	restoreEstimate restoreEstimator
 	probation       probation
+	cold            coldValues
 	waiting         waitingCalls
 	tasks           taskRunner
 	driver          taskDriver
@@ -152,7 +153,9 @@ func (m *Machine) stepComponents(input *Input) {
 	m.runDueTimers()
 	m.expirer.expireKeyBatch()
 	switch input.Kind {
-	case InputWake, InputLoaded:
+	case InputWake:
+	case InputLoaded:
+		m.cold.receiveLoad(input.Load)
 	case InputRequest:
 		m.handleClientRequest(&input.Request)
 	case InputCancel:
@@ -184,6 +187,9 @@ func (m *Machine) stepComponents(input *Input) {
 	}
 	if len(m.out.Sends) > 0 {
 		m.expiry.addTimes()
+	}
+	if m.config.ejectsValues() {
+		m.cold.eject(input.StoreBytes)
 	}
 	m.timeWrites()
 }
@@ -250,6 +256,7 @@ func (m *Machine) runInternalTasks() {
 		m.lister.pollWatchesIfChanged()
 		more = m.router.releaseHeld() || more
 		more = m.tasks.runDueCallbacks() || more
+		more = m.values.Advance() || more
 	}
 }
 
@@ -289,6 +296,7 @@ func (m *Machine) resumeIfPaused(wall int64) {
 	paused, wasAway := m.catchUp.detectPause(wall)
 	if paused {
 		m.disk.restartTimeout() // the disk may have caught up during the pause
+		m.values.RestartTimeouts()
 		m.clocks.noteResumed()
 	}
 	if wasAway { // contact the other members at once

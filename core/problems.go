@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -51,6 +52,7 @@ type problemTracker struct {
 	replacer *memberReplacer
 	verifier *replicaVerifier
 	logs     *shardlog.Logs
+	values   *loader.Loader
 
 	open    []openProblem
 	spare   []openProblem // reused by look

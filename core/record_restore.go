@@ -115,7 +115,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.imports.restore(&id, &r)
 	case recordVersion:
 		if record.IsCold() {
-			m.store.RestoreCold(&r, readColdHeader(&r), uint64(m.position))
+			m.cold.restore(record, &r)
 		} else {
 			m.store.Restore(&r, uint64(m.position))
 		}

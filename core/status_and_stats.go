@@ -162,6 +162,11 @@ type Stats struct {
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
 
+	LoadWaits   int // requests, pulls and other work that wait for cold values or pin them
+	PinnedKeys  int // keys whose values this work keeps resident
+	PinnedBytes int // size of these values, counted once for each piece of work
+	Unreadable  int // keys with an unreadable record; one that is overwritten counts until its next retry
+
 	Usage      store.Usage       // sizes of the keys, the resident values and the cold values
 	Records    store.RecordBytes // memory of the idempotency records
 	MinRelease release.Number    // oldest release that a member may run; zero without a cluster
@@ -178,6 +183,11 @@ func (m *Machine) Stats() Stats {
 		ClockDispute: m.clocks.dispute(),
 		ClockLead:    m.clocks.hybridClockLead(), ClockError: m.clocks.reportedError(), Records: m.store.RecordBytes(),
 	}
+	loads := m.values.Stats()
+	f.LoadWaits = loads.Waits
+	f.PinnedKeys = loads.PinnedKeys
+	f.PinnedBytes = loads.PinnedBytes
+	f.Unreadable = loads.Damaged
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total
 		f.RestoreLeft = m.restoreEstimate.left

@@ -69,6 +69,9 @@ func (m *Machine) nextWakeTime() time.Duration {
 		next = min(next, m.disk.hangTimer(m.config.SuspectAfter))
 	}
 	next = min(next, m.announcer.healthTimer(), m.backgroundTimer(), m.tasks.timer())
+	if m.values.IsActive() {
+		next = min(next, m.cold.timer())
+	}
 	if m.tasks.hasReady() || m.mustStartOver() {
 		return m.mono
 	}

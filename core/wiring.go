@@ -13,11 +13,17 @@ import (
 // components point to each other. It keeps the fields of e that describe the process rather than the incarnation.
 func (m *Machine) reset(e nodeEnv, position Position) {
 	e.beginIncarnation()
+	oldLoader := m.values
 	*m = Machine{nodeEnv: e, waiting: newWaitingCalls()}
 	env := &m.nodeEnv
 	m.journal = journal{nodeEnv: env, position: position}
 	m.placement = placement{nodeEnv: env}
-	m.replicaState = replicaState{nodeEnv: env, journal: &m.journal, placement: &m.placement, store: store.New(), pacer: backgroundPacer{journal: &m.journal}}
+	m.cold = coldValues{state: &m.replicaState, counters: &m.counters}
+	keys := store.New()
+	m.replicaState = replicaState{
+		nodeEnv: env, journal: &m.journal, placement: &m.placement, store: keys, values: m.cold.newLoader(&m.config, keys, oldLoader),
+		pacer: backgroundPacer{journal: &m.journal},
+	}
 	m.store.SetLimits(m.config.Limits.storeLimits())
 	m.tasks = newTaskRunner(env, m.router.submitInternalCall)
 	m.driver = newTaskDriver(&m.replicaState, &m.tasks, env)
@@ -117,5 +123,5 @@ func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *trans
 		announcer: &m.announcer,
 	}
 	m.verifier = replicaVerifier{replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, receiver: receiver, passes: passes}
-	m.problems = problemTracker{placement: placement, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs}
+	m.problems = problemTracker{placement: placement, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs, values: m.values}
 }
