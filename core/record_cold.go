@@ -64,6 +64,14 @@ func (r Record) AppendCold(buf []byte) []byte {
 	return appendColdVersion(buf, v)
 }
 
+// appendVersionOrColdForm appends the record of v, or its cold form if v is cold.
+func appendVersionOrColdForm(buf []byte, v *store.Version) []byte {
+	if v.IsCold() {
+		return appendColdVersion(buf, *v)
+	}
+	return store.AppendVersion(buf, v)
+}
+
 // appendColdVersion appends the cold form of the record of v, which may be cold or resident.
 func appendColdVersion(buf []byte, v store.Version) []byte {
 	buf = appendColdHeader(buf, store.ColdValue{Size: uint32(v.ValueSize()), Hash: v.ValueHash()})

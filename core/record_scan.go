@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // IsScannedRecord reports whether a RecordScan is responsible for the disk record with the given key. The other records
@@ -93,12 +92,8 @@ func (s *RecordScan) listNextSlot() (size int) {
 func (s *RecordScan) nextVersion() Record {
 	record := Record{Key: VersionRecordKey(s.keys[0])}
 	v, _ := s.replica.store.Lookup(s.keys[0])
-	switch {
-	case v == nil:
-	case v.IsCold():
-		record.Value = appendColdVersion(nil, *v)
-	default:
-		record.Value = store.AppendVersion(nil, v)
+	if v != nil {
+		record.Value = appendVersionOrColdForm(nil, v)
 	}
 	s.keys = s.keys[1:]
 	return record

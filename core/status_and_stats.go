@@ -98,7 +98,8 @@ func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(y
 // LiveKeys returns the number of local keys that are not deleted.
 func (m *Machine) LiveKeys() uint64 { return m.store.LiveKeyCount() }
 
-// SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys.
+// SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys. It counts
+// cold values as if they were resident.
 func (m *Machine) SlotBytes() [shard.Slots]uint64 { return m.store.SlotBytes() }
 
 // Usage returns the sizes of the local keys, resident values and cold values, in constant time.

@@ -152,10 +152,11 @@ func (s *Store) LiveKeyCountIn(slots *shard.Set) (n uint64) {
 	return n
 }
 
-// SlotBytes returns the approximate memory of the keys and tombstones in each slot, without system keys.
+// SlotBytes returns the approximate memory of the keys and tombstones in each slot, without system keys. It counts
+// cold values as if they were resident; see also SlotUsage.
 func (s *Store) SlotBytes() (bytes [shard.Slots]uint64) {
 	for slot, st := range s.tables.all {
-		bytes[slot] = st.bytes
+		bytes[slot] = st.bytes + uint64(st.usage.ColdBytes)
 	}
 	return bytes
 }
