@@ -58,6 +58,7 @@ type engine struct {
 	replies       outbox.Queue[core.Position, core.Response]
 	sends         outbox.Queue[core.Position, core.OutgoingMessage]
 	readers       readerPool
+	backlog       writeBacklog
 	space         diskSpace
 	memory        memoryMonitor
 	restore       restoreCheck
@@ -71,10 +72,11 @@ type engine struct {
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
 
-	stats    engineStats
-	requests requestStats // not guarded by the mutex
-	syncs    syncStats    // likewise
-	debug    bool         // log each accepted write, with the request that caused it
+	stats     engineStats
+	requests  requestStats      // not guarded by the mutex
+	syncs     syncStats         // likewise
+	loadTimes durationHistogram // likewise
+	debug     bool              // log each accepted write, with the request that caused it
 
 	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
 	hidesCounts   bool
@@ -133,6 +135,9 @@ func (e *engine) start(m stateMachine, position core.Position) {
 	if e.space.log != nil || e.memory.softLimit > 0 {
 		e.checkDiskSpace()
 		e.memory.records = m.Stats().Records
+		if e.memory.ejects {
+			e.memory.cache = valueCache{usage: m.Usage(), peak: m.Usage()}
+		}
 		e.checkMemory()
 		e.mu.Lock() // close may run at the same time
 		e.monitorDone = make(chan struct{})
@@ -172,6 +177,7 @@ func (e *engine) receiveMessages(messages []*wire.Message) error {
 	e.memory.makeRoomForReplies(messages)
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.throttleReplication(messages)
 	for _, message := range messages {
 		if !e.isExcluded(message.Cluster) {
 			e.stepMachine(core.Input{Kind: core.InputMessage, Message: message})
@@ -264,6 +270,7 @@ func (e *engine) stepMachine(input core.Input) {
 	e.space.setInput(&input)
 	input.Full = input.Full || e.removedDirectory != ""
 	input.Records = e.memory.recordState.level
+	input.StoreBytes = e.memory.storeBudget()
 	input.OverShare = e.memory.recordState.overShare
 	input.UnsentReplyBytes = e.heldCopies + e.queuedCopies()
 	input.Snapshotting = e.snapshots.Load() > 0
@@ -284,11 +291,15 @@ func (e *engine) stepMachine(input core.Input) {
 	}
 	e.updatePeers()
 	e.setLagging(out.Lagging)
+	if e.memory.ejects {
+		e.memory.noteUsage(e.machine.Usage())
+	}
 
 	if out.Position != e.position {
 		e.position = out.Position
 		e.space.subtractRecordSizes(out.Records)
 		e.memory.addRecordSizes(out.Records)
+		e.backlog.add(out.Records, out.Position)
 		e.releaseDurableOutputs(e.appendRecords(input.Message, out))
 	}
 	e.stats.countOutput(out, e.machine.Incarnation())

@@ -56,13 +56,16 @@ func (e *engine) serveLoad(load *core.Load, inbox chan core.Load) {
 		err = e.reader.Read(load.Records)
 	}
 	end := time.Now()
+	e.loadTimes.observe(end.Sub(begin))
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.isRunning() {
 		return
 	}
-	_ = begin
+	if err != nil {
+		e.stats.failedLoads++
+	}
 	p := &e.readers
 	if err != nil && end.After(p.nextWarning) {
 		p.nextWarning = end.Add(time.Minute)

@@ -71,6 +71,8 @@ func (m *fakeMachine) RecordBytesOf(store.Account) store.RecordBytes { return st
 
 func (m *fakeMachine) Applied() causal.Coverage { return m.have }
 
+func (m *fakeMachine) Usage() store.Usage { return m.figures.Usage }
+
 func (m *fakeMachine) Stats() core.Stats { return m.figures }
 
 func (m *fakeMachine) Problems() []core.Problem { return m.problems }

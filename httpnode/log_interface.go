@@ -53,6 +53,12 @@ type recordReader interface {
 	Read(records []core.Record) error
 }
 
+// coldStartLog is a recordReader that can leave values on disk when the node starts.
+type coldStartLog interface {
+	// LimitResident is called before Restore, which may then return the cold forms of records to stay within bytes.
+	LimitResident(bytes int)
+}
+
 // memoryLog is the log of an in-memory node. It stores nothing and reports every record as durable at once.
 type memoryLog struct{}
 

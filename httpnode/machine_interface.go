@@ -22,6 +22,7 @@ type stateMachine interface {
 	RestoringMember() string
 	SlotBytes() [shard.Slots]uint64
 	TombstoneBytes() uint64
+	Usage() store.Usage
 	CanExit() bool
 	UnreplicatedWarning() string
 	RejoinWarning() string

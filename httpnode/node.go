@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"runtime"
@@ -70,6 +71,11 @@ func New(config Config) (*Node, error) {
 	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
 	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
+	if config.MaxMemory > 0 && config.Machine.StoreBytes > 0 {
+		n.engine.memory.ejects = true
+		n.engine.backlog.limit = int(config.capToFractionOfMaxMemory(math.MaxInt32)) / 2
+		n.transport.MaxBatchBytes = int(config.capToFractionOfMaxMemory(math.MaxInt32))
+	}
 	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfPlan: n.shortageOfPlan}
 	n.clients.setLimits(&config)
 	n.clients.prioritize(n.isOperator)
@@ -100,6 +106,9 @@ func (n *Node) bootMachine() error {
 	begin := time.Now()
 	if log, ok := n.config.Log.(checkedLog); ok {
 		log.RepairFrom(n.engine.scanRecords)
+	}
+	if log, ok := n.config.Log.(coldStartLog); ok {
+		log.LimitResident(n.config.Machine.StoreBytes)
 	}
 	records, position, err := n.config.Log.Restore()
 	if err != nil {

@@ -1835,8 +1835,11 @@ components:
         disk-least-bytes: {type: integer, description: The free space required for writing.}
         slowest-sync-seconds: {type: number, description: The longest sync of the last 10 s. Zero if there was none.}
         memory-full: {type: boolean}
-        memory-live-bytes: {type: integer}
+        memory-live-bytes: {type: integer, description: "The live memory, without the values that can be ejected."}
         memory-most-bytes: {type: integer, description: The live memory above which the node rejects values.}
+        resident-value-bytes: {type: integer, description: The size of the values in memory that are of an ejectable kind.}
+        cold-values: {type: integer, description: The number of values that are only on disk.}
+        cold-value-bytes: {type: integer, description: Their size.}
         idempotency-record-bytes: {type: integer, description: The approximate memory of the idempotency records.}
         idempotency-budget-bytes: {type: integer, description: The memory that they may use now; 0 without a limit.}
         clock-lead-seconds: {type: integer, description: How far the newest write is ahead of the node's clock.}

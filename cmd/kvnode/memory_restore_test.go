@@ -21,7 +21,7 @@ func TestTooLittleMemory(t *testing.T) {
 	const keys = 100
 	c, path := newClusterIn(t, t.TempDir(), 1), filepath.Join(t.TempDir(), "backup")
 	for i := range keys {
-		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":"`+strings.Repeat("v", 350_000)+`"}`)
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), residentBody(350_000))
 	}
 	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	restart := func(variables ...string) {

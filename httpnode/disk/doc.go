@@ -8,6 +8,7 @@
 // # Reading order
 //
 //	open_and_recover.go   Log: Open, Restore, Close, the default of --min-free
+//	record_collector.go   copying the records at startup, without their values if these do not fit
 //	load_limit.go         rejecting stored data that exceeds the memory limit
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
 //	read.go               reading single records, for values that are not in memory

@@ -3,9 +3,9 @@ package disk
 import "time"
 
 // Each flush of Pebble adds a sublevel to level 0, and compactions remove them. By default Pebble stops all writes at 12
-// sublevels, for the seconds that a compaction takes, to keep its reads fast. A node reads only when it starts or is
-// backed up, but its responses and messages wait for writes. So the log tolerates a larger backlog, and beyond that
-// slows down gradually, until the compactions keep pace.
+// sublevels, for the seconds that a compaction takes, to keep its reads fast. A node has its hot values in memory,
+// and filters for the others, but all its outputs wait for writes. So the log tolerates a larger backlog,
+// and beyond that slows down gradually, until the compactions keep pace.
 const (
 	unpacedSublevels = 32
 	maxSublevels     = 512 // Pebble stops writes here
