@@ -85,6 +85,7 @@
 //	waiting_calls.go         the indexes of waiting calls
 //	request_routing.go       deciding where a call runs
 //	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
+//	value_wait.go            the calls that wait for cold values
 //	resume_queue.go          resuming many waiting calls over several steps
 //	request_timeouts.go      retries and timeouts
 //	evaluator.go             passing a call to package apply
@@ -125,6 +126,7 @@
 //	write_coordinator.go        admitting a wire.Write
 //	task_driver.go              routing the requests of writes, transactions and recoveries
 //	idempotency_budget.go       the memory that idempotency records may take
+//	command_loads.go            the commands that wait for cold values
 //	lock_wait.go                the commands that wait for a locked key
 //	lock_window.go              the limit on the locks of a shard
 //	intents.go                  finding the intents and decisions that a call depends on
@@ -154,6 +156,7 @@
 //	backup_records.go         the idempotency records of a snapshot
 //	backup_scan.go            turning a node's disk records into a backup
 //	data_loss_detection.go    detecting that the disk has lost durable writes
+//	peer_loads.go             the pulls and comparisons that wait for cold values
 //	verification.go           comparing the data with other replicas, and repairing it
 //
 // Other members:

@@ -275,6 +275,7 @@ func (rt *callRouter) rerouteWaitingCalls() {
 			if !c.decided && c.contest == nil { // a queued call continues when the leadership ends
 				rt.routeCall(c)
 			}
+		case callLoading: // the end of its load routes it again
 		case callRunning, callAwaitingReplicas:
 		}
 	}

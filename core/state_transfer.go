@@ -19,6 +19,7 @@ type transferManager struct {
 	*replicaState
 	collector *tombstoneCollector
 	receiver  *transfer.Receiver
+	loads     peerLoads
 	logged    string // the last alarm about ownerless slots
 
 	unsynced []installedRange // oldest first
@@ -244,6 +245,15 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 		size = 1
 	}
 	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, size)
+	retry := func(from int, _ string, failed bool) {
+		if !failed { // a part must not skip a key, so the requester gets none, and tries another source
+			tm.respondToPull(from, epoch, p)
+		}
+	}
+	id := peerRequestID{sender: tm.incarnationOf(from), number: p.Transfer, cursor: p.Cursor}
+	if tm.loads.awaitsValues(id, state.Versions, retry) {
+		return
+	}
 	tm.receiver.NoteServed(from, state)
 	tm.sendToMember(from, tm.latestPosition(), state)
 }

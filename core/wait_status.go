@@ -47,6 +47,8 @@ func (rt *callRouter) describeWait(c *call) string {
 	case c.state == callAwaitingReplicas:
 		have, want := rt.confirmer.countReplicas(c, &c.result)
 		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, formatCount(want, "replica"))
+	case c.load.IsLoading():
+		return "a value is being loaded from disk"
 	case c.contest != nil:
 		return "the key is contended, and the request is queued"
 	case c.made():
