@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -33,21 +33,21 @@ func (cv *coldValues) newLoader(c *Config, s *store.Store, old *loader.Loader) *
 		Retry:    c.ForwardTimeout,
 	}
 	l := loader.New(config, s, cv, old)
-	if c.ejectsValues() {
+	if c.hasStoreBudget() {
 		l.Activate()
 	}
 	return l
 }
 
-func (c *Config) ejectsValues() bool { return c.StoreBytes > 0 && !c.Volatile }
-
-// eject ejects the values above the budget, at the end of a step. lowered is Input.StoreBytes.
-func (cv *coldValues) eject(lowered int) {
+// eject ejects the values above the budget, at the end of a step. lowered is Input.StoreBytes. The slots that state
+// transfers have staged, and those that are being dropped, may take up to half of the budget.
+func (cv *coldValues) eject(lowered, staged int) {
 	rs := cv.state
 	budget := rs.config.StoreBytes
 	if lowered > 0 {
 		budget = min(budget, lowered)
 	}
+	budget -= min(budget/2, staged+rs.dropped.Bytes())
 	cv.ejecting = rs.store.Eject(budget, uint64(rs.durable), rs.values.IsPinned)
 }
 
@@ -138,16 +138,23 @@ func (cv *coldValues) Rewrite(key string) bool {
 	return true
 }
 
+func (cv *coldValues) ReportUnreadable(key string) {
+	cv.state.warn("the value of key %q is unreadable, and no other replica has supplied it", key)
+}
+
 func (cv *coldValues) Siblings(key string) []view.IncarnationID {
 	rs := cv.state
 	if rs.stage != stageMember {
 		return nil
 	}
-	owner := rs.configuration.Shard(rs.configuration.Layout.Owner(shard.SlotOf(key)))
-	if owner == nil {
-		return nil
+	slot := shard.SlotOf(key)
+	var members []int
+	for i := range rs.sources {
+		s := &rs.sources[i]
+		if s.slots.Has(slot) && rs.isPeerAvailable(s.member) {
+			members = append(members, s.member)
+		}
 	}
-	members := slices.DeleteFunc(slices.Clone(owner.Serving), func(member int) bool { return !rs.isPeerAvailable(member) })
 	slices.SortStableFunc(members, func(a, b int) int { return cmp.Compare(rs.costOfUsing(a), rs.costOfUsing(b)) })
 	siblings := make([]view.IncarnationID, len(members))
 	for i, member := range members {
@@ -203,17 +210,15 @@ func (cv *coldValues) receiveFetched(reply *wire.Reply) bool {
 	return cv.state.values.ReceiveFetch(reply.Counter, reply.Value, reply.Status == wire.StatusRefused)
 }
 
-const unreadablePrefix = "Cannot read the value of key "
-
 // unreadableResult returns the result of a call that has had no effect, because no source has delivered the value of key.
 // All releases pass its status and reason on to the client, also for a write.
 func (e *nodeEnv) unreadableResult(key string) callResult {
 	const format = "%s%q: the disk of %s is damaged or hangs, and no other replica has supplied it. Try again later, or overwrite the key"
-	return callResult{status: wire.StatusForming, reason: fmt.Sprintf(format, unreadablePrefix, key, e.config.Address)}
+	return callResult{status: wire.StatusForming, reason: fmt.Sprintf(format, coordinator.UnreadablePrefix, key, e.config.Address)}
 }
 
 // IsUnreadable reports whether the request has failed without effect, because neither a disk nor another replica has
 // delivered a cold value that it needs. Reason names the key.
 func (r *Response) IsUnreadable() bool {
-	return r.Status == wire.StatusForming && strings.HasPrefix(r.Reason, unreadablePrefix)
+	return coordinator.IsUnreadable(r.Status, r.Reason)
 }

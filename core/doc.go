@@ -158,6 +158,7 @@
 //	data_loss_detection.go    detecting that the disk has lost durable writes
 //	peer_loads.go             the pulls and comparisons that wait for cold values
 //	verification.go           comparing the data with other replicas, and repairing it
+//	cold_values.go            ejecting values, and loading them from the disk or a sibling
 //
 // Other members:
 //
@@ -197,6 +198,6 @@
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
 // internal/apply (what a request does to the keys), internal/shardlog (the shard logs), internal/coordinator (retries
 // and transactions), internal/transfer (state transfer), internal/antientropy (comparing replicas), internal/health
-// (links and disks), store (the local store) and forming (bootstrap). The scripts in testdata show the protocol by
-// example. script_test.go runs them, and testdata/README.md lists their commands.
+// (links and disks), internal/loader (cold values), store (the local store) and forming (bootstrap). The scripts in
+// testdata show the protocol by example. script_test.go runs them, and testdata/README.md lists their commands.
 package core

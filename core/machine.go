@@ -188,9 +188,10 @@ func (m *Machine) stepComponents(input *Input) {
 	if len(m.out.Sends) > 0 {
 		m.expiry.addTimes()
 	}
-	if m.config.ejectsValues() {
-		m.cold.eject(input.StoreBytes)
+	if m.config.hasStoreBudget() {
+		m.cold.eject(input.StoreBytes, m.transfers.receiver.StagedBytes())
 	}
+	m.timeReads()
 	m.timeWrites()
 }
 

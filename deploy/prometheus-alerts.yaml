@@ -243,6 +243,13 @@ groups:
           summary: "{{ $labels.instance }} has found a damaged file in its data directory"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#disk-damaged
 
+      - alert: SequiturUnreadableKeys
+        expr: sequitur_problems{kind="unreadable-keys"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read some values from its disk or from another replica"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#unreadable-keys
+
       - alert: SequiturReplicasDiffered
         expr: sequitur_problems{kind="replicas-differed"} > 0
         labels: {severity: critical}

@@ -1855,7 +1855,7 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            replicas-differed, disk-damaged, volume-missing, volume-outdated, second-cluster,
+            replicas-differed, disk-damaged, unreadable-keys, volume-missing, volume-outdated, second-cluster,
             tombstones-blocked, replacement-blocked, removal-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, data-lost, disk-full, memory-full, records-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.

@@ -53,10 +53,11 @@ func (d *damage) resolve(v version) {
 	}
 }
 
-func (d *damage) markAbandoned(v version) {
-	r := d.find(v)
-	if r != nil {
+func (l *Loader) markAbandoned(v version) {
+	r := l.damage.find(v)
+	if r != nil && !r.abandoned {
 		r.abandoned = true
+		l.host.ReportUnreadable(v.key)
 	}
 }
 
@@ -88,18 +89,14 @@ func (l *Loader) MarkLost(key string) {
 // HastenRepairs gives all damaged records another try without a pause.
 func (l *Loader) HastenRepairs() { l.damage.untried = len(l.damage.queue) }
 
-// Unreadable returns the number of keys whose values neither the disk nor a sibling has delivered, and the least of them.
-func (l *Loader) Unreadable() (count int, first string) {
+// UnreadableCount returns the number of values that neither the disk nor a sibling has delivered.
+func (l *Loader) UnreadableCount() (count int) {
 	for _, r := range l.damage.queue {
-		if !r.abandoned || r.resolved || !l.isCold(r.version) {
-			continue
+		if r.abandoned && !r.resolved && l.isCold(r.version) {
+			count++
 		}
-		if count == 0 || r.key < first {
-			first = r.key
-		}
-		count++
 	}
-	return count, first
+	return count
 }
 
 // startRepairs starts a round of repairs, if one is due.
@@ -120,6 +117,7 @@ func (l *Loader) startRepairs() {
 		d.untried = max(d.untried-1, 0)
 		if r.resolved || l.lookup(r.version) == nil {
 			delete(d.byKey, r.key)
+			l.HastenRepairs() // others may have been overwritten too
 			continue
 		}
 		d.queue = append(d.queue, r)

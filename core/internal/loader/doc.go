@@ -1,4 +1,4 @@
-// Package loader brings cold values back into memory for the work that needs them (SPEC, "Cold values").
+// Package loader brings cold values back into memory for the work that needs them (SPEC §33).
 //
 // Before it has any effect, work names the versions whose values it reads. If one is cold, the work gets a Wait, and
 // runs again from its start when all are resident. A Wait pins all of its values at once or none, so waits cannot block

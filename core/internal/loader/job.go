@@ -68,6 +68,9 @@ func (j *job) hasWaitOf(class Class) bool {
 	return slices.ContainsFunc(j.waits, func(w *Wait) bool { return w.class == class })
 }
 
+// mayFetch reports whether this node itself needs the value.
+func (j *job) mayFetch() bool { return j.repairs || j.hasWaitOf(Point) || j.hasWaitOf(Scan) }
+
 // startJob returns the running job for a cold version.
 func (l *Loader) startJob(v version, class Class) *job {
 	j := l.jobs[v]
@@ -76,11 +79,12 @@ func (l *Loader) startJob(v version, class Class) *job {
 		l.jobs[v] = j
 	}
 	l.queueRead(j, class)
-	if j.isRunning() {
+	if !j.isRunning() {
+		j.index = len(l.running)
+		l.running = append(l.running, j)
+	} else if class == Sibling || j.mayFetch() { // otherwise the siblings have yet to get their time
 		return j
 	}
-	j.index = len(l.running)
-	l.running = append(l.running, j)
 	patience := l.patienceFor(j)
 	j.deadline = l.host.Now() + l.config.Timeout*(patience/l.config.Patience)
 	if l.isDiskLate() {

@@ -29,12 +29,14 @@ type Host interface {
 	ReadValues(id uint64, keys []string)
 	// ReadRecords is like ReadValues, for the keys of Loader.LoadRecords.
 	ReadRecords(id uint64, keys [][]byte)
-	// Siblings returns the other owners of key that are up, the best first, in a new slice.
+	// Siblings returns the other replicas of key that are up, the best first, in a new slice.
 	Siblings(key string) []view.IncarnationID
 	// Fetch requests the value of key from a sibling. It returns a unique id for Loader.ReceiveFetch.
 	Fetch(sibling view.IncarnationID, key string) uint64
 	// Rewrite persists the resident version of key again, and reports whether that was possible.
 	Rewrite(key string) bool
+	// ReportUnreadable is called once when the disk and the siblings have all failed to deliver the value of key.
+	ReportUnreadable(key string)
 }
 
 // Class is a kind of work. Each has its own queue and limits, so that none starves another.

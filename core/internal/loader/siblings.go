@@ -21,7 +21,7 @@ func (l *Loader) tryNextSibling(j *job, isDue bool) {
 	}
 	siblings := l.siblingsFor(j)
 	if l.host.Now() >= j.deadline || len(siblings) == 0 && j.disk == diskFailed {
-		l.damage.markAbandoned(j.version)
+		l.markAbandoned(j.version)
 		l.failJob(j)
 		return
 	}
@@ -46,7 +46,7 @@ func (l *Loader) tryNextSibling(j *job, isDue bool) {
 // siblingsFor returns the siblings that j may ask. There are none if it only serves other siblings: two nodes that lack
 // a value would ask each other forever.
 func (l *Loader) siblingsFor(j *job) []view.IncarnationID {
-	if !j.repairs && !j.hasWaitOf(Point) && !j.hasWaitOf(Scan) {
+	if !j.mayFetch() {
 		return nil
 	}
 	return slices.DeleteFunc(l.host.Siblings(j.key), func(s view.IncarnationID) bool { return slices.Contains(j.refused, s) })

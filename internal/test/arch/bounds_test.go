@@ -50,7 +50,7 @@ var fixedNumbers = []struct {
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead", "resume_queue.go resumeOverhead"}},
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
-	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "watch_scan.go arrivalsPreference"}},
+	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "internal/loader/disk.go recordCost", "watch_scan.go arrivalsPreference"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/admit.go maxExemptValue", "internal/apply/records.go plainWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
@@ -81,7 +81,7 @@ var fixedNumbers = []struct {
 	{"the length of a list in a message for the operator", []string{"view/restore_messages.go shown"}},
 	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
 	{"not a limit", []string{"hidden/fingerprint.go smallChanges",
-		"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
+		"internal/health/monitor.go never", "internal/loader/loader.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
 		"clock_alarms.go day", "clock_alarms.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 
