@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // options holds the command-line flags and other settings of a benchmark run.
@@ -23,8 +24,9 @@ type options struct {
 	peers   *Peers          // nil in the program that lacks them
 	strict  bool
 	durable bool
-	data    string   // data directory of the nodes; if empty, they run in memory
-	env     []string // additional environment variables of the nodes
+	data    string            // data directory of the nodes; if empty, they run in memory
+	env     []string          // additional environment variables of the nodes
+	launch  nodeproc.Launcher // starts the servers; nil means as child processes
 	profile string
 	heap    bool // the first node serves heap profiles
 
@@ -159,7 +161,7 @@ func (o *options) addTableFlags(flags *flag.FlagSet) {
 	o.addBaseFlag(flags, lastRelease())
 	flags.IntVar(&o.keys, "keys", 200_000, "number of keys for the memory row; GET and PUT use at most 1,000")
 	flags.BoolVar(&o.rivals, "rivals", true, "also measure etcd and Redis")
-	flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer and many watches")
+	flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer, cold values and many watches")
 }
 
 func (o *options) addYCSBFlags(flags *flag.FlagSet) {

@@ -16,10 +16,10 @@ import (
 
 // startServerProcess starts a server in the directory dir, and discards its standard output. The server is killed when
 // ctx is done.
-func startServerProcess(ctx context.Context, dir, program string, args ...string) (*nodeproc.Process, error) {
+func startServerProcess(ctx context.Context, launch nodeproc.Launcher, dir, program string, args ...string) (*nodeproc.Process, error) {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Dir, c.Stderr = dir, os.Stderr
-	return nodeproc.Start(c, nil)
+	return nodeproc.Start(c, launch)
 }
 
 // newInterruptibleCommand returns a command for a program that exits by itself, unlike a server. When ctx is done, the

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // benchSoak runs the soak test: a cluster in three regions serves default clients through an upgrade and through
@@ -54,15 +55,17 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 	for i, address := range c.Advertised {
 		fmt.Fprintf(w, "node %d is %s in %s\n", i+1, address, regionName(i%soakRegions))
 	}
-	load, err := newSoakLoad(ctx, c, record)
+	clients, err := newSoakLoad(ctx, c, record)
 	if err != nil {
 		return err
 	}
-	defer load.close()
-	loaded, stopSampling := context.WithCancel(ctx)
-	var sampling sync.WaitGroup
-	sampling.Go(func() { repeatEvery(loaded, samplingInterval, func() { record.sampleProcessMetrics(c) }) })
-	stopLoad := load.start(o.rate)
+	defer clients.close()
+	sampling := load.NewGroup(ctx, nil)
+	sampling.RepeatAfter(samplingInterval, samplingInterval, func(int) error {
+		record.sampleProcessMetrics(c)
+		return nil
+	})
+	stopLoad := clients.start(o.rate)
 
 	operator := &soakOperator{cluster: c, record: record, kvnode: o.kvnode, shards: soakShards}
 	if o.baseKvnode != "" {
@@ -73,12 +76,11 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 		err = operator.injectFaults(faults, time.Now().Add(max(o.period-time.Since(record.begin), o.period/2)))
 	}
 	stopLoad()
-	stopSampling()
-	sampling.Wait()
+	sampling.Stop()
 	if err == nil {
-		err = record.during("final checks", "final checks", func() error { return load.checkFinalState(c, o.kvnode) })
+		err = record.during("final checks", "final checks", func() error { return clients.checkFinalState(c, o.kvnode) })
 	}
-	load.stopWatches()
+	clients.watchers.Stop()
 
 	verdict := record.reportVerdict(err)
 	failure := verdict
@@ -90,25 +92,4 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 	}
 	fmt.Fprintf(w, "charts written to %s\n", o.picture)
 	return verdict
-}
-
-// repeatEvery calls fn after each interval, until ctx is done.
-func repeatEvery(ctx context.Context, interval time.Duration, fn func()) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-ticker.C:
-			fn()
-		}
-	}
-}
-
-// sleepUnlessDone waits until d has passed or ctx is done.
-func sleepUnlessDone(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/relay"
@@ -103,7 +104,7 @@ func (c *soakCluster) restart(i int, signal os.Signal, downtime time.Duration, k
 	if err := c.Nodes[i].Stop(signal); err != nil {
 		return err
 	}
-	sleepUnlessDone(c.ctx, downtime)
+	load.Sleep(c.ctx, downtime)
 	return c.start(i, kvnode)
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // faultInterval is how long the soak test waits after one fault ends before it injects the next.
@@ -76,7 +78,7 @@ func withoutDetails(act func(*soakOperator, int) error) func(*soakOperator, int)
 func (o *soakOperator) injectFaults(faults []soakFault, end time.Time) error {
 	for {
 		for _, n := range rand.Perm(len(faults)) {
-			sleepUnlessDone(o.cluster.ctx, min(faultInterval, time.Until(end)))
+			load.Sleep(o.cluster.ctx, min(faultInterval, time.Until(end)))
 			if err := o.cluster.ctx.Err(); err != nil || !time.Now().Before(end) {
 				return err
 			}
@@ -140,7 +142,7 @@ func oneWayLinks(deaf, some bool) func(*soakOperator, int) (string, func() error
 					o.cluster.network.Block(i, peer)
 				}
 			}
-			sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
+			load.Sleep(o.cluster.ctx, lastingFaultDuration())
 			return nil
 		}
 	}
@@ -151,7 +153,7 @@ func (o *soakOperator) slowDisk(i int) (string, func() error) {
 	return fmt.Sprintf(", %v per sync", delay), func() error {
 		o.cluster.syncDelays[i].Store(int64(delay))
 		defer o.cluster.syncDelays[i].Store(0)
-		sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
+		load.Sleep(o.cluster.ctx, lastingFaultDuration())
 		return nil
 	}
 }
@@ -165,7 +167,7 @@ func (o *soakOperator) freeze(i int) (string, func() error) {
 		if err := process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		sleepUnlessDone(o.cluster.ctx, downtime)
+		load.Sleep(o.cluster.ctx, downtime)
 		return process.Signal(syscall.SIGCONT)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // soakSessions is the number of sessions that get, put and delete keys in the soak test.
@@ -29,7 +30,7 @@ type soakLoad struct {
 	feeds    [soakRegions]soakFeed
 	watches  [soakRegions]soakWatch
 
-	stopWatches func() // ends the watches, and waits for them
+	watchers *load.Group
 }
 
 // soakCaller is a session of the client in one region.
@@ -47,7 +48,7 @@ func (c soakCaller) call(method, key string, fn func(context.Context) error) soa
 
 // newSoakLoad creates the clients, and writes the initial values.
 func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord) (*soakLoad, error) {
-	l := &soakLoad{ctx: ctx, record: record, stopWatches: func() {}}
+	l := &soakLoad{ctx: ctx, record: record, watchers: load.NewGroup(ctx, nil)}
 	for region := range soakRegions {
 		// The nodes ignore the secret. It tells the network where a connection comes from, so that the client can keep
 		// its own transport.
@@ -82,14 +83,12 @@ func (l *soakLoad) newCaller(ctx context.Context, region int) soakCaller {
 // start starts the load, with about rate calls per second. Each kind of call has its own sessions, so a slow one holds
 // up no others. stop waits for the calls in flight, and leaves the watches running.
 func (l *soakLoad) start(rate int) (stop func()) {
-	running, cancel := context.WithCancel(l.ctx)
-	watching, cancelWatches := context.WithCancel(l.ctx)
-	var workers, watchers sync.WaitGroup
+	workers := load.NewGroup(l.ctx, nil)
 	every := func(percent float64, fn func()) { // calls fn at a percentage of rate
 		interval := time.Duration(float64(time.Second) * 100 / percent / float64(rate))
-		workers.Go(func() {
-			sleepUnlessDone(running, rand.N(interval))
-			repeatEvery(running, interval, fn)
+		workers.RepeatAfter(rand.N(interval), interval, func(int) error {
+			fn()
+			return nil // the record has any failure, and the load continues
 		})
 	}
 	for _, session := range l.sessions {
@@ -107,21 +106,14 @@ func (l *soakLoad) start(rate int) (stop func()) {
 		inSession(3, l.lease.holdOnce)
 		inSession(7, l.feeds[region].publish)
 		inSession(1, listSharedKeys)
-		watchers.Go(func() { l.watches[region].follow(l.newCaller(watching, region)) })
+		l.watchers.Go(func(watching context.Context) { l.watches[region].follow(l.newCaller(watching, region)) })
 	}
-	l.stopWatches = func() {
-		cancelWatches()
-		watchers.Wait()
-	}
-	return func() {
-		cancel()
-		workers.Wait()
-	}
+	return workers.Stop
 }
 
 // close ends the watches, and closes the clients.
 func (l *soakLoad) close() {
-	l.stopWatches()
+	l.watchers.Stop()
 	for _, store := range l.stores {
 		store.Close()
 	}
@@ -135,7 +127,7 @@ func (l *soakLoad) checkFinalState(c *soakCluster, kvnode string) error {
 			l.record.reportViolation("the watch in %s: %v", regionName(region), err)
 		}
 	}
-	l.stopWatches() // the nodes count them as waiting requests
+	l.watchers.Stop() // the nodes count them as waiting requests
 	err := c.waitFor(func() error {
 		if ok, err := c.hasConverged(); ok || err != nil {
 			return err
