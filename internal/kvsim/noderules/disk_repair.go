@@ -75,9 +75,12 @@ func (d *DiskRepair) findDifference(s *harness.Server) (lowest string, found boo
 }
 
 func canReplace(s *harness.Server, key, stored, rewritten string) bool {
+	scanned := core.Record{Key: []byte(key), Value: []byte(rewritten)}
 	switch {
 	case stored == rewritten || !core.IsScannedRecord([]byte(key)):
 		return true
+	case scanned.IsCold(): // the repair copies the stored record
+		return scanned.Matches([]byte(stored))
 	case key[0] == harness.RecordVersion: // the records of dropped slots are about to be deleted
 		held := s.Machine.Applied().Slots()
 		return rewritten == "" && !held.Has(shard.SlotOf(key[1:]))

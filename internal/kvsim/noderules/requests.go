@@ -34,7 +34,8 @@ var _ = define(harness.RequestsRules, harness.Rule{
 	Name: "answer.needs_nobody_else", Spec: 2, At: harness.AtWait,
 	Description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
 		"after a restart or a pause, or while the disk is full. A step that has resumed its share of the waiting " +
-		"requests may leave the others to the next step, for which it must set its timer to the present.",
+		"requests may leave the others to the next step, for which it must set its timer to the present. " +
+		"A read of a cold value may wait for the node's disk, or for a sibling if the disk has failed to deliver it.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, request, need := o.Server, o.Call.Request, &o.Call.Need
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
@@ -50,12 +51,21 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		if s.Waits.Wake <= s.Waits.Now && s.Machine.IsRequestQueued(o.Call.ID) {
 			return nil
 		}
+		if request.Op == wire.OpGet && awaitsValue(s, request.Key) {
+			return nil
+		}
 		if _, lacks := c.Missing(slot, s.Machine.Applied().At(slot), need.Vector); !lacks && harness.HoldsSlotAtStage(c, s.Life, slot, view.Serving) {
 			return fmt.Errorf("%s delays %s, although it owns %s and has all writes on which the request depends", r.Names[s.Index], r.NameOf(o.Call), request.Key)
 		}
 		return nil
 	},
 })
+
+// awaitsValue reports whether the value of a key is cold, and the server is waiting for its disk or has found it at fault.
+func awaitsValue(s *harness.Server, key string) bool {
+	v := s.Machine.Lookup(key)
+	return v != nil && v.IsCold() && (s.IsLoading() || s.HasFailedToRead(key))
+}
 
 // forwardsForLowDisk reports whether an owner may leave a write to another one, because its disk is low on space. It
 // must delete a key itself, unless it may have dropped the value (§3).

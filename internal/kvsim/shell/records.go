@@ -37,6 +37,14 @@ func ReadRecords(step []byte, records []core.Record) []core.Record {
 	return records
 }
 
+// ReadSteps decodes the records of several steps, in order.
+func ReadSteps(steps [][]byte) (records []core.Record) {
+	for _, step := range steps {
+		records = ReadRecords(step, records)
+	}
+	return records
+}
+
 // StartsOver reports whether step, which AppendRecords produced, begins a new incarnation.
 func StartsOver(step []byte) bool {
 	r := codec.NewReader(step)

@@ -1,0 +1,96 @@
+package harness
+
+import (
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// ColdValues is the name of the modifier that gives the nodes a budget, above which they eject values.
+const ColdValues = "cold-values"
+
+func enableColdValues(s *Cluster) {
+	s.VariesBudget = true
+	s.RequireProbes(ProbeLoadBegun)
+}
+
+// HasColdValues reports whether the nodes may eject values.
+func (s *Cluster) HasColdValues() bool { return s.VariesBudget || s.Core.StoreBytes > 0 }
+
+// chooseBudget sets the budget of a process, and its limits for cold values. Most processes of a run have the same ones.
+func (r *Run) chooseBudget(boot *netsim.Boot[shell.Packet], c *core.Config) {
+	if !r.Cluster.VariesBudget {
+		return
+	}
+	draw := r.Seed.Stream("budget of a process", uint64(boot.ID), uint64(boot.Count))
+	switch draw.Below(16) {
+	case 0:
+		return
+	case 1, 2:
+	default:
+		draw = r.Seed.Stream("budget")
+	}
+	pick := func(choices ...int) int { return choices[draw.Below(uint64(len(choices)))] }
+	c.StoreBytes = pick(1, 1, 1+int(draw.Below(200)), 1+int(draw.Below(1000)))
+	c.Limits.MinColdBytes = pick(1, 1, 1, 1, 1, 1, 6, 0) // most values have only a few bytes
+}
+
+// openDisk prepares a new process for loads. It returns the records for its machine: in their cold form once the
+// budget is used, and in their lost form if they are damaged.
+func (s *Server) openDisk(written []core.Record) []core.Record {
+	if !s.Run.Cluster.HasColdValues() {
+		return written
+	}
+	s.Readable = newReadableRecords(written)
+	if old := s.Run.Servers[s.Index]; old != nil {
+		s.damaged = old.damaged
+	}
+	records := shell.LatestRecords(written)
+	used := 0
+	for i, record := range records {
+		cold := core.Record{Key: record.Key, Value: record.AppendCold(nil)}
+		if len(cold.Value) == 0 {
+			continue
+		}
+		used += len(record.Value)
+		switch {
+		case s.isDamaged(string(record.Key)):
+			records[i] = cold.AsLost()
+			SetMapEntry(&s.failedReads, string(record.Key), true)
+		case s.Settings.StoreBytes > 0 && used > s.Settings.StoreBytes:
+			records[i] = cold
+		}
+	}
+	return records
+}
+
+// VersionKey returns the key of the record that holds the version of a key.
+func VersionKey(key string) string { return string(RecordVersion) + key }
+
+// DurableVersion returns the version in the durable record of a key, or nil. It needs Cluster.HasColdValues.
+func (s *Server) DurableVersion(key string) *store.Version {
+	record := s.Readable.Durable[VersionKey(key)]
+	if len(record) == 0 {
+		return nil
+	}
+	reader := codec.NewReader(record)
+	return new(store.ReadVersion(&reader))
+}
+
+// Lookup is like Machine.Lookup, but takes a cold value from the disk.
+func (s *Server) Lookup(key string) *store.Version { return s.WithValue(s.Machine.Lookup(key)) }
+
+// WithValue returns a version of the machine, or a copy with the value from the disk if it is cold.
+func (s *Server) WithValue(v *store.Version) *store.Version {
+	if v == nil || !v.IsCold() {
+		return v
+	}
+	whole := *v
+	whole.Cold = store.ColdValue{}
+	if stored := s.DurableVersion(v.Key); stored != nil { // a rule checks that it matches
+		whole.Value = stored.Value
+	}
+	return &whole
+}
