@@ -28,7 +28,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 func TestSwarmRunsFewVolumeScenarios(t *testing.T) {
 	counts, swarm := make(map[string]int), Swarm().(lab.Swarm)
 	for seed := range uint64(6000) {
-		counts[swarm.Of(seed).Name()]++
+		counts[strings.TrimSuffix(swarm.Of(seed).Name(), "+cold-values")]++
 	}
 	for _, row := range volumeRows {
 		if n := counts[row.ID]; n > 20 || (n == 0) != row.Production {

@@ -51,6 +51,11 @@ func readFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 // damagedRecords holds the former contents of a node's unreadable records, by their keys. It outlives the process.
 type damagedRecords map[string][]byte
 
+// Damage makes the durable record of a key unreadable.
+func (s *Server) Damage(key string) {
+	SetMapEntry(&s.damaged, VersionKey(key), s.Readable.Durable[VersionKey(key)])
+}
+
 // readDurable returns what the disk delivers for a durable record.
 func (s *Server) readDurable(key string, draw *netsim.Stream, outbox *shell.Outbox) []byte {
 	value := s.Readable.Durable[key]
@@ -58,13 +63,14 @@ func (s *Server) readDurable(key string, draw *netsim.Stream, outbox *shell.Outb
 		return nil
 	}
 	if key[0] == RecordVersion && outbox.DiskFails(netsim.LoseWrite) {
-		SetMapEntry(&s.damaged, key, value)
+		s.Damage(key[1:])
 	}
 	switch {
 	case s.isDamaged(key):
 		value = nil
 		outbox.Probe(probeLoadDamaged)
 	case !outbox.DiskFails(netsim.FlipBit):
+		delete(s.failedReads, key)
 		return value
 	case key[0] == RecordVersion && draw.Below(2) == 0:
 		value = withWrongValue(value, draw)
@@ -88,8 +94,16 @@ func withWrongValue(record []byte, draw *netsim.Stream) []byte {
 	return store.AppendVersion(nil, &v)
 }
 
-// HasFailedToRead reports whether a fault has kept the process from reading the record of a key.
-func (s *Server) HasFailedToRead(key string) bool { return s.failedReads[VersionKey(key)] }
+// HasUnreadableValue reports whether the latest read of one of the cold values has failed.
+func (s *Server) HasUnreadableValue() bool {
+	for record := range s.failedReads {
+		v := s.Machine.Lookup(record[1:])
+		if v != nil && v.IsCold() {
+			return true
+		}
+	}
+	return false
+}
 
 // isDamaged reports whether a durable record is unreadable. The final checks need every value, so damage that no
 // sibling can repair ends with the other faults.

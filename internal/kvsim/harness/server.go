@@ -227,6 +227,7 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 		input.Disk, input.Memory = core.DiskPressure(input.Memory), core.MemoryFree
 		s.lowDiskWasFull = s.lowDiskIsFull()
 	}
+	input.StoreBytes = s.loweredBudget()
 	input.Records = s.recordPressure()
 	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
 	r.acceptRealLosses(s)

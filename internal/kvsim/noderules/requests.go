@@ -38,6 +38,9 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		"A read of a cold value may wait for the node's disk, or for a sibling if the disk has failed to deliver it.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, request, need := o.Server, o.Call.Request, &o.Call.Need
+		if request.Op == wire.OpGet && awaitsValue(s, o.Call) {
+			return nil
+		}
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
 		justResumed := s.Waits.Awake != 0 && s.Waits.Now < s.Waits.Awake+s.Settings.HeartbeatInterval/4
 		full := c != nil && s.Machine.IsMemberDiskFull(c.MemberOf(s.Life)) // also true if the disk hangs
@@ -51,21 +54,12 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		if s.Waits.Wake <= s.Waits.Now && s.Machine.IsRequestQueued(o.Call.ID) {
 			return nil
 		}
-		if request.Op == wire.OpGet && awaitsValue(s, request.Key) {
-			return nil
-		}
 		if _, lacks := c.Missing(slot, s.Machine.Applied().At(slot), need.Vector); !lacks && harness.HoldsSlotAtStage(c, s.Life, slot, view.Serving) {
 			return fmt.Errorf("%s delays %s, although it owns %s and has all writes on which the request depends", r.Names[s.Index], r.NameOf(o.Call), request.Key)
 		}
 		return nil
 	},
 })
-
-// awaitsValue reports whether the value of a key is cold, and the server is waiting for its disk or has found it at fault.
-func awaitsValue(s *harness.Server, key string) bool {
-	v := s.Machine.Lookup(key)
-	return v != nil && v.IsCold() && (s.IsLoading() || s.HasFailedToRead(key))
-}
 
 // forwardsForLowDisk reports whether an owner may leave a write to another one, because its disk is low on space. It
 // must delete a key itself, unless it may have dropped the value (§3).
