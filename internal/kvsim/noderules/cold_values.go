@@ -14,7 +14,7 @@ import (
 const coldScenario = "standard+" + harness.ColdValues
 
 var _ = define(harness.DurabilityRules, harness.Rule{
-	Name: "cold.matches_durable_record", Spec: 29, Scenario: coldScenario, At: harness.AtSample | harness.AtRecord,
+	Name: "cold.matches_durable_record", Spec: 33, Scenario: coldScenario, At: harness.AtSample | harness.AtRecord,
 	Description: "A cold version has a durable record with the same dot and value. " +
 		"The keys with unsynced records are checked in each step that writes, and all keys in one step in 128.",
 	Only: (*harness.Cluster).HasColdValues,
@@ -49,7 +49,7 @@ func checkColdVersion(s *harness.Server, v *store.Version) error {
 }
 
 var _ = define(harness.DurabilityRules, harness.Rule{
-	Name: "cold.blind_writes_load_nothing", Spec: 29, Scenario: coldScenario, At: harness.AtStep,
+	Name: "cold.blind_writes_load_nothing", Spec: 33, Scenario: coldScenario, At: harness.AtStep,
 	Description: "A PUT or DELETE without a condition does not load the value that it replaces.",
 	Only:        (*harness.Cluster).HasColdValues,
 	Check: func(r *harness.Run, o *harness.Observation) error {
@@ -73,7 +73,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 type IdleExcess struct{ Since netsim.Time }
 
 var _ = define(harness.DurabilityRules, harness.Rule{
-	Name: "cold.pins_end_with_work", Spec: 29, Scenario: coldScenario, At: harness.AtStep,
+	Name: "cold.pins_end_with_work", Spec: 33, Scenario: coldScenario, At: harness.AtStep,
 	Description: "A node without waiting requests, loads and unsynced values does not stay above its budget for a second.",
 	Only:        (*harness.Cluster).HasColdValues,
 	Updates: harness.StateUpdates{harness.AtStep: func(r *harness.Run, o *harness.Observation) {
