@@ -37,7 +37,7 @@ func (m *ejectionModel) drawKey(t *rapid.T) string { return rapid.SampledFrom(m.
 func (m *ejectionModel) drawVersion(t *rapid.T) store.Version {
 	m.position++
 	clock := hlc.Time(m.position + rapid.Uint64Range(0, 8).Draw(t, "lead"))
-	kind := rapid.SampledFrom([]string{`"%d"`, `{"a":"%070d"}`, "insert", "[%d]", "delete", "%d", "add"}).Draw(t, "kind")
+	kind := rapid.SampledFrom([]string{`"%d"`, "insert", "[%d]", `{"a":"%070d"}`, "delete", "%d", "add"}).Draw(t, "kind")
 	v := write(causal.ReplicaID(m.position), 1, m.drawKey(t), clock, kind == "delete")
 	var state merge.State
 	switch kind {
@@ -56,7 +56,8 @@ func (m *ejectionModel) drawVersion(t *rapid.T) store.Version {
 }
 
 func (m *ejectionModel) put(t *rapid.T) {
-	for range 4 {
+	for range 8 {
+		m.eject(t) // so that most merges meet a cold version
 		v := m.drawVersion(t)
 		m.onBoth(t, func(s *store.Store) any { return apply(s, &v, m.position) })
 	}
@@ -98,7 +99,7 @@ func (m *ejectionModel) dropSlot(t *rapid.T) {
 
 func (m *ejectionModel) eject(t *rapid.T) {
 	budget := rapid.SampledFrom([]int{1, 600}).Draw(t, "budget")
-	durable := m.position - rapid.Uint64Range(0, m.position).Draw(t, "lag")
+	durable := m.position - rapid.Uint64Range(0, min(m.position, 8)).Draw(t, "lag")
 	pinned := m.drawKey(t)
 	before := slices.Collect(m.ejecting.Versions)
 	ejectAll(m.ejecting, budget, durable, func(key []byte) bool { return string(key) == pinned })

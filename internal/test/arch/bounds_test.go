@@ -46,7 +46,7 @@ var fixedNumbers = []struct {
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
 		"wire/stream_release.go Max*", "view/change.go MaxReplicaCount",
 	}},
-	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
+	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength", "store/ejection.go turnClock *"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead", "resume_queue.go resumeOverhead"}},
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
@@ -60,7 +60,7 @@ var fixedNumbers = []struct {
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
 	{"a share of Config.StoreBytes, which runs vary", []string{"store/ejection.go hotShare", "state_transfer.go windowsPerBudget"}},
 	{"the default of Limits.MinColdBytes", []string{"store/store.go DefaultMinColdBytes"}},
-	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *", "store/cold_value.go coldValueBytes"}},
+	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *", "store/cold_value.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
 		"replication_deferral.go deferralLead",
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff",
