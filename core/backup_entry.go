@@ -99,8 +99,10 @@ func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 // ImportRecord returns the disk record that makes a node import the backup key s. n numbers the keys of the backup,
 // starting at 1.
 func ImportRecord(n uint64, s *BackupEntry) Record {
-	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendBackupEntry(nil, s)}
+	return Record{Key: importRecordKey(n), Value: AppendBackupEntry(nil, s)}
 }
+
+func importRecordKey(n uint64) []byte { return codec.AppendFixed64([]byte{recordImport}, n) }
 
 // SurvivesForget reports whether the record with the given key is an unfinished import. A shell that serves Output.Loads
 // must keep these records on Output.Forget, because the machine may not have their values.

@@ -150,7 +150,8 @@
 //	background_pacer.go       the pace of that work, of expiry, and of dropping tombstones
 //	durability_report.go      the reports that advance the watermark and confirm writes
 //	backup_entry.go           the keys of a backup, and their disk records
-//	backup_import.go          the imports that remain
+//	backup_import.go          when imports start, and their results
+//	backup_import_queue.go    the imports that remain
 //	backup_import_flow.go     how many imports are in flight
 //	backup_parts.go           waiting for the other parts of a backup
 //	backup_records.go         the idempotency records of a snapshot

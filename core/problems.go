@@ -36,7 +36,7 @@ const (
 	ProblemReplicasDiffered ProblemKind = "replicas-differed" // this node has repaired keys that differed from another replica
 	ProblemUnreadableKeys   ProblemKind = "unreadable-keys"   // neither this node's disk nor another replica has some cold values
 
-	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing, or two backups conflict
+	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing or unreadable, or two backups conflict
 	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
 	ProblemMissingReplica     ProblemKind = "missing-replica"     // a shard has a vacancy, or fewer members than the replica count
 	ProblemRemovalBlocked     ProblemKind = "removal-blocked"     // the removal of a member was accepted, but cannot finish
@@ -52,6 +52,7 @@ type problemTracker struct {
 	lag      *lagTracker
 	replacer *memberReplacer
 	verifier *replicaVerifier
+	imports  *backupImporter
 	logs     *shardlog.Logs
 	values   *loader.Loader
 
@@ -111,6 +112,7 @@ func (t *problemTracker) look() {
 	t.findProblemsOfMembers()
 	t.findProblemsOfShards()
 	t.findIncompleteRestores()
+	t.findUnreadableImports()
 	t.findProblemsOfReplacements()
 	t.findRepairs()
 	t.findUnreadableKeys()
@@ -229,6 +231,13 @@ func (t *problemTracker) findIncompleteRestores() {
 	t.add(problemSubject{what: "the restore"}, ProblemRestoreIncomplete, patience, func() string {
 		return fmt.Sprintf(format, c.DescribeIncompleteRestores(), strings.Join(ids, ","))
 	})
+}
+
+func (t *problemTracker) findUnreadableImports() {
+	text := t.imports.describeUnreadable()
+	if text != "" {
+		t.add(problemSubject{what: "the backup at ", member: t.config.Address}, ProblemRestoreIncomplete, 0, func() string { return text })
+	}
 }
 
 const (

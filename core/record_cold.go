@@ -50,7 +50,8 @@ func (r Record) AppendCold(buf []byte) []byte {
 	reader := codec.NewReader(r.Value)
 	if r.Key[0] == recordImport {
 		entry := ReadBackupEntry(&reader)
-		if reader.Close() != nil || len(entry.Value) < store.DefaultMinColdBytes || entry.IsIdempotencyRecord() {
+		imported := store.Version{Key: entry.Key, Value: entry.Value}
+		if reader.Close() != nil || !imported.CanEject(store.DefaultMinColdBytes) {
 			return buf
 		}
 		buf = appendColdHeader(buf, store.ColdValueOf(entry.Value))

@@ -112,7 +112,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		id.Uint() // the index in the window
 		m.dedup.windowFor(life).markAccepted(r.Uint())
 	case recordImport:
-		m.imports.restore(&id, &r)
+		m.imports.restore(record, &id, &r)
 	case recordVersion:
 		if record.IsCold() {
 			m.cold.restore(record, &r)

@@ -112,10 +112,16 @@ func (m *Machine) SlotUsage(slot shard.Slot) store.Usage { return m.store.SlotUs
 func (m *Machine) TombstoneBytes() uint64 { return m.store.TombstoneBytes() }
 
 // PendingImports calls yield for each key of a backup whose import has not begun, until yield returns false. The caller
-// must not modify or retain the entries.
+// must not modify or retain the entries. A value that is cold is empty.
 func (m *Machine) PendingImports(yield func(*BackupEntry) bool) {
-	for i := range m.imports.pending {
-		if !yield(&m.imports.pending[i].BackupEntry) {
+	m.PendingImportSizes(func(entry *BackupEntry, _ int) bool { return yield(entry) })
+}
+
+// PendingImportSizes is like PendingImports, and also yields the length of each value, whether it is cold or not.
+func (m *Machine) PendingImportSizes(yield func(*BackupEntry, int) bool) {
+	for _, at := range m.imports.queue.pending {
+		entry, cold := m.imports.queue.entry(at)
+		if !yield(&entry, len(entry.Value)+int(cold.Size)) {
 			return
 		}
 	}

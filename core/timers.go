@@ -88,7 +88,7 @@ func (m *Machine) isUnfitToLead() bool {
 }
 
 // hasBacklog reports whether any task of the pacer has work left. Imports may have to wait for those in flight.
-func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasLocalBacklog() }
+func (m *Machine) hasBacklog() bool { return len(m.imports.queue.pending) > 0 || m.hasLocalBacklog() }
 
 func (m *Machine) hasLocalBacklog() bool {
 	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.store.HasUnsortedKeys()

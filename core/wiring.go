@@ -127,5 +127,7 @@ func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *trans
 		replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, receiver: receiver, passes: passes,
 		loads: peerLoads{node: state}, ties: peerLoads{node: state},
 	}
-	m.problems = problemTracker{placement: placement, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs, values: m.values}
+	m.problems = problemTracker{
+		placement: placement, imports: &m.imports, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs, values: m.values,
+	}
 }
