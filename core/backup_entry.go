@@ -6,12 +6,10 @@ import (
 	"math"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // BackupEntry is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original
@@ -138,32 +136,6 @@ func endOfBackupRecords(n, schema uint64) []Record {
 		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
 		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},
 	}
-}
-
-// RedactValues returns a copy of r in which each client value is replaced by hide(value).
-func (r Record) RedactValues(hide func(value []byte) []byte) Record {
-	if len(r.Key) == 0 || len(r.Value) == 0 {
-		return r
-	}
-	reader := codec.NewReader(r.Value)
-	switch kind := r.Key[0]; {
-	case kind == recordVersion:
-		if v := store.ReadVersion(&reader); reader.Close() == nil {
-			v = hidden.Mask(hide).Version(v)
-			r.Value = store.AppendVersion(nil, &v)
-		}
-	case isLogEntryRecord(r.Key):
-		if e := wire.ReadLogEntry(&reader); reader.Close() == nil {
-			e.Versions = hidden.Mask(hide).Versions(e.Versions)
-			r.Value = wire.AppendLogEntry(nil, e)
-		}
-	case kind == recordImport && len(r.Key) > 1:
-		if s := ReadBackupEntry(&reader); reader.Close() == nil {
-			s.Value = hidden.Mask(hide).Version(store.Version{Key: s.Key, Value: s.Value}).Value
-			r.Value = AppendBackupEntry(nil, &s)
-		}
-	}
-	return r
 }
 
 func backupEntryOfVersion(v *store.Version) BackupEntry {

@@ -129,7 +129,7 @@ func (q *importQueue) beginLoad(maxCount, maxBytes int) (keys [][]byte) {
 func (q *importQueue) endLoad(values [][]byte) (ok bool) {
 	ok = true
 	for n, at := range q.loading {
-		isIntact := n < len(values) && q.record(at).Matches(values[n])
+		isIntact := n < len(values) && q.awaits(n, values[n])
 		q.setUnreadable(at, !isIntact)
 		if isIntact {
 			q.loaded[at] = values[n]
@@ -142,6 +142,11 @@ func (q *importQueue) endLoad(values [][]byte) (ok bool) {
 	}
 	q.loading = nil
 	return ok
+}
+
+// awaits reports whether value is the right result for index n of the load in flight.
+func (q *importQueue) awaits(n int, value []byte) bool {
+	return n < len(q.loading) && q.record(q.loading[n]).Matches(value)
 }
 
 // cancelLoad forgets a load whose result will not arrive.

@@ -200,5 +200,9 @@ func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }
 
 func (*fakeMachine) RestoringMember() string { return "" }
 
+func (*fakeMachine) WithoutWrongValues(input core.Input) core.Input { return input }
+
+func (*fakeMachine) SlotUsage(shard.Slot) store.Usage { return store.Usage{} }
+
 func (*fakeMachine) SlotBytes() (bytes [shard.Slots]uint64) { return bytes }
 func (*fakeMachine) TombstoneBytes() uint64                 { return 0 }

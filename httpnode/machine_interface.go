@@ -21,6 +21,8 @@ type stateMachine interface {
 	HasCaughtUp() bool
 	RestoringMember() string
 	SlotBytes() [shard.Slots]uint64
+	SlotUsage(slot shard.Slot) store.Usage
+	WithoutWrongValues(input core.Input) core.Input
 	TombstoneBytes() uint64
 	Usage() store.Usage
 	CanExit() bool

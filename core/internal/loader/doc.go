@@ -15,4 +15,5 @@
 //   - disk.go: reads from the disk
 //   - siblings.go: fetches from the siblings
 //   - damage.go: unreadable records, and their repair in the background
+//   - expected.go: recognizing wrong values in advance, for redacted recordings
 package loader
