@@ -33,6 +33,7 @@
 //	tombstone_problem.go  warning before tombstones fill it while a member is down
 //	memory_report.go            requesting the memory limits of the members, and the sizes of their slots
 //	memory_plan.go              refusing a reshard or an addition to a shard that does not fit
+//	disk_plan.go                the same for disk space
 //	restore_check.go            holding a restore that does not fit
 //	record_budget.go      the share of it that idempotency records may use
 //	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers

@@ -132,7 +132,7 @@ func (n *Node) bootMachine() error {
 	if err != nil {
 		return fmt.Errorf("httpnode: cannot start the state machine: %w", err)
 	}
-	restore := newRestoreCheck(machine.PendingImports, time.Now())
+	restore := newRestoreCheck(machine.PendingImportSizes, time.Now())
 	n.engine.restore = restore
 	n.engine.start(machine, position)
 	if restore.keys > 0 {

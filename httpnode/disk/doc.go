@@ -12,6 +12,7 @@
 //	load_limit.go         rejecting stored data that exceeds the memory limit
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
 //	read.go               reading single records, for values that are not in memory
+//	used_bytes.go         the size of the records
 //	write_pacing.go       slowing down gradually when compactions fall behind
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
 //	protections.go        remembering that the node has run with TLS or authentication

@@ -3,6 +3,7 @@ package noderules
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -44,7 +45,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 // advance applies the records of a step and one batch, and reports whether the repair is complete.
 func (d *DiskRepair) advance(out *core.Output) bool {
 	if out.Forget {
-		clear(d.Records)
+		maps.DeleteFunc(d.Records, func(key, _ string) bool { return !core.SurvivesForget([]byte(key)) })
 	}
 	batch, done, err := d.Scan.Next(d.BatchBytes)
 	for _, record := range slices.Concat(out.Records, batch) {
