@@ -132,6 +132,9 @@ type Input struct {
 	UnsentReplyBytes int
 	// StoreBytes, if positive, lowers Config.StoreBytes for this step, for example while buffers need the memory.
 	StoreBytes int
+	// ValueBytes, if positive, replaces the budget by the size of the ejectable values that may stay resident. Only
+	// Machine.PrepareRedaction sets it.
+	ValueBytes int
 
 	Request Request       // for InputRequest; InputCancel reads its ID
 	Message *wire.Message // for InputMessage; the machine retains parts of the body, so the caller must not reuse it

@@ -66,7 +66,7 @@ func (i *backupImporter) nextImportTime() (due time.Duration, ok bool) {
 	switch {
 	case !i.canStartImports() || !i.flow.hasRoom() || len(i.queue.loading) > 0:
 		return 0, false
-	case i.config.ejectsValues() && i.memory != MemoryFree && i.flow.inFlight.calls > 0:
+	case i.config.hasStoreBudget() && i.memory != MemoryFree && i.flow.inFlight.calls > 0:
 		return 0, false // only imports shrink the queue, so one batch at a time may still run
 	case len(i.queue.pending) > 0:
 		return max(i.mono, i.pausedUntil), true
@@ -149,7 +149,7 @@ func (i *backupImporter) handleImportResult(c *call, r callResult) {
 		return
 	}
 	i.retryLater(cmp.Or(r.reason, "A shard is unavailable or overloaded"))
-	if r.status == wire.StatusFull && i.config.ejectsValues() { // otherwise the node would read the whole backup in vain, over and over
+	if r.status == wire.StatusFull && i.config.hasStoreBudget() { // otherwise the node would read the whole backup in vain, over and over
 		i.pausedUntil = i.retryAt
 	}
 }
@@ -172,7 +172,7 @@ func (i *backupImporter) persistUnfinishedImports() {
 		if entry.TTL != 0 {
 			i.requireSchema(expiringSchema)
 		}
-		if !i.config.ejectsValues() && !i.queue.isCold(at) {
+		if !i.config.hasStoreBudget() && !i.queue.isCold(at) {
 			r := i.queue.record(at)
 			i.addRecord(recordImport, r.Key[1:], r.Value)
 		}
@@ -205,7 +205,7 @@ func (i *backupImporter) restore(record *Record, id, r *codec.Reader) {
 
 // queuedForm returns the value of an import record as the queue keeps it.
 func (i *backupImporter) queuedForm(record *Record) []byte {
-	if !i.config.ejectsValues() {
+	if !i.config.hasStoreBudget() {
 		return record.Value
 	}
 	i.scratch = record.AppendCold(i.scratch[:0])

@@ -39,16 +39,24 @@ func (cv *coldValues) newLoader(c *Config, s *store.Store, old *loader.Loader) *
 	return l
 }
 
-// eject ejects the values above the budget, at the end of a step. lowered is Input.StoreBytes. The slots that state
-// transfers have staged, and those that are being dropped, may take up to half of the budget.
-func (cv *coldValues) eject(lowered, staged int) {
+// budget returns the store's budget for a step. The slots that state transfers have staged, and those that are being
+// dropped, may take up to half of the configured one.
+func (cv *coldValues) budget(input *Input, staged int) int {
 	rs := cv.state
-	budget := rs.config.StoreBytes
-	if lowered > 0 {
-		budget = min(budget, lowered)
+	if input.ValueBytes > 0 {
+		return rs.store.BudgetForValues(input.ValueBytes)
 	}
-	budget -= min(budget/2, staged+rs.dropped.Bytes())
-	cv.ejecting = rs.store.Eject(budget, uint64(rs.durable), rs.values.IsPinned)
+	budget := rs.config.StoreBytes
+	if input.StoreBytes > 0 {
+		budget = min(budget, input.StoreBytes)
+	}
+	return budget - min(budget/2, staged+rs.dropped.Bytes())
+}
+
+// eject ejects the values above the budget, at the end of a step.
+func (cv *coldValues) eject(input *Input, staged int) {
+	rs := cv.state
+	cv.ejecting = rs.store.Eject(cv.budget(input, staged), uint64(rs.durable), rs.values.IsPinned)
 }
 
 func (cv *coldValues) timer() timer {

@@ -189,7 +189,7 @@ func (m *Machine) stepComponents(input *Input) {
 		m.expiry.addTimes()
 	}
 	if m.config.hasStoreBudget() {
-		m.cold.eject(input.StoreBytes, m.transfers.receiver.StagedBytes())
+		m.cold.eject(input, m.transfers.receiver.StagedBytes())
 	}
 	m.timeReads()
 	m.timeWrites()

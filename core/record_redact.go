@@ -57,9 +57,15 @@ func (r Record) redactCold(hide func(value []byte) []byte) Record {
 	return redacted
 }
 
-// WithoutWrongValues returns an input that has the same effect on the next Step, but lacks the loaded or fetched values
-// that the machine would reject. Redaction makes all values of one length equal, so a replay would accept them.
-func (m *Machine) WithoutWrongValues(input Input) Input {
+// PrepareRedaction returns the input that a shell must record and pass to the next Step if it redacts its recording.
+//
+// Redaction makes all values of one length equal, so the result lacks the loaded or fetched values that the machine would
+// reject. It also shrinks counters and sets, so the result states the room that they leave for values.
+func (m *Machine) PrepareRedaction(input Input) Input {
+	if m.config.hasStoreBudget() {
+		budget := m.cold.budget(&input, m.transfers.receiver.StagedBytes())
+		input.ValueBytes = max(1, m.store.RoomForValues(budget))
+	}
 	if input.Kind == InputLoaded {
 		input.Load = m.withoutWrongRecords(input.Load)
 	}

@@ -276,7 +276,7 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Snapshotting = e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
-		e.recordInput(input)
+		e.recordInput(&input)
 	}
 	if steptime.IsWatched() {
 		measureStep(e.machine, input, out)

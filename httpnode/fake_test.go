@@ -200,7 +200,7 @@ func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }
 
 func (*fakeMachine) RestoringMember() string { return "" }
 
-func (*fakeMachine) WithoutWrongValues(input core.Input) core.Input { return input }
+func (*fakeMachine) PrepareRedaction(input core.Input) core.Input { return input }
 
 func (*fakeMachine) SlotUsage(shard.Slot) store.Usage { return store.Usage{} }
 

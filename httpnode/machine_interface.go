@@ -22,7 +22,7 @@ type stateMachine interface {
 	RestoringMember() string
 	SlotBytes() [shard.Slots]uint64
 	SlotUsage(slot shard.Slot) store.Usage
-	WithoutWrongValues(input core.Input) core.Input
+	PrepareRedaction(input core.Input) core.Input
 	TombstoneBytes() uint64
 	Usage() store.Usage
 	CanExit() bool

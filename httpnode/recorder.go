@@ -81,12 +81,12 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 	return nil
 }
 
-// recordInput adds the state machine's next input to the recording.
-func (e *engine) recordInput(input core.Input) {
+// recordInput adds the state machine's next input to the recording. It may change the input.
+func (e *engine) recordInput(input *core.Input) {
 	if e.recording.Redacts() {
-		input = e.machine.WithoutWrongValues(input)
+		*input = e.machine.PrepareRedaction(*input)
 	}
-	e.recording.RecordInput(&input)
+	e.recording.RecordInput(input)
 }
 
 // recordOutput adds the state machine's latest output to the recording. If the recording fails, it ends and the node

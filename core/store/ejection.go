@@ -34,6 +34,18 @@ func (u *Usage) excess(budget int64) int64 {
 	return u.ResidentBytes - max(budget-u.FixedBytes, budget/hotShare)
 }
 
+// RoomForValues returns the size of the ejectable values that may stay resident under a budget.
+func (s *Store) RoomForValues(budget int) int {
+	u := &s.ejector.usage
+	return int(u.ResidentBytes - u.excess(int64(budget)))
+}
+
+// BudgetForValues is the inverse of RoomForValues.
+func (s *Store) BudgetForValues(room int) int {
+	values := min(int64(room), math.MaxInt64/hotShare)
+	return int(min(values+s.ejector.usage.FixedBytes, values*hotShare, math.MaxInt))
+}
+
 // Eject makes values cold until the entries take at most budget bytes, or the values that may be ejected take at most an
 // eighth of it. It keeps the values that are not durable at the log position durable, and those of pinned keys. isPinned
 // must not retain or modify the key.

@@ -41,7 +41,7 @@ type Replayer struct {
 
 	items  itemReader
 	last   previousInputFields
-	budget int
+	budget budgetFields
 	digest outputDigest
 }
 
@@ -125,7 +125,8 @@ func (p *Replayer) Next() (err error) {
 			p.Digests++
 		case budgetItem:
 			r := codec.NewReader(payload)
-			p.budget += int(r.Int())
+			p.budget.store += int(r.Int())
+			p.budget.values += int(r.Int())
 			if r.Close() != nil {
 				return fmt.Errorf("%w: the budget of input %d is malformed", ErrDamaged, p.Number+1)
 			}
@@ -183,7 +184,8 @@ func (p *Replayer) decodeInput(payload []byte) error {
 		Kind: cmp.Or(core.InputKind(first&kindMask), core.InputLoaded),
 		Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
 		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << shareShift)), Disk: core.DiskPressure(second &^ hasUnsentReplies >> diskShift),
-		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share, UnsentReplyBytes: unsent, StoreBytes: p.budget,
+		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share, UnsentReplyBytes: unsent,
+		StoreBytes: p.budget.store, ValueBytes: p.budget.values,
 	}
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:

@@ -24,7 +24,7 @@ const (
 type Writer struct {
 	emit      func(block []byte) (next []byte) // consumes a block and returns a buffer for the next
 	mask      hidden.Mask                      // nil unless values are redacted
-	budget    int                              // the last Input.StoreBytes
+	budget    budgetFields
 	block     []byte
 	item      []byte
 	last      previousInputFields // from the previous input
@@ -40,6 +40,9 @@ type previousInputFields struct {
 	mono    time.Duration
 	durable core.Position
 }
+
+// budgetFields holds StoreBytes and ValueBytes of the latest input.
+type budgetFields struct{ store, values int }
 
 // NewWriter starts a recording of the machine that core.New creates from header and records. It passes each block to
 // emit, which returns a buffer for the next one.
@@ -65,7 +68,7 @@ func NewWriter(header Header, records []core.Record, emit func(block []byte) (ne
 	return w, nil
 }
 
-// Redacts reports whether the recording omits values. Inputs must then pass through core.Machine.WithoutWrongValues.
+// Redacts reports whether the recording omits values. Inputs must then pass through core.Machine.PrepareRedaction.
 func (w *Writer) Redacts() bool { return w.mask != nil }
 
 func (w *Writer) appendRecord(b []byte, record core.Record) []byte {
@@ -107,10 +110,7 @@ const (
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
 // too.
 func (w *Writer) RecordInput(in *core.Input) {
-	if in.StoreBytes != w.budget {
-		w.appendItem(budgetItem, codec.AppendInt(w.item[:0], int64(in.StoreBytes-w.budget)))
-		w.budget = in.StoreBytes
-	}
+	w.recordBudget(budgetFields{store: in.StoreBytes, values: in.ValueBytes})
 	first := byte(in.Kind)&kindMask | byte(in.Memory)<<memoryShift
 	if in.Snapshotting {
 		first |= inputSnapshotting
@@ -159,6 +159,17 @@ func (w *Writer) RecordInput(in *core.Input) {
 		b = wire.Append(b, message)
 	}
 	w.appendItem(inputItem, b)
+}
+
+// recordBudget records how the budget differs from that of the previous input, if it does.
+func (w *Writer) recordBudget(next budgetFields) {
+	if next == w.budget {
+		return
+	}
+	b := codec.AppendInt(w.item[:0], int64(next.store-w.budget.store))
+	b = codec.AppendInt(b, int64(next.values-w.budget.values))
+	w.appendItem(budgetItem, b)
+	w.budget = next
 }
 
 // appendRequest appends the encoding of a client request.
