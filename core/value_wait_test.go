@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -312,4 +315,74 @@ func TestComparisonRepairsColdValues(t *testing.T) {
 	c.advance(15 * time.Second)
 	c.wantDocument("n1", "lost", "lost")
 	c.wantDocument("n2", "new", "new")
+}
+
+// coldLockTest is a cluster of two shards, in which n1 and n2 have the cold keys locked and free.
+type coldLockTest struct {
+	*cluster
+	locked, free, remote string
+}
+
+func newColdLockTest(t *testing.T) *coldLockTest {
+	var keys [3][]string // by shard
+	for i := 0; len(keys[1]) < 2 || len(keys[2]) < 1; i++ {
+		key := fmt.Sprint("k", i)
+		owner := shard.InitialLayout(2).Owner(shard.SlotOf(key))
+		keys[owner] = append(keys[owner], key)
+	}
+	c := newCluster(t, 4, 2, func(c *core.Config) {
+		c.StoreBytes = 1
+		c.DependencyWait = 200 * time.Millisecond
+	})
+	c.advance(3 * time.Second)
+	c.putDocuments(keys[1][0], keys[1][1])
+	return &coldLockTest{cluster: c, locked: keys[1][0], free: keys[1][1], remote: keys[2][0]}
+}
+
+// lock begins a transaction on c.locked, which cannot reach the other shard until c.held is cleared.
+func (c *coldLockTest) lock() {
+	c.held["n1->n3 forward"] = true
+	c.held["n1->n4 forward"] = true
+	put := wire.Change{Action: wire.Put, Value: []byte("1")}
+	c.do("n1", changeRequest(wire.Write{Changes: changeEach([]string{c.locked, c.remote}, put)}))
+	c.advance(time.Millisecond)
+}
+
+func TestLoadingCommandKeepsItsTurnForLock(t *testing.T) {
+	c := newColdLockTest(t)
+	c.lock()
+	leader := c.nodes[c.nodes["n1"].machine.ShardLeader()]
+	leader.holdsLoads = true
+	id := c.do("n1", changeRequest(wire.Write{Changes: changeEach([]string{c.locked, c.free}, wire.Change{Action: wire.Touch, TTL: 600})}))
+	c.advance(time.Millisecond)
+	c.wantLoadsOf()
+	clear(c.held)
+	c.advance(time.Millisecond)
+	c.wantLoadsOf([]string{c.free})
+	c.lock()
+	leader.holdsLoads = false
+	c.advance(time.Millisecond)
+	if c.replies[id].Status != wire.StatusAnswered {
+		t.Errorf("the command is %s, want it to precede the second lock", c.answer(id))
+	}
+}
+
+// Each part of a watch has the current versions of the keys with intents, even if it reports no change.
+func TestWatchOfColdKeyWithIntent(t *testing.T) {
+	c := newColdLockTest(t)
+	c.lock()
+	first := c.awaitResponse(c.do("n1", c.listRequest(wire.Listing{Since: &wire.ChangesSince{}})))
+	c.wantLoadsOf()
+	since := wire.ChangesSince{
+		Epoch:   c.nodes["n1"].machine.Configuration().Epoch,
+		Vector:  causal.ReadVector(new(codec.NewReader(first.Have)), nil),
+		Expired: first.Clock,
+		Wait:    true,
+	}
+	r := c.awaitResponse(c.do("n1", c.listRequest(wire.Listing{Since: &since, Values: true})))
+	c.wantLoadsOf([]string{c.locked})
+	part, _ := wire.ReadPart(r.Value)
+	if len(part.Pending) != 1 || !strings.Contains(string(part.Pending[0]), documentOf(c.locked)) {
+		t.Errorf("got %v with the intents %q, want one with the current value", r.Status, part.Pending)
+	}
 }

@@ -153,7 +153,8 @@ func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 
 // hasRoomFor reports whether the response can take a key and value of the given size.
 func (a *watchResponseBuilder) hasRoomFor(size int) bool {
-	return a.unlimited || a.count == 0 || len(a.part)+a.values.coldBytes+size <= a.limit
+	isFull := !a.unlimited && a.count > 0 && len(a.part)+a.values.coldBytes+size > a.limit
+	return !isFull
 }
 
 // addEntry appends e, whose version has the given context. It returns false if the response is full.
