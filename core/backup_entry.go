@@ -75,6 +75,8 @@ func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 	}
 	r := codec.NewReader(record.Value)
 	switch kind := record.Key[0]; {
+	case record.IsLost():
+		return BackupEntry{}, false, lostValueError(ErrRecords, record)
 	case kind == recordVersion:
 		v := store.ReadVersion(&r)
 		if r.Err() == nil && shard.IsSystemKey(v.Key) {

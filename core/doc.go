@@ -60,6 +60,7 @@
 //	journal.go              collecting the disk records of a step
 //	record_cold.go          the forms of a record whose value stays on disk, or is lost
 //	record_redact.go          removing values from the records and inputs of a recording
+//	record_lost.go          reading lost records without a machine
 //	record_scan.go          recreating disk records, to repair a damaged disk
 //	record_format.go        the kinds and format numbers of disk records
 //	stored_state.go         reading the records of a stopped node
