@@ -105,7 +105,7 @@ func (n *Node) Start() error {
 func (n *Node) bootMachine() error {
 	begin := time.Now()
 	if log, ok := n.config.Log.(checkedLog); ok {
-		log.RepairFrom(n.engine.scanRecords)
+		log.RepairFrom(repairSource{n.engine})
 	}
 	if log, ok := n.config.Log.(coldStartLog); ok {
 		log.LimitResident(n.config.Machine.StoreBytes)

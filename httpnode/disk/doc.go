@@ -38,6 +38,8 @@
 //	repair.go             choosing the repair for each damaged file
 //	repair_copies.go      the copies in memory of votes, log entries and small files
 //	repair_rebuild.go     building a replacement for a damaged database
+//	repair_refill.go      writing the damaged range to it, from memory and from the damaged database
+//	repair_lookup.go      finding cold values there, also where Pebble cannot
 //	repair_switch.go      putting it in place, also after a crash
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore

@@ -78,6 +78,7 @@ type Log struct {
 	turn        chan struct{} // semaphore that guards the next fields; see betweenCommits
 	committed   core.Position
 	unscanned   unscannedRecords
+	uncopied    uncopiedKeys
 	replacement *pebbleStore // nil unless a repair is building one; only the scrubber assigns it
 
 	residentBytes uint64        // see LimitResident
