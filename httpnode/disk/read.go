@@ -26,7 +26,7 @@ func (l *Log) Read(records []core.Record) (first error) {
 
 // readValue returns a copy of the value of key, or nil if there is none. It also works after a write has failed.
 func (s *pebbleStore) readValue(key []byte) ([]byte, error) {
-	read := s.reads.begin(key)
+	read := s.reads.begin()
 	if read == nil {
 		return nil, ErrClosed
 	}
@@ -61,13 +61,10 @@ type readGate struct {
 	closed  bool
 }
 
-type runningRead struct {
-	key   []byte
-	began time.Time
-}
+type runningRead struct{ began time.Time }
 
 // begin waits while the gate is paused, and registers a read. It returns nil if the gate is closed.
-func (g *readGate) begin(key []byte) *runningRead {
+func (g *readGate) begin() *runningRead {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for g.resumed != nil {
@@ -82,7 +79,7 @@ func (g *readGate) begin(key []byte) *runningRead {
 	if g.running == nil {
 		g.running = make(map[*runningRead]struct{})
 	}
-	read := &runningRead{key: key, began: time.Now()}
+	read := &runningRead{began: time.Now()}
 	g.running[read] = struct{}{}
 	return read
 }
@@ -130,11 +127,6 @@ func (g *readGate) drain(timeout time.Duration) bool {
 		time.Sleep(time.Millisecond)
 	}
 	return true
-}
-
-// isReading reports whether a key from first to last, inclusive, is being read.
-func (g *readGate) isReading(first, last []byte) bool {
-	return g.has(func(r *runningRead) bool { return bytes.Compare(first, r.key) <= 0 && bytes.Compare(r.key, last) <= 0 })
 }
 
 func (g *readGate) has(matches func(*runningRead) bool) bool {

@@ -139,7 +139,7 @@ func TestRepairRetriesFailedReads(t *testing.T) {
 	}
 }
 
-// While the repair waits for its first cold value, commits replace and delete that one and a damaged one.
+// While the repair waits for a cold value, commits replace, delete or forget one that it has read, and a damaged one.
 func TestCommitsDuringColdRead(t *testing.T) {
 	for _, changes := range []string{"vc1 -vc2", "-vc1 vc2", "vnew"} {
 		withRepairedLog(t, func(t *testing.T, l *repairedLog) {
@@ -148,7 +148,8 @@ func TestCommitsDuringColdRead(t *testing.T) {
 			var hasWaited atomic.Bool
 			resume := make(chan struct{})
 			l.onOperation(func(op errorfs.Op) error {
-				if op.Kind == errorfs.OpFileReadAt && l.store.reads.isReading([]byte("vc1"), []byte("vc1")) && !hasWaited.Swap(true) {
+				isThirdBlock := op.Kind == errorfs.OpFileReadAt && op.Offset/5000 == 2
+				if isThirdBlock && isInReadValue() && !hasWaited.Swap(true) {
 					<-resume
 				}
 				return nil

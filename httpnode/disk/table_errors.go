@@ -2,6 +2,8 @@ package disk
 
 import (
 	"fmt"
+	"runtime"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -21,12 +23,25 @@ func (s *pebbleStore) onCorruption(info pebble.DataCorruptionInfo) {
 	if s.checkDirectory() == nil { // otherwise every table is missing, and nothing can be repaired
 		s.onDamage(info.Path, info.Details)
 	}
-	if s.reads.isReading(info.Bounds.Start, info.Bounds.End.Key) {
+	if isInReadValue() {
 		return
 	}
 	end := time.Now().Add(retryInterval)
 	for time.Now().Before(end) && !s.room.aborts.Load() {
 		time.Sleep(rebuildPollInterval)
+	}
+}
+
+// isInReadValue reports whether readValue is on the stack. Pebble's event does not tell who has met the damage.
+func isInReadValue() bool {
+	var callers [64]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for {
+		frame, more := frames.Next()
+		found := strings.HasSuffix(frame.Function, ".(*pebbleStore).readValue")
+		if found || !more {
+			return found
+		}
 	}
 }
 
