@@ -1758,13 +1758,14 @@ components:
         disk:
           type: object
           description: The check of the node's files; absent for a node in memory.
-          required: [checking, bytes, damaged, repaired, error]
+          required: [checking, bytes, damaged, repaired, error, unreadable]
           properties:
             checking: {type: boolean, description: True until a requested check and its repairs have ended.}
             bytes: {type: integer, description: Bytes read or rewritten since the node started.}
             damaged: {type: array, items: {type: string}, description: The files that are not repaired yet.}
             repaired: {type: array, items: {type: string}, description: The last 100 files repaired since the previous POST.}
             error: {type: string, description: Why the last check or repair failed; empty if it did not.}
+            unreadable: {type: integer, description: The number of keys whose values the disk cannot deliver.}
     Status:
       type: object
       required: [message, address, serving, members]

@@ -26,6 +26,8 @@ type Status struct {
 	Repaired []string `json:"repaired"` // the latest files that were repaired since a check was last requested
 	Error    string   `json:"error"`    // why the last check or repair failed, if it did
 
+	Unreadable int `json:"unreadable"` // the keys whose values the disk cannot deliver; the node sets it, not the log
+
 	Checks  uint64 `json:"-"` // complete checks of all files
 	Repairs uint64 `json:"-"` // repaired files
 	// UnreviewedAt is the time of the last repair, or zero if a requested check has reported it.
