@@ -4,7 +4,7 @@ package disk
 // called whenever Read may.
 func (l *Log) UsedBytes() (uint64, error) {
 	s := l.store
-	read := s.reads.begin(nil)
+	read := s.reads.begin()
 	if read == nil {
 		return 0, ErrClosed
 	}
