@@ -252,7 +252,9 @@ func (c *cluster) step(name string, input core.Input) {
 	}
 	if out.Forget {
 		for i := range n.log {
-			n.log[i] = nil
+			n.log[i] = slices.DeleteFunc(slices.Clone(n.log[i]), func(r core.Record) bool {
+				return n.config.StoreBytes == 0 || !core.SurvivesForget(r.Key)
+			})
 		}
 		c.incarnations[n.machine.Incarnation()] = name + "'"
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -60,7 +61,8 @@ func (r Record) redactCold(hide func(value []byte) []byte) Record {
 // PrepareRedaction returns the input that a shell must record and pass to the next Step if it redacts its recording.
 //
 // Redaction makes all values of one length equal, so the result lacks the loaded or fetched values that the machine would
-// reject. It also shrinks counters and sets, so the result states the room that they leave for values.
+// reject, and tells which checksums match. Redaction also shrinks counters and sets, so the result states the room
+// that they leave for values.
 func (m *Machine) PrepareRedaction(input Input) Input {
 	if m.config.hasStoreBudget() {
 		budget := m.cold.budget(&input, m.transfers.receiver.StagedBytes())
@@ -69,17 +71,26 @@ func (m *Machine) PrepareRedaction(input Input) Input {
 	if input.Kind == InputLoaded {
 		input.Load = m.withoutWrongRecords(input.Load)
 	}
-	if input.Kind != InputMessage {
-		return input
-	}
-	if reply, ok := input.Message.Body.(*wire.Reply); ok && m.values.IsWrongFetch(reply.Counter, reply.Value) {
-		emptied := *reply
-		emptied.Value = nil
+	if input.Kind == InputMessage && input.Message.To == m.identity.Life { // others are relayed or dropped
 		message := *input.Message
-		message.Body = &emptied
+		message.Body = m.withComparisonsDone(message.Body)
 		input.Message = &message
 	}
 	return input
+}
+
+func (m *Machine) withComparisonsDone(body wire.Body) wire.Body {
+	switch body := body.(type) {
+	case *wire.Checksums:
+		return antientropy.Redact(m.store, body, m.config.Limits.Compared)
+	case *wire.Reply:
+		if m.values.IsWrongFetch(body.Counter, body.Value) {
+			emptied := *body
+			emptied.Value = nil
+			return &emptied
+		}
+	}
+	return body
 }
 
 func (m *Machine) withoutWrongRecords(load *Load) *Load {

@@ -172,7 +172,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The restore at {{ $labels.instance }} does not fit into memory"
+          summary: "The restore at {{ $labels.instance }} does not fit into memory or on disk"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#restore-too-large
 
       - alert: SequiturRestoreIncomplete

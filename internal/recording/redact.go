@@ -48,6 +48,11 @@ func redactMessage(mask hidden.Mask, message *wire.Message) *wire.Message {
 	case *wire.Checksums:
 		b := *body
 		b.Sums = make([]uint64, len(b.Sums)) // they would confirm a guessed value
+		for i, sum := range body.Sums {
+			if sum == wire.MatchingSum {
+				b.Sums[i] = sum
+			}
+		}
 		masked.Body = &b
 	case *wire.Mismatches:
 		b := *body
