@@ -129,7 +129,7 @@ bench: ## print the benchmark table (25 minutes); WHAT=help lists the other benc
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## run a real cluster under load and faults for MINUTES=10, after an upgrade from BASE if it is set (needs Linux)
-	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m) $(if $(BASE),-base $(BASE))
+	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m) $(if $(BASE),-base $(BASE)) $(if $(DATA_MIB),-data $(DATA_MIB))
 
 soak-alerts: ## run a healthy cluster under load for SOAK=40m, and check that no alert fires (needs Linux and promtool)
 	@[ "$$(go env GOOS)" = linux ] || { echo "soak-alerts: the test runs only on Linux" >&2; exit 1; }

@@ -80,9 +80,12 @@
 //	soak_cluster.go          the nodes in three regions
 //	soak_disk_linux.go       delaying their syncs (soak_disk_other.go)
 //	soak_faults.go           the faults; soak_upgrade.go upgrades the cluster before them
+//	soak_clock.go            a node with a wrong clock
+//	soak_balancer.go         the load balancer of one region
 //	soak_load.go             the clients, and the final checks
 //	soak_session.go          gets, puts and deletes
 //	soak_commands.go         counters, conditional updates, transfers and a lease
+//	soak_documents.go        large values, which exceed the memory
 //	soak_watch.go            watches
 //	soak_metrics.go          the check for resource growth; soak_charts.go renders the charts
 package suite

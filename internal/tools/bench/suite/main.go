@@ -46,6 +46,7 @@ type options struct {
 	rate   int           // requests per second
 	period time.Duration // length of each measured phase
 
+	dataMiB    int    // of large values in a soak test
 	baseKvnode string // binary of the release from which a soak test upgrades
 
 	base     string      // earlier commit to compare with
@@ -150,6 +151,7 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 func (o *options) addSoakFlags(flags *flag.FlagSet) {
 	flags.IntVar(&o.rate, "rate", 50, "calls per second")
 	flags.DurationVar(&o.period, "for", 10*time.Minute, "duration of the test, including the upgrade")
+	flags.IntVar(&o.dataMiB, "data", soakDataMiB, "MiB of large values, which are written before the test begins")
 	flags.StringVar(&o.picture, "picture", "soak.html", "output file for the charts")
 	flags.StringVar(&o.base, "base", "", "start on this release or commit, and upgrade under load before the faults begin")
 	flags.StringVar(&o.baseKvnode, "base-kvnode", "", "like -base, but start on this kvnode binary")

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,8 +50,9 @@ func runProgram(ctx context.Context, program string, args ...string) error {
 }
 
 // buildProgram builds a package of the source tree in dir, with the flags of the image and the release archives.
-func buildProgram(ctx context.Context, dir, pkg, output string) error {
-	c := newInterruptibleCommand(ctx, "go", "-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", output, pkg)
+func buildProgram(ctx context.Context, dir, pkg, output string, flags ...string) error {
+	args := slices.Concat([]string{"-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", output}, flags, []string{pkg})
+	c := newInterruptibleCommand(ctx, "go", args...)
 	c.Env = append(c.Environ(), "CGO_ENABLED=0")
 	return runCommand(ctx, c)
 }

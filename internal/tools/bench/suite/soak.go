@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/load"
@@ -17,6 +18,9 @@ import (
 func benchSoak(o options, w io.Writer) (err error) {
 	if o.rate < 1 || o.period < 2*samplingInterval {
 		return fmt.Errorf("-rate must be positive and -for at least %v, got %d and %v", 2*samplingInterval, o.rate, o.period)
+	}
+	if o.dataMiB < 1 {
+		return fmt.Errorf("-data must be positive, got %d", o.dataMiB)
 	}
 	faults, err := selectSoakFaults(o.only)
 	if err != nil {
@@ -46,16 +50,29 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 		return err
 	}
 	defer c.stop()
+	c.earlier = o.baseKvnode
+	operator := &soakOperator{cluster: c, kvnode: o.kvnode, shards: soakShards}
+	if slices.ContainsFunc(faults, func(f soakFault) bool { return f.kind == wrongClockFault }) {
+		if operator.shifted, err = buildShiftedKvnode(ctx, o.scratch); err != nil {
+			return err
+		}
+	}
 	if err := c.bootstrap(cmp.Or(o.baseKvnode, o.kvnode)); err != nil {
 		return err
 	}
+	fmt.Fprintf(w, "writing %d MiB for nodes with a limit of %d MiB\n", o.dataMiB, soakMemoryMiB)
+	documents, err := writeDocuments(c, o.dataMiB)
+	if err != nil {
+		return err
+	}
 	record := newSoakRecord(w)
+	operator.record = record
 	fmt.Fprintf(w, "soak test with %d nodes in %d regions, %v apart, for %v from %s\n",
 		soakNodes, soakRegions, regionLink.RoundTrip, o.period, record.begin.Format("15:04:05.000"))
 	for i, address := range c.Advertised {
 		fmt.Fprintf(w, "node %d is %s in %s\n", i+1, address, regionName(i%soakRegions))
 	}
-	clients, err := newSoakLoad(ctx, c, record)
+	clients, err := newSoakLoad(ctx, c, record, documents)
 	if err != nil {
 		return err
 	}
@@ -67,7 +84,6 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 	})
 	stopLoad := clients.start(o.rate)
 
-	operator := &soakOperator{cluster: c, record: record, kvnode: o.kvnode, shards: soakShards}
 	if o.baseKvnode != "" {
 		err = operator.upgrade(o.baseKvnode, o.period)
 	}

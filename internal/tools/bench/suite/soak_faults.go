@@ -23,6 +23,7 @@ type soakOperator struct {
 	cluster *soakCluster
 	record  *soakRecord
 	kvnode  string // the program under test
+	shifted shiftedKvnode
 	shards  int
 }
 
@@ -54,6 +55,8 @@ func selectSoakFaults(only string) ([]soakFault, error) {
 		{"frozen node", false, (*soakOperator).freeze},
 		{"killed leader", true, (*soakOperator).kill},
 		{"killed node", false, (*soakOperator).kill},
+		{wrongClockFault, false, (*soakOperator).wrongClock},
+		{"missing volume", false, withoutDetails((*soakOperator).startWithoutVolume)},
 		{"restart", false, withoutDetails((*soakOperator).restart)},
 		{"replacement", false, withoutDetails((*soakOperator).replace)},
 		{"reshard", false, (*soakOperator).reshard},
@@ -179,6 +182,31 @@ func (o *soakOperator) kill(i int) (string, func() error) {
 
 func (o *soakOperator) restart(i int) error {
 	return o.cluster.restart(i, syscall.SIGTERM, 0, o.kvnode)
+}
+
+// startWithoutVolume restarts node i in an empty directory. Once it has copied its shard, the outdated volume returns.
+func (o *soakOperator) startWithoutVolume(i int) error {
+	c := o.cluster
+	dir := c.DataDir(i)
+	volume := dir + "-unmounted"
+	unmount := func() error { return os.Rename(dir, volume) }
+	mount := func() error { return errors.Join(os.RemoveAll(dir), os.Rename(volume, dir)) }
+	for _, change := range []func() error{unmount, mount} {
+		if err := c.Nodes[i].Stop(syscall.SIGTERM); err != nil {
+			return err
+		}
+		if err := change(); err != nil {
+			return err
+		}
+		if err := c.start(i, o.kvnode); err != nil {
+			return err
+		}
+		load.Sleep(c.ctx, faultInterval) // the cluster looks healthy until the nodes have noticed the change
+		if err := c.waitUntilHealthy(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replace removes node i from the cluster's membership, and starts a node with an empty disk in its place.
