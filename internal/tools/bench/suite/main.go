@@ -155,7 +155,7 @@ func (o *options) addSoakFlags(flags *flag.FlagSet) {
 	flags.StringVar(&o.picture, "picture", "soak.html", "output file for the charts")
 	flags.StringVar(&o.base, "base", "", "start on this release or commit, and upgrade under load before the faults begin")
 	flags.StringVar(&o.baseKvnode, "base-kvnode", "", "like -base, but start on this kvnode binary")
-	flags.StringVar(&o.only, "only", "", "inject only the faults whose name contains this text")
+	flags.StringVar(&o.only, "only", "", "inject only the faults whose name contains one of these comma-separated texts")
 }
 
 func (o *options) addTableFlags(flags *flag.FlagSet) {

@@ -38,7 +38,7 @@ type soakFault struct {
 	plan func(o *soakOperator, i int) (details string, act func() error)
 }
 
-// selectSoakFaults returns the faults whose kind contains only.
+// selectSoakFaults returns the faults whose kind contains one of the comma-separated texts in only.
 func selectSoakFaults(only string) ([]soakFault, error) {
 	const deaf, mute, some, all = true, false, true, false
 	var kinds []string
@@ -63,7 +63,7 @@ func selectSoakFaults(only string) ([]soakFault, error) {
 		{"backup", false, withoutDetails((*soakOperator).downloadBackup)},
 	}, func(f soakFault) bool {
 		kinds = append(kinds, f.kind)
-		return !strings.Contains(f.kind, only)
+		return !slices.ContainsFunc(strings.Split(only, ","), func(text string) bool { return strings.Contains(f.kind, text) })
 	})
 	if len(faults) == 0 {
 		return nil, fmt.Errorf("-only %q matches none of the faults: %s", only, strings.Join(kinds, ", "))
