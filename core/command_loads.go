@@ -13,7 +13,12 @@ import (
 
 // awaitValues leaves the command c waiting for the values of versions, of which at least one is cold.
 func (q *commandQueue) awaitValues(c *call, versions []store.Version) {
-	q.needValues(versions)
+	for i := range versions {
+		stored, _ := q.store.Lookup(versions[i].Key)
+		if stored != nil && stored.Dot == versions[i].Dot { // otherwise the value is from the log, and has replaced the stored one
+			q.values.Need(stored)
+		}
+	}
 	q.reserved.add(c)
 	c.load = q.values.Await(c.load, loader.Point, func() {
 		c.loadedAt = q.mono
