@@ -34,7 +34,7 @@ type Scenario struct {
 	isCold     bool
 }
 
-// WithColdValues returns the scenario with nodes whose budget holds a tenth of the values.
+// WithColdValues returns the scenario with nodes whose budget holds an eighth of the values.
 func (s Scenario) WithColdValues() Scenario {
 	s.ID += "+" + harness.ColdValues
 	s.isCold = true
@@ -103,7 +103,9 @@ func (s Scenario) scale(seed netsim.Seed) scale {
 		chosen = productionScale()
 	}
 	if s.isCold {
-		chosen.config.StoreBytes = chosen.keys * chosen.valueBytes / 10
+		chosen.config.StoreBytes = chosen.keys * chosen.valueBytes / 8
+		// The window of a transfer shrinks with the budget. It must still cover a round trip to fill a link.
+		chosen.latency /= 8
 	}
 	return chosen
 }

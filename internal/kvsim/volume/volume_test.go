@@ -43,7 +43,7 @@ func TestCapsuleReplaysTheRun(t *testing.T) {
 	}
 }
 
-// TestMostValuesStayCold checks that a rebuild and a restore pass the memory rule with a tenth of the memory.
+// TestMostValuesStayCold checks that a rebuild and a restore pass the memory rule with an eighth of the memory.
 func TestMostValuesStayCold(t *testing.T) {
 	tier.Slow(t)
 	for _, s := range []Scenario{{ID: "replacement", Event: Replacement, Nodes: 4, Regions: 3}, restoring} {
