@@ -14,6 +14,9 @@ import (
 // limit. The machine knows only the lengths of its entries, so the node measures the rest of the heap, and passes the
 // remainder as the store's budget.
 
+// overrideBudget is set only in whole-stack simulations, which have too little data to exceed a real budget.
+var overrideBudget func(machine *core.Config)
+
 // setEjectionDefaults gives the machine a budget if the node can eject values. It also scales the replication buffer,
 // because any amount of data may pass through it.
 func (c *Config) setEjectionDefaults() {
@@ -21,6 +24,9 @@ func (c *Config) setEjectionDefaults() {
 	if _, ok := c.Log.(recordReader); !ok {
 		m.StoreBytes = 0
 		return
+	}
+	if overrideBudget != nil {
+		overrideBudget(m)
 	}
 	if c.MaxMemory == 0 {
 		return

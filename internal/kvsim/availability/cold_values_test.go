@@ -38,8 +38,9 @@ func (c *cluster) call(node netsim.NodeID, r shell.Request) *shell.Response {
 	}
 	c.extra = &r
 	c.extraAt = node
-	for end := c.world.Now() + 60*second; c.world.Now() < end; {
-		c.run(20 * milli)
+	sent := c.world.Now()
+	for until := sent; until < sent+60*second; until += 20 * milli {
+		c.run(until - c.world.Now()) // the time advances only with events
 		if c.extraResponse != nil && c.extraResponse.ID == r.ID {
 			return c.extraResponse
 		}

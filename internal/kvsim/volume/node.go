@@ -63,7 +63,7 @@ func (n *node) afterStep() {
 	r := n.run
 	received, out := n.Run.Received, &n.Run.Output
 	if out.Forget {
-		n.disk = newDisk(&r.keys)
+		clear(n.disk.versions) // unfinished imports survive
 	}
 	for _, record := range out.Records {
 		if s := n.disk.apply(record, &r.keys); s != nil {
