@@ -14,7 +14,7 @@ import (
 // events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
 	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector", "monitor", "monitorEpoch", "serial"},
-	"waitingCalls":      nil,
+	"waitingCalls":      {"values"},
 	"advertisedVector":  nil,
 	"replicationStream": nil,
 	"Store":             {"next", "expected", "changed", "limits", "traces", "intentChanges"},
