@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -60,4 +62,26 @@ func TestUnreadableKeys(t *testing.T) {
 	d := &drill{commands: runbookCommands(t, "unreadable-keys"), dir: t.TempDir()}
 	drillUnreadableKeys(t, d)
 	wantStatus(t, d.Addresses[0], exitOK)
+}
+
+// TestLostValueBesideTheRelease checks that an earlier release passes on the error, and supplies the value.
+func TestLostValueBesideTheRelease(t *testing.T) {
+	if releasedNumber() < release.V060 {
+		t.Skip("needs a release from 0.6.0 on; make test-releases builds one")
+	}
+	m := newOldCluster(t, 4)
+	key := "k"
+	for shard.InitialLayout(2).Owner(shard.SlotOf(key)) != 1 {
+		key += "k"
+	}
+	value := strings.Repeat("x", 100)
+	m.cluster.write(t, 0, "PUT", keysPath+key+"?w=all", `{"value":"`+value+`"}`)
+	m.cluster.stop(0, 1)
+	m.loseValue(t, 0, key)
+	m.run(t, 0, false)
+	m.until(t, 2, keysPath+key, func(r api.Response) bool {
+		return r.Status == 503 && strings.Contains(r.Text, `Cannot read the value of key \"`+key)
+	})
+	m.run(t, 1, true)
+	m.until(t, 0, keysPath+key, func(r api.Response) bool { return r.Members["value"] == value })
 }
