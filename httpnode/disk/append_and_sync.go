@@ -79,6 +79,8 @@ func (l *Log) runCommitLoop() {
 		l.durable = position
 		l.mu.Unlock()
 		l.advanced(position, nil)
+		time.Sleep(pacer.deferred)
+		pacer.deferred = 0
 	}
 }
 
@@ -129,7 +131,12 @@ func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position, pacer *
 	l.committing <- struct{}{}
 	defer func() { <-l.committing }()
 	begin := time.Now()
-	time.Sleep(pacer.pauseBefore(batch.Len()))
+	pause := pacer.pauseBefore(batch.Len())
+	if l.replacement == nil {
+		time.Sleep(pause)
+	} else {
+		pacer.deferred += pause
+	}
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return err
 	}

@@ -216,6 +216,8 @@ func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pe
 	if s.isReplacement { // it need not survive a crash, and must not stall the commit loop
 		options.DisableWAL = true
 		options.MemTableStopWritesThreshold = math.MaxInt32
+	}
+	if s.onDamage != nil { // damage can block compactions until its repair, which would wait forever for a stopped commit
 		options.L0StopWritesThreshold = math.MaxInt32
 	}
 	// Writes wait for a flush that falls behind, and a flush syncs each of its files, so it should write few.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -17,6 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
 func coldIfPossible(r core.Record) core.Record {
@@ -164,4 +166,33 @@ func TestCommitsDuringColdRead(t *testing.T) {
 			l.wantRepaired(name)
 		})
 	}
+}
+
+// The damage blocks all compactions, and the repair is slow.
+func TestRepairUnderBacklog(t *testing.T) {
+	tier.Slow(t)
+	withRepairedLog(t, func(t *testing.T, l *repairedLog) {
+		name := l.addColdTable(1, 2, 3)
+		l.damageValue(name, "vc2")
+		resume := make(chan struct{})
+		l.onOperation(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileReadAt && op.Offset/5000 == 2 && isInReadValue() {
+				<-resume
+			}
+			return nil
+		})
+		l.check()
+		for range maxSublevels + 2 {
+			l.change(false, "vc2")
+			l.flush()
+		}
+		l.change(false, "-v"+strings.Repeat("k", pacingBytes))
+		synctest.Wait()
+		if l.store.sublevels() <= maxSublevels || len(l.turn) > 0 {
+			t.Errorf("%d sublevels, and %d commits keep the repair waiting", l.store.sublevels(), len(l.turn))
+		}
+		close(resume)
+		time.Sleep(minRepairPause)
+		l.wantRepaired(name)
+	})
 }

@@ -8,7 +8,7 @@ import "time"
 // and beyond that slows down gradually, until the compactions keep pace.
 const (
 	unpacedSublevels = 32
-	maxSublevels     = 512 // Pebble stops writes here
+	maxSublevels     = 512 // Pebble stops writes here, unless the log can be repaired
 
 	pacingBytes      = 1 << 20
 	pausePerSublevel = time.Millisecond // for each pacingBytes, and each sublevel above unpacedSublevels
@@ -17,8 +17,9 @@ const (
 
 // writePacer computes the pauses of the commit loop.
 type writePacer struct {
-	sublevels func() int // too costly to call for each commit
-	written   int        // bytes since the last call of sublevels
+	sublevels func() int    // too costly to call for each commit
+	written   int           // bytes since the last call of sublevels
+	deferred  time.Duration // a pause that follows the commit, so that a repair can run meanwhile
 }
 
 // pauseBefore returns how long to wait before a commit of the given size.
