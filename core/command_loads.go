@@ -20,14 +20,14 @@ func (q *commandQueue) awaitValues(c *call, versions []store.Version) {
 		}
 	}
 	q.reserved.add(c)
-	c.load = q.values.Await(c.load, loader.Point, func() {
+	c.load = q.values.Await(c.load, loader.Command, func() {
 		c.loadedAt = q.mono
 		q.responder.rejectIfUnreadable(c)
 		q.unblock()
 	})
 }
 
-// releaseIdleValues unpins the values of the command c if the log is not about to evaluate it. Pins delay other loads.
+// releaseIdleValues unpins the values of the command c if the log is not about to evaluate it. Pins delay other commands.
 func (q *commandQueue) releaseIdleValues(c *call) {
 	isOverdue := !c.load.IsLoading() && q.mono-c.loadedAt >= q.config.RetryInterval
 	if isOverdue || !q.isLeading() {

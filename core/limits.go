@@ -77,7 +77,7 @@ type Limits struct {
 
 	VerifyPeriod time.Duration // time between two routine comparisons with a sibling; 10 min
 
-	LoadBytes int // values that are pinned, or being read, for point reads, scans and siblings each; one request may exceed it; 2 MiB
+	LoadBytes int // values that are pinned, or being read, for each class of work; one request may exceed it; 2 MiB
 	LoadBatch int // cold values in one Load; 64
 
 	ImportBatch  int // imports started in one step; 256

@@ -65,7 +65,7 @@ type job struct {
 func (j *job) isRunning() bool { return j.index >= 0 }
 
 func (j *job) hasWaitOf(class Class) bool {
-	return slices.ContainsFunc(j.waits, func(w *Wait) bool { return w.class == class })
+	return slices.ContainsFunc(j.waits, func(w *Wait) bool { return w.class.ofReads() == class })
 }
 
 // mayFetch reports whether this node itself needs the value.

@@ -47,8 +47,17 @@ const (
 	Point   Class = iota // a request for certain keys
 	Scan                 // a listing, transfer or comparison, whose values are ejected first
 	Sibling              // a sibling's fetch, which never causes another fetch
+	Command              // like Point, but its pins may wait for other nodes, which must not delay plain reads
 	classes
 )
+
+// ofReads returns the class under which the values of c are read.
+func (c Class) ofReads() Class {
+	if c == Command {
+		return Point
+	}
+	return c
+}
 
 // lane is the state of one Class.
 type lane struct {

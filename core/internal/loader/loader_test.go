@@ -44,6 +44,16 @@ func TestScansDoNotDelayPointReads(t *testing.T) {
 	r.want(point, "done")
 }
 
+func TestPinsOfCommandsDoNotDelayPointReads(t *testing.T) {
+	r := newRig(t, 1)
+	v, _ := r.store.Lookup("a")
+	r.Need(v)
+	r.Await(nil, Command, func() {}) // it goes on to wait for its log
+	point := r.start(Point, "b")
+	r.serveDisk()
+	r.want(point, "done")
+}
+
 func TestOutdatedReadIsNoDamage(t *testing.T) {
 	r := newRig(t, roomy, 1)
 	r.Release(r.start(Point, "a").wait)

@@ -164,7 +164,7 @@ func (l *Loader) admit(w *Wait) {
 		if v == nil || !v.IsCold() {
 			continue
 		}
-		j := l.startJob(versionOf(v, position), w.class)
+		j := l.startJob(versionOf(v, position), w.class.ofReads())
 		if w.class == Sibling && j.disk == diskFailed {
 			l.fail(w, key)
 			return
