@@ -53,6 +53,7 @@ type damagedRecords map[string][]byte
 
 // Damage makes the durable record of a key unreadable.
 func (s *Server) Damage(key string) {
+	s.Run.markDisorderly() // as after the loss of a disk, the node that stops may have the only copy
 	SetMapEntry(&s.damaged, VersionKey(key), s.Readable.Durable[VersionKey(key)])
 }
 
@@ -94,8 +95,23 @@ func withWrongValue(record []byte, draw *netsim.Stream) []byte {
 	return store.AppendVersion(nil, &v)
 }
 
-// HasUnreadableValue reports whether the latest read of one of the cold values has failed.
-func (s *Server) HasUnreadableValue() bool {
+// MayAwaitSibling reports whether the machine has had reason, in its latest step, to request a value from a sibling.
+func (s *Server) MayAwaitSibling() bool { return s.Input.Mono < s.fetchesUntil }
+
+// trackFetches must be called before each step. A fetch outlasts an overwrite of its key until it times out, after a
+// little more than HeartbeatInterval. A pause restarts that timeout.
+func (s *Server) trackFetches(now netsim.Clock) {
+	if s.failedReads == nil {
+		return
+	}
+	wasPaused := now.Mono.Duration()-s.Waits.Wake > pauseThreshold
+	if s.hasUnreadableValue() || wasPaused && s.MayAwaitSibling() {
+		s.fetchesUntil = now.Mono.Duration() + 2*s.Settings.HeartbeatInterval
+	}
+}
+
+// hasUnreadableValue reports whether the latest read of one of the cold values has failed.
+func (s *Server) hasUnreadableValue() bool {
 	for record := range s.failedReads {
 		v := s.Machine.Lookup(record[1:])
 		if v != nil && v.IsCold() {

@@ -62,10 +62,11 @@ type Server struct {
 	syncedIndex uint64              // the applied index of the configuration log at that time
 
 	// The state of its reads, if Cluster.HasColdValues.
-	Readable    ReadableRecords
-	loads       []pendingLoad
-	damaged     damagedRecords
-	failedReads map[string]bool // by the key of the record
+	Readable     ReadableRecords
+	loads        []pendingLoad
+	damaged      damagedRecords
+	failedReads  map[string]bool // by the key of the record
+	fetchesUntil time.Duration   // see MayAwaitSibling
 }
 
 // processTimes records when events last happened to a process.
@@ -220,6 +221,7 @@ func (s *Server) lowDiskIsFull() bool {
 func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.Message, outbox *shell.Outbox) {
 	r, input, out := s.Run, &s.Input, &s.Run.Output
 	s.LeaverSilence = s.LongestLeaverSilence(now.Mono.Duration() - input.Mono)
+	s.trackFetches(now)
 	input.Kind, input.Message, r.Received, r.Outbox = kind, message, message, outbox
 	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.Durable, outbox.DiskFull(), shell.MemoryOf(outbox)

@@ -83,7 +83,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 		switch {
 		case s.ExcessBytes() <= 0, continuesAtOnce:
 			idle.Since = 0
-		case s.Machine.WaitingRequestCount() > 0, s.Durable < s.Position, s.IsLoading(), s.HasUnreadableValue():
+		case s.Machine.WaitingRequestCount() > 0, s.Durable < s.Position, s.IsLoading(), s.MayAwaitSibling():
 			idle.Since = 0
 		case idle.Since == 0:
 			idle.Since = r.World.Now()
@@ -100,8 +100,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 	},
 })
 
-// coldReads has the waiting reads whose values have been cold. The value is true if the disk has failed to deliver a
-// record meanwhile.
+// coldReads has the waiting reads whose values have been cold.
 type coldReads map[core.RequestID]bool
 
 // awaitsValue reports whether a waiting read may depend on a load, or on a sibling that stands in for the disk. The load
@@ -111,12 +110,12 @@ func awaitsValue(s *harness.Server, c *harness.Call) bool {
 		return false
 	}
 	reads := harness.ProcessState[coldReads](s)
-	needsSibling, wasCold := (*reads)[c.ID]
+	wasCold := (*reads)[c.ID]
 	v := s.Machine.Lookup(c.Request.Key)
 	if !wasCold && (v == nil || !v.IsCold()) {
 		return false
 	}
-	needsSibling = needsSibling || s.HasUnreadableValue()
-	harness.SetMapEntry(reads, c.ID, needsSibling)
-	return needsSibling || s.IsLoading()
+	harness.SetMapEntry(reads, c.ID, true)
+	continuesAtOnce := s.Waits.Wake <= s.Waits.Now
+	return s.Machine.IsRequestLoading(c.ID) && (s.IsLoading() || s.MayAwaitSibling() || continuesAtOnce)
 }
