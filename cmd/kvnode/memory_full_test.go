@@ -87,11 +87,18 @@ func TestMaxMemory(t *testing.T) {
 	c.wantPeakMemoryWithin(t, most)
 }
 
-// wantPeakMemoryWithin checks that the peak RSS of node 0 is at most most bytes. It excludes the pages of the
+// wantPeakMemoryWithin checks that the peak RSS of each node is at most most bytes. It excludes the pages of the
 // executable, which the kernel can reclaim.
 func (c *cluster) wantPeakMemoryWithin(t *testing.T, most int) {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].PID()))
+	for _, node := range c.Nodes {
+		wantPeakMemoryOf(t, node.PID(), most)
+	}
+}
+
+func wantPeakMemoryOf(t *testing.T, pid, most int) {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		t.Fatal(err)
 	}
