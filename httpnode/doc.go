@@ -29,7 +29,8 @@
 //	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go          detecting a full disk
 //	memory_limit.go       detecting full memory (--max-memory)
-//	memory_ejection.go    the budget for cached values; slowing down replication while the disk is behind
+//	memory_ejection.go    the budget for cached values
+//	memory_backpressure.go  slowing down writes whose copies would fill the memory
 //	tombstone_problem.go  warning before tombstones fill it while a member is down
 //	memory_report.go            requesting the memory limits of the members, and the sizes of their slots
 //	memory_plan.go              refusing a reshard or an addition to a shard that does not fit

@@ -64,6 +64,7 @@ type engine struct {
 	restore       restoreCheck
 	tombstones    *ProblemStatus // see checkTombstones; nil if there is no problem
 	snapshots     atomic.Int32   // see pauseTombstoneCollection
+	inSurge       atomic.Bool    // a copy of memory.isInSurge()
 	lagging       atomic.Bool    // see core.Output.Lagging
 	cluster       atomic.Uint64  // see publishCluster
 
@@ -175,6 +176,9 @@ func (e *engine) close() {
 // afterwards, so that the resulting messages are sent together. It returns an error if the engine is not running.
 func (e *engine) receiveMessages(messages []*wire.Message) error {
 	e.memory.makeRoomForReplies(messages)
+	if e.inSurge.Load() {
+		e.waitForEndOfSurge(throttledTime(messages))
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.throttleReplication(messages)

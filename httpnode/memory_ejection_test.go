@@ -2,6 +2,8 @@ package httpnode
 
 import (
 	"log/slog"
+	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +50,42 @@ func TestOnlyFixedBytesFillMemory(t *testing.T) {
 	if m.state != core.MemoryShort {
 		t.Error("fixed bytes have not filled the memory")
 	}
+}
+
+func TestSurge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const mib = 1 << 20
+		process := new(heap)
+		e := newEngine(memoryLog{}, slog.New(slog.DiscardHandler), new(sent).send)
+		e.memory = newMemoryMonitor(memoryBase + 160*mib)
+		e.memory.ejects = true
+		e.memory.gauge, e.memory.collect = process.gauge, process.collect
+		e.start(&fakeMachine{figures: core.Stats{Usage: store.Usage{FixedBytes: mib, ColdBytes: 500 * mib}}}, 0)
+		defer e.close()
+		handler := e.delayUploadsInSurge(http.NotFoundHandler())
+		expect := func(when string, size int, wait time.Duration, full bool) {
+			t.Helper()
+			begin := time.Now()
+			do(handler, "PUT", "/key-value-store/k", strings.Repeat("v", size))
+			synctest.Wait()
+			if time.Since(begin).Round(time.Second) != wait || e.isMemoryFull() != full {
+				t.Errorf("%s: the request waited %v; memory is full: %t", when, time.Since(begin), e.isMemoryFull())
+			}
+		}
+		surge := func() {
+			process.live.Store(130 * mib)
+			process.collect()
+			time.Sleep(checkInterval)
+			synctest.Wait()
+		}
+		surge()
+		expect("with a small value", 100, 0, false)
+		time.AfterFunc(time.Second, func() { process.live.Store(20 * mib) })
+		expect("in a surge that passes", minDelayedBytes, time.Second, false)
+		surge()
+		expect("in a surge that lasts", minDelayedBytes, maxSurgeTime, true)
+		expect("with full memory", minDelayedBytes, 0, true)
+	})
 }
 
 func TestReplicationWaitsForDisk(t *testing.T) {

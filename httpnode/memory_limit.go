@@ -37,8 +37,9 @@ type memoryMonitor struct {
 	gauge     func() (live, cycle uint64) // returns the live heap at the last GC, and that GC's number
 	collect   func()
 
-	ejects bool       // the machine has a budget
-	cache  valueCache // zero unless ejects is set
+	ejects     bool       // the machine has a budget
+	cache      valueCache // zero unless ejects is set
+	surgeStart time.Time  // see updateSurge; zero if there is no surge
 
 	state      core.MemoryPressure
 	live       uint64 // at the last GC, without the values that can be ejected
@@ -97,7 +98,7 @@ func (m *memoryMonitor) addToEstimate(size uint64) {
 	m.fresh += size
 	// If the estimated heap size passes the hard limit between two measurements, start rejecting new values
 	// immediately. The next measurement shows whether the excess was only garbage.
-	if m.state == core.MemoryFree && m.countedLive()+m.added > m.hardLimit {
+	if m.state == core.MemoryFree && !m.isInSurge() && m.countedLive()+m.added > m.hardLimit {
 		m.state, m.estimated = core.MemoryShort, true
 	}
 }
@@ -141,6 +142,9 @@ func (m *memoryMonitor) pressureOf(live uint64) core.MemoryPressure {
 // nextState returns the state that follows before, for the current size of the live heap. To avoid flapping, the state
 // improves at once only if the heap is 10% below the limit that it had exceeded, and otherwise after memorySettleTime.
 func (m *memoryMonitor) nextState(before core.MemoryPressure, now time.Time) core.MemoryPressure {
+	if m.isInSurge() && now.Sub(m.surgeStart) < maxSurgeTime {
+		return core.MemoryFree
+	}
 	live := m.countedLive()
 	state := m.pressureOf(live)
 	switch {
@@ -206,7 +210,7 @@ func (e *engine) checkMemory() {
 	if e.isRunning() {
 		m.records = e.machine.Stats().Records
 	}
-	m.recordLiveHeap(live, cycle)
+	e.recordMeasurement(live, cycle)
 	// A measurement from before the end of the startup cannot be compared with the size of the store.
 	isOutdated := !e.started && m.cache.usage.ResidentBytes > int64(m.softLimit/2)
 	if isOutdated || m.needsForcedGC(time.Now()) {
@@ -220,7 +224,7 @@ func (e *engine) checkMemory() {
 		end := time.Now()
 		live, cycle = m.gauge()
 		e.mu.Lock()
-		m.recordLiveHeap(live, cycle)
+		e.recordMeasurement(live, cycle)
 		m.nextGC = end.Add(max(time.Second, 50*end.Sub(begin)))
 	}
 	reported, before := m.state, m.state
@@ -236,6 +240,13 @@ func (e *engine) checkMemory() {
 	if state != reported {
 		e.stepAndFlush(core.Input{Kind: core.InputWake})
 	}
+}
+
+// recordMeasurement records the live heap, and begins or ends a surge. The caller holds the mutex.
+func (e *engine) recordMeasurement(live, cycle uint64) {
+	e.memory.recordLiveHeap(live, cycle)
+	e.memory.updateSurge(time.Now())
+	e.inSurge.Store(e.memory.isInSurge())
 }
 
 // logMemoryState logs whether the node has enough memory to accept new values. The caller holds the mutex.

@@ -79,7 +79,8 @@ func New(config Config) (*Node, error) {
 	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfPlan: n.shortageOfPlan}
 	n.clients.setLimits(&config)
 	n.clients.prioritize(n.isOperator)
-	n.handler = n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients))))
+	n.handler = n.engine.delayUploadsInSurge(n.newRouter(n.routes(n.clients)))
+	n.handler = n.trackRequests(n.clients.reserveMemoryForHeaders(n.handler))
 	n.handler = n.requirePeerAuthAndTLS(n.restrictSpareConnections(n.handler))
 	n.handler = n.engine.rejectOtherClusters(n.handler)
 	n.start = n.bootMachine

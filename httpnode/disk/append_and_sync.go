@@ -63,7 +63,7 @@ const busyGroupRecords = 16
 // runCommitLoop is the group commit loop. The records appended during one commit form the next group.
 func (l *Log) runCommitLoop() {
 	defer close(l.written)
-	pacer := writePacer{sublevels: l.store.sublevels}
+	pacer := writePacer{sublevels: l.store.sublevels, memory: l.maxMemory}
 	for g, busy := new(commitGroup), false; ; {
 		position, more := l.takePendingRecords(g, busy)
 		if !more {
@@ -114,6 +114,7 @@ func (l *Log) commit(g *commitGroup, position core.Position, pacer *writePacer) 
 	if err := g.addToBatch(batch, position); err != nil {
 		return err
 	}
+	pacer.noteRecords(g.records)
 	if err := l.commitAndSync(batch, position, pacer); err != nil {
 		return err
 	}

@@ -339,7 +339,11 @@ func (l *Log) reportFailure() {
 // Close writes all appended records and releases the log's resources.
 func (l *Log) Close() error {
 	defer logbuf.Drain(l.logger)
-	return errors.Join(l.closeStore(), l.watermark.close(), l.lock.Close())
+	err := l.closeStore()
+	if errors.Is(err, errReadHangs) { // Pebble may go on compacting, so nobody else may open the directory
+		return err
+	}
+	return errors.Join(err, l.watermark.close(), l.lock.Close())
 }
 
 // closeStore writes all appended records and closes the store, if it is open.

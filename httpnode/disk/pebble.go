@@ -243,7 +243,8 @@ func (s *pebbleStore) tuneForColdValues(options *pebble.Options, memory uint64) 
 	// Each compaction of level 0 rewrites the level below. So small memtables must not make it more frequent, nor the
 	// tables of the lower levels more numerous.
 	const defaultThreshold = 4 // in half sublevels
-	options.L0CompactionThreshold = min(defaultThreshold*int(s.room.tableSize/options.MemTableSize), unpacedSublevels)
+	threshold := defaultThreshold * int(s.room.tableSize/options.MemTableSize)
+	options.L0CompactionThreshold = min(threshold, sublevelsThatFit(memory, largeValueBytes))
 	for level := 1; level < len(options.TargetFileSizes); level++ {
 		options.TargetFileSizes[level] = int64(s.room.tableSize)
 	}
@@ -272,7 +273,7 @@ func (s *pebbleStore) close() error {
 	close(s.ending)
 	if !s.reads.close() {
 		s.stuck.Store(true)
-		return errors.Join(errors.New("disk: a read hangs, so the database stays open"), s.health.Close())
+		return errors.Join(errReadHangs, s.health.Close())
 	}
 	if s.stuck.Load() {
 		return s.health.Close()

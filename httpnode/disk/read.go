@@ -52,6 +52,8 @@ const (
 	closeReadsTimeout = time.Second
 )
 
+var errReadHangs = errors.New("disk: a read hangs, so the data directory stays in use until the process exits")
+
 // readGate tracks the running reads, because Pebble must not be closed during one. Unlike with a sync.RWMutex, a read
 // that hangs blocks nobody else for long. The zero value is an open gate.
 type readGate struct {

@@ -69,11 +69,14 @@ func TestHungReadBlocksNothing(t *testing.T) {
 		if err := l.Read(other); err != nil || string(other[0].Value) != "v2" {
 			t.Errorf("another read got %q and the error %v", other, err)
 		}
-		if err := l.Close(); err == nil || !strings.Contains(err.Error(), "a read hangs") {
+		if err := l.Close(); !errors.Is(err, errReadHangs) {
 			t.Errorf("Close returned %v", err)
 		}
 		if err := l.Read(other); !errors.Is(err, ErrClosed) {
 			t.Errorf("a read after Close returned %v", err)
+		}
+		if _, err := Open(dir, Options{FS: l.fs}); err == nil {
+			t.Error("the directory was unlocked while the database is open")
 		}
 		close(released)
 		must(t, <-result)
