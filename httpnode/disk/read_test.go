@@ -81,6 +81,7 @@ func TestHungReadBlocksNothing(t *testing.T) {
 		close(released)
 		must(t, <-result)
 		mustClose(t, l.store.db)
+		mustClose(t, l.store.health) // Pebble has restarted its checks
 	})
 }
 
