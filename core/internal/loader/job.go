@@ -50,6 +50,7 @@ type job struct {
 	version
 	disk diskState
 	lane *lane // for diskQueued
+	hung bool  // its read has outlasted a deadline
 
 	index    int // in Loader.running, or -1
 	waits    []*Wait
@@ -126,7 +127,7 @@ func (l *Loader) stopJob(j *job) []*Wait {
 		delete(l.jobs, j.version)
 	}
 	waits := j.waits
-	*j = job{version: j.version, disk: j.disk, index: -1}
+	*j = job{version: j.version, disk: j.disk, hung: j.hung, index: -1}
 	return waits
 }
 

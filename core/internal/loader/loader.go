@@ -118,7 +118,9 @@ func (l *Loader) IsActive() bool { return l.active }
 
 // Advance does the work that is due, and resumes the waits that have ended. It reports whether there were any, and
 // must then be called again before values are ejected.
-func (l *Loader) Advance() (resumed bool) { return l.active && l.advance() }
+func (l *Loader) Advance() (resumed bool) { return !l.isIdle() && l.advance() }
+
+func (l *Loader) isIdle() bool { return l.waits == 0 && len(l.ready) == 0 && len(l.damage.queue) == 0 }
 
 func (l *Loader) advance() bool {
 	if len(l.running) > 0 {
@@ -134,6 +136,9 @@ func (l *Loader) advance() bool {
 
 // NextWakeTime returns the time at which Advance must be called.
 func (l *Loader) NextWakeTime() time.Duration {
+	if l.isIdle() {
+		return never
+	}
 	for class := range l.lanes {
 		n := &l.lanes[class]
 		if len(n.queue) > 0 && l.fits(n.pinned, n.queue[0].bytes) {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestWaitsShareARead(t *testing.T) {
@@ -170,6 +171,17 @@ func TestHungDisk(t *testing.T) {
 	r.want(w, "unreadable c")
 	if r.Stats().Damaged != 0 {
 		t.Error("a record counts as damaged, although no read has failed")
+	}
+	r.serveDisk()
+	r.wantIdle()
+}
+
+func TestOnlyTheFirstRequestWaitsForAHungRead(t *testing.T) {
+	r := newRig(t, 1)
+	for _, wait := range []time.Duration{timeout, 0} {
+		w := r.start(Point, "a")
+		r.sleep(wait)
+		r.want(w, "unreadable a")
 	}
 	r.serveDisk()
 	r.wantIdle()

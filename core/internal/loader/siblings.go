@@ -20,7 +20,10 @@ func (l *Loader) tryNextSibling(j *job, isDue bool) {
 		return
 	}
 	siblings := l.siblingsFor(j)
-	if l.host.Now() >= j.deadline || len(siblings) == 0 && j.disk == diskFailed {
+	// Requests for a key whose read hangs must not occupy their lane until each has timed out.
+	hasNoSource := len(siblings) == 0 && (j.disk == diskFailed || j.hung)
+	if l.host.Now() >= j.deadline || hasNoSource {
+		j.hung = j.disk == diskReading
 		l.markAbandoned(j.version)
 		l.failJob(j)
 		return
