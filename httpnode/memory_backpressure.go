@@ -24,11 +24,13 @@ func (m *memoryMonitor) isInSurge() bool { return !m.surgeStart.IsZero() }
 // updateSurge decides whether a live heap above the soft limit is likely to pass.
 func (m *memoryMonitor) updateSurge(now time.Time) {
 	usage := m.cache.usage
-	hasLargeValues := uint64(usage.ColdBytes+usage.ResidentBytes) > m.softLimit/8
+	// A new replica has its first values in transit, where usage does not count them.
+	hasLargeValues := uint64(usage.ColdBytes+usage.ResidentBytes) > m.softLimit/8 || m.ejects && m.copying
+	isModerate := m.softLimit < m.countedLive() && m.countedLive() < 2*m.softLimit
 	dataFits := uint64(usage.FixedBytes) < m.softLimit/4*3
 	wasFree := m.state == core.MemoryFree || m.estimated
 	switch {
-	case m.countedLive() <= m.softLimit || !hasLargeValues || !dataFits || !wasFree:
+	case !isModerate || !hasLargeValues || !dataFits || !wasFree:
 		m.surgeStart = time.Time{}
 	case !m.isInSurge():
 		m.surgeStart = now

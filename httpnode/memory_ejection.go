@@ -28,7 +28,9 @@ func (c *Config) setEjectionDefaults() {
 	if c.MaxMemory == 0 {
 		return
 	}
-	if m.StoreBytes == 0 {
+	inner, ok := c.Log.(embeddableLog)
+	isWrapper := ok && inner.IsWrappedBy(c.Log)
+	if m.StoreBytes == 0 && !isWrapper {
 		m.StoreBytes = int(min(newMemoryMonitor(c.MaxMemory).softLimit, math.MaxInt))
 	}
 	if m.MaxBufferedSize == 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
 func TestStoreBudget(t *testing.T) {
@@ -34,6 +35,30 @@ func TestStoreBudget(t *testing.T) {
 		m.state = m.pressureOf(m.countedLive())
 		if m.state != test.state || m.storeBudget() != test.budget*mib || int(m.recordBudget()) != test.recordBudget*mib {
 			t.Errorf("%+v: the state is %d, and the budgets are %d and %d MiB", test, m.state, m.storeBudget()/mib, m.recordBudget()/mib)
+		}
+	}
+}
+
+func TestWrappedLogGetsNoBudget(t *testing.T) {
+	inner := new(disk.Log)
+	for log, want := range map[Log]bool{inner: true, struct{ *disk.Log }{inner}: false} {
+		c := Config{Log: log, MaxMemory: 1 << 30}
+		c.setEjectionDefaults()
+		if (c.Machine.StoreBytes > 0) != want {
+			t.Errorf("%T gets a budget of %d bytes", log, c.Machine.StoreBytes)
+		}
+	}
+}
+
+func TestSurgeOfNewReplica(t *testing.T) {
+	m := newMemoryMonitor(memoryBase)
+	m.ejects = true
+	m.copying = true
+	for live, want := range map[uint64]bool{m.softLimit: false, m.hardLimit: true, 2 * m.softLimit: false} {
+		m.live = live
+		m.updateSurge(time.Now())
+		if m.isInSurge() != want {
+			t.Errorf("with %d of %d bytes, isInSurge() = %t", live, m.softLimit, !want)
 		}
 	}
 }

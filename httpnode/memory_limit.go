@@ -38,6 +38,7 @@ type memoryMonitor struct {
 	collect   func()
 
 	ejects     bool       // the machine has a budget
+	copying    bool       // the node was copying slots at the last check
 	cache      valueCache // zero unless ejects is set
 	surgeStart time.Time  // see updateSurge; zero if there is no surge
 
@@ -208,7 +209,9 @@ func (e *engine) checkMemory() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.isRunning() {
-		m.records = e.machine.Stats().Records
+		stats := e.machine.Stats()
+		m.records = stats.Records
+		m.copying = stats.Copying
 	}
 	e.recordMeasurement(live, cycle)
 	// A measurement from before the end of the startup cannot be compared with the size of the store.

@@ -11,11 +11,12 @@ import (
 
 // Append queues records for the writer goroutine, which commits and syncs them. It returns the current durable position
 // and never waits for the disk. If forget is set, the earlier records are set aside in the data directory; see
-// NoteReady.
+// NoteReady. If values can be cold or repaired, unfinished imports also stay in the log; see core.SurvivesForget.
 func (l *Log) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first := len(l.pending.records) == 0
+	l.pending.keepsImports = l.residentBytes > 0 || l.unscanned != nil
 	if l.pending.add(forget, records, l.end); forget {
 		l.aside.beginIncarnation()
 	}

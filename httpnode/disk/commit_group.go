@@ -18,8 +18,9 @@ var (
 
 // commitGroup holds the records of consecutive Append calls, which are committed as one Pebble batch.
 type commitGroup struct {
-	forget  bool // discard all earlier records, except for unfinished imports
-	records []core.Record
+	forget       bool // discard all earlier records
+	keepsImports bool // with forget: except for unfinished imports
+	records      []core.Record
 
 	// If forget is set, earlier holds the records that preceded it, and the position after them. They are committed
 	// first, so that they are set aside too: their writes are acknowledged when the group is durable.
@@ -35,7 +36,7 @@ func (g *commitGroup) add(forget bool, records []core.Record, previous core.Posi
 			g.records = nil
 		}
 		g.forget = true
-		g.records = slices.DeleteFunc(g.records, func(r core.Record) bool { return !core.SurvivesForget(r.Key) })
+		g.records = slices.DeleteFunc(g.records, func(r core.Record) bool { return !g.keepsImports || !core.SurvivesForget(r.Key) })
 	}
 	g.records = append(g.records, records...)
 }
@@ -55,8 +56,11 @@ func (g *commitGroup) reset() {
 // addToBatch adds the group's records, and the log position after them, to an empty Pebble batch. Records with one-byte
 // keys hold node metadata that nearly every Append overwrites, so only the last version of each is added.
 func (g *commitGroup) addToBatch(batch *pebble.Batch, position core.Position) (err error) {
-	if g.forget {
+	switch {
+	case g.forget && g.keepsImports:
 		err = errors.Join(batch.DeleteRange(firstRecord, firstImport, nil), batch.DeleteRange(importsEnd, recordsEnd, nil))
+	case g.forget:
+		err = batch.DeleteRange(firstRecord, recordsEnd, nil)
 	}
 	var last [256]int
 	for i := range g.records {

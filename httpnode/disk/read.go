@@ -49,7 +49,7 @@ func (s *pebbleStore) readValue(key []byte) ([]byte, error) {
 // How long a read may take before a repair or Close stops waiting for it.
 const (
 	pauseReadsTimeout = 100 * time.Millisecond
-	closeReadsTimeout = time.Second
+	closeReadsTimeout = 5 * time.Second
 )
 
 var errReadHangs = errors.New("disk: a read hangs, so the data directory stays in use until the process exits")

@@ -6,6 +6,10 @@ import "github.com/sequitur-kv/sequitur/core"
 // take more than the given memory. Unfinished imports are then always cold. It must be called before Restore.
 func (l *Log) LimitResident(bytes int) { l.residentBytes = uint64(bytes) }
 
+// IsWrappedBy reports whether log is another value than l, such as a struct that embeds it. A wrapper may transform the
+// records in Append and Restore, which the promoted Read would not undo.
+func (l *Log) IsWrappedBy(log any) bool { return log != any(l) }
+
 // slabSize is the size in bytes of the buffers into which records are copied when they are loaded. Allocating each
 // record separately would take longer than reading it.
 const slabSize = 256 << 10
