@@ -46,6 +46,7 @@ func TestClusterLargerThanMemory(t *testing.T) {
 	c.start(t, 2)
 	c.start(t, 3)
 	c.command(t, 0, "shard reshard 2", exitOK)
+	c.waitServing(t)
 	if out, _ := command(t, exitOK, "verify", all[0]); strings.Count(out, "agrees with") != len(all) || strings.Contains(out, "repaired") {
 		t.Errorf("verify printed %s", out)
 	}

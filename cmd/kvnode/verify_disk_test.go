@@ -198,6 +198,7 @@ func TestDamagedColdValuesWithSiblings(t *testing.T) {
 		return code == exitOK
 	})
 	c.killAndRestart(t, 0)
+	c.waitServing(t)
 	command(t, exitOK, "verify", c.Addresses[0])
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
