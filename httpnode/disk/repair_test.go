@@ -140,7 +140,7 @@ func (l *repairedLog) Scan(from, to []byte) func() ([]core.Record, bool, error) 
 	return func() (records []core.Record, done bool, err error) {
 		batch := keys[:min(4, len(keys))]
 		keys = keys[len(batch):]
-		if l.isBusy {
+		if l.isBusy && len(batch) > 0 {
 			l.change(false, batch[0], "hvote", fmt.Sprint("-v", 10+l.random.IntN(40)))
 			defer l.change(false, batch[len(batch)-1], fmt.Sprint("v", 10+l.random.IntN(50)))
 		}
