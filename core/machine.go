@@ -36,7 +36,6 @@ type Machine struct {
 	disk            diskHangDetector
 	restoreEstimate restoreEstimator
 	probation       probation
-	cold            coldValues
 	waiting         waitingCalls
 	tasks           taskRunner
 	driver          taskDriver
@@ -154,8 +153,6 @@ func (m *Machine) stepComponents(input *Input) {
 	m.expirer.expireKeyBatch()
 	switch input.Kind {
 	case InputWake:
-	case InputLoaded:
-		m.cold.receiveLoad(input.Load)
 	case InputRequest:
 		m.handleClientRequest(&input.Request)
 	case InputCancel:
@@ -188,10 +185,6 @@ func (m *Machine) stepComponents(input *Input) {
 	if len(m.out.Sends) > 0 {
 		m.expiry.addTimes()
 	}
-	if m.config.hasStoreBudget() {
-		m.cold.eject(input, m.transfers.receiver.StagedBytes())
-	}
-	m.timeReads()
 	m.timeWrites()
 }
 
@@ -257,7 +250,6 @@ func (m *Machine) runInternalTasks() {
 		m.lister.pollWatchesIfChanged()
 		more = m.router.releaseHeld() || more
 		more = m.tasks.runDueCallbacks() || more
-		more = m.values.Advance() || more
 	}
 }
 
@@ -297,7 +289,6 @@ func (m *Machine) resumeIfPaused(wall int64) {
 	paused, wasAway := m.catchUp.detectPause(wall)
 	if paused {
 		m.disk.restartTimeout() // the disk may have caught up during the pause
-		m.values.RestartTimeouts()
 		m.clocks.noteResumed()
 	}
 	if wasAway { // contact the other members at once

@@ -112,13 +112,9 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		id.Uint() // the index in the window
 		m.dedup.windowFor(life).markAccepted(r.Uint())
 	case recordImport:
-		m.imports.restore(record, &id, &r)
+		m.imports.restore(&id, &r)
 	case recordVersion:
-		if record.IsCold() {
-			m.cold.restore(record, &r)
-		} else {
-			m.store.Restore(&r, uint64(m.position))
-		}
+		m.store.Restore(&r, uint64(m.position))
 		id = codec.NewReader(nil)
 	default:
 		return fmt.Errorf("%w: unknown kind %q", ErrDamaged, record.Key[0])

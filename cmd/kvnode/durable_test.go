@@ -8,13 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
-	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -27,11 +27,18 @@ func TestKills(t *testing.T) {
 	const sessions = 8
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	lives := c.incarnations(t)
-	ledgers := make([]*load.Tracker, sessions)
-	clients := load.For(t)
+	ledgers := make([]*api.WriteTracker, sessions)
+	acknowledged := make([]int, sessions)
+	stop := make(chan struct{})
+	var running sync.WaitGroup
 	for i := range ledgers {
-		ledgers[i] = load.NewTracker(i, 0)
-		ledgers[i].Start(clients, c.client, c.urls())
+		ledgers[i] = api.NewWriteTracker(i, 0)
+		running.Go(func() {
+			var err error
+			if acknowledged[i], err = ledgers[i].RunRandomRequests(c.client, c.urls(), stop); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for done := 0; done < *kills; {
@@ -53,13 +60,14 @@ func TestKills(t *testing.T) {
 		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
 	}
 	c.waitServing(t)
-	clients.Stop()
+	close(stop)
+	running.Wait()
 	total := 0
-	for _, l := range ledgers {
+	for i, l := range ledgers {
 		if err := l.VerifyAllKeys(c.client, c.urls()); err != nil {
 			t.Error(err)
 		}
-		total += l.Acknowledged()
+		total += acknowledged[i]
 	}
 	t.Logf("%d writes acknowledged, %d kills", total, *kills)
 	if total < *kills { // a low bar, because throughput depends on the machine

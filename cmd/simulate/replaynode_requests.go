@@ -59,7 +59,7 @@ func (r *nodeReplay) updateRequestTraces() {
 	case core.InputMessage:
 		r.Messages++
 		r.traceMessage(in.Message)
-	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify, core.InputLoaded:
+	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
 	}
 	for i := range out.Replies {
 		r.traceResponse(&out.Replies[i])

@@ -121,17 +121,13 @@ func TestCrash(t *testing.T) {
 			}
 			states = states[:position+1]
 		}
-		key := rapid.SampledFrom([]string{"a", "b", "c", "cc", "d", "dd", "i", "i\x00", "i\xFF", "j", "\xFE"})
-		ejects := rapid.Bool().Draw(t, "ejects")
+		key := rapid.SampledFrom([]string{"a", "b", "c", "cc", "d", "dd", "\xFE"})
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
-				if ejects {
-					log.LimitResident(1)
-				}
 				next := maps.Clone(last())
 				forget := rapid.IntRange(0, 4).Draw(t, "forget") == 0
 				if forget {
-					maps.DeleteFunc(next, func(key, _ string) bool { return !ejects || !core.SurvivesForget([]byte(key)) })
+					next = map[string]string{}
 				}
 				var records []core.Record
 				for range rapid.IntRange(0, 4).Draw(t, "records") {

@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// The scenarios of package volume take only the modifier cold-values.
+// The scenarios of package volume take neither modifiers nor parameters.
 var volumeRows = []struct {
 	volume.Scenario
 	seeds   int
@@ -42,12 +42,7 @@ func pickVolume(seed uint64) lab.System {
 		return nil
 	}
 	for {
-		row := volumeRows[draw.Below(uint64(len(volumeRows)))]
-		switch {
-		case row.Production:
-		case draw.Below(2) == 0:
-			return row.WithColdValues()
-		default:
+		if row := volumeRows[draw.Below(uint64(len(volumeRows)))]; !row.Production {
 			return row.Scenario
 		}
 	}

@@ -68,11 +68,11 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 		case m.memoryShort:
 			impairment = shortMemory
 		case m.cutOff:
-			impairment = max(m.diskLevel(), lossy)
+			impairment = max(m.disk.level, lossy)
 		case isConnected && !isDirect:
-			impairment = max(m.diskLevel(), indirect)
+			impairment = max(m.disk.level, indirect)
 		default:
-			impairment = m.diskLevel()
+			impairment = m.disk.level
 		}
 		if impairment >= Margin != (p.impairment >= Margin) {
 			p.changedAt = now

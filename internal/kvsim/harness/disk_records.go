@@ -18,7 +18,6 @@ const (
 	RecordCounters      = 'c'
 	RecordExecuted      = 'x'
 	RecordVersion       = 'v'
-	RecordImport        = 'i'
 	recordShardLog      = 'h'
 )
 

@@ -14,16 +14,16 @@ import (
 // events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
 	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector", "monitor", "monitorEpoch", "serial"},
-	"waitingCalls":      {"values"},
+	"waitingCalls":      nil,
 	"advertisedVector":  nil,
 	"replicationStream": nil,
 	"Store":             {"next", "expected", "changed", "limits", "traces", "intentChanges"},
-	"slotTable":         {"floor", "gone", "hasClock"},
+	"slotTable":         {"floor", "gone"},
 }
 
-// emptyFields lists the derived fields that stay empty in this workload. TestRareFieldsAreChecked in package
+// transactionFields lists the derived fields that stay empty in this workload. TestOpenTransactionsAreChecked in package
 // store corrupts them.
-var emptyFields = []string{"Store.intentKeys", "slotTable.open", "slotTable.clock"}
+var transactionFields = []string{"Store.intentKeys", "slotTable.open"}
 
 // disturb slightly changes v, or each of its parts in turn, and reports whether notices detects a change. It restores
 // v before returning.
@@ -119,7 +119,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 		}
 	}
 	for name, unnoticed := range open {
-		if unnoticed && !slices.Contains(emptyFields, name) {
+		if unnoticed && !slices.Contains(transactionFields, name) {
 			t.Errorf("nothing notices when %s is wrong", name)
 		}
 	}

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -37,7 +38,11 @@ func (r *run) newNode(s *harness.Server, b netsim.Boot[shell.Packet]) *node {
 		r.hasLostDisk = true
 		r.writes.forgetPlainWritesOf(n.id, r.calls)
 	}
-	for _, record := range shell.ReadSteps(b.Records) {
+	var records []core.Record
+	for _, step := range b.Records {
+		records = shell.ReadRecords(step, records)
+	}
+	for _, record := range records {
 		n.disk.apply(record, &r.keys)
 	}
 	n.updateSlots()
@@ -63,7 +68,7 @@ func (n *node) afterStep() {
 	r := n.run
 	received, out := n.Run.Received, &n.Run.Output
 	if out.Forget {
-		clear(n.disk.versions) // unfinished imports survive
+		n.disk = newDisk(&r.keys)
 	}
 	for _, record := range out.Records {
 		if s := n.disk.apply(record, &r.keys); s != nil {

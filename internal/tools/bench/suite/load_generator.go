@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // rawClient is a minimal HTTP or Redis client on a single connection. It is not safe for concurrent use.
@@ -166,18 +164,18 @@ func (l *loadGenerator) close() {
 // responses per second.
 func (l *loadGenerator) measureRate(requests [][]byte, duration time.Duration) (float64, error) {
 	t, err := l.countResponses(requests, duration)
-	return t.PerSecond(), err
+	return t.perSecond(), err
 }
 
 // countResponses is like measureRate, but returns the number of responses on each connection.
-func (l *loadGenerator) countResponses(requests [][]byte, duration time.Duration) (load.Counts, error) {
+func (l *loadGenerator) countResponses(requests [][]byte, duration time.Duration) (successCounts, error) {
 	deadline := time.Now().Add(duration + requestTimeout)
 	for _, c := range l.clients {
 		if err := c.conn.SetDeadline(deadline); err != nil {
-			return load.Counts{}, err
+			return successCounts{}, err
 		}
 	}
-	return load.ForDuration(len(l.clients), duration, func(i, n int) (bool, error) {
+	return repeatForDuration(len(l.clients), duration, func(i, n int) (bool, error) {
 		// Each connection starts at a different offset in requests, so that two connections rarely use the same key at
 		// the same time.
 		c, next := l.clients[i], i*len(requests)/len(l.clients)+n

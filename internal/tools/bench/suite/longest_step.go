@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
@@ -64,7 +63,7 @@ func (s *relayedCluster) longestStepDuring(name string, phase func() error) (flo
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	var w stepWatch
-	if err := load.Concurrently(len(s.Nodes), func(i int) error { return w.follow(ctx, s, i) }); err != nil {
+	if err := runConcurrently(len(s.Nodes), func(i int) error { return w.follow(ctx, s, i) }); err != nil {
 		return 0, err
 	}
 	begin := time.Now()

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // The overload benchmark doubles the number of clients that send transactions without conflicts to two shards. The
@@ -65,15 +63,15 @@ func reportOverload(w io.Writer, rates []float64) error {
 
 // measureOverloadLevel counts the responses in one round. It leaves out the time in which the queues fill and drain.
 func measureOverloadLevel(o options, s *cluster, clients int) (overloadLevel, error) {
-	var generator loadGenerator
-	defer generator.close()
+	var load loadGenerator
+	defer load.close()
 	var writers []*overloadWriter
 	for i := range clients {
 		conn, err := connect(s.Addresses[i%len(s.Addresses)], nil)
 		if err != nil {
 			return overloadLevel{}, err
 		}
-		generator.clients = append(generator.clients, conn)
+		load.clients = append(load.clients, conn)
 		writers = append(writers, newOverloadWriter(conn, i, o.keys))
 	}
 	var committed, rejected atomic.Int64
@@ -97,7 +95,7 @@ func measureOverloadLevel(o options, s *cluster, clients int) (overloadLevel, er
 		measured <- level
 	})
 	defer timer.Stop()
-	_, err := load.ForDuration(clients, warmUp+o.roundTime, func(i, _ int) (bool, error) {
+	_, err := repeatForDuration(clients, warmUp+o.roundTime, func(i, _ int) (bool, error) {
 		ok, err := writers[i].tryCommit()
 		if ok {
 			committed.Add(1)

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // faultInterval is how long the soak test waits after one fault ends before it injects the next.
@@ -23,7 +21,6 @@ type soakOperator struct {
 	cluster *soakCluster
 	record  *soakRecord
 	kvnode  string // the program under test
-	shifted shiftedKvnode
 	shards  int
 }
 
@@ -38,7 +35,7 @@ type soakFault struct {
 	plan func(o *soakOperator, i int) (details string, act func() error)
 }
 
-// selectSoakFaults returns the faults whose kind contains one of the comma-separated texts in only.
+// selectSoakFaults returns the faults whose kind contains only.
 func selectSoakFaults(only string) ([]soakFault, error) {
 	const deaf, mute, some, all = true, false, true, false
 	var kinds []string
@@ -55,15 +52,13 @@ func selectSoakFaults(only string) ([]soakFault, error) {
 		{"frozen node", false, (*soakOperator).freeze},
 		{"killed leader", true, (*soakOperator).kill},
 		{"killed node", false, (*soakOperator).kill},
-		{wrongClockFault, false, (*soakOperator).wrongClock},
-		{"missing volume", false, withoutDetails((*soakOperator).startWithoutVolume)},
 		{"restart", false, withoutDetails((*soakOperator).restart)},
 		{"replacement", false, withoutDetails((*soakOperator).replace)},
 		{"reshard", false, (*soakOperator).reshard},
 		{"backup", false, withoutDetails((*soakOperator).downloadBackup)},
 	}, func(f soakFault) bool {
 		kinds = append(kinds, f.kind)
-		return !slices.ContainsFunc(strings.Split(only, ","), func(text string) bool { return strings.Contains(f.kind, text) })
+		return !strings.Contains(f.kind, only)
 	})
 	if len(faults) == 0 {
 		return nil, fmt.Errorf("-only %q matches none of the faults: %s", only, strings.Join(kinds, ", "))
@@ -81,7 +76,7 @@ func withoutDetails(act func(*soakOperator, int) error) func(*soakOperator, int)
 func (o *soakOperator) injectFaults(faults []soakFault, end time.Time) error {
 	for {
 		for _, n := range rand.Perm(len(faults)) {
-			load.Sleep(o.cluster.ctx, min(faultInterval, time.Until(end)))
+			sleepUnlessDone(o.cluster.ctx, min(faultInterval, time.Until(end)))
 			if err := o.cluster.ctx.Err(); err != nil || !time.Now().Before(end) {
 				return err
 			}
@@ -145,7 +140,7 @@ func oneWayLinks(deaf, some bool) func(*soakOperator, int) (string, func() error
 					o.cluster.network.Block(i, peer)
 				}
 			}
-			load.Sleep(o.cluster.ctx, lastingFaultDuration())
+			sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
 			return nil
 		}
 	}
@@ -156,7 +151,7 @@ func (o *soakOperator) slowDisk(i int) (string, func() error) {
 	return fmt.Sprintf(", %v per sync", delay), func() error {
 		o.cluster.syncDelays[i].Store(int64(delay))
 		defer o.cluster.syncDelays[i].Store(0)
-		load.Sleep(o.cluster.ctx, lastingFaultDuration())
+		sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
 		return nil
 	}
 }
@@ -170,7 +165,7 @@ func (o *soakOperator) freeze(i int) (string, func() error) {
 		if err := process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		load.Sleep(o.cluster.ctx, downtime)
+		sleepUnlessDone(o.cluster.ctx, downtime)
 		return process.Signal(syscall.SIGCONT)
 	}
 }
@@ -182,31 +177,6 @@ func (o *soakOperator) kill(i int) (string, func() error) {
 
 func (o *soakOperator) restart(i int) error {
 	return o.cluster.restart(i, syscall.SIGTERM, 0, o.kvnode)
-}
-
-// startWithoutVolume restarts node i in an empty directory. Once it has copied its shard, the outdated volume returns.
-func (o *soakOperator) startWithoutVolume(i int) error {
-	c := o.cluster
-	dir := c.DataDir(i)
-	volume := dir + "-unmounted"
-	unmount := func() error { return os.Rename(dir, volume) }
-	mount := func() error { return errors.Join(os.RemoveAll(dir), os.Rename(volume, dir)) }
-	for _, change := range []func() error{unmount, mount} {
-		if err := c.Nodes[i].Stop(syscall.SIGTERM); err != nil {
-			return err
-		}
-		if err := change(); err != nil {
-			return err
-		}
-		if err := c.start(i, o.kvnode); err != nil {
-			return err
-		}
-		load.Sleep(c.ctx, faultInterval) // the cluster looks healthy until the nodes have noticed the change
-		if err := c.waitUntilHealthy(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // replace removes node i from the cluster's membership, and starts a node with an empty disk in its place.

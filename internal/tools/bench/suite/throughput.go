@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // throughputBench is the benchmark in which many connections to one process send one kind of request as fast as they
@@ -53,7 +51,7 @@ func (b throughputBench) newRoundFunc(sys *systemUnderTest, address string, requ
 	}
 	return func(length time.Duration) (roundResult, error) {
 		t, err := l.countResponses(requests, length)
-		return throughputResult(t), err
+		return t.toRoundResult(), err
 	}, nil
 }
 
@@ -112,7 +110,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 	for i := range keys {
 		keys[i] = fmt.Sprintf("key-%d", i)
 	}
-	if err := load.Concurrently(b.connections, func(client int) (err error) {
+	if err := runConcurrently(b.connections, func(client int) (err error) {
 		for i := client; i < len(keys) && err == nil; i += b.connections {
 			err = leader.put(keys[i], plainValue)
 		}
@@ -121,7 +119,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 		return nil, err
 	}
 	return func(length time.Duration) (roundResult, error) {
-		t, err := load.ForDuration(b.connections, length, func(client, n int) (bool, error) {
+		t, err := repeatForDuration(b.connections, length, func(client, n int) (bool, error) {
 			key := keys[(client*len(keys)/b.connections+n)%len(keys)]
 			if b.isWriteWorkload() {
 				return true, leader.put(key, plainValue)
@@ -132,7 +130,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 			}
 			return true, err
 		})
-		return throughputResult(t), err
+		return t.toRoundResult(), err
 	}, nil
 }
 
